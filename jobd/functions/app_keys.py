@@ -41,6 +41,8 @@ class AppKeys:
 
     def completed(self, keys: dict[str, Any]) -> dict[str, Any]:
         """Return the keys of a spec, once no more options can follow."""
+        if keys.get("durable") and isinstance(keys.get("placement"), Mapping):
+            keys = _merged(keys, {"placement": {"pool": None}})  # that default is for its children
         resources, placement = keys.get("resources"), keys.get("placement")
         has_pool = isinstance(placement, Mapping) and placement.get("pool")
         has_gpu = isinstance(resources, Mapping) and resources.get("gpu")

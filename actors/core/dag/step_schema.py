@@ -14,6 +14,7 @@ from typing import Any
 from actors.core.dag.graph import refs_of
 from actors.core.dag.template import Ref, refs_in
 from actors.core.spec.job import fields_as_written, readable_part
+from actors.core.spec.pools import pool_hints
 from actors.core.spec.problems import TooManyProblemsError
 from actors.model.pipeline import PipelineSpec, StepSpec, scheduled_inputs
 from actors.model.spec_needs import DeclaredKey, keys_with_needs, schema_of_spec
@@ -40,6 +41,8 @@ def schema_of_step(step: StepSpec) -> int:
     schemas = [1, *_of_named(keys_with_needs(job.get("type", "")), fields_as_written(job))]
     if isinstance(job.get("concurrency"), dict):  # older parsers accept only a list
         schemas.append(6)
+    if pool_hints(job):  # older parsers refuse them
+        schemas.append(8)
     if "type" in job:
         with suppress(TooManyProblemsError):  # nearly everything is a template
             schemas.append(schema_of_spec(readable_part(job)))

@@ -85,6 +85,17 @@ def pool_reasons(view: View, nodes: Collection[NodeRoom], spec: JobSpec) -> list
     return reasons
 
 
+def why_never(view: View, nodes: Collection[NodeRoom], spec: JobSpec) -> list[str]:
+    """Return why a job's pool can't run it. The lease tells the kind while the holder is away."""
+    name = spec.placement.pool
+    assert name is not None, "the job names a pool"
+    room = _report(view, nodes, name).room
+    if room is None and (lease := view.get(keys.pool(name))) is not None:
+        room = PoolRoom(kind=lease.noun.place.partition(" ")[0], slots=0, ahead=0)
+    reasons = room.never_runs(spec) if room is not None else []
+    return [f"pool {name} can't run this job: {reason.message}" for reason in reasons]
+
+
 def _report(view: View, nodes: Iterable[NodeRoom], name: str) -> PoolReport:
     rooms = {node.node: node.pools[name] for node in nodes if name in node.pools}
     lease = view.get(keys.pool(name))

@@ -14,8 +14,6 @@ def check_interactive(written: Values, values: Values, problems: Problems) -> No
     def refuse(what: str, why: str, *path: str) -> None:
         problems.add(path, f"an interactive job does not support {what}: {why}")
 
-    if (placement := values.get("placement")) is not None and placement.pool is not None:
-        refuse("placement.pool", "JobD can't connect to a job in a pool", "placement", "pool")
     if (trigger := values.get("trigger")) is not None and trigger.defines:
         refuse("this trigger", "nobody would be connected to its jobs", "trigger")
     if (retry := values.get("retry")) is not None and retry.max_attempts > 1:

@@ -38,7 +38,7 @@ from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.json_schema import schema_problems, value_problems
 from actors.core.spec.kinds import read_fields
 from actors.core.spec.poll import check_poll
-from actors.core.spec.pools import check_pool
+from actors.core.spec.pools import pool_warnings, take_pool
 from actors.core.spec.problems import (
     Path,
     Place,
@@ -180,6 +180,7 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
         yield ("retry_for",), "the job won't be retried unless you set retry.max_attempts"
     yield from gpu_variable_warnings(obj)
     yield from cache_warnings(obj)
+    yield from pool_warnings(obj)
     yield from unexpanded_values(obj)
 
 
@@ -225,9 +226,9 @@ def _read_values(obj: Values, problems: Problems, now_ms: int, *, is_stored: boo
         if obj.get(key) is None:
             problems.add((key,), f"{key} is missing")
     if type_:
+        take_pool(obj, values, type_, problems)
         _take_own(obj, values, JOB_TYPES[type_], problems)
         check_files(values, JOB_TYPES[type_], problems)
-        check_pool(obj, type_, problems)
         check_server(obj, values, JOB_TYPES[type_], problems)
         check_interactive(obj, values, problems)
         if "poll" in values:

@@ -1,4 +1,4 @@
-"""Refuse the keys of a job that its pool can't honour.
+"""Refuse the keys of a job that its pool can't honour, and drop those that are only hints.
 
 The job's type tells the kind of pool, so this needs no knowledge of the nodes' configuration.
 """
@@ -9,26 +9,36 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from actors.core.spec.job_types.job_type import Values
-from actors.core.spec.problems import Problems
+from actors.core.spec.problems import Path, Problems
 from actors.core.supervisor.pools.settings import KINDS
 
 _CHOOSES_GPUS: Final = "the pool chooses whole GPUs, so give only their number"
 _CHOOSES_MACHINE: Final = "the pool chooses the machine"
+_NO_CONNECTION: Final = "JobD can't connect to a job in a pool"
 # Each key, as a path with dots, and the reason why it can't work.
 _IN_ANY_POOL: Final = {
     "checkpoint": "the next attempt may run on another machine",
     "expires": "use schedule_timeout, which includes the wait in the pool",
+    "interactive": _NO_CONNECTION,
     "placement.labels": _CHOOSES_MACHINE,
     "placement.node": _CHOOSES_MACHINE,
-    "placement.spread": _CHOOSES_MACHINE,
-    "preempt": "jobs in a pool have no checkpoints, so none can be interrupted",
     "resources.gpu.compute": _CHOOSES_GPUS,
     "resources.gpu.driver": _CHOOSES_GPUS,
-    "resources.gpu.memory": _CHOOSES_GPUS,
     "resources.gpu.mig": _CHOOSES_GPUS,
     "resources.gpu.model": _CHOOSES_GPUS,
     "resources.gpu.uuid": _CHOOSES_GPUS,
+    "trigger.serve": _NO_CONNECTION,
+}
+# The keys that earlier releases refused, and what happens instead.
+_HINTS: Final = {
+    "durable": "a durable function runs on a node, so give the pool to its children",
+    "placement.spread": f"`spread` has no effect, because {_CHOOSES_MACHINE}",
+    "preempt": "`preempt` has no effect, because the pool decides which jobs run",
+    "resources.gpu.memory": "the job gets a whole GPU of the pool, whose memory JobD can't check",
+    "reuse": "`reuse` has no effect, because each call in a pool starts a new process",
 }
 _REFUSED: Final = {
     "ray": {
@@ -45,10 +55,29 @@ _REFUSED: Final = {
 }
 
 
-def check_pool(written: Values, type_: str, problems: Problems) -> None:
+def pool_hints(written: Values) -> list[str]:
+    """Return the keys of a spec that its pool doesn't follow."""
+    keys = () if _at(written, "placement.pool") is None else _HINTS
+    return [key for key in keys if _at(written, key) is not None]
+
+
+def pool_warnings(written: Values) -> Iterator[tuple[Path, str]]:
+    """Yield a warning for each hint that asks for something."""
+    asked = [key for key in pool_hints(written) if _at(written, key)]
+    for key in ["durable"] if "durable" in asked else asked:
+        yield tuple(key.split(".")), _HINTS[key]
+
+
+def take_pool(written: Values, values: Values, type_: str, problems: Problems) -> None:
     """Add a problem for each key of a spec that can't work in the pool that the spec names."""
     if _at(written, "placement.pool") is None:
         return
+    if values.get("durable"):
+        if values.get("placement") is not None:
+            values["placement"] = replace(values["placement"], pool=None)
+        return
+    for hint in ("preempt", "reuse"):
+        values.pop(hint, None)
     kind = next((kind for kind, each in KINDS.items() if type_ in each.job_types), None)
     if kind is None:
         runs = ", and ".join(each.description for each in KINDS.values())
@@ -56,7 +85,7 @@ def check_pool(written: Values, type_: str, problems: Problems) -> None:
         return
     refusal = f"a job in a {KINDS[kind].title} pool does not support"
     for key, why in (_IN_ANY_POOL | _REFUSED[kind]).items():
-        if _at(written, key) is not None:
+        if _at(written, key) is not None and _at(written, key) is not False:
             problems.add(tuple(key.split(".")), f"{refusal} {key}: {why}")
     if kind == "kubernetes":
         for key, text in _refused_in_pods(written):

@@ -78,8 +78,6 @@ def check_server(
         name = key.removesuffix("_secs").removesuffix("_ms")
         if name in _REFUSED and written[key] is not None:
             refuse(key, _REFUSED[name], key)
-    if (placement := values.get("placement")) is not None and placement.pool is not None:
-        refuse("placement.pool", "JobD can't connect to a job in a pool", "placement", "pool")
     if (retry := values.get("retry")) is not None and retry.max_attempts > 1:
         refuse("retry.max_attempts", f"{_ON_DEMAND}, after the backoff", "retry", "max_attempts")
     if (node_lost := values.get("node_lost")) is not None and node_lost.then == "requeue":

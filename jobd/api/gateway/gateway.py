@@ -8,12 +8,13 @@ from typing import Any
 
 from actors.core.cluster.peers import Peers
 from actors.core.job.files import check_sent
+from actors.core.scheduling.pool_report import why_never
 from actors.core.security.sealing import Vault
 from actors.core.storage.ports import OutputStore
 from actors.core.store.state import State
 from actors.core.store.txn import Check, Txn
 from actors.core.store.view import Entry, View
-from actors.errors import InvalidInput, NotFound, Unavailable
+from actors.errors import InvalidInput, InvalidSpec, NotFound, Problem, Unavailable
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.event import EventDraft
@@ -143,7 +144,13 @@ class Gateway:
 
     def _check_spec(self, spec: JobSpec) -> tuple[Check, ...]:
         """Return the checks that a spec's secrets and files exist. Raises InvalidSpec, NotFound."""
+        self.check_pool(spec)
         return (*self.secrets.check(spec), *check_sent(self._state, spec))
+
+    def check_pool(self, spec: JobSpec, path: str = "$") -> None:
+        """Raise InvalidSpec if a job names a known pool that can never run it."""
+        if spec.placement.pool and (found := why_never(self._state, list(self.rooms()), spec)):
+            raise InvalidSpec([Problem(f"{path}.placement.pool", 0, 0, text) for text in found])
 
     @property
     def view(self) -> View:

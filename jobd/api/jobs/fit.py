@@ -35,7 +35,7 @@ def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
     return [
         Problem("$.placement.pool", 0, 0, f"the job will wait: {reason['message']}")
         for reason in pool_reasons(gateway.view, list(gateway.rooms()), spec)
-        if reason["code"] in ("pool_unknown", "pool_unfit")
+        if reason["code"] == "pool_unknown" or reason.get("problem") == "dataset"
     ]
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
@@ -14,6 +15,8 @@ from actors.core.dag.limit import sharing_warning
 from actors.core.dag.risky_templates import risky_templates
 from actors.core.pipeline_spec import ReadPipeline, parse_pipeline, pipeline_schema, written_form
 from actors.core.records.names import check_known, unknown
+from actors.core.spec.job import readable_part
+from actors.core.spec.problems import TooManyProblemsError
 from actors.core.store.view import View
 from actors.errors import InvalidInput, InvalidSpec, NotFound, Problem
 from actors.model import keys
@@ -78,6 +81,7 @@ async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
     if read.secrets or read.children or read.source:  # names, and where its trigger begins
         await catch_up_of_request().by(call.gateway.barrier)
     _check_names(call.gateway.view, read)
+    await _check_pools(call, read.spec)
     call.principal.check_defines()
     revision = await call.gateway.pipelines.put(
         read,
@@ -99,6 +103,7 @@ async def validate_pipeline(call: Call[ReadQuery, bytes]) -> Reply:
     """Check a pipeline's spec, and report whether storing it would change anything."""
     read = await _read(call)
     graph = await read_text(lambda: dag.graph_of(read.spec), len(call.body))
+    await _check_pools(call, read.spec)
     view, spec = call.gateway.view, written_form(read.spec)
     _check_names(view, read)
     entry = view.get(keys.pipeline(read.spec.name))
@@ -172,6 +177,15 @@ def _check_names(view: View, read: ReadPipeline) -> None:
         child = next(child for child in read.children if child.name == way[1])
         message = f"the pipelines form a cycle: {' → '.join(way)}"
         raise InvalidSpec([Problem(child.path, child.line, child.column, message)])
+
+
+async def _check_pools(call: Call[Any, bytes], spec: PipelineSpec) -> None:
+    """Refuse a step that its pool can never run, as far as that is known without a run."""
+    for step in spec.steps:
+        if "type" in step.job and "placement" in step.job:
+            with suppress(TooManyProblemsError):  # nearly everything is a template
+                call.gateway.check_pool(readable_part(step.job), f"$.jobs.{step.name}")
+            await asyncio.sleep(0)
 
 
 async def _warnings(view: View, read: ReadPipeline) -> list[Place]:

@@ -40,18 +40,23 @@ def test_a_pool_whose_holder_is_gone_is_still_listed(served, jobctl):
     assert b"its holder, node gone, is down; start a node" in jobctl("job", "why", "late").out
 
 
-@pytest.mark.parametrize(
-    ("options", "warning"),
-    [
-        (("--pool", "bgi"), "no node has a pool bgi"),
-        (("--pool", "big", "--cpu", "9"), "the pool's `largest` allows 8"),
-    ],
-)
-def test_a_job_that_would_wait_forever_is_accepted_with_a_warning(jobctl, options, warning):
-    made = jobctl("job", "create", "j", *options, "--", "true")
+def test_a_job_for_an_unknown_pool_is_accepted_with_a_warning(jobctl):
+    made = jobctl("job", "create", "j", "--pool", "bgi", "--", "true")
     assert made.code == 0
-    assert warning in made.err
-    assert warning in jobctl("job", "why", "j").out.decode()
+    assert "no node has a pool bgi" in made.err
+    assert b"no node has a pool bgi" in jobctl("job", "why", "j").out
+
+
+def test_work_that_a_known_pool_can_never_run_is_refused(served, jobctl, tmp_path):
+    large = jobctl("job", "create", "j", "--pool", "big", "--cpu", "9", "--", "true")
+    assert (large.code != 0, "the pool's `largest` allows 8" in large.err) == (True, True)
+    served.node.pools.clear()
+    lease(served, "gone")
+    step = {"type": "container", "image": "busybox", "placement": {"pool": "big"}}
+    for spec in (step, step | {"trigger": {"every": "1h"}}, {"jobs": {"a": step}}):
+        (file := tmp_path / "spec.json").write_text(json.dumps(spec | {"name": "j"}))
+        applied = jobctl("apply", "-f", str(file))
+        assert (applied.code != 0, "Ray pools run command and" in applied.err) == (True, True)
 
 
 def test_the_gpus_of_nodes_do_not_matter_in_a_pool(served, jobctl):

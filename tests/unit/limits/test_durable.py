@@ -162,7 +162,7 @@ def test_only_total_timeout_counts_a_wait_and_a_retry_starts_afresh(node, parent
 
 def test_settings_that_cannot_be_replayed_are_refused(node, parent) -> None:
     unfit = {"tasks": 2, "checkpoint": {}, "concurrency": [{"key": "k", "max": 1}]}
-    unfit |= {"idempotent": False, "function": None, "placement": {"pool": "p"}}
+    unfit |= {"idempotent": False, "function": None}
     for key, value in unfit.items():
         with pytest.raises(Refused, match="durable"):
             node.call("POST", "/jobs", DURABLE | {key: value})

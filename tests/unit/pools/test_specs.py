@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 
 import pytest
 
@@ -42,7 +43,7 @@ def test_a_pipeline_with_a_step_in_a_pool_needs_the_newest_schema(placement, sch
     [
         (COMMAND | {"placement": {"pool": "big", "node": "n"}}, "placement.node"),
         (COMMAND | {"placement": {"pool": "big", "labels": {"a": "b"}}}, "placement.labels"),
-        (COMMAND | {"resources": {"gpu": {"memory": "1GiB"}}}, "resources.gpu.memory"),
+        (COMMAND | {"interactive": True}, "interactive"),
         (COMMAND | {"checkpoint": {}}, "checkpoint"),
         (COMMAND | {"expires": "1h"}, "expires"),
         (COMMAND | {"user": "ada"}, "user"),
@@ -73,6 +74,26 @@ def test_a_pod_supports_only_some_values_of_a_key(key, rejected, accepted):
     with pytest.raises(InvalidSpec) as caught:
         parsed(CONTAINER | {"input": 1, key: rejected})
     assert [problem.path for problem in caught.value.problems] == [f"$.{key}"]
+
+
+@pytest.mark.parametrize(
+    ("keys", "executor", "warned"),
+    [
+        ({"reuse": True, "preempt": True}, "pool/big", ["$.preempt", "$.reuse"]),
+        ({"preempt": False}, "pool/big", []),
+        ({"resources": {"gpu": {"memory": "1GiB"}}}, "pool/big", ["$.resources.gpu.memory"]),
+        ({"placement": {"pool": "big", "spread": True}}, "pool/big", ["$.placement.spread"]),
+        ({"durable": True, "user": "ada"}, "python", ["$.durable"]),
+    ],
+)
+def test_a_hint_is_accepted_with_a_warning(keys, executor, warned):
+    step = {"type": "python", "code": "1", "function": "f", "placement": {"pool": "big"}} | keys
+    warnings = []
+    spec = parsed(step | {"name": "j"}, partial(parse_job, warnings=warnings))
+    assert (spec.executor, spec.preempt, "reuse" in spec.backend) == (executor, False, False)
+    assert sorted(each.path for each in warnings) == warned
+    _, ((_, head), *_) = define(parsed({"name": "p", "jobs": {"a": step}}, parse_pipeline).spec)
+    assert head[0] == 8
 
 
 def test_javascript_and_broadcasts_run_only_on_nodes():

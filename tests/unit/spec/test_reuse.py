@@ -26,7 +26,6 @@ def test_the_keys_need_schema_7_unless_they_are_off(keys, schema):
     ("keys", "cause"),
     [
         ({"resources": {"gpu": 1}}, "GPU's memory"),
-        ({"placement": {"pool": "ray"}}, "keeps no workers"),
         ({"interactive": True}, "process of their own"),
         ({"setup": "django.setup"}, "MODULE:FUNCTION"),
     ],

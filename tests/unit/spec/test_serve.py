@@ -63,7 +63,7 @@ def test_a_container_publishes_its_port(more: dict[str, Any], published: list[st
         ({}, {"idempotency": {"key": "k"}}, "$.idempotency"),
         ({}, {"retry": {"max_attempts": 3}}, "$.retry.max_attempts"),
         ({}, {"node_lost": {"then": "requeue"}}, "$.node_lost.then"),
-        ({}, {"placement": {"pool": "ray"}}, "$.placement.pool"),
+        ({}, {"placement": {"pool": "ray"}}, "$.trigger.serve"),
     ],
 )
 def test_a_mistake_is_reported_at_its_place(serve: Any, more: dict[str, Any], path: str) -> None:

@@ -26,8 +26,6 @@ def take_durable(values: Values, problems: Problems) -> None:
         refuse(_OF_CHILDREN, "tasks")
     for key in filter(values.get, ("concurrency", "checkpoint", "interactive")):
         refuse(_OF_CHILDREN, key)
-    if (placement := values.get("placement")) is not None and placement.pool is not None:
-        refuse(_OF_CHILDREN, "placement", "pool")
     for source in ("stream", "serve"):
         if getattr(values.get("trigger"), source, None) is not None:
             refuse("submit the function from an ordinary job instead", "trigger", source)

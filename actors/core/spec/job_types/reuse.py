@@ -21,8 +21,6 @@ def check_reuse(values: Values, problems: Problems) -> None:
 def _obstacle(values: Values) -> str:
     if (values.get("resources") or {}).get("gpu"):
         return "an idle worker would keep the GPU's memory, which only a warm class may do"
-    if getattr(values.get("placement"), "pool", None) is not None:
-        return "a pool keeps no workers"
     if values.get("interactive") or getattr(values.get("trigger"), "serve", None) is not None:
         return "servers and interactive jobs need a process of their own"
     return ""
