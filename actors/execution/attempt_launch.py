@@ -15,7 +15,7 @@ from actors.core.job.checkpoint import directory_of
 from actors.core.job.launch import launch, with_calls, with_checkpoint
 from actors.core.job.reuse import with_reuse
 from actors.core.job.run_date import date_of
-from actors.core.job.value_files import is_local_call, with_value_folders
+from actors.core.job.value_files import is_call, with_value_folders
 from actors.core.schedule.moment import nominal_time
 from actors.core.security.job_token import job_token
 from actors.core.spec.job_types import JobType
@@ -95,7 +95,7 @@ class LaunchBuilder:
             made = replace(made, environment=environment)
         if entry is not None:
             made = with_reuse(made, self._view, spec, entry.noun.principal)
-        if entry is not None and self._workspaces is not None and is_local_call(spec):
+        if entry is not None and self._workspaces is not None and is_call(spec):
             top = str(self._workspaces.store.path(attempt))
             made = with_value_folders(made, self._view, spec, entry.noun, top)
         if spec.durable and entry is not None:

@@ -326,7 +326,8 @@ class Workspaces:
 
     def _stage_of_result(self, attempt: str) -> Stage:
         """A function syncs the files of its result, so a restart doesn't matter."""
-        return "ready" if self.store.has_result_files(attempt) else "new"
+        has_files = self.store.has_result_files(attempt) or self.store.has_archive(attempt)
+        return "ready" if has_files else "new"
 
     async def _size(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
         """Describe the size of artifacts. The chunk store's error names only their next part."""

@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from functools import cache
 from operator import attrgetter
-from typing import Any, NamedTuple, get_args
+from typing import Any, Final, NamedTuple, get_args
 
 import msgspec
 
 from actors.model.key_facts import CachePart, Requires
 from actors.model.spec import JobSpec
 from actors.model.type_keys import TYPE_KEYS
+
+# Earlier releases carry only a job's `files` and `artifacts` to a pool and back.
+POOL_FILES: Final = Requires(8, "pool_files")
 
 
 class DeclaredKey(NamedTuple):

@@ -65,7 +65,10 @@ def _stored(kind: str, value: Any, files: ValueFiles) -> dict[str, Any]:
         with draft.open("w+b") as stream:
             tag = {TAG: kind, **_write(kind, value, stream)}
         with draft.open("rb") as written:
-            digest = hashlib.file_digest(written, "sha256").hexdigest()
+            hashed = hashlib.sha256()  # Ray may run Python 3.10, which has no `file_digest`
+            while piece := written.read(1 << 20):
+                hashed.update(piece)
+        digest = hashed.hexdigest()
         suffix = tag.get("format") or _SUFFIXES.get(kind, "bin")
         stored = f"{digest}/{tag.get('name', f'value.{suffix}')}"
         (files.folder() / digest).mkdir(exist_ok=True)

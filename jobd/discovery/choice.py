@@ -23,6 +23,7 @@ from typing import Final, NamedTuple
 
 from actors.errors import ActorUnavailable, ConfigError, InvalidInput, Unauthenticated
 from jobd.discovery.contexts import LOCAL, Context, context_named, read_contexts, saved_contexts
+from jobd.discovery.in_pool import check_has_cluster
 from jobd.discovery.places import base_url, host_and_port, host_of, is_url, port_address, urls_of
 from jobd.discovery.this_machine import (
     LocalNode,
@@ -87,7 +88,9 @@ def find_nodes(
     env: Mapping[str, str] = os.environ,
 ) -> Found:
     """Return the nodes for the library, which prefers cluster ports. Raises JobdError."""
-    if address is not None and not isinstance(address, str):
+    if address is None:
+        check_has_cluster(env)
+    elif not isinstance(address, str):
         address = ",".join(address)
     if address and token == "":  # for a node without authentication
         env = {name: value for name, value in env.items() if name != "JOBD_TOKEN"}

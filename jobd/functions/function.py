@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import os
 import types
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import (
@@ -107,6 +108,10 @@ class JobFunction(Generic[P, R, Returned]):
     @property
     def _definition(self) -> Definition:
         loading.stop()
+        from jobd.discovery.in_pool import check_has_cluster
+
+        if self._client is None:  # before imports that a pool's Python may be too old for
+            check_has_cluster(os.environ)
         from jobd.functions.changed_constants import warn_of_changed_constants
         from jobd.functions.definition import Definition
         from jobd.functions.spec_keys import with_class_names

@@ -16,6 +16,7 @@ from typing import Any
 from tests.bench.load import drained, latencies_s, submit_batches
 from tests.bench.processes import cpu_s, rss_mib
 from tests.bench.report import Report
+from tests.environments.pools import ray_app
 from tests.environments.pools.campaign import FAULTS, Campaign
 from tests.environments.pools.engine import started
 from tests.environments.pools.pool_node import POOL, PoolNode, pool_node
@@ -65,6 +66,18 @@ def rates(report: Report, node: PoolNode, ray: Ray, jobs: int) -> None:
     report.add("node's CPU for a job in the pool", pooled_cpu_s * 1e3, "ms")
     report.add("node's CPU for a local command", local_cpu_s * 1e3, "ms")
     report.add("node's CPU: pool / local", pooled_cpu_s / local_cpu_s, "x", at_most=1.5)
+
+
+def maps(report: Report, node: PoolNode) -> None:
+    """Map a function that loads a model once per process, and a function that needs the width."""
+    with node.client() as client:
+        began = time.perf_counter()
+        loads = {load for _, load in ray_app.predict.options(client=client).map(range(60))}
+        report.add("map of 60 items: loads of a 3 s model", len(loads), at_most=6)
+        report.add("map of 60 items", time.perf_counter() - began, "s")
+        began = time.perf_counter()
+        list(ray_app.nap.options(client=client).map([2.0] * 100))
+        report.add("map of 100 items of 2 s", time.perf_counter() - began, "s")
 
 
 def held(report: Report, node: PoolNode) -> None:
@@ -119,6 +132,7 @@ def main() -> None:
     ):
         report = Report("pools", Path(name))
         rates(report, node, ray, asked.jobs)
+        maps(report, node)
         held(report, node)
         if asked.kills:
             kills(report, node, asked.kills)

@@ -35,6 +35,8 @@ class EventLoop:
         if self._runner is None:
             import asyncio
 
+            if not hasattr(asyncio, "Runner"):  # Ray may run Python 3.10
+                return asyncio.get_event_loop().run_until_complete(coroutine)
             self._runner = asyncio.Runner()
         return self._runner.run(coroutine)
 

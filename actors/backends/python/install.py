@@ -32,7 +32,7 @@ from actors.folders.uv_program import find_uv
 
 _OWN: Final = ("jobd", "actors")
 # The packages that `jobd.client` imports, and the distribution of each.
-_CLIENT: Final = {
+CLIENT_PACKAGES: Final = {
     "msgspec": "msgspec",
     "msgpack": "msgpack",
     "zmq": "pyzmq",
@@ -92,7 +92,7 @@ def _build(path: Path, python: str, requirements: list[str]) -> None:
             f"node's PATH, or let uv download it. {failure}"
         ) from None
     if not is_own:  # the node's compiled packages don't fit another version of Python
-        requirements = [*requirements, *_CLIENT.values()]
+        requirements = [*requirements, *CLIENT_PACKAGES.values()]
         _pin_interpreter(path / "bin/python")
     os.chdir(path)  # uv splits the paths in its options at spaces
     for name, data in files.items():
@@ -209,7 +209,7 @@ def _link(names: Iterable[str], packages: Path) -> None:
 
 def _add_own(packages: Path) -> None:
     """Link JobD and the packages of its client into an environment, unless it has its own."""
-    _link((*_OWN, *_CLIENT), packages)
+    _link((*_OWN, *CLIENT_PACKAGES), packages)
     version = importlib.metadata.version("jobd-cluster")
     (about := packages / f"jobd_cluster-{version}.dist-info").mkdir()
     (about / "METADATA").write_text(f"Name: jobd-cluster\nVersion: {version}\n")

@@ -49,7 +49,13 @@ class Python(TypedDict):
     versions: str
 
 
-class Launch(TypedDict):
+class _Additions(TypedDict, total=False):
+    """The keys of a launch that a holder of 0.4.0 doesn't send."""
+
+    has_result_files: bool  # a function's large values may travel with its artifacts
+
+
+class Launch(_Additions):
     """What a task runs. A limit of 0 means no limit. The job's input is the data of the frame."""
 
     argv: list[str]

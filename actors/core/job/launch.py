@@ -187,7 +187,8 @@ def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: 
     assert work is not None, "an attempt has its job and spec (I-h)"
     gpu, timeout_ms = work.spec.gpu, work.spec.schedule_timeout_ms
     left_ms = waits_since_ms(work.record, work.job) + timeout_ms - now_ms
-    pool = InPool(
+    pool = replace(
+        launched.pool or InPool(),
         gpus=gpu.count if gpu is not None else 0,
         start_within_ms=max(left_ms, 1) if timeout_ms else 0,
         is_adopted=adopts,

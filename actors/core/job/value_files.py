@@ -1,7 +1,7 @@
 """Tell a Python function where its large values are, and decide whether it has left any.
 
 The result of a pipeline's step or of a broadcast may become another job's input, which would lack
-the files. Such a result, like that of a job in a pool, therefore keeps all data in its output.
+the files. Such a result therefore keeps all data in its output.
 """
 
 from __future__ import annotations
@@ -22,31 +22,36 @@ from actors.core.python.variables import (
 )
 from actors.core.store.level import level_of
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch
+from actors.core.supervisor.supervisor_protocol import ExitRecord, InPool, Launch
 from actors.model.job import Job
 from actors.model.spec import JobSpec
+from actors.model.spec_needs import POOL_FILES
 
 
-def is_local_call(spec: JobSpec) -> bool:
-    """Return whether a job calls a Python function on its node."""
-    return spec.type == "python" and "function" in spec.backend and spec.placement.pool is None
+def is_call(spec: JobSpec) -> bool:
+    """Return whether a job calls a Python function."""
+    return spec.type == "python" and "function" in spec.backend
 
 
 def with_value_folders(launch: Launch, view: View, spec: JobSpec, job: Job, top: str) -> Launch:
-    """Name the folders of a local call. `top` is its attempt's directory, which may not exist."""
-    variables = {}
+    """Name the folders of a call. `top` is its attempt's directory, which may not exist."""
+    has_files = not part_of(job) and level_of(view) >= VALUES_SCHEMA
+    is_small = spec.cache is not None or spec.output_schema is not None or job.parent
+    variables = {SMALL_OUTPUT: "1"} if has_files and is_small else {}
+    if spec.placement.pool is not None:  # its worker chooses the folders
+        if not has_files or level_of(view) < POOL_FILES.schema:
+            return launch
+        return replace(launch, environment=launch.environment | variables, pool=InPool(results=top))
     if any(each.target == ARGUMENT_FILES for each in spec.files):
         variables[ARGUMENTS] = f"{top}/{ARGUMENT_FILES}"
     if spec.files and spec.artifacts is None and not spec.cwd:
         variables[DISCARDED] = msgspec.json.encode([e.folder for e in spec.datasets]).decode()
-    if not part_of(job) and level_of(view) >= VALUES_SCHEMA:
+    if has_files:
         variables[RESULTS] = f"{top}/{FILES}/{RESULT_FILES}"
-        if spec.cache is not None or spec.output_schema is not None or job.parent:
-            variables[SMALL_OUTPUT] = "1"
     return replace(launch, environment=launch.environment | variables)
 
 
 def may_have_result_files(spec: JobSpec, exit_: ExitRecord) -> bool:
     """Return whether the node has to look for files that an attempt's output names."""
     may_name = exit_.output_path is not None or FILE.encode() in (exit_.output or b"")
-    return may_name and (exit_.reason, exit_.code) == ("exit", 0) and is_local_call(spec)
+    return may_name and (exit_.reason, exit_.code) == ("exit", 0) and is_call(spec)

@@ -12,8 +12,18 @@ Parsing takes 19 µs for a small JSON spec and 100 µs for seven lines of YAML (
 of a shared two-core machine).
 """
 
-from actors.core.spec.job import job_from_mapping, parse_job
-from actors.core.spec.output import read_output
-from actors.core.spec.schema import job_schema
+from typing import TYPE_CHECKING
+
+from actors.lazy_names import export_lazily
+
+if TYPE_CHECKING:
+    from actors.core.spec.job import job_from_mapping, parse_job
+    from actors.core.spec.output import read_output
+    from actors.core.spec.schema import job_schema
+
+# Jobs import `quantity`, also on a Ray worker whose Python can't load the parser.
+export_lazily(
+    __name__, {"job": "job_from_mapping parse_job", "output": "read_output", "schema": "job_schema"}
+)
 
 __all__ = ["job_from_mapping", "job_schema", "parse_job", "read_output"]

@@ -59,6 +59,7 @@ CAPABILITIES: Final = (
     "reuse",
     "tagged_input",
     "devices",
+    "pool_files",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer
@@ -207,6 +208,7 @@ class InPool(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     is_adopted: bool = False  # another supervisor may have handed it over, so this one must not
     has_other_secrets: bool = False  # it may have started with values that can no longer be masked
     level: int = 0  # the cluster schema version, which any node that adopts it supports
+    results: str = ""  # the attempt's directory, if a function's result may have files
 
 
 _OF_COMMAND: Final = attrgetter(*Command._fields)

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from actors.limits import LIST_ITEMS
+from jobd.client import Client
 from tests.environments.pools.engine import Engine
 from tests.integration.node_process import TERMINAL, NodeProcess, until
 
@@ -37,6 +38,9 @@ class PoolNode(NodeProcess):
         super().__init__(data, "--config", str(config), *args)
         self.engine = engine
         self.pool = pool
+
+    def client(self) -> Client:
+        return Client(self.url, token=self.token)
 
     def put_secret(self, name: str, value: str) -> None:
         raw = {"Content-Type": "application/octet-stream"}

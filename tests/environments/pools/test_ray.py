@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.environments.pools import scenarios, takeover
+from tests.environments.pools import ray_app, scenarios, takeover
 from tests.environments.pools.engine import started
 from tests.environments.pools.pool_node import POOL, pool_node
 from tests.environments.pools.ray_engine import SCRIPT, Ray
@@ -121,6 +121,29 @@ class TestJobs(scenarios.Jobs):
             assert "never-in-ray" not in str(ray.api(path))
         search = ["grep", "-rlD", "skip", "never-in-ray", ray.directory]
         assert subprocess.run(search, capture_output=True, check=False).stdout == b""
+
+
+class TestApps:
+    @pytest.fixture
+    def on(self, node):
+        with node.client() as client:
+            yield lambda function: function.options(client=client)
+
+    def test_annotated_values_and_files_of_any_size_travel(self, on):
+        point, sizes = ray_app.Point(1, os.urandom(2_000_000)), [1000, 2_000_000, 60_000_000]
+        calls = [on(ray_app.model).submit(size) for size in sizes]
+        assert on(ray_app.pair).submit(point).result(240) == (2_000_000, point)
+        assert [Path(call.result(240)).stat().st_size for call in calls] == sizes
+
+    def test_a_durable_parent_stays_on_a_node(self, node, on):
+        call = on(ray_app.parent).submit()
+        assert call.result(240) == 2
+        child, parent = node.call("GET", "/jobs?limit=2")["items"]
+        assert (parent["id"], parent["pool"], child["pool"]) == (call.id, None, POOL)
+
+    def test_a_child_job_is_refused_in_plain_words(self, on):
+        for failure in on(ray_app.caller).map([False, True], return_exceptions=True):
+            assert "a job in a pool can't submit jobs" in str(failure)
 
 
 class TestFaults(scenarios.Faults):

@@ -31,6 +31,7 @@ from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Configure, InPool, Launch
 from tests.integration.node_process import until
 
+_VARIABLES = {"PYTHONPATH": ".", "HF_TOKEN": "x", "HF_HOME": "/models"}
 _NUMBERS = itertools.count(1)
 
 
@@ -42,7 +43,7 @@ class Gateway:
         self.process = subprocess.Popen(
             [python, "-S", Path(__file__).with_name("on_loopback.py"), json.dumps(times)],
             cwd=directory / "upload",
-            env={"PATH": os.environ["PATH"], "TMPDIR": directory, "PYTHONPATH": ".", "TOKEN": "x"},
+            env={"PATH": os.environ["PATH"], "TMPDIR": directory, "HOME": directory} | _VARIABLES,
             stdout=subprocess.PIPE,
         )
         port, tls = int(self.process.stdout.readline()), pinning(identity[CERTIFICATE])

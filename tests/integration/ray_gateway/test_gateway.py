@@ -23,6 +23,7 @@ from actors.backends.ray_gateway.wire import Channel, pinning
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.python import groups
+from actors.core.python.variables import CONVERT
 from actors.core.supervisor.supervisor_protocol import (
     NOT_STARTED,
     InPool,
@@ -45,7 +46,8 @@ DAEMON = "setsid sh -c 'echo $$; exec sleep 600' &"  # it leaves the job's group
     [
         (shell("cat; exit 3", input_json=b"[1]", stdin_input=True), {"code": 3}, b"[1]"),
         (shell("kill -USR1 $$"), {"reason": "signal", "detail": "ended by SIGUSR1"}, b""),
-        (shell("umask; ulimit -n; echo $TOKEN", umask=0o27, nofile=50), {}, b"0027\n50\n\n"),
+        (shell("umask; ulimit -n", umask=0o27, nofile=50), {}, b"0027\n50\n"),
+        (shell("echo $HF_HOME $HF_TOKEN"), {}, b"/models\n"),
         (shell("sleep 600", timeout_ms=50), {"reason": "timeout", "signal": 15}, b""),
         (shell("sleep 600", idle_timeout_ms=50), {"reason": "idle_timeout"}, b""),
         (shell("true", nofile=2**40), {"reason": "spawn"}, b""),
@@ -156,6 +158,27 @@ def test_a_python_job_runs_from_the_upload(holder):
     run_python_job(holder)
 
 
+def run_annotated_function(holder, directory):
+    """The node's msgspec doesn't fit, so the worker installs another."""
+    pip = [directory / "python/bin/python", "-m", "pip"]
+    subprocess.run([*pip, "download", "--quiet", "--dest", directory, "msgspec"], check=True)
+    (directory / ".config/pip").mkdir(parents=True)
+    (directory / ".config/pip/pip.conf").write_text(f"[global]\nno-index=1\nfind-links={directory}")
+    code = (
+        "import jobd\nasync def f() -> tuple[int, jobd.File]:\n"
+        " jobd.sleep('1ms'); open('m', 'wb').write(bytes(50000)); return 1, jobd.File('m')"
+    )
+    launch = Launch(
+        argv=(),
+        python=Python(module="job.py", code=code, function="f"),
+        environment={CONVERT: "1", "UV_OFFLINE": "1", "UV_FIND_LINKS": str(directory)},
+        pool=InPool(results=str(directory / "result")),
+    )
+    key = holder.attach(launch)
+    assert holder.end_of(key).code == 0, holder.logs[key]
+    assert (directory / "result" / ARCHIVE).stat().st_size > 50000
+
+
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 def test_the_upload_needs_nothing_but_the_oldest_python_of_ray(tmp_path):
@@ -167,6 +190,7 @@ def test_the_upload_needs_nothing_but_the_oldest_python_of_ray(tmp_path):
     try:
         holder = gateway.hold()
         run_python_job(holder)
+        run_annotated_function(holder, tmp_path)
         (tmp_path / ENTRIES).write_bytes(msgspec.msgpack.encode([FileEntry("jobd/work/a", "file")]))
         work = Work(
             directory=str(tmp_path), chunks="", has_volume=True, first_folder="", artifacts=("a",)

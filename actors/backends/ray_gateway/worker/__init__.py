@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 from actors.backends.ray_gateway import ROOT
 
 
@@ -9,3 +11,8 @@ def python_command(interpreter: str, module: str) -> list[str]:
     """Return the command that runs a module of the upload, whatever the working directory has."""
     run = f"import runpy; runpy.run_module({module!r}, run_name='__main__')"
     return [interpreter, "-u", "-c", f"import sys; sys.path[:1] = [{str(ROOT)!r}]; {run}"]
+
+
+def cache_folder(name: str) -> Path:
+    """Return a folder that all attempts on this machine share."""
+    return Path.home() / ".cache/jobd" / name

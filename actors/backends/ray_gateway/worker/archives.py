@@ -9,7 +9,7 @@ import asyncio
 import io
 import os
 import tarfile
-from collections.abc import Coroutine, Iterator, Sequence
+from collections.abc import Coroutine, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -61,24 +61,29 @@ def _unpack(stream: _Stream, top: Path) -> None:
         pass
 
 
-async def pack_artifacts(channel: Channel, top: Path, patterns: Sequence[str]) -> None:
-    """Send the files that match a job's patterns. Raises OSError and TarError."""
-    await asyncio.to_thread(_pack, _Stream(channel), top, Patterns(patterns))
+async def pack_artifacts(channel: Channel, wanted: Mapping[Path, Sequence[str]]) -> None:
+    """Send the files that match the patterns of each folder. Raises OSError and TarError."""
+    await asyncio.to_thread(_pack, _Stream(channel), wanted)
 
 
-def _pack(stream: _Stream, top: Path, patterns: Patterns) -> None:
+def _pack(stream: _Stream, wanted: Mapping[Path, Sequence[str]]) -> None:
     with tarfile.open(fileobj=stream, mode="w|", bufsize=PIECE_BYTES) as archive:
-        if top.is_dir() and not top.is_symlink():  # else the job has removed its own directory
-            unreadable: list[str] = []
-            for path in _matches(top, patterns, unreadable):
-                try:
-                    archive.add(_source(top, path, patterns), path, recursive=False)
-                except PermissionError:
-                    unreadable.append(path)
-            for path in unreadable:  # the node skips a pipe, and reports its name
-                member = tarfile.TarInfo(path)
-                member.type = tarfile.FIFOTYPE
-                archive.addfile(member)
+        for top, patterns in wanted.items():
+            if top.is_dir() and not top.is_symlink():  # else the job has removed its own directory
+                _add_matches(archive, top, Patterns(patterns))
+
+
+def _add_matches(archive: tarfile.TarFile, top: Path, patterns: Patterns) -> None:
+    unreadable: list[str] = []
+    for path in _matches(top, patterns, unreadable):
+        try:
+            archive.add(_source(top, path, patterns), path, recursive=False)
+        except PermissionError:
+            unreadable.append(path)
+    for path in unreadable:  # the node skips a pipe, and reports its name
+        member = tarfile.TarInfo(path)
+        member.type = tarfile.FIFOTYPE
+        archive.addfile(member)
 
 
 def _source(top: Path, path: str, patterns: Patterns) -> Path:

@@ -20,7 +20,8 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.fork_server.failure import take_failure
-from actors.backends.python import REASONS
+from actors.backends.job_supervisor.environment import base_environment
+from actors.backends.python import REASONS, installer_variables
 from actors.backends.ray_gateway.wire import (
     NOT_A_FILE,
     PIECE_BYTES,
@@ -31,14 +32,20 @@ from actors.backends.ray_gateway.wire import (
     Python,
     cancel,
 )
-from actors.backends.ray_gateway.worker import python_command
+from actors.backends.ray_gateway.worker import own_packages, python_command
 from actors.backends.ray_gateway.worker.archives import pack_artifacts, unpack_files
 from actors.backends.ray_gateway.worker.process import Process
-from actors.backends.ray_gateway.worker.python_environment import NO_UV, environment_of, has_uv
+from actors.backends.ray_gateway.worker.python_environment import (
+    NO_UV,
+    environment_of,
+    lacks_msgspec,
+)
+from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULT_FILES, RESULTS
+from actors.core.supervisor.machine_variables import machine_variables
 from actors.folders.removing import remove_tree
+from actors.folders.uv_program import find_uv
 from actors.limits import PYTHON_INSTALL_S
 
-_INHERITED: Final = ("PATH", "HOME", "LANG", "TZ", "LD_LIBRARY_PATH")
 _PYTHON_JOB: Final = "actors.backends.ray_gateway.worker.python_job"
 _OUTPUT_CHECK_S: Final = 1.0
 _STDERR: Final = 2
@@ -68,7 +75,8 @@ class Attempt:
         self._output = home / "output"
         self._work = Path(launch["cwd"] or home / "work")
         self._environment = {
-            **{name: os.environ[name] for name in _INHERITED if name in os.environ},
+            **base_environment(os.environ),
+            **machine_variables(os.environ),
             **threads,
             **launch["environment"],
             **devices,
@@ -106,6 +114,9 @@ class Attempt:
                 (self._home / "input.json").write_bytes(given)
             if self._launch["files"]:
                 await unpack_files(self._channel, self._home / "work")
+            with suppress(FileNotFoundError):  # the artifacts must not include a call's arguments
+                moved = (self._home / "work" / ARGUMENT_FILES).rename(self._home / ARGUMENT_FILES)
+                self._environment[ARGUMENTS] = str(moved)
         except Broken:
             raise
         except (OSError, tarfile.TarError) as error:
@@ -151,7 +162,7 @@ class Attempt:
             limits.cancel()
         end = self._end_of(process)
         output_bytes = await self._send_output()
-        self._report_end(end | {"artifacts_error": await self._send_artifacts()}, output_bytes)
+        self._report_end(end | {"artifacts_error": await self._send_artifacts(end)}, output_bytes)
 
     def _report_end(self, end: Message, output_bytes: int = 0) -> None:
         self._channel.post("ended", end=end, output_bytes=output_bytes)
@@ -181,7 +192,8 @@ class Attempt:
     async def _python(self, wanted: Python) -> list[str]:
         """Return the command of a Python job, once its environment is installed."""
         try:
-            (self._home / "job.json").write_text(json.dumps([wanted, self._launch["secrets"]]))
+            job = [wanted, self._launch["secrets"], str(own_packages.folder())]
+            (self._home / "job.json").write_text(json.dumps(job))
             environment = environment_of(wanted, self._environment)
             is_ready = environment is None or environment.use()
             if environment is not None:
@@ -190,13 +202,19 @@ class Attempt:
             why = f"the job's environment can't be created on the Ray worker: {error}"
             raise _CannotStart(why, "install") from None
         if environment is not None and not is_ready:
+            if not find_uv():
+                raise _CannotStart(NO_UV, "install")
             await self._install(environment.installer, environment.variables)
+        if lacks_msgspec(wanted, self._environment):
+            installer = python_command(sys.executable, own_packages.__name__)
+            await self._install(installer, os.environ | installer_variables(self._environment))
+        self._environment["JOBD_IN_POOL"] = "1"
+        if self._launch.get("has_result_files"):
+            self._environment[RESULTS] = str(self._home / RESULT_FILES)
         interpreter = f"{environment.path}/bin/python" if environment else sys.executable
         return [*python_command(interpreter, _PYTHON_JOB), str(self._home / "job.json")]
 
     async def _install(self, installer: list[str], variables: dict[str, str]) -> None:
-        if not has_uv():
-            raise _CannotStart(NO_UV, "install")
         process = self._spawn(installer, variables, os.devnull)
         deadline = asyncio.get_running_loop().call_later(PYTHON_INSTALL_S, process.stop, 0)
         try:
@@ -268,13 +286,15 @@ class Attempt:
                 await self._channel.send("output", piece)
         return size
 
-    async def _send_artifacts(self) -> str:
+    async def _send_artifacts(self, end: Message) -> str:
         """Return why the artifacts can't be collected, or an empty text."""
-        if not self._launch["artifacts"]:
-            return ""
         top = self._work.resolve() if self._launch["cwd"] else self._work
+        wanted = {top: self._launch["artifacts"]} if self._launch["artifacts"] else {}
+        if (end["reason"], end.get("code")) == ("exit", 0) and (self._home / RESULT_FILES).exists():
+            wanted[self._home] = [RESULT_FILES]
         try:
-            await pack_artifacts(self._channel, top, self._launch["artifacts"])
+            if wanted:
+                await pack_artifacts(self._channel, wanted)
         except (OSError, tarfile.TarError, RecursionError) as error:
             return f"its artifacts can't be read on the Ray worker: {error}"
         return ""

@@ -7,10 +7,8 @@ environment in `~/.cache/jobd/environments`, which the same installer builds as 
 from __future__ import annotations
 
 import hashlib
-import importlib.util
 import os
 import platform
-import shutil
 import sys
 from collections.abc import Mapping
 from pathlib import Path
@@ -18,7 +16,9 @@ from typing import Final, NamedTuple
 
 from actors.backends.python import READY, installer_settings, installer_variables
 from actors.backends.ray_gateway.wire import Python
-from actors.backends.ray_gateway.worker import python_command
+from actors.backends.ray_gateway.worker import cache_folder, python_command
+from actors.backends.ray_gateway.worker.own_packages import has_msgspec
+from actors.core.python.variables import CONVERT
 
 NO_UV: Final = (
     "the Ray worker needs uv to install a job's dependencies; run `pip install uv` on the workers, "
@@ -44,7 +44,7 @@ class Environment(NamedTuple):
 
 def environment_of(wanted: Python, job_variables: Mapping[str, str]) -> Environment | None:
     """Return the environment that a job needs, or None if Ray's interpreter will do."""
-    is_own = not wanted["versions"] or _is_own_version(wanted["versions"])
+    is_own = _is_own_version(wanted["versions"])
     if is_own and not wanted["dependencies"]:
         return None
     python = sys.executable if is_own else wanted["versions"]
@@ -52,17 +52,21 @@ def environment_of(wanted: Python, job_variables: Mapping[str, str]) -> Environm
     variables = installer_variables({**os.environ, **job_variables})
     settings = installer_settings(variables)
     digest = hashlib.sha256(repr((sys.version, python, packages, settings)).encode()).hexdigest()
-    path = Path.home() / ".cache/jobd/environments" / digest[:32]
+    path = cache_folder("environments") / digest[:32]
     installer = python_command(sys.executable, "actors.backends.python.install")
     return Environment(path, [*installer, str(path), python, *packages], variables)
 
 
-def has_uv() -> bool:
-    """Return whether the installer will find uv."""
-    return importlib.util.find_spec("uv") is not None or shutil.which("uv") is not None
+def lacks_msgspec(wanted: Python, job_variables: Mapping[str, str]) -> bool:
+    """Return whether a job needs msgspec, and neither has it nor gets it with its environment."""
+    is_listed = any(each.startswith("msgspec") for each in wanted["dependencies"])
+    is_needed = CONVERT in job_variables and _is_own_version(wanted["versions"])
+    return is_needed and not is_listed and not has_msgspec()
 
 
 def _is_own_version(versions: str) -> bool:
+    if not versions:
+        return True
     from packaging.specifiers import SpecifierSet  # Ray depends on it
 
     return SpecifierSet(versions).contains(platform.python_version().rstrip("+"), prereleases=True)

@@ -12,5 +12,6 @@ from actors.backends.python.running import run
 if __name__ == "__main__":
     hold_environment()
     with open(sys.argv[1], "rb") as _file:  # noqa: PTH123 - pathlib is slow to import
-        _job, _secrets = json.load(_file)
+        _job, _secrets, _packages = json.load(_file)
+    sys.path.append(_packages)  # the worker's own packages come first
     run(JobModule(_job["module"], _job["code"]), (_job["function"], _job["args"], _secrets))

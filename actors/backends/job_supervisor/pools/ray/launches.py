@@ -15,7 +15,7 @@ from actors.backends.job_supervisor.work_files import archive_of, entries_of
 from actors.backends.ray_gateway import wire
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
-from actors.core.supervisor.supervisor_protocol import Launch, Work
+from actors.core.supervisor.supervisor_protocol import InPool, Launch, Work
 from actors.limits import LOG_ATTEMPT_BYTES, OUTPUT_BYTES
 
 _WORK: Final = f"{CONTAINER_WORK}/"
@@ -25,6 +25,7 @@ def launch_for_gateway(key: str, launch: Launch) -> wire.Launch:
     """Return what the attempt's task is to run. Raises OSError if its files can't be listed."""
     rlimits = {"NOFILE": launch.nofile, "FSIZE": launch.fsize_bytes, "NPROC": launch.nproc}
     entries = _entries(launch.work) if launch.work is not None else []
+    pool = launch.pool or InPool()
     secrets = launch.secrets.by_variable
     python = msgspec.structs.asdict(launch.python) if launch.python is not None else None
     return {
@@ -42,12 +43,13 @@ def launch_for_gateway(key: str, launch: Launch) -> wire.Launch:
         "timeout_s": launch.timeout_ms / 1000,
         "idle_timeout_s": launch.idle_timeout_ms / 1000,
         "cpus": launch.cpu_milli / 1000,
-        "gpus": launch.pool.gpus if launch.pool else 0,
+        "gpus": pool.gpus,
         "memory_bytes": launch.memory_bytes,
         "log_bytes": launch.log_bytes or LOG_ATTEMPT_BYTES,
         "output_bytes": launch.output_bytes or OUTPUT_BYTES,
         "files": hashlib.sha256(msgspec.msgpack.encode(entries)).hexdigest() if entries else "",
         "artifacts": list(launch.work.artifacts) if launch.work is not None else [],
+        "has_result_files": bool(pool.results),
     }
 
 

@@ -18,7 +18,7 @@ from typing import Any, BinaryIO, Final
 import msgspec
 
 from actors.backends.job_supervisor.complaints import complain
-from actors.backends.job_supervisor.incoming import CannotStoreError, incoming, incoming_artifacts
+from actors.backends.job_supervisor.incoming import CannotStoreError, incoming
 from actors.backends.job_supervisor.pools.copying import (
     BrokenCopyError,
     CopyError,
@@ -27,8 +27,10 @@ from actors.backends.job_supervisor.pools.copying import (
 )
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
 from actors.backends.job_supervisor.pools.ray.launches import files_of, launch_for_gateway
+from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.ray_gateway.wire import NOT_A_FILE, Channel, Message, Watchdog
-from actors.core.supervisor.supervisor_protocol import Work
+from actors.core.files.work_port import ARCHIVE
+from actors.core.supervisor.supervisor_protocol import InPool, Work
 from actors.errors import JobdError
 from actors.limits import OUTPUT_BYTES
 
@@ -151,16 +153,18 @@ class Link:
     async def _collect(self, handover: Handover, message: Message, inline: bytes) -> None:
         """Store an ended attempt's output and artifacts, and then report its end."""
         known = {name: message["end"][name] for name in End._fields if name in message["end"]}
-        end, work = End(**known), handover.launch.work
+        end, work, pool = End(**known), handover.launch.work, handover.launch.pool or InPool()
         try:
             await self._store_output(handover, message["output_bytes"], inline)
         except CopyError as error:
             if (end.reason, end.code) == ("exit", 0):
                 why = f"its output can't be stored on the node: {error}"
                 end = end._replace(reason="spawn", obstacle="output", detail=why)
-        if message["has_artifacts"] and work is not None:
+        if message["has_artifacts"] and (directory := work.directory if work else pool.results):
+            archive = partial(incoming, Path(directory, ARCHIVE), keeps_reserve=True)
             try:
-                await self._download(handover.key, "artifacts", partial(incoming_artifacts, work))
+                _on_node(Path(directory).mkdir, PASSABLE, parents=True, exist_ok=True)
+                await self._download(handover.key, "artifacts", archive)
             except CopyError as error:
                 why = f"its artifacts can't be stored on the node: {error}"
                 end = end._replace(artifacts_error=why)

@@ -1,82 +1,62 @@
-"""Pack the code that runs on a Ray cluster, together with the identity of a new gateway."""
+"""Pack JobD and its client's packages for a Ray cluster, with the identity of a new gateway."""
 
 from __future__ import annotations
 
 import hashlib
 import importlib.metadata
 import io
+import os
 import zipfile
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from functools import cache
-from typing import Final
+from pathlib import Path
 
-from actors.backends.ray_gateway import ROOT
+from actors.backends.python.install import CLIENT_PACKAGES
+from actors.backends.ray_gateway import PACKAGES, ROOT
 
-# The gateway, the runner of Python jobs, `@jobd.job`, and all that they import.
-_SOURCES: Final = (
-    "actors/__init__.py",
-    "actors/errors.py",
-    "actors/limits.py",
-    "actors/moved_modules.py",
-    "actors/backends/__init__.py",
-    "actors/backends/fork_server/__init__.py",
-    "actors/backends/fork_server/failure.py",
-    "actors/backends/fork_server/note.py",
-    "actors/backends/python/*.py",
-    "actors/backends/ray_gateway/**/*.py",
-    "actors/backends/syncfs.py",
-    "actors/core/__init__.py",
-    "actors/core/files/__init__.py",
-    "actors/core/files/patterns.py",
-    "actors/core/python/*.py",
-    "actors/core/security/__init__.py",
-    "actors/core/security/redact.py",
-    "actors/core/security/secret_forms.py",
-    "actors/core/spec/quantity.py",  # without its `__init__.py`, which needs msgspec
-    "actors/core/text/__init__.py",
-    "actors/core/text/terminal.py",
-    "actors/folders/__init__.py",
-    "actors/folders/removing.py",
-    "actors/folders/system_authorities.py",
-    "actors/folders/uv_program.py",
-    "actors/moved_modules.py",
-    "actors/values/*.py",
-    "jobd/__init__.py",
-    "jobd/functions/__init__.py",
-    "jobd/functions/app.py",
-    "jobd/functions/app_keys.py",
-    "jobd/functions/failure.py",
-    "jobd/functions/function.py",
-    "jobd/functions/loaded.py",
-    "jobd/functions/pause.py",
-    "jobd/functions/server.py",
-    "jobd/functions/sleep.py",
-    "jobd/functions/spec_keys.py",
-    "jobd/functions/step.py",
-)
+
+def _own_files() -> Iterator[tuple[str, bytes]]:
+    version = importlib.metadata.version("jobd-cluster")
+    about = f"Name: jobd-cluster\nVersion: {version}\n"
+    yield f"jobd_cluster-{version}.dist-info/METADATA", about.encode()
+    for package in ("actors", "jobd"):
+        for folder, inner, names in os.walk(ROOT / package):
+            inner[:] = sorted(inner) if "__init__.py" in names else ()  # not the UI's sources
+            for path in (Path(folder, name) for name in sorted(names) if name.endswith(".py")):
+                yield path.relative_to(ROOT).as_posix(), path.read_bytes()
+
+
+def _client_files() -> Iterator[tuple[str, bytes]]:
+    for distribution in CLIENT_PACKAGES.values():
+        for path in importlib.metadata.files(distribution) or ():
+            if path.suffix != ".pyc" and ".." not in path.parts:
+                with suppress(FileNotFoundError):  # a slim image lacks tests and documents
+                    yield f"{PACKAGES}/{path}", path.read_binary()
 
 
 @cache
-def _code() -> Mapping[str, bytes]:
-    """Return the files by path. They are read once, because an upgrade may replace them."""
-    paths = sorted(path for pattern in _SOURCES for path in ROOT.glob(pattern))
-    version = importlib.metadata.version("jobd-cluster")
-    about = f"Name: jobd-cluster\nVersion: {version}\n"
-    return {
-        f"jobd_cluster-{version}.dist-info/METADATA": about.encode(),
-        **{path.relative_to(ROOT).as_posix(): path.read_bytes() for path in paths},
-    }
+def _code() -> tuple[str, bytes]:
+    """Return the release and its archive. They are read once, because an upgrade replaces files."""
+    digest, archive = hashlib.sha256(), io.BytesIO()
+    with zipfile.ZipFile(archive, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as files:
+        for name, data in _own_files():
+            digest.update(name.encode() + data)
+            files.writestr(name, data)
+        for name, data in _client_files():
+            files.writestr(name, data)
+    return digest.hexdigest()[:16], archive.getvalue()
 
 
 def release() -> str:
     """Return a digest of the code, by which a gateway of another release is recognised."""
-    return hashlib.sha256(repr(_code()).encode()).hexdigest()[:16]
+    return _code()[0]
 
 
 def packed(identity: Mapping[str, str]) -> bytes:
     """Return a zip archive of the code and of these further files."""
-    archive = io.BytesIO()
-    with zipfile.ZipFile(archive, "w", zipfile.ZIP_DEFLATED) as files:
-        for name, data in {**_code(), **{k: v.encode() for k, v in identity.items()}}.items():
-            files.writestr(name, data)
+    archive = io.BytesIO(_code()[1])
+    with zipfile.ZipFile(archive, "a") as files:
+        for name, text in identity.items():
+            files.writestr(name, text)
     return archive.getvalue()
