@@ -41,7 +41,8 @@ from jobd.cli.specs.documents import (
     noun_of,
     values_of,
 )
-from jobd.cli.specs.job_spec import ARGV, keys_of, make_spec, name_of, read_spec, spec_options
+from jobd.cli.specs.job_name import name_of
+from jobd.cli.specs.job_spec import ARGV, keys_of, make_spec, read_spec, spec_options
 from jobd.cli.specs.working_directory import settle, settle_document
 from jobd.client.endpoints import Ops
 from jobd.client.operation import mint_key

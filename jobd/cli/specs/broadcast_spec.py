@@ -15,10 +15,10 @@ from actors.limits import SPEC_BYTES
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import Document, values_of
+from jobd.cli.specs.job_name import name_of
 from jobd.cli.specs.job_spec import (
     env_file_option,
     environment_of,
-    name_of,
     pairs,
     read_input,
     read_spec,

@@ -11,7 +11,7 @@ import pytest
 from actors.core.spec import parse_job
 from jobd.cli.jobs.job_create import create, run
 from jobd.cli.specs.documents import Document
-from jobd.cli.specs.job_spec import name_of
+from jobd.cli.specs.job_name import name_of
 from jobd.cli.specs.overrides import overridden
 from tests.unit.cli.jobs import newest, spec_of
 
