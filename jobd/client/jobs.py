@@ -211,7 +211,7 @@ class JobVerbs(Verbs[C]):
 
             if spec is not None or not resume:
                 raise InvalidInput("`changes` needs `resume=True`, and no `spec`")
-            spec = with_changes((yield from inherited_spec(id_of(job))), changes)
+            spec = with_changes((yield from inherited_spec(id_of(job), changes)), changes)
         if spec is None:
             again = Ops.retry_job(id_of(job), resume=resume or None)
             accepted: Accepted = yield again.with_key(idempotency_key).into(Accepted)

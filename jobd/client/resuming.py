@@ -7,16 +7,18 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from actors.core.files.listing import read_page, read_root
 from actors.core.python.variables import INSTALLER_FILES, PROJECT, PROJECT_CHOICES
 from actors.errors import InvalidInput
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow
+from jobd.client.operation import body_of
 from jobd.client.spec_changes import changed
 from jobd.files.spec_values import read_spec_values
 
 
-def inherited_spec(job_id: str) -> Flow[dict[str, Any]]:
-    """Return the spec from which a resume of a job starts."""
+def inherited_spec(job_id: str, keys: Mapping[str, Any]) -> Flow[dict[str, Any]]:
+    """Return the spec from which a resume of a job starts, for `with_changes` with these keys."""
     try:
         reply = yield Ops.get_job_source(job_id, resume=True)
     except InvalidInput:
@@ -24,7 +26,21 @@ def inherited_spec(job_id: str) -> Flow[dict[str, Any]]:
             "the node is too old to resume a job with changes",
             remedy="Upgrade it, or give the whole spec.",
         ) from None
-    return dict(read_spec_values(reply["source"].encode()))
+    spec = dict(read_spec_values(reply["source"].encode()))
+    paths = {Path(each) for each in keys.get("files") or () if isinstance(each, str | os.PathLike)}
+    for entry in spec.get("files", ()):
+        if (source := Path(entry.get("source", ""))) in paths and source.is_file():
+            entry["name"] = yield from _name_in(entry["set"])
+    return spec
+
+
+def _name_in(digest: str) -> Flow[str]:
+    """Return the name of a set's only file. Its spec no longer shows whether it was renamed."""
+    root = read_root(digest, (yield Ops.get_listing_chunk(digest, digest).reading(body_of)))
+    if root.summary.files != 1:
+        return ""
+    page = yield Ops.get_listing_chunk(digest, root.pages[0][0]).reading(body_of)
+    return read_page(page)[0].path
 
 
 def with_changes(old: dict[str, Any], keys: Mapping[str, Any]) -> dict[str, Any]:

@@ -115,6 +115,7 @@ def _sent_again(files: list[Any], path: Any) -> list[Any]:
     """Return `files` with a local path instead of each set that was sent from that path.
 
     Later entries win, so the path moves behind sets that have older copies of the same files.
+    The entry of a single file may have its `name` in the job (`resuming.py`).
     """
     if not isinstance(path, str | os.PathLike):
         return files
@@ -122,7 +123,8 @@ def _sent_again(files: list[Any], path: Any) -> list[Any]:
     local, fresh = PurePath(path), None
     for entry in files:
         if _is_sent(entry) and PurePath(entry["source"]) == local:
-            fresh = {"source": os.fspath(path), "target": f"{entry.get('target', '.')}/"}
+            target = f"{entry.get('target', '.')}/{entry.get('name', '')}"
+            fresh = {"source": os.fspath(path), "target": target}
             result.append(fresh)
         elif fresh and _is_sent(entry) and _overlaps(entry, local):
             result.insert(result.index(fresh), entry)

@@ -25,7 +25,8 @@ def resumed_spec(
     options: dict[str, Any],
 ) -> dict[str, Any]:
     """Return the spec that resumes a job. `type_` is None without -t. Raises Failure."""
-    old, keys = client.run(inherited_spec(job_id)), keys_of(options)
+    keys = keys_of(options)
+    old = client.run(inherited_spec(job_id, keys))
     image, command = options["image"], (*words, *(argv or ()))
     type_ = "container" if image else options["type_"] or old["type"]
     script = None
@@ -54,10 +55,10 @@ def artifact_paths(spec: dict[str, Any]) -> list[str]:
 
 
 def _sent_script(old: dict[str, Any], options: dict[str, Any]) -> Path | None:
-    """Return a Python job's script, whose text is in its spec, if a flag sends it again."""
-    if "code" not in old or "module" not in old:
+    """Return a Python job's script, which travels apart from its files, if a flag sends it again."""
+    module = Path(old.get("module", ""))
+    if "code" not in old and str(module.absolute()) not in sent_paths(old):
         return None
-    module = Path(old["module"])
     places = [module] if any(module.is_relative_to(path) for path in options["send"]) else []
     if options["project"]:
         places += [code_folder(Path(options["project"])) / module, module]

@@ -59,9 +59,18 @@ def test_an_older_copy_of_a_file_never_hides_an_edit(run):
     assert [each["source"] for each in spec["files"]] == ["t.py", "."]
 
 
-def test_a_path_keeps_its_target(run):
-    run("--resumable --set 'files=[{source: t.py, target: src/}]' ls")
-    assert [each["target"] for each in run("--resume ls --send t.py")[0]["files"]] == ["src"]
+@pytest.mark.parametrize(("source", "target"), [("t.py", "src/main.py"), (".", "src")])
+def test_a_path_keeps_its_target(run, source, target):
+    run(first := f"--resumable --set 'files=[{{source: {source}, target: {target}}}]' ls")
+    Path("t.py").write_text("edited")
+    assert run(f"--resume ls --send {source}")[0] == run(first)[0]
+
+
+def test_a_script_that_is_too_large_for_a_spec_is_sent_again(run):
+    Path("t.py").write_text("#" * 60_000)
+    run(first := "--resumable --send . -t python t.py")
+    Path("t.py").write_text("#" * 60_001)
+    assert run("--resume t.py --send .")[0]["files"][-1] == run(first)[0]["files"][-1]
 
 
 def test_a_resume_has_the_last_timeout(served, jobctl, run):
