@@ -172,7 +172,7 @@ def create(
         spec = _spec_of(name, words, ctx.meta[ARGV], request, options)
     else:
         spec = _spec_in(request.file, name, request, options)
-    if ended := _start(session, request, spec, options["get"], is_run=False):
+    if ended := _start(session, request, spec, options, is_run=False):
         exit_as(ended, was_followed=request.streams)
 
 
@@ -210,7 +210,7 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
         spec = _spec_to_run(name, words, argv, request, options)
     else:
         spec = _spec_in(request.file, name, request, options)
-    if ended := _start(session, request, spec, options["get"], is_run=True):
+    if ended := _start(session, request, spec, options, is_run=True):
         try:
             exit_as(ended, was_followed=request.streams)
         finally:
@@ -250,7 +250,7 @@ def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:
 
 
 def _start(
-    session: Session, request: _Request, spec: _Spec, get: Sequence[str], *, is_run: bool
+    session: Session, request: _Request, spec: _Spec, options: dict[str, Any], *, is_run: bool
 ) -> dict[str, Any] | None:
     """Submit a spec. Return the finished job, if jobctl stays with it."""
     if request.sweeps:
@@ -259,7 +259,7 @@ def _start(
         spec = _refreshing(spec) if request.no_cache else spec
         submit_sweep(session, spec, request.sweeps, request.idempotency_key, request.form)
         return None
-    before = before_get(get if request.stays else ())
+    before = before_get(options["get"] if request.stays else ())
     with ExitStack() as stack:
         if is_run or request.stays:
             outlive_output()
@@ -291,7 +291,7 @@ def _start(
             stack.enter_context(cancelling_on_interrupt(client, job_id))
         stack.enter_context(forwarding_to(client, job_id, listeners))
         ended = _see_end(client, job_id, request)
-    get_after_end(client, ended, before)
+    get_after_end(client, ended, before, options["send"])
     if request.form != "table" and not request.streams:
         print_one(request.form, ended, name=f"job/{job_id}")
     return ended

@@ -171,7 +171,9 @@ def before_get(paths: Sequence[str]) -> Before | None:
     return Before(Path(), paths)
 
 
-def get_after_end(client: Client, job: dict[str, Any], before: Before | None) -> None:
+def get_after_end(
+    client: Client, job: dict[str, Any], before: Before | None, sent: Sequence[str]
+) -> None:
     """Download what `--get` names from a job that has finished. Raises Failure.
 
     If the job failed, a failure of the download is only reported, so the job's exit code is kept.
@@ -179,7 +181,7 @@ def get_after_end(client: Client, job: dict[str, Any], before: Before | None) ->
     if not job["started_at"] and job["reason"] != "cached":
         return
     is_unmatched = before is not None and not _get(client, job, before)
-    mention_leftovers(client, job["id"], is_unmatched=is_unmatched)
+    mention_leftovers(client, job["id"], sent, is_unmatched=is_unmatched)
 
 
 def _get(client: Client, job: dict[str, Any], before: Before) -> bool:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import os
 import shlex
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -11,19 +11,21 @@ from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import note, warn
 from jobd.client.endpoints import Ops
-from jobd.client.spec_changes import sent_paths
 from jobd.files.sizes import files_text
 
 
-def mention_leftovers(client: Client, job_id: str, *, is_unmatched: bool) -> None:
+def mention_leftovers(
+    client: Client, job_id: str, sent: Sequence[str], *, is_unmatched: bool
+) -> None:
     """Describe the files, the folder and the checkpoint of a job that has just finished."""
     with suppress(JobdError):  # the job's exit code matters more
-        note_left_files(job := client.call(Ops.get_job(job_id)))
+        if (job := client.call(Ops.get_job(job_id))).get("warning"):
+            warn(job["warning"])
+        note_left_files(job)
         if (is_unmatched or job["state"] == "failed") and not job.get("left_files"):
             mention_folder(client, job_id)
         if job["state"] != "succeeded" and job.get("checkpoints"):
-            here = dict.fromkeys(filter(os.path.exists, sent_paths(job["spec"])))
-            flags = "".join(f" --send {shlex.quote(path)}" for path in here)
+            flags = "".join(f" --send {shlex.quote(path)}" for path in sent)
             note(f"jobctl: to continue from the checkpoint: jobctl run --resume {job_id}{flags}")
 
 

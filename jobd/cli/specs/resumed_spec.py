@@ -55,7 +55,7 @@ def artifact_paths(spec: dict[str, Any]) -> list[str]:
 
 
 def _sent_script(old: dict[str, Any], options: dict[str, Any]) -> Path | None:
-    """Return a Python job's script, which travels apart from its files, if a flag sends it again."""
+    """Return a Python job's script, which travels apart from its files, if a flag sends it."""
     module = Path(old.get("module", ""))
     if "code" not in old and str(module.absolute()) not in sent_paths(old):
         return None

@@ -1,4 +1,4 @@
-// The files that only a job's node has, and the warnings about its files.
+// The files that only a job's node has, and the warnings about its files and checkpoint.
 
 import { Snippet, Time } from "@/components/text";
 import { asJobctl } from "@/lib/command";
@@ -29,10 +29,11 @@ function Place({ job, left }: { job: JobDetail; left: LeftFilesView }) {
 
 export function LeftFiles({ job }: { job: JobDetail }) {
   const { left_files = [], file_warnings = [] } = job;
-  if (left_files.length + file_warnings.length === 0) return null;
+  const warnings = job.warning ? [job.warning, ...file_warnings] : file_warnings;
+  if (left_files.length + warnings.length === 0) return null;
   return (
     <div className="stack">
-      {file_warnings.map((warning) => (
+      {warnings.map((warning) => (
         <div key={warning} className="notice ask">
           <p>Warning: {warning}</p>
         </div>
