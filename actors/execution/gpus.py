@@ -13,9 +13,9 @@ import msgspec
 
 from actors import addresses
 from actors.core.cluster.gpu_pause import paused
-from actors.core.gpu.cards import Cards
+from actors.core.gpu.cards import Cards, in_doubt
 from actors.core.gpu.load import GpuLoad, gpu_load
-from actors.core.gpu.measurement import GpuProbe, Measured, Unmeasured
+from actors.core.gpu.measurement import SLEEP_S, GpuProbe, Measured, Unmeasured
 from actors.core.gpu.meter import GpuMeter
 from actors.core.gpu.owner import Running
 from actors.core.job.local_stops import LocalStops
@@ -84,12 +84,28 @@ class Gpus(LoopActor):
         self._has_ended = has_ended
         self._told: dict[str, str] = {}  # the last event of each, empty: not taken
         self._announced: tuple[Card, ...] = ()
+        self._measured_offset_s: float | None = None
         self.meter = GpuMeter()
 
     @property
     def cards(self) -> tuple[Card, ...]:
         """The cards, as they were measured last; none where there is no GPU."""
-        if not (present := self._cards.present):
+        present = self._cards.present
+        if present and self._has_slept:  # CUDA may be broken now, and overdue jobs start at once
+            present = tuple([in_doubt(card, "the machine has just woken up") for card in present])
+        return self._with_pause(present)
+
+    @property
+    def _clock_offset_s(self) -> float:
+        return self.clock.now_ms() / 1000 - self.clock.monotonic_s()
+
+    @property
+    def _has_slept(self) -> bool:
+        before_s = self._measured_offset_s
+        return before_s is not None and self._clock_offset_s - before_s > SLEEP_S
+
+    def _with_pause(self, present: tuple[Card, ...]) -> tuple[Card, ...]:
+        if not present:
             return ()
         until_ms = self._local_stops().pause_end_ms(self._view, self._node, self.clock.now_ms())
         return tuple([paused(card, until_ms) for card in present])
@@ -107,7 +123,9 @@ class Gpus(LoopActor):
     @handles(Measured)
     def measured(self, message: Measured, context: Context) -> Effects:
         """Take a measurement."""
-        running = self._running()
+        if self._has_slept:
+            self._announced = ()
+        running, self._measured_offset_s = self._running(), self._clock_offset_s
         self.meter.read(message.cards, running)
         self._cards.measured(message, running, self.clock.now_ms())
         return self._changed()
@@ -115,6 +133,7 @@ class Gpus(LoopActor):
     @handles(Unmeasured)
     def unmeasured(self, message: Unmeasured, context: Context) -> Effects:
         """Note that nobody can say how they are."""
+        self._measured_offset_s = None
         self.meter.read((), {})
         self._cards.unmeasured(message.reason, self.clock.now_ms())
         return self._changed()
@@ -136,7 +155,7 @@ class Gpus(LoopActor):
         return found
 
     def _changed(self) -> Iterator[Effect]:
-        cards = self.cards
+        cards = self._with_pause(self._cards.present)
         if cards != self._announced:
             self._announced = cards
             yield Tell(addresses.SCHEDULER, CardsChanged())

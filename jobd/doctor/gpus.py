@@ -15,7 +15,7 @@ from actors.core.gpu.measurement import Measured, Unmeasured
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import Subject, ok, problem, warning
 
-_MEASURE_S: Final = 20.0
+_MEASURE_S: Final = 30.0
 _NVIDIA: Final = "0x10de"  # the PCI vendor
 _DISPLAY: Final = "0x03"  # the PCI class
 _REPAIR: Final = "Restart the machine. If `nvidia-smi` then fails too, reinstall the NVIDIA driver."
@@ -36,7 +36,11 @@ def gpus(subject: Subject) -> Iterator[Finding]:
         return
     for card in measured.cards:
         size = f"{card.memory_bytes / 2**30:.0f} GiB"
-        yield ok("gpu", f"{card.name} with {size}, driver {measured.driver}")
+        found = f"{card.name} with {size}, driver {measured.driver}"
+        if cuda := measured.cuda_problem:
+            yield problem("gpu", f"{found}: {cuda.text}", f"To repair it, {cuda.remedy}.")
+        else:
+            yield ok("gpu", found)
     silent = measured.lost | measured.unread
     for name, cause in silent.items():
         yield problem("gpu", f"{name} is not responding: {cause}", _REPAIR)

@@ -15,6 +15,7 @@ import msgspec
 import pynvml
 
 from actors.backends.ending import end_with
+from actors.backends.gpu.cuda import CudaCheck
 from actors.backends.gpu.driver import Driver
 from actors.backends.gpu.host import Host
 from actors.backends.gpu.recording import record
@@ -55,10 +56,12 @@ def _record(seconds: int) -> None:
 
 
 def _measure() -> None:
-    driver = Driver(Host())
+    driver, cuda = Driver(Host()), CudaCheck()
     until = float("inf")
     while time.monotonic() < until:
         measured = driver.measure()
+        if measured.cards:
+            measured = msgspec.structs.replace(measured, cuda_problem=cuda.problem())
         _say(measured)
         if not measured.lost and not measured.unread:
             until = float("inf")

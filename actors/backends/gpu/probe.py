@@ -145,7 +145,7 @@ class Probe:
             {uuid: why for uuid, why in absent.items() if self._owned.get(uuid, True)}
             for absent in (measured.lost, measured.unread)
         )
-        return Measured(measured.driver, cards, lost, unread)
+        return msgspec.structs.replace(measured, cards=cards, lost=lost, unread=unread)
 
     def _owns(self, uuid: str) -> bool:
         """Take a card unless another node has it: the kernel gives a name to one process."""

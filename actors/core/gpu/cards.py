@@ -4,6 +4,7 @@ Rules:
 D1  A GPU is lost if the driver says so, or if the driver hasn't listed it for `_MISSING_MS`. Any
     other failure to read it only cordons the GPU, so its jobs continue.
 D2  A missing GPU is forgotten once a new GPU has taken its index and no attempt holds it.
+D3  All GPUs are cordoned while CUDA can't start, because many programs would silently use the CPU.
 """
 
 from __future__ import annotations
@@ -76,9 +77,7 @@ class Cards:
         measured = replace(
             measured, lost=_by_uuid(measured.lost, before), unread=_by_uuid(measured.unread, before)
         )
-        found = {
-            each.uuid: self._card(each, measured.driver, running, now_ms) for each in measured.cards
-        }
+        found = {each.uuid: self._card(each, measured, running, now_ms) for each in measured.cards}
         new_indexes = {card.index for card in found.values() if card.uuid not in before}
         held = {grant.uuid for each in running.values() for grant in each.grants}
         for uuid in {*before, *measured.lost, *measured.unread} - found.keys():
@@ -95,7 +94,7 @@ class Cards:
     def unmeasured(self, reason: str, now_ms: int) -> None:
         """Have nothing start on any card while nobody can say how it is."""
         for uuid, known in self._present.items():
-            self._present[uuid] = _dated(_in_doubt(known, reason), known, now_ms)
+            self._present[uuid] = _dated(in_doubt(known, reason), known, now_ms)
 
     def _follow(self, uuid: str) -> _Followed:
         if uuid not in self._followed:
@@ -107,19 +106,19 @@ class Cards:
         followed, reason = self._follow(known.uuid), measured.lost.get(known.uuid)
         if known.uuid in measured.unread:
             followed.missing_since_ms = None
-            return _in_doubt(known, measured.unread[known.uuid])
+            return in_doubt(known, measured.unread[known.uuid])
         if reason is None:
             if known.mig or not known.name:  # instances are made anew; a placeholder gets its id
                 return None
             if followed.missing_since_ms is None:
                 followed.missing_since_ms = now_ms
             if now_ms - followed.missing_since_ms < _MISSING_MS:
-                return _in_doubt(known, _MISSING)
+                return in_doubt(known, _MISSING)
         followed.health.was_away()
         return replace(known, state="lost", reason=reason or _MISSING, verdict="")
 
     def _card(
-        self, reading: Reading, driver: str, running: Mapping[int, Running], now_ms: int
+        self, reading: Reading, measured: Measured, running: Mapping[int, Running], now_ms: int
     ) -> Card:
         followed = self._follow(reading.uuid)
         followed.missing_since_ms, followed.is_replaced = None, False
@@ -127,7 +126,7 @@ class Cards:
         shares = followed.memory.read(reading, granted, now_ms)
         claim = followed.owner.look(reading, shares, running, now_ms)
         kept = followed.keeps(shares, now_ms)
-        trouble = followed.health.look(reading, now_ms)
+        trouble = followed.health.look(reading, now_ms) or ": ".join(measured.cuda_problem or ())
         state: CardState = "ok"
         if trouble and not claim.evicts:
             state, reason = "cordoned", trouble
@@ -146,7 +145,7 @@ class Cards:
             unreturned_bytes=shares.unreturned_bytes,
             over_bytes=shares.over_bytes,
             compute=reading.compute,
-            driver=driver,
+            driver=measured.driver,
             mig=reading.mig,
             state=state,
             reason=reason,
@@ -179,7 +178,8 @@ def _by_uuid(reasons: Mapping[str, str], known: Mapping[str, Card]) -> dict[str,
     return found
 
 
-def _in_doubt(card: Card, reason: str) -> Card:
+def in_doubt(card: Card, reason: str) -> Card:
+    """Return a GPU as it appears while it has no current measurement."""
     if card.state == "lost":
         return card
     text = f"its usage can't be measured: {reason}"

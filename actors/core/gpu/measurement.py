@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Protocol
+from typing import Final, NamedTuple, Protocol
 
 import msgspec
+
+SLEEP_S: Final = 2.0  # the machine has slept if the time of day gains this much on the uptime
 
 
 class Process(msgspec.Struct, frozen=True, array_like=True):
@@ -43,6 +45,13 @@ class Reading(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     temperature_c: int | None = None
 
 
+class CudaProblem(NamedTuple):
+    """Why CUDA can't start on any of a node's cards."""
+
+    text: str
+    remedy: str
+
+
 class Measured(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """All cards of a node. `lost` and `unread` say why a card has no reading.
 
@@ -54,6 +63,7 @@ class Measured(msgspec.Struct, frozen=True, array_like=True, tag=True):
     cards: tuple[Reading, ...]
     lost: dict[str, str] = {}
     unread: dict[str, str] = {}
+    cuda_problem: CudaProblem | None = None
 
 
 def unnamed(index: int) -> str:

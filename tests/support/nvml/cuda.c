@@ -2,16 +2,36 @@
  *
  * A process that has filled its allocation takes the name `cuda-BYTES`, which a test can see even
  * if the process runs in a container.
+ *
+ * The line `cuInit N` in the state of `driver.c` makes that call return N, hang (-1) or crash (-2).
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/prctl.h>
+#include <unistd.h>
 
-enum { SUCCESS = 0, INVALID_VALUE = 1, NOT_INITIALIZED = 3, INVALID_CONTEXT = 201 };
+enum { SUCCESS = 0, INVALID_VALUE = 1, NOT_INITIALIZED = 3, NO_DEVICE = 100, INVALID_CONTEXT = 201 };
 static const unsigned long long ADDRESS = 0x7f1200000000;
 static int initialized, primary, *current;
 static size_t allocated;
 
-int cuInit(unsigned flags) { return (initialized = !flags) ? SUCCESS : INVALID_VALUE; }
+static int wanted_error(void) {
+    int error = SUCCESS;
+    char line[256], *path = getenv("NVML_STATE");
+    FILE *state = path ? fopen(path, "r") : NULL;
+    while (state && fgets(line, sizeof line, state)) sscanf(line, "cuInit %d", &error);
+    if (state) fclose(state);
+    return error;
+}
+
+int cuInit(unsigned flags) {
+    const char *visible = getenv("CUDA_VISIBLE_DEVICES");
+    int error = visible && !*visible ? NO_DEVICE : wanted_error();
+    if (error == -1) pause();
+    if (error == -2) _exit(139);
+    if (error) return error;
+    return (initialized = !flags) ? SUCCESS : INVALID_VALUE;
+}
 
 int cuDeviceGet(int *device, int ordinal) {
     *device = ordinal;

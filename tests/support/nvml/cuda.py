@@ -17,12 +17,17 @@ _FILES_OF_PYTHON = """import ctypes, sys
 print(*(getattr(module, "__file__", "") for module in sys.modules.values()))"""
 
 
+def install_cuda(machine: Machine) -> Path:
+    """Put the library beside the machine's driver, and return it."""
+    library, source = machine.library.with_name("libcuda.so.1"), Path(__file__).with_suffix(".c")
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+    return library
+
+
 @contextmanager
 def with_cuda(machine: Machine) -> Iterator[Path]:
     """Yield the library. Meanwhile, the machine's only card shows the allocations made with it."""
-    library, done = machine.library.with_name("libcuda.so.1"), threading.Event()
-    source = Path(__file__).with_suffix(".c")
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+    library, done = install_cuda(machine), threading.Event()
 
     def follow() -> None:
         while not done.wait(0.2):

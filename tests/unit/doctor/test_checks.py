@@ -29,6 +29,7 @@ from jobd.doctor.variables import variables
 from jobd.node.wiring.containers import ContainerClient
 from tests.docs.pages import ROOT
 from tests.integration.gpu.conftest import machine  # noqa: F401 - a fixture
+from tests.support.nvml.cuda import install_cuda
 from tests.support.nvml.machine import RTX_4090
 from tests.unit.ordinary_user import without_root
 
@@ -288,6 +289,10 @@ def test_the_driver_is_asked_for_its_gpus(subject, machine):  # noqa: F811
     with_driver = subject(environment=machine.environment)
     machine.set(RTX_4090)
     assert "ok: NVIDIA GeForce RTX 4090 with 24 GiB" in only(gpus.gpus(with_driver))
+    install_cuda(machine)
+    machine.set(RTX_4090, cuInit=999)
+    found = only(gpus.gpus(with_driver))
+    assert found.startswith("problem: ") and "modprobe nvidia_uvm" in found
     machine.set(RTX_4090 | {"fail": 999})
     assert "problem: card 0 is not responding: Unknown Error" in only(gpus.gpus(with_driver))
     machine.set(driver="")
