@@ -20,6 +20,7 @@ Standing = Literal["running", "queued", "waiting", "held"]  # of an unfinished j
 
 TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 QUEUE_SCHEMA: Final = 7  # of the fields that change how a job waits
+FRESH_START_SCHEMA: Final = 8
 
 
 class Summary(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -44,6 +45,16 @@ class Reservation(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
     node: str
     gpus: tuple[GpuGrant, ...] = ()
+
+
+class FreshStart(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """An attempt that started without its job's latest checkpoint. Nodes are given by name."""
+
+    task: int
+    n: int
+    node: str
+    left: str  # the node with that checkpoint, or "" if it had been removed
+    has_older: bool  # an earlier attempt had run on `node`
 
 
 class Progress(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=True):
@@ -111,6 +122,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     commits: dict[str, str] | None = None  # like those of a run, if it is no step
     undone_n: int = 0  # a restore has undone attempts up to this number, so new attempts skip them
     stop_cause: EndCause = ""  # of its cancel
+    fresh_start: FreshStart | None = None  # the latest, of any task
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -7,6 +7,8 @@ A2  A1 applies only to jobs with the default `node_lost`. It never shortens a wa
 A3  A drain in mode `requeue` ends the wait. So does a restore, except for a worker.
 A4  An attempt in a pool is not given up while another node is about to adopt it. Nor is it requeued
     while no node could start it again: it is still running, and the holder may return.
+A5  A job with a checkpoint waits at least `checkpoint.wait`, even if another node could run it,
+    unless it is idempotent. A2 and A3 apply.
 
 A2 holds even if the spec spells the default out, because recording the difference would need a new
 field in almost every spec. Deciding the wait in the claim would keep the job from a node that joins
@@ -30,7 +32,7 @@ from actors.model import keys
 from actors.model.devices import NodeDevices
 from actors.model.gpu import Card
 from actors.model.job import Attempt
-from actors.model.node import NodeProfile
+from actors.model.node import NodeProfile, NodeRecord
 from actors.model.spec import JobSpec, NodeLost
 
 
@@ -102,19 +104,45 @@ def obstacles(view: View, node: str, spec: JobSpec) -> list[Reason] | None:
     return None if room is None else feasible(spec, room)
 
 
-def patience_ms(view: View, node: str) -> int:
-    """Return how long a node has asked the cluster to wait for it, unless that was ended (A3)."""
+def _awaited(view: View, node: str) -> NodeRecord | None:
+    """Return a node's record, unless the wait for that node was ended (A3)."""
     entry = view.get(keys.node(node))
     record = entry.noun if entry is not None else awaited_worker(view, node)
-    if record is None or record.profile is None or record.drain == "requeue":
+    return None if record is None or record.drain == "requeue" else record
+
+
+def patience_ms(view: View, node: str) -> int:
+    """Return how long a node has asked the cluster to wait for it, unless that was ended (A3)."""
+    record = _awaited(view, node)
+    return 0 if record is None or record.profile is None else record.profile.wait_ms
+
+
+def checkpoint_patience_ms(view: View, node: str, spec: JobSpec) -> int:
+    """Return how long a job waits for a lost node because its checkpoint is there (A5)."""
+    if spec.checkpoint is None or spec.server is not None or spec.idempotent:
         return 0
-    return record.profile.wait_ms
+    return spec.checkpoint.wait_ms if has_default_policy(spec) and _awaited(view, node) else 0
+
+
+def has_default_policy(spec: JobSpec) -> bool:
+    """Return whether a job has no `node_lost` of its own."""
+    return spec.node_lost == NodeLost.default(idempotent=spec.idempotent)
+
+
+def is_waited_for(view: View, node: str) -> bool:
+    """Return whether any of a node's attempts may wait beyond its `node_lost.wait` (A1, A5)."""
+    attempts = (key for key, entry in view.scan(keys.ATTEMPTS) if entry.noun.node == node)
+    specs = (view.get(keys.spec(keys.attempt_parts(key)[0])) for key in attempts)
+    return patience_ms(view, node) > 0 or any(
+        spec and checkpoint_patience_ms(view, node, spec.noun) for spec in specs
+    )
 
 
 def loss_wait_ms(view: View, node: str, spec: JobSpec) -> int:
-    """Return how long an attempt of a job waits for its lost node (A1, A2)."""
-    own_ms, away_ms = spec.node_lost.wait_ms, patience_ms(view, node)
-    if away_ms <= own_ms or spec.node_lost != NodeLost.default(idempotent=spec.idempotent):
+    """Return how long an attempt of a job waits for its lost node (A1, A2, A5)."""
+    own_ms = max(spec.node_lost.wait_ms, checkpoint_patience_ms(view, node, spec))
+    away_ms = patience_ms(view, node)
+    if away_ms <= own_ms or not has_default_policy(spec):
         return own_ms
     up = (keys.last(key) for key, entry in view.scan(keys.SESSIONS) if entry.noun.state == "up")
     return own_ms if any(obstacles(view, other, spec) == [] for other in up) else away_ms

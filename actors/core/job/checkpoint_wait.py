@@ -2,8 +2,9 @@
 
 Rules (`checkpoint.py` has the others):
 K1  A later attempt waits up to `checkpoint.wait` for the previous attempt's node, which has the
-    checkpoint. Then it starts afresh on any node. It doesn't wait for a lost node, because
-    `node_lost.wait` has covered that.
+    checkpoint, or until that node is removed. Then it starts on any node, and its claim leaves a
+    warning on the job. If that node was lost, the attempt has already waited (A5 in `absence.py`),
+    so the job waits again only if the node has returned.
 K4  A resumed job or task never starts afresh. It waits for its node without a limit, and fails if
     the directory is gone. If the node is removed, another node claims the job only to fail it.
 K6  A shutdown of the machine evicts the attempt, as a pause does. An attempt that is lost without
@@ -17,13 +18,17 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from actors.core.cluster.absence import checkpoint_patience_ms, has_default_policy
+from actors.core.cluster.node_names import name_of
 from actors.core.job.checkpoint import resumed_on
+from actors.core.job.displace import takes_jobs
 from actors.core.job.end_causes import cause_of
-from actors.core.job.work import waits_since_ms
+from actors.core.job.work import Work, waits_since_ms
+from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.job import TERMINAL, Job, Summary, Task
-from actors.model.spec import JobSpec, NodeLost
+from actors.model.job import FRESH_START_SCHEMA, TERMINAL, FreshStart, Job, Summary, Task
+from actors.model.spec import JobSpec
 
 _STARTING_MS: Final = 60_000  # a training script may need this long for its first step
 _UNSAVED_TOLD: Final = 3
@@ -46,18 +51,52 @@ def bound_to(view: View, job: Job, index: int, record: Job | Task, spec: JobSpec
         return None
     if node := required_node(view, job, index):
         return Bound(node, None)
-    if not record.last or cause_of(record.last[-1]) == "node_lost":
+    if not record.last or not is_member(view, node := record.last[-1].node):
         return None
+    since_ms, wait_ms = waits_since_ms(record, job), spec.checkpoint.wait_ms
+    if cause_of(record.last[-1]) == "node_lost":
+        session = view.get(keys.session(node))
+        if not (session and takes_jobs(view, node) and checkpoint_patience_ms(view, node, spec)):
+            return Bound(node, 0)
+        since_ms = max(since_ms, session.noun.since_ms)
     if record.displaced_by or record.state == "waiting":  # its wait hasn't begun
-        return Bound(record.last[-1].node, None)
-    return Bound(record.last[-1].node, waits_since_ms(record, job) + spec.checkpoint.wait_ms)
+        return Bound(node, None)
+    return Bound(node, since_ms + wait_ms)
 
 
 def survives_loss(spec: JobSpec, summary: Summary) -> bool:
     """Return whether a job is requeued after this attempt because it has a checkpoint (K6)."""
-    has_default = spec.node_lost == NodeLost.default(idempotent=spec.idempotent)
     is_restartable = spec.checkpoint is not None and spec.server is None
-    return is_restartable and has_default and cause_of(summary) in ("vanished", "isolation")
+    has_vanished = cause_of(summary) in ("vanished", "node_lost", "isolation")
+    return is_restartable and has_vanished and has_default_policy(spec)
+
+
+def fresh_start(view: View, work: Work, node: str, n: int) -> FreshStart | None:
+    """Return the warning to store if a node claims attempt `n` without its checkpoint (K1)."""
+    last = work.record.last
+    if work.spec.checkpoint is None or not last or last[-1].node == node:
+        return None
+    if resumed_on(view, work.job, work.task_index) or level_of(view) < FRESH_START_SCHEMA:
+        return None
+    left = name_of(view, last[-1].node) if is_member(view, last[-1].node) else ""
+    has_older = any(each.node == node for each in last)
+    return FreshStart(work.task_index, n, name_of(view, node), left, has_older)
+
+
+def checkpoint_warning(job: Job) -> str:
+    """Return the warnings about work that a job has had to repeat, or ""."""
+    return "; ".join(filter(None, (_fresh_start_warning(job), unsaved_warning(job))))
+
+
+def _fresh_start_warning(job: Job) -> str:
+    if (start := job.fresh_start) is None:
+        return ""
+    attempt = f"attempt {start.n}" + (f" of task {start.task}" if job.tasks > 1 else "")
+    source = "an older checkpoint" if start.has_older else "scratch"
+    why = "the node with the latest checkpoint had been removed"
+    if start.left:
+        why = f"node {start.left}, which had the latest checkpoint, wasn't available in time"
+    return f"{attempt} started from {source} on node {start.node}, because {why}"
 
 
 def unsaved_warning(record: Job | Task) -> str:

@@ -24,10 +24,13 @@ otherwise undo the other job's step.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from itertools import starmap
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from actors.core.job import permits
-from actors.core.job.checkpoint_wait import required_node
+from actors.core.job.checkpoint_wait import fresh_start, required_node
 from actors.core.job.due import as_pending
 from actors.core.job.finish import Ending
 from actors.core.job.states import move
@@ -38,7 +41,7 @@ from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.gpu import GpuGrant
-from actors.model.job import QUEUE_SCHEMA, Attempt
+from actors.model.job import QUEUE_SCHEMA, Attempt, Job
 from actors.model.spec import JobSpec
 
 
@@ -102,7 +105,11 @@ def claim(
     owned = tuple([key for key, permit in taken.items() if not permit.per_ms])
     can_set_timeout = can_set_timeout and level_of(view) >= QUEUE_SCHEMA
     held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port, can_set_timeout)
-    ops = [put(work.key, record), put(attempt, held)]
+    records = {work.key: record}
+    if fresh := fresh_start(view, work, node, n):
+        job = record if isinstance(record, Job) else work.job
+        records[keys.job(job_id)] = replace(job, fresh_start=fresh)
+    ops = [*starmap(put, records.items()), put(attempt, held)]
     checks += map(absent, taken)
     ops += [put(key, permit) for key, permit in taken.items()]
     events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)

@@ -14,7 +14,7 @@ import msgspec
 
 from actors import limits
 from actors.core import placement
-from actors.core.cluster.absence import obstacles, recorded_room
+from actors.core.cluster.absence import checkpoint_patience_ms, obstacles, recorded_room
 from actors.core.cluster.heartbeat import NOT_READY
 from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.pool_lease import is_adopted, node_of
@@ -401,6 +401,13 @@ def _lost(view: View, work: Work) -> Iterable[dict[str, Any]]:
                 text = (
                     f"node {name} is lost; the attempt continues in pool {entry.noun.pool}, and "
                     "waits for the next node that holds the pool"
+                )
+            elif (
+                0 < due_ms - session.noun.since_ms == checkpoint_patience_ms(view, node, work.spec)
+            ):
+                text = (
+                    f"node {name} is lost, and has the job's checkpoint; waiting for it to return "
+                    "until checkpoint.wait expires"
                 )
             elif due_ms > session.noun.since_ms + own.wait_ms:
                 text = (

@@ -13,7 +13,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from actors.core.job.checkpoint_wait import bound_to, is_member, placed_there
+from actors.core.job.checkpoint_wait import bound_to, placed_there
 from actors.core.job.files import Holders, holders_for
 from actors.core.job.permits import first_full, hash_of, is_full
 from actors.core.job.priority import URGENT, rank_of
@@ -41,6 +41,7 @@ from actors.model.spec import JobSpec
 
 _WINDOW: Final = 256  # entries looked at in one pass
 _ANYWHERE: Final = Holders()
+_Revisions = tuple[int, ...]
 
 
 class WaitingWork:
@@ -69,7 +70,7 @@ class WaitingWork:
         self._lending = lending
         self._unfetchable = Unfetchable()
         self._bound: dict[Key[Job | Task], int] = {}  # until when each waits for its checkpoint
-        self._pinned: dict[Key[Job | Task], str] = {}  # the node for which each waits indefinitely
+        self._saved_on: dict[Key[Job | Task], tuple[str, _Revisions]] = {}  # as that node was read
         self._children: dict[str, Pending] = {}  # those that may take a lent slot, the newest last
 
     def __len__(self) -> int:
@@ -107,7 +108,7 @@ class WaitingWork:
         self.blocked.discard(job_id, index)
         self.withdraw(job_id, index)
         self._bound.pop(key, None)
-        self._pinned.pop(key, None)
+        self._saved_on.pop(key, None)
         self._unfetchable.discard(job_id, index)
         self._children.pop(key, None)
         self.awaited.pop(key, None)
@@ -128,11 +129,11 @@ class WaitingWork:
             place_ms = self._now_ms()
         waits = Pending(*work_of(key), priority, place_ms, tie)
         bound = bound_to(self._view, job, waits.task_index, record, spec)
+        if bound is not None:
+            self._saved_on[key] = bound.node, self._revisions_of(bound.node)
         if bound is not None and bound.holds(now_ms := self._now_ms()):
             if bound.until_ms is not None:
                 self._bound[key] = bound.until_ms
-            else:
-                self._pinned[key] = bound.node
             spec = placed_there(spec, bound, now_ms)
         if job.is_awaited:
             self.awaited[key], spec = waits, without_slot(spec)
@@ -145,12 +146,20 @@ class WaitingWork:
             self._children[key] = waits
 
     def holders_changed(self) -> None:
-        """Queue the work whose files can be fetched again, or whose node has been removed."""
-        gone = {node for node in set(self._pinned.values()) if not is_member(self._view, node)}
-        for key in [key for key, node in self._pinned.items() if node in gone]:
+        """Update the work whose files can be fetched, or whose checkpoint's node has changed."""
+        stale = {
+            (node, read)
+            for node, read in set(self._saved_on.values())
+            if read != self._revisions_of(node)
+        }
+        for key in [key for key, seen in self._saved_on.items() if seen in stale]:
             self.update(key)
         for job_id, index in self._unfetchable.fetchable(self._view):
             self.update(record_of(self._view, job_id, index))
+
+    def _revisions_of(self, node: str) -> _Revisions:
+        entries = self._view.get(keys.session(node)), self._view.get(keys.node(node))
+        return tuple(entry.revision for entry in entries if entry is not None)
 
     def unbind(self) -> int | None:
         """Let work that has waited long enough for the node of its checkpoint start anywhere.

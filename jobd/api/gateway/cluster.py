@@ -9,7 +9,7 @@ import msgspec
 
 from actors.core import revocation
 from actors.core.cluster import adoption, joining, membership, node_state, node_tokens
-from actors.core.cluster.absence import patience_ms
+from actors.core.cluster.absence import is_waited_for
 from actors.core.cluster.peers import Peers
 from actors.core.files import references
 from actors.core.ownership.homes import home_key, ranks
@@ -212,7 +212,7 @@ class Cluster:
         holds_pool = any(lease.noun.node == node for _, lease in view.scan(keys.POOLS))
         if (
             is_away
-            and (holds_pool or patience_ms(view, node))
+            and (holds_pool or is_waited_for(view, node))
             and node_state.running_on(view, node)
         ):
             now_ms = self._clock.now_ms()

@@ -13,7 +13,7 @@ from actors.core.cluster.pool_lease import node_of
 from actors.core.history.past_job import PastJob
 from actors.core.job import whole
 from actors.core.job.checkpoint import resumed_by, saved
-from actors.core.job.checkpoint_wait import unsaved_warning
+from actors.core.job.checkpoint_wait import checkpoint_warning
 from actors.core.job.finish import adoption_note
 from actors.core.python.unset_fields import without_marks
 from actors.core.spec.job_types import JOB_TYPES
@@ -205,7 +205,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
         "cancel_requested": job.cancel_ms > 0,
         "held": job.is_held and not ended,
         "timeout": duration_text(job.timeout_ms) if job.timeout_ms else None,
-        "warning": unsaved_warning(job) or None,
+        "warning": checkpoint_warning(job) or None,
         "metrics": metric_views(job.metrics),
         "archived": isinstance(view, PastJob),
         "retry_of": job.retry_of,

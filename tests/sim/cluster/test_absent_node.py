@@ -4,7 +4,7 @@ import pytest
 
 from actors import addresses
 from actors.model.gpu import Card, GpuRequest
-from actors.model.spec import NodeLost
+from actors.model.spec import Checkpoint, NodeLost
 from tests.sim.cluster.home import PC, Home
 
 pytestmark = pytest.mark.slow
@@ -58,6 +58,19 @@ def test_the_attempt_is_given_up_when_the_wait_is_over_and_killed_when_the_pc_wa
     assert home.until_ended(job_id, 130).reason == "node_lost"
     assert home.now_s - lost_s == pytest.approx(125, abs=1)
     home.wait(lambda: not home.pc.supervisor.spool.intents, 30)
+
+
+def test_a_training_waits_out_a_power_cut_beside_an_idle_gpu():
+    home = Home()
+    job_id = home.running(argv=("600000:0", "50:0"), gpu=GpuRequest(), checkpoint=Checkpoint())
+    home.machines["a"].cards = (Card("GPU-2", 0, "a card", 2**33),)
+    home.run_for(2)
+    home.pc.crash(power=True)
+    home.run_for(AWAY_S)
+    home.boot(PC)
+    ended = home.until_ended(job_id, 30)
+    assert (ended.state, ended.fails) == ("succeeded", 0)
+    assert [each.node for each in ended.last] == [PC, PC]
 
 
 def test_the_wait_ends_when_another_node_can_run_the_job():
