@@ -22,6 +22,7 @@ GAPS = {
         "test_the_build_cache_is_deleted_only_by_name": "has no BuildKit",
         "test_exit_code_255_counts_if_the_engine_saw_the_end": _SEES_ENDS,
         "test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code": _OUTLIVES,
+        "test_a_restart_of_the_engine_requeues_jobs_with_a_checkpoint": _OUTLIVES,
     },
     "containerd": {
         "test_gpu_trial.py": _DOCKER_HOOK,
@@ -33,6 +34,7 @@ GAPS = {
         "test_a_container_builds_an_image_where_its_operator_lets_it": "lacks Docker's API",
         "test_exit_code_255_counts_if_the_engine_saw_the_end": _SEES_ENDS,
         "test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code": _OUTLIVES,
+        "test_a_restart_of_the_engine_requeues_jobs_with_a_checkpoint": _OUTLIVES,
         "test_limits_and_no_network_hold_inside": "has no ulimits, and no `network: none`",
         "test_a_forgotten_attempt_makes_way_and_keeps_its_files": "lacks Docker's API",
         "test_ulimits_hold_inside": "has no ulimits",

@@ -215,6 +215,21 @@ def test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code(
     assert is_lost(node, job_id)
 
 
+def test_a_restart_of_the_engine_requeues_jobs_with_a_checkpoint(engine, node) -> None:
+    engine.halt(signal.SIGTERM)
+    engine.start("--live-restore=false")
+    script = (
+        "cat /checkpoint/step && exit; trap 'echo 7 > /checkpoint/step; exit {}' TERM; "
+        "echo up; while :; do sleep 0.1; done"
+    )
+    jobs = [submit(node, script.format(code), checkpoint={}) for code in (0, 1)]
+    until(lambda: all(lines(node, {"id": job_id}) for job_id in jobs))
+    engine.halt(signal.SIGTERM)
+    engine.start()
+    for job in map(node.ended, jobs):
+        assert (job["state"], job["attempt"], lines(node, job)) == ("succeeded", 2, ["7"]), job
+
+
 def test_a_volume_goes_whose_labels_an_engine_forgot_as_it_stopped(engine: Engine) -> None:
     first, tenth = (f"{name_of(f'attempt/j/0/{n}')}.volume-0" for n in (1, 10))
     for name in (first, tenth):
