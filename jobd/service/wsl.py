@@ -16,17 +16,20 @@ def windows_steps(environment: Mapping[str, str], *, has_systemd: bool, is_publi
     distribution = f"--distribution {name} " if name else ""
     paragraphs = [
         "WSL 2 stops when you close its last terminal, and Windows may go to sleep under a job.\n"
-        "To prevent both, run these commands in PowerShell as an administrator:",
+        "To prevent both, set `instanceIdleTimeout=-1` under `[general]` in\n"
+        "%UserProfile%\\.wslconfig, and run these commands in PowerShell as an administrator:",
+        "  wsl --update\n"
+        "  wsl --shutdown\n"
         "  $wsl = New-ScheduledTaskAction -Execute wsl.exe"
-        f" -Argument '{distribution}--exec sleep infinity'\n"
-        "  $always = New-ScheduledTaskSettingsSet -ExecutionTimeLimit 0"
+        f" -Argument '{distribution}--exec true'\n"
+        "  $always = New-ScheduledTaskSettingsSet"
         " -AllowStartIfOnBatteries -DontStopIfGoingOnBatteries\n"
         "  Register-ScheduledTask JobD -Force -Action $wsl -Settings $always"
         " -Trigger (New-ScheduledTaskTrigger -AtLogOn)\n"
         "  Start-ScheduledTask JobD\n"
         "  powercfg /change standby-timeout-ac 0\n"
         "  powercfg /change hibernate-timeout-ac 0",
-        "The task opens a window each time you log in. Minimize that window, but don't close it.",
+        "The task starts WSL 2 each time you log in.",
     ]
     if not name:
         paragraphs.append(

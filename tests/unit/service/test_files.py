@@ -160,7 +160,8 @@ def test_wsl_gets_the_steps_that_apply_to_it():
     assert not is_under_wsl("6.12.48+deb13-amd64")
     worker = windows_steps({"WSL_DISTRO_NAME": "Ubuntu"}, has_systemd=True, is_public=False)
     first = windows_steps({}, has_systemd=False, is_public=True)
-    assert "'--distribution Ubuntu --exec sleep infinity'" in worker
+    assert "'--distribution Ubuntu --exec true'" in worker
+    assert "`instanceIdleTimeout=-1` under `[general]`" in worker
     assert "standby-timeout-ac 0" in worker
     assert "hibernate-timeout-ac 0" in worker
     for step in ("networkingMode=mirrored", "systemd=true", "default distribution"):
