@@ -746,6 +746,14 @@ CACHED_BYTES: Final = 128 * 1024 * 1024
 UNCOLLECTED_KEEP_S: Final = 24 * 3600
 # Folders of failed attempts on one node. Beyond that, the job name with the most loses its oldest.
 KEPT_FOLDERS: Final = 20
+# The run time from which a job without a checkpoint or a GPU leaves its uncollected files behind.
+COSTLY_WORK_S: Final = 60
+# Folders with such files on one node. Beyond that, the folder of the shortest work is deleted.
+LEFT_FOLDERS: Final = 200
+# Their size, without the largest folder. Beyond that, the folder of the shortest work is deleted.
+LEFT_FOLDERS_BYTES: Final = 50 * 1024 * 1024 * 1024
+# The search for such files. After that, the folder stays, and the job names the files found so far.
+LEFT_FILES_SEARCH_S: Final = 5
 # Kept folders that one node hashes at once. A request for a further folder gets Busy (429).
 FOLDER_READINGS: Final = 4
 # A file that you view while its job runs. Copy a larger file with `jobctl job exec`.

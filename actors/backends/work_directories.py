@@ -1,8 +1,13 @@
-"""The directories of attempts that have `files` or `artifacts`, or whose folders are kept.
+"""The folders of jobs with a checkpoint, and of attempts that have files or have left some.
 
     <data>/work/
-        <job>.<task>.<n>/
+        <job>.<task>.0/      the job folder, which all attempts and resumes share
+            checkpoint/      $JOBD_CHECKPOINT
+            files/           a resumable job's working directory, else the attempts' artifacts
+            sent, secrets/, *-until-*    as below
+        <job>.<task>.<n>/    the folder of one attempt
             files/           the working directory, unless the job runs in a container
+            sent             the files in it that the job didn't write; see `sent_files.py`
             worker/          the files of a new reused worker, until its job supervisor takes them
             .jobd-arguments/ the large arguments of a Python function
             entries          for a container: the files that its job supervisor copies into it
@@ -11,8 +16,11 @@
             ready            the id of the boot in which the attempt was allowed to start
             mounted/         for containerd: the container's files, if they are kept
             in-engine        for Docker and Podman: says that the engine keeps the work volume
-            *-until-<ms>     the deadline of a kept folder; see `kept_directories.py`
+            *-until-*        the deadline of a kept folder; see `kept_directories.py`
         .trash/              directories that are being deleted
+    <data>/checkpoints/<job>/<task>/     a job folder's checkpoint in the layout of 0.4.0
+
+A checkpoint never moves, because programs record absolute paths in it.
 
 `ready` is synced before the attempt starts, so an attempt without this file has never run. A job's
 own files are never synced. After a restart of the machine they may be incomplete.
@@ -39,6 +47,8 @@ from actors.backends.secret_files import (
     write_mounted_secrets,
     write_secret_files,
 )
+from actors.backends.sent_files import note_sent
+from actors.core.files.kept import job_folder
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, FOR_WORKER, Check, Stage
@@ -47,6 +57,8 @@ from actors.folders.archives import pack_tar
 from actors.folders.collecting import artifacts_in, dangling_links, skipped_in_archive
 from actors.folders.packing import Packed, Skipped, Store, is_folder, pack, walk
 from actors.folders.removing import remove_tree
+from actors.model import keys
+from actors.model.ids import is_id
 
 _log: Final = logging.getLogger(__name__)
 _WHAT: Final = "the working directory"
@@ -61,11 +73,27 @@ class WorkDirectories:
 
     def __init__(self, root: Path) -> None:
         self._root = root
+        self.trash = root / ".trash"
+        self._old_checkpoints = root.with_name("checkpoints")
         self._boot_id = boot_id()
 
     def path(self, attempt: str) -> Path:
         """Return an attempt's directory."""
         return self._root / directory_name(attempt)
+
+    def checkpoint(self, folder: str, may_roll_back: bool = False) -> Path:
+        """Return a job folder's checkpoint. A node that `may_roll_back` uses the old layout."""
+        job_id, task, _ = keys.attempt_parts(folder)
+        new, old = self.path(folder) / "checkpoint", self._old_checkpoints / job_id / str(task)
+        return old if os.path.lexists(old) or (may_roll_back and not new.exists()) else new
+
+    @refusing(_WHAT)
+    def names(self, folder: str) -> set[str]:
+        """Return the entries of a folder, which may be missing."""
+        try:
+            return set(os.listdir(self.path(folder)))  # noqa: PTH208 - only the names
+        except FileNotFoundError:
+            return set()
 
     @refusing(_WHAT)
     def stage(self, attempt: str) -> Stage:
@@ -95,10 +123,11 @@ class WorkDirectories:
         if secrets:
             write_secret_files(files.parent, secrets)
         if user is not None:
-            _hand_over(files, user, check)
+            hand_over(files, user, check)
         # Neither artifacts nor a child's project may include a call's arguments.
         with suppress(FileNotFoundError):
             (files / ARGUMENT_FILES).rename(files.with_name(ARGUMENT_FILES))
+        note_sent(files.parent, check)
         self._finish(attempt)
 
     @refusing(_WHAT)
@@ -112,7 +141,7 @@ class WorkDirectories:
         files.mkdir(0o700, parents=True)
         write_files(entries, files, read, check)
         if user is not None:
-            _hand_over(files, user, check)
+            hand_over(files, user, check)
 
     @refusing(_WHAT)
     def describe(
@@ -131,11 +160,16 @@ class WorkDirectories:
     @refusing(_WHAT)
     def take(self, attempt: str, source: str) -> None:
         """Move a temporary working directory out of a spool, unless that is done already."""
-        if os.path.lexists(source):
-            directory = self._begin(attempt)
-            directory.chmod(0o700)
-            (directory / "ready").touch()
+        if not os.path.lexists(source):
+            return
+        directory = self.create(attempt)
+        directory.chmod(0o700)
+        (directory / "ready").touch()
+        if not (directory / FILES).exists():
             Path(source).rename(directory / FILES)
+        elif not Path(source).is_symlink():  # the files of a function's result are there
+            for each in Path(source).iterdir():
+                each.rename(directory / FILES / each.name)
 
     @refusing(_WHAT)
     def scratch(self, attempt: str) -> Path:
@@ -146,10 +180,16 @@ class WorkDirectories:
 
     def _begin(self, attempt: str, check: Check = _go_on) -> Path:
         self.discard(attempt, check)  # an earlier try may have been interrupted
-        directory = self.path(attempt)
-        for each in (self._root, directory):
-            each.mkdir(exist_ok=True)
-            each.chmod(PASSABLE)
+        return self.create(attempt)
+
+    def create(self, folder: str) -> Path:
+        """Create a folder's directory, unless it is there. Raises OSError."""
+        directory = self.path(folder)
+        self._root.mkdir(exist_ok=True)
+        self._root.chmod(PASSABLE)
+        with suppress(FileExistsError):
+            directory.mkdir()
+            directory.chmod(PASSABLE)
         return directory
 
     def _finish(self, attempt: str) -> None:
@@ -213,7 +253,7 @@ class WorkDirectories:
         """Delete an attempt's directory, if it has one."""
         directory = self.path(attempt)
         if directory.exists():
-            trash = self._root / ".trash" / f"{directory.name}.{os.urandom(4).hex()}"
+            trash = self.trash / f"{directory.name}.{os.urandom(4).hex()}"
             try:
                 trash.parent.mkdir(0o700, exist_ok=True)
                 directory.rename(trash)
@@ -227,18 +267,21 @@ class WorkDirectories:
             _empty_out(trash, check)
 
     @refusing(_WHAT)
-    def attempts(self) -> list[str]:
-        """Return the attempts that have a directory."""
-        return [attempt for each in self._root.glob("*") if (attempt := attempt_of(each.name))]
+    def folders(self) -> list[str]:
+        """Return the names of all folders."""
+        old = (each.parts[-2:] for each in self._old_checkpoints.glob("*/*"))
+        names = {job_folder(job, int(task)) for job, task in old if is_id(job) and task.isdecimal()}
+        names.update(filter(None, (attempt_of(each.name) for each in self._root.glob("*"))))
+        return sorted(names)
 
     @refusing(_WHAT)
     def empty_trash(self, check: Check) -> None:
         """Finish the deletions that were interrupted."""
-        for left in self._root.glob(".trash/*"):
+        for left in self.trash.glob("*"):
             _empty_out(left, check)
 
 
-def _hand_over(top: Path, user: str, check: Check) -> None:
+def hand_over(top: Path, user: str, check: Check) -> None:
     """Give a directory to a user. If that is impossible, the spawn fails too, and says why."""
     with suppress(KeyError, PermissionError):
         found = pwd.getpwnam(user)

@@ -1,6 +1,6 @@
 """A slot's progress with the files of one attempt. `Workspaces` does the work.
 
-    claim -> prepare -> start ... exit record -> collect -> keep -> finish -> acknowledge, discard
+    claim -> enter -> prepare -> start ... exit -> collect -> keep -> finish -> acknowledge, discard
 
 Like the slot, this class keeps nothing that must survive a restart. Each step can be repeated, and
 the directory is discarded only when the store shows that the attempt is gone.
@@ -24,8 +24,10 @@ from actors.core.job.artifacts import (
     is_uncollected,
     keeps_folder,
     with_artifacts,
+    work_of,
 )
-from actors.core.job.finish import Ending
+from actors.core.job.finish import LOST, Ending
+from actors.core.job.launch import with_checkpoint
 from actors.core.job.reuse import without_worker_files, worker_files
 from actors.core.job.value_files import may_have_result_files
 from actors.core.job.work import load
@@ -35,10 +37,11 @@ from actors.execution.workspaces import Workspaces
 from actors.files.keeper import RunFileTask
 from actors.files.node_files import NodeFiles
 from actors.model import keys
+from actors.model.leftovers import Leftovers
 from actors.model.spec import JobSpec
 from actors.runtime import Ask, Effect, Tell
 
-_Step = Literal["prepare", "worker", "look", "check", "collect", "keep", "discard"]
+_Step = Literal["enter", "prepare", "worker", "look", "check", "collect", "keep", "discard"]
 
 INTERRUPTED: Final = Ending(
     "preempted", "interrupted", detail="its node restarted while it was fetching the job's files"
@@ -50,6 +53,11 @@ class FilesStep(msgspec.Struct, frozen=True):
 
     attempt: str
     step: _Step
+
+
+def needs_directory(spec: JobSpec) -> bool:
+    """Return whether the node prepares a job's working directory, instead of its job supervisor."""
+    return bool(without_worker_files(spec).files) or spec.artifacts is not None or spec.is_resumable
 
 
 class AttemptFiles:
@@ -65,9 +73,14 @@ class AttemptFiles:
         self._asked: _Step | None = None
         self._problem: str | None = None  # of preparing: None until that is over, then "" for none
         self._collected: Collected | None = None
+        self._checkpoint: str | None = None  # its directory, or "" if that of a resume is gone
+        self._notes: tuple[str, ...] = ()
         self._is_kept = False
+        self._left: Leftovers | None = None
         self._changed: str | None = None  # like `_problem`, for the check of the datasets
         self.may_have_run: bool | None = None  # None until `look` has been answered
+        if spec.checkpoint is not None and not needs_directory(spec):
+            self._problem, self.may_have_run = "", True
 
     def _ask(self, step: _Step, work: Callable[[NodeFiles], Awaitable[Any]]) -> Iterator[Effect]:
         """Ask for a step. It cancels an earlier step, because both tasks have the same name."""
@@ -81,8 +94,10 @@ class AttemptFiles:
         if tag.step != self._asked:
             return
         self._asked = None
-        if tag.step == "prepare":
-            self._problem = value
+        if tag.step == "enter":
+            self._checkpoint = value
+        elif tag.step == "prepare":
+            self._problem, self._notes = value
         elif tag.step == "worker":
             self._for_worker = value
         elif tag.step == "look":
@@ -92,7 +107,7 @@ class AttemptFiles:
         elif tag.step == "collect":
             self._collected = value
         elif tag.step == "keep":
-            self._is_kept = True
+            self._is_kept, self._left = True, value
 
     def failed(self, tag: FilesStep) -> None:
         """Let a step be asked for again."""
@@ -104,12 +119,30 @@ class AttemptFiles:
     @property
     def is_prepared(self) -> bool:
         """Whether the attempt can be started, or has a reason to fail."""
-        return self._problem is not None
+        return self._problem is not None and not self._must_enter
 
-    def prepare(self, *, adopts: bool) -> Iterator[Effect]:
-        """Fetch the files and lay them out."""
+    @property
+    def _must_enter(self) -> bool:
+        return self._spec.checkpoint is not None and self._checkpoint is None
+
+    @property
+    def lacks_checkpoint(self) -> bool:
+        """Whether the attempt is that of a resume, and would start from scratch."""
+        return self._checkpoint == ""
+
+    def prepare(self, *, adopts: bool, is_held: bool) -> Iterator[Effect]:
+        """Enter the job folder, then fetch the files and lay them out."""
+        attempt, spec, folders = self._attempt, self._spec, self._workspaces.folders
+        if self._must_enter:
+            return self._ask("enter", lambda _: folders.enter(attempt, is_held))
         work = self._workspaces.adopt if adopts else self._workspaces.prepare
-        return self._ask("prepare", partial(work, self._attempt, self._spec))
+
+        async def prepare(files: NodeFiles) -> tuple[str, tuple[str, ...]]:
+            problem = await work(attempt, spec, files)
+            is_first = spec.is_resumable and keys.attempt_parts(attempt)[2] == 1
+            return problem, await folders.resume_warnings(attempt) if is_first else ()
+
+        return self._ask("prepare", prepare)
 
     def supply_worker(self, supervisor: str) -> Iterator[Effect]:
         """Lay out the files of the attempt's new worker, and then hand them over."""
@@ -128,7 +161,12 @@ class AttemptFiles:
         """Return the launch with the attempt's files, or a refusal if they are missing."""
         if self._problem:
             return Launch(argv=("",), refusal=self._problem)
-        return self._workspaces.given_to(launch, self._attempt, self._spec)
+        if needs_directory(self._spec):
+            launch = self._workspaces.given_to(launch, self._attempt, self._spec)
+        if self._spec.checkpoint is None or not self._checkpoint:
+            return launch
+        launch = replace(launch, notes=self._notes)
+        return with_checkpoint(launch, self._spec.checkpoint, self._checkpoint)
 
     # -- after the exit
 
@@ -162,6 +200,8 @@ class AttemptFiles:
 
     def ending(self, exit_: ExitRecord, ending: Ending) -> Ending:
         """Return the ending with the attempt's artifacts, or with the failure of its files."""
+        if self._left is not None:
+            ending = replace(ending, left=self._left)
         if self._problem and exit_.reason == "spawn":
             return replace(ending, reason="files")
         if self._changed and ending.outcome in ("succeeded", "failed"):
@@ -174,23 +214,38 @@ class AttemptFiles:
 
     def must_keep(self, exit_: ExitRecord, ending: Ending) -> bool:
         """Return whether the finish has to wait for `keep`."""
-        return not self._is_kept and keeps_folder(self._spec, exit_, ending)
+        spec = self._spec
+        may_stay = (
+            spec.checkpoint or keeps_folder(spec, exit_, ending) or work_of(spec, exit_, ending)
+        )
+        return bool(may_stay) and not self._is_kept
 
     def keep(self, exit_: ExitRecord, ending: Ending) -> Iterator[Effect]:
-        """Mark the folder, so that a client that sees the finish also finds the folder."""
-        lacks_record = self._spec.artifacts is not None and ending.artifacts is None
-        keep = partial(self._workspaces.kept.keep, self._attempt, lacks_record, exit_.left_in)
+        """Mark the folders, so that a client that sees the finish also finds them."""
+        leave = partial(self._workspaces.folders.leave, self._attempt, self._spec, exit_, ending)
         self.may_have_run = True
-        return self._ask("keep", lambda _: keep())
+        return self._ask("keep", lambda _: leave())
+
+    def unkept_loss(self, exit_: ExitRecord | None) -> ExitRecord | None:
+        """Return the exit of an attempt that was given up as lost, if it still needs `keep`."""
+        job_id, index, n = keys.attempt_parts(self._attempt)
+        work = load(self._view, job_id, index)
+        for each in work.record.last if work is not None else ():
+            if each.n == n and each.outcome in ("lost", "superseded"):
+                lost = ExitRecord(reason="lost", started_ms=each.started_ms, ended_ms=each.ended_ms)
+                return exit_ or lost if self.must_keep(exit_ or lost, LOST) else None
+        return None
 
     def discard(self, exit_: ExitRecord | None) -> Iterator[Effect]:
         """Delete the directory, unless it is marked or has artifacts that no record has."""
-        may_have_run = self.may_have_run is not False
+        may_have_run = self.may_have_run is not False and not self._spec.is_resumable
         stays = may_have_run and is_uncollected(self._view, self._attempt, self._spec, exit_)
 
         async def discard(files: NodeFiles) -> None:
             if exit_ is not None and exit_.reason == "spawn":
                 await self._workspaces.leave_datasets(self._attempt, self._spec)
             await self._workspaces.discard(self._attempt, stays, files)
+            if self._spec.checkpoint is not None:
+                await self._workspaces.folders.kept.trim()
 
         return self._ask("discard", discard)

@@ -11,8 +11,7 @@ from actors import limits
 from actors.core import job
 from actors.core.consumer.input import BatchInput
 from actors.core.gpu.cards import cuda_indexes
-from actors.core.job.checkpoint import directory_of
-from actors.core.job.launch import launch, with_calls, with_checkpoint
+from actors.core.job.launch import launch, with_calls
 from actors.core.job.reuse import with_reuse
 from actors.core.job.run_date import date_of
 from actors.core.job.value_files import is_call, with_value_folders
@@ -39,7 +38,6 @@ class LaunchBuilder:
         open_secret: Callable[[str], str],
         job_types: Mapping[str, JobType[Any, Any]],
         cards: Callable[[], Iterable[Card]],
-        checkpoints: str,
         workspaces: Workspaces | None,
     ) -> None:
         self._view = view
@@ -47,7 +45,6 @@ class LaunchBuilder:
         self._open_secret = open_secret
         self._job_types = job_types
         self._cards = cards
-        self._checkpoints = checkpoints
         self._workspaces = workspaces
 
     def build(
@@ -102,9 +99,6 @@ class LaunchBuilder:
             made = with_calls(made, self._view, job_id, spec, entry.noun.fails)
         if batch is not None:
             made = batch.given_to(made)
-        if spec.checkpoint is not None and entry is not None and not made.refusal:
-            path = f"{self._checkpoints}/{directory_of(job_id, entry.noun)}/{index}"
-            made = with_checkpoint(made, spec.checkpoint, path)
         return made
 
     def _open_if_stored(self, name: str) -> str:

@@ -66,7 +66,7 @@ class AttemptSecrets:
 
     def _without_unmasked(self, ending: Ending, exit_: ExitRecord) -> Ending:
         artifacts = self._spec.artifacts
-        if artifacts is None and not exit_.output_size:
+        if artifacts is None and ending.left is None and not exit_.output_size:
             return ending  # the node has read nothing that the job wrote
         safe = {exit_.detail, exit_.output_error, *(artifacts.paths if artifacts else ())}
 

@@ -41,7 +41,7 @@ _TASKS: Final = count()  # a task would cancel another task of the same name
 
 
 class FindFolders(msgspec.Struct, frozen=True):
-    """Answered with FoundFolders. `checkpoints` asks for the protected checkpoints instead."""
+    """Answered with FoundFolders. `checkpoints` asks for the job folders only."""
 
     job_id: str
     checkpoints: bool = False
@@ -108,7 +108,7 @@ class FolderKeeper(LoopActor):
     @handles(FindFolders)
     def find(self, message: FindFolders, context: Context) -> Effects:
         """List the folders of a job."""
-        find = self._folders.protected_checkpoints if message.checkpoints else self._folders.of_job
+        find = partial(self._folders.of_job, checkpoints=message.checkpoints)
 
         async def work() -> FoundFolders:
             return FoundFolders(tuple(await find(message.job_id)))
@@ -118,14 +118,19 @@ class FolderKeeper(LoopActor):
     @handles(OpenFolder)
     def open(self, message: OpenFolder, context: Context) -> Effects:
         """Describe the set of a selection."""
-        return self._serve(partial(self._readings.describe, message.selection))
+        return self._serve(message.selection, self._readings.describe)
 
     @handles(ReadFolder)
     def read(self, message: ReadFolder, context: Context) -> Effects:
         """Send chunks of a selection."""
-        return self._serve(partial(self._readings.read, message.selection, message.chunks))
+        return self._serve(message.selection, partial(self._readings.read, asked=message.chunks))
 
-    def _serve(self, work: Callable[[], Awaitable[object]]) -> Iterator[Effect]:
+    def _serve(
+        self, selection: Selection, read: Callable[[Selection], Awaitable[object]]
+    ) -> Iterator[Effect]:
+        async def work() -> object:
+            return await read(await self._folders.locate(selection))
+
         yield PassOn(addresses.FILES, self._task(work))
         if not self._was_asked:
             self._was_asked = True

@@ -1,30 +1,43 @@
-"""Keep the working directories of attempts by the rules of `actors/core/files/kept.py`.
+"""List, serve and free the folders of this node, by the rules of `actors/core/job/folders.py`.
 
-The markers on the disk are the only state. A directory that has outlived its attempt without a
-marker was left by a crash, and counts as uncollected.
+The markers on the disk are the only state. An attempt's folder that has outlived it without a
+marker was left by a crash, and counts as uncollected. Each change of a folder holds its lock and
+checks that no attempt uses it, so an attempt that has had the lock once has the folder to itself.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Collection
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Collection
 from functools import cached_property
-from typing import Final, Protocol
+from typing import Final, NamedTuple, Protocol
+from weakref import WeakValueDictionary
 
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.files.kept import FolderSize, KeptFolder, Selection, surplus
+from actors.core.files.kept import FolderSize, KeptFolder, Selection, is_job_folder
 from actors.core.files.work_port import Check
+from actors.core.job.artifacts import has_record
+from actors.core.job.checkpoint import give_up, is_promised
+from actors.core.job.folders import (
+    is_needed,
+    job_folder_of,
+    kept_until,
+    owner_of,
+    surplus,
+    user_of,
+    work_in,
+)
 from actors.core.storage.disk_users import DiskItem, UnmeasuredError
+from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.timing.ageing import Ageing
-from actors.errors import JobdError
-from actors.execution.folder_readings import FolderReadings
+from actors.errors import Conflict, JobdError, NotFound
+from actors.execution.folder_readings import FolderReadings, Open
 from actors.files.threads import FileThreads
-from actors.folders.in_place import InPlace
-from actors.folders.packing import Progress
 from actors.model import keys
 from actors.runtime import Clock
 
@@ -34,149 +47,261 @@ _log: Final = logging.getLogger(__name__)
 class KeptStore(Protocol):
     """The directories that outlive their attempts. Methods block, and raise JobdError."""
 
-    def attempts(self) -> list[str]:
-        """Return the attempts that have a directory."""
+    def folders(self) -> list[str]:
+        """Return the names of all folders."""
 
-    def protected_checkpoints(self, job_id: str) -> list[int]:
-        """Return the tasks of a job whose checkpoints a restored cluster didn't know."""
-
-    def has_files(self, attempt: str) -> bool:
-        """Return whether an attempt has left anything that can be read."""
+    def has_files(self, name: str) -> bool:
+        """Return whether a folder has a working directory that can be read."""
 
     def take(self, attempt: str, source: str) -> None:
         """Move a temporary working directory out of a spool, unless that is done already."""
 
-    def marker(self, attempt: str) -> KeptFolder | None:
-        """Return an attempt's marker."""
+    def marker(self, name: str) -> KeptFolder | None:
+        """Return a folder's marker."""
 
     def mark(self, folder: KeptFolder) -> None:
-        """Write or replace a marker durably, unless the attempt has no directory."""
+        """Delete a folder's secrets and write its marker durably, unless the folder is missing."""
+
+    def drop_secrets(self, name: str) -> None:
+        """Delete the secret files in a folder."""
 
     def drop_archive(self, attempt: str) -> None:
         """Delete the archive of artifacts that have been collected."""
 
-    def open(self, selection: Selection, progress: Progress) -> InPlace:
-        """Read the selected files once, and return their set."""
+    def measure(self, names: Collection[str], check: Check) -> dict[str, FolderSize]:
+        """Return the size of each folder."""
 
-    def measure(self, attempts: Collection[str], check: Check) -> dict[str, FolderSize]:
-        """Return the size of each attempt's folder."""
-
-    def delete(self, attempt: str, check: Check) -> None:
-        """Delete an attempt's folder, if it has one."""
+    def delete(self, name: str, check: Check) -> None:
+        """Delete a folder, if it is there."""
 
     def empty_trash(self, check: Check) -> None:
         """Finish the deletions that were interrupted."""
 
 
+class Membership(NamedTuple):
+    """This node in its cluster. Until it `has_session`, its view may be older than its folders."""
+
+    node: str
+    view: View
+    has_session: Callable[[], bool]
+    submit: Callable[[Txn], Awaitable[object]]
+
+
 class KeptFolders:
-    """The kept folders of this node. It is a `DiskUser`. A failure's folder stays for `keep_ms`."""
+    """The folders of this node. It is a `DiskUser`. Those of finished work stay for `keep_ms`."""
 
     def __init__(
-        self, store: KeptStore, view: View, threads: FileThreads, clock: Clock, keep_ms: int
+        self,
+        store: KeptStore,
+        open_: Open,
+        membership: Membership,
+        threads: FileThreads,
+        clock: Clock,
+        keep_ms: int,
     ) -> None:
         self._store = store
-        self._view = view
+        self.node, self._view, self._has_session, self._submit = membership
         self._threads = threads
         self._clock = clock
         self._ageing = Ageing(clock)
-        self._keep_ms = keep_ms
+        self.keep_ms = keep_ms
         self._started_s = clock.monotonic_s()
-        self._marking = asyncio.Lock()
-        self.readings = FolderReadings(store.open, threads, clock)
+        self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        self.readings = FolderReadings(open_, threads, clock)
 
     @cached_property
     def _started_ms(self) -> int:
         """When the node started. It didn't know the cluster's time then."""
         return self._ageing.now_ms() - int((self._clock.monotonic_s() - self._started_s) * 1000)
 
-    # -- the end of an attempt
+    def _lock(self, name: str) -> asyncio.Lock:
+        return self._locks.setdefault(name, asyncio.Lock())
 
-    async def keep(self, attempt: str, is_uncollected: bool, left_in: str = "") -> None:
-        """Mark a folder, which may be `left_in` a spool. If that fails, the attempt still ends."""
+    # -- the start and the end of an attempt
+
+    async def hand_over(self, name: str) -> None:
+        """Wait until nothing reads or changes the job folder of an open attempt."""
+        async with self._lock(name):
+            self.readings.close(name)
+
+    async def take(self, attempt: str, left_in: str) -> None:
+        """Make the directory that an attempt has `left_in` a spool its folder. Raises JobdError."""
+        if left_in and self.keep_ms:
+            await self._threads.run(self._store.take, attempt, left_in)
+
+    async def keep(
+        self, attempt: str, is_uncollected: bool, *, is_left: bool = False, work_ms: int = 0
+    ) -> None:
+        """Mark an attempt's folder. Raises JobdError."""
+        folder = replace(self._from_now(attempt, is_uncollected), is_left=is_left, work_ms=work_ms)
+        async with self._lock(attempt):
+            await self._mark(folder, await self._marker(attempt))
+
+    async def keep_shared(self, name: str, attempt: str, work_ms: int) -> None:
+        """Mark a job folder in which an attempt has ended. Raises JobdError."""
+        async with self._lock(name):
+            if (old := await self._marker(name)) is not None:
+                work_ms = old.work_ms + (work_ms if old.used_by != attempt else 0)
+            if user_of(self._view, self.node, name) in ("", attempt):
+                new = self._from_now(name, is_uncollected=False)
+                await self._mark(replace(new, is_left=True, work_ms=work_ms, used_by=attempt), old)
+
+    async def _mark(self, folder: KeptFolder, old: KeptFolder | None) -> None:
+        is_protected = old is not None and old.is_protected
+        await self._threads.run(self._store.mark, replace(folder, is_protected=is_protected))
+
+    def _from_now(self, name: str, is_uncollected: bool) -> KeptFolder:
         self._ageing.now_ms()  # so that it notices a sleep before the first sweep
-        try:
-            if is_uncollected or self._keep_ms:
-                if left_in:
-                    await self._threads.run(self._store.take, attempt, left_in)
-                folder = self._from_now(attempt, is_uncollected)
-                async with self._marking:
-                    await self._threads.run(self._store.mark, folder)
-        except JobdError as error:
-            _log.warning("the folder of %s can't be marked as kept: %s", attempt, error.message)
-
-    def _from_now(self, attempt: str, is_uncollected: bool) -> KeptFolder:
         now_ms = self._clock.now_ms()
         until_ms = now_ms + self._lifetime_ms(is_uncollected)
-        return KeptFolder(attempt, until_ms, is_uncollected, max(now_ms, self._started_ms))
+        return KeptFolder(name, until_ms, is_uncollected, max(now_ms, self._started_ms))
 
     def _lifetime_ms(self, is_uncollected: bool) -> int:
-        return max(self._keep_ms, limits.UNCOLLECTED_KEEP_S * 1000 if is_uncollected else 0)
-
-    def _since_ms(self, folder: KeptFolder) -> int:
-        return folder.until_ms - self._lifetime_ms(folder.is_uncollected)
+        return max(self.keep_ms, limits.UNCOLLECTED_KEEP_S * 1000 if is_uncollected else 0)
 
     async def settle(self, attempt: str, is_uncollected: bool) -> None:
         """Delete the folder of an attempt that has left the store, unless it is to be kept."""
+        marker = await self._marker(attempt)
         if is_uncollected:
-            await self.keep(attempt, is_uncollected)
+            await self.keep(attempt, is_uncollected, work_ms=marker.work_ms if marker else 0)
             return
-        marker = await self._threads.run(self._store.marker, attempt)
         if marker is not None and not marker.is_uncollected:
             await self._threads.run(self._store.drop_archive, attempt)
-            if await self._threads.run(self._store.has_files, attempt):
-                await self._trim()
-                return
-        await self._remove(attempt)
+        stays = marker is not None and not (
+            marker.is_uncollected and has_record(self._view, attempt)
+        )
+        if not (stays and await self._threads.run(self._store.has_files, attempt)):
+            await self._remove(attempt)
+        else:
+            await self.trim()
 
     # -- finding
 
-    def _is_open(self, attempt: str) -> bool:
-        return self._view.get(keys.attempt(*keys.attempt_parts(attempt))) is not None
+    def _is_idle(self, name: str) -> bool:
+        is_known = self._has_session() or not is_job_folder(name)
+        return is_known and not user_of(self._view, self.node, name)
 
-    async def _markers(self, prefix: str = "") -> dict[str, KeptFolder | None]:
+    async def _marker(self, name: str) -> KeptFolder | None:
+        return await self._threads.run(self._store.marker, name)
+
+    def _completed(self, name: str, marker: KeptFolder | None) -> KeptFolder:
+        """Return a marker as of now, or a stand-in for a folder that has none."""
+        if marker is not None:
+            return marker.resumed(self._started_ms)
+        folder = self._from_now(name, is_uncollected=not is_job_folder(name))
+        return replace(folder, is_left=is_job_folder(name))
+
+    async def _all(self) -> list[KeptFolder]:
+        """Return the job folders, and the folders of attempts that have a marker."""
         store = self._store
-        stored = await self._threads.run(
-            lambda: {a: store.marker(a) for a in store.attempts() if a.startswith(prefix)}
-        )
-        return {a: each.resumed(self._started_ms) if each else None for a, each in stored.items()}
-
-    async def _ended(self) -> list[KeptFolder]:
-        markers = await self._markers()
-        return [each for each in markers.values() if each and not self._is_open(each.attempt)]
-
-    async def of_job(self, job_id: str) -> list[KeptFolder]:
-        """Return the folders of a job that can be read."""
-        folders = [
-            marker or self._from_now(attempt, True)
-            for attempt, marker in (await self._markers(keys.attempts_of(job_id))).items()
-            if marker is not None or not self._is_open(attempt)
+        markers = await self._threads.run(lambda: {n: store.marker(n) for n in store.folders()})
+        return [
+            self._completed(name, marker)
+            for name, marker in markers.items()
+            if marker is not None or is_job_folder(name)
         ]
-        return await self._threads.run(
-            lambda: [each for each in folders if self._store.has_files(each.attempt)]
+
+    def _has_ended(self, folder: KeptFolder) -> bool:
+        """This node may see an attempt's finish later than the node that asks for its folder."""
+        return user_of(self._view, self.node, folder.attempt) in (
+            "",
+            folder.used_by or folder.attempt,
         )
 
-    async def protected_checkpoints(self, job_id: str) -> list[KeptFolder]:
-        """Describe the protected checkpoints of a job as folders of the attempt 0."""
-        tasks = await self._threads.run(self._store.protected_checkpoints, job_id)
-        folders = (self._from_now(keys.attempt(job_id, task, 0), True) for task in tasks)
-        return [replace(folder, is_protected=True) for folder in folders]
+    async def of_job(self, job_id: str, *, checkpoints: bool = False) -> list[KeptFolder]:
+        """Return a job's folders that can be read, or its job folders even without files."""
+        found = {e.attempt: e for e in await self._all() if owner_of(self._view, e) == job_id}
+        for name in await self._threads.run(self._store.folders):
+            if _is_attempt_of(job_id, name) and self._is_idle(name):
+                found.setdefault(name, self._completed(name, None))
+        is_wanted = is_job_folder if checkpoints else self._store.has_files
+        names = await self._threads.run(lambda: list(filter(is_wanted, found)))
+        return [self._with_deadline(found[name]) for name in names if self._has_ended(found[name])]
+
+    def _with_deadline(self, folder: KeptFolder) -> KeptFolder:
+        until_ms = kept_until(self._view, self.node, folder, self.keep_ms)
+        earliest_ms = max(folder.until_ms, self._clock.now_ms() + self.keep_ms)
+        return replace(folder, until_ms=earliest_ms if until_ms is None else until_ms)
+
+    async def of_failures(self, job_ids: Collection[str], task: int) -> list[str]:
+        """Return the failed or lost attempts of a task of these jobs that have a folder."""
+        kept = (e.attempt for e in await self._all() if e.job_id in job_ids and not e.is_left)
+        return [e for e in kept if keys.attempt_parts(e)[1] == task and not is_job_folder(e)]
+
+    async def locate(self, selection: Selection) -> Selection:
+        """Return a selection with the name of the folder that has its files. Raises NotFound."""
+        attempt = selection.attempt
+        if not (selection.checkpoint or is_job_folder(attempt)):
+            own = self._completed(attempt, await self._marker(attempt))
+            is_carried = selection.is_artifacts and own.is_left
+            if await self._threads.run(self._store.has_files, attempt) and not is_carried:
+                return selection
+        name = await self._job_folder_of(attempt)
+        async with self._lock(name):
+            if not self._has_ended(self._completed(name, await self._marker(name))):
+                raise NotFound("the job is running in its folder", remedy="Hold the job first.")
+            if self._is_idle(name):
+                await self._threads.run(self._store.drop_secrets, name)
+        has_files = await self._threads.run(self._store.has_files, name)
+        return replace(selection, attempt=name) if selection.checkpoint or has_files else selection
+
+    async def _job_folder_of(self, attempt: str) -> str:
+        task = keys.attempt_parts(attempt)[:2]
+        if self._view.get(keys.job(task[0])) is None:  # then only the marker knows of a resume
+            for folder in await self._all():
+                if folder.used_by and keys.attempt_parts(folder.used_by)[:2] == task:
+                    return folder.attempt
+        return job_folder_of(self._view, attempt)
+
+    # -- the disk
+
+    async def _by_item(self) -> dict[DiskItem, list[KeptFolder]]:
+        """Return items without sizes. The job folders of a fan-out are one item."""
+        groups: dict[tuple[str, bool], list[KeptFolder]] = defaultdict(list)
+        for folder in await self._all():
+            is_shared, is_idle = is_job_folder(folder.attempt), self._is_idle(folder.attempt)
+            if is_shared or is_idle:
+                stays = not is_idle or is_needed(self._view, self.node, folder)
+                groups[folder.job_id if is_shared else folder.attempt, stays].append(folder)
+        items: dict[DiskItem, list[KeptFolder]] = defaultdict(list)
+        for (_, stays), folders in groups.items():
+            items[self._item(folders, stays)] += folders
+        return items
+
+    def _item(self, folders: list[KeptFolder], stays: bool) -> DiskItem:
+        first, owner = folders[0], owner_of(self._view, folders[0])
+        job = self._view.get(keys.job(owner))
+        used_ms = first.until_ms - self._lifetime_ms(first.is_uncollected)
+        if is_shared := is_job_folder(first.attempt):
+            used_ms = job.noun.since_ms if job is not None else 0
+        return DiskItem(
+            kind="checkpoint" if is_shared else "folder",
+            name=owner,
+            size_bytes=0,
+            used_ms=used_ms,
+            is_expendable=not any(
+                e.is_uncollected or self.readings.is_read(e.attempt) for e in folders
+            ),
+            kept_for=f"job {owner}" if stays else "",
+            work_ms=sum(work_in(self._view, each) for each in folders),
+        )
+
+    async def _measure(self, names: Collection[str]) -> dict[str, FolderSize]:
+        return await self._threads.run_long(
+            "disk", lambda worker: self._store.measure(names, worker.check)
+        )
 
     async def items(self) -> list[DiskItem]:
         """List the folders with their sizes. Raises UnmeasuredError."""
-        folders = {each.attempt: each for each in await self._ended()}
-        sizes = await self._threads.run_long(
-            "disk", lambda worker: self._store.measure(folders, worker.check)
-        )
+        groups = await self._by_item()
+        sizes = await self._measure([each.attempt for group in groups.values() for each in group])
         items = [
-            DiskItem(
-                kind="folder",
-                name=folder.job_id,
-                size_bytes=sizes[attempt].size_bytes,
-                used_ms=self._since_ms(folder),
-                is_expendable=not (folder.is_uncollected or self.readings.is_read(attempt)),
-                is_in_engine=sizes[attempt].is_in_engine,
+            replace(
+                item,
+                size_bytes=sum(sizes[each.attempt].size_bytes for each in group),
+                is_in_engine=sizes[group[0].attempt].is_in_engine,
             )
-            for attempt, folder in folders.items()
+            for item, group in groups.items()
         ]
         if problem := max((each.problem for each in sizes.values()), default=""):
             raise UnmeasuredError(f"the sizes of containers' folders are unknown: {problem}", items)
@@ -185,39 +310,78 @@ class KeptFolders:
     # -- deleting
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
-        """Delete a listed folder."""
-        for folder in await self._ended():
-            is_listed = (folder.job_id, self._since_ms(folder)) == (item.name, item.used_ms)
-            if is_listed and not (item.is_expendable and folder.is_uncollected):
-                await self._remove(folder.attempt)
+        """Delete the folders of a listed item. Raises Conflict."""
+        folders = (await self._by_item()).get(replace(item, size_bytes=0, is_in_engine=False))
+        if folders is None:
+            raise Conflict("it has just been resumed, read or deleted")
+        for folder in folders:
+            await self._free(folder, item.size_bytes)
 
     async def forget(self, job_id: str) -> None:
-        """Delete the folders of a job that has been deleted."""
-        for attempt in await self._markers(keys.attempts_of(job_id)):
-            await self._remove(attempt)
+        """Delete the folders of a job that has been deleted.
+
+        A job folder only expires, because this node may have yet to see that it was resumed.
+        """
+        for name in await self._threads.run(self._store.folders):
+            if _is_attempt_of(job_id, name):
+                await self._remove(name)
+        if shared := await self.of_job(job_id, checkpoints=True):
+            for folder in shared:
+                self.readings.close(folder.attempt)
+                await self._update(folder.attempt, until_ms=0)
+            await self.trim()
 
     async def sweep(self) -> None:
         """Give the directories that a crash has left their deadline, and delete the old ones."""
-        for attempt, marker in (await self._markers()).items():
-            if marker is None and not self._is_open(attempt):
-                await self.keep(attempt, True)
-        await self._trim()
+        await self.trim()
         await self._threads.run_long("disk", lambda worker: self._store.empty_trash(worker.check))
-        await self._note_running()
+        for name in await self._threads.run(self._store.folders):
+            await self._update(name)
 
-    async def _note_running(self) -> None:
-        async with self._marking:
-            for folder in await self._ended():
-                seen_ms = max(folder.seen_ms, self._ageing.now_ms())
-                await self._threads.run(self._store.mark, replace(folder, seen_ms=seen_ms))
+    async def _update(self, name: str, **changes: int) -> None:
+        """Change the marker of an idle folder, and record that the node is running (D6)."""
+        async with self._lock(name):
+            folder = self._completed(name, await self._marker(name))
+            folder = replace(folder, seen_ms=max(folder.seen_ms, self._ageing.now_ms()), **changes)
+            try:
+                if self._is_idle(name):
+                    await self._threads.run(self._store.mark, folder)
+            except JobdError as error:
+                _log.warning("the folder of %s can't be marked as kept: %s", name, error.message)
 
-    async def _trim(self) -> None:
-        for folder in surplus(self._view, await self._ended(), self._ageing.now_ms()):
-            if not self.readings.is_read(folder.attempt):
-                await self._remove(folder.attempt)
+    async def trim(self) -> None:
+        """Delete the folders that have expired, or that exceed the node's limits."""
+        idle = {each.attempt: each for each in await self._all() if self._is_idle(each.attempt)}
+        if new := [name for name, each in idle.items() if each.is_left and not each.size_bytes]:
+            for name, size in (await self._measure(new)).items():
+                if not size.problem:
+                    idle[name] = replace(idle[name], size_bytes=max(size.size_bytes, 1))
+                    await self._update(name, size_bytes=idle[name].size_bytes)
+        now_ms = self._ageing.now_ms()
+        for folder in surplus(self._view, self.node, idle.values(), self.keep_ms, now_ms):
+            try:
+                if not self.readings.is_read(folder.attempt):
+                    await self._free(folder, None)
+            except JobdError as error:
+                _log.warning("the folder of %s will go later: %s", folder.attempt, error.message)
 
-    async def _remove(self, attempt: str) -> None:
-        self.readings.close(attempt)
-        await self._threads.run_long(
-            "disk", lambda worker: self._store.delete(attempt, worker.check)
-        )
+    async def _free(self, folder: KeptFolder, size_bytes: int | None) -> None:
+        """Delete a folder, unless a resume comes first (K5). An expiry has no `size_bytes`."""
+        name, view, owner = folder.attempt, self._view, owner_of(self._view, folder)
+        creator, index, n = keys.attempt_parts(name)
+        async with self._lock(name):
+            if not n and is_promised(view, self.node, creator, index):
+                if size_bytes is None and kept_until(view, self.node, folder, 0) is None:
+                    return  # it was resumed meanwhile
+                txn = give_up(view, owner, self.node, size_bytes, self._clock.now_ms())
+                if not isinstance(await self._submit(txn), Committed):
+                    raise Conflict("its job has just been resumed or deleted")
+            await self._remove(name)
+
+    async def _remove(self, name: str) -> None:
+        self.readings.close(name)
+        await self._threads.run_long("disk", lambda worker: self._store.delete(name, worker.check))
+
+
+def _is_attempt_of(job_id: str, name: str) -> bool:
+    return name.startswith(keys.attempts_of(job_id)) and not is_job_folder(name)

@@ -28,7 +28,6 @@ from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.admission import beside, choose
-from actors.core.job.checkpoint import is_kept
 from actors.core.job.local_stops import LocalStops
 from actors.core.job.permits import hash_of, in_use
 from actors.core.placement import (
@@ -52,7 +51,6 @@ from actors.core.store.state import State
 from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import View
 from actors.execution.agent import CardsWithheld, ClaimsAllowed, ClaimsForbidden
-from actors.execution.checkpoints import WhichAreKept
 from actors.execution.slot import Look
 from actors.execution.slot_keeper import SlotKeeper, taken_by
 from actors.execution.supervisor_link import Unreached, Wake
@@ -62,7 +60,7 @@ from actors.model.gpu import Card, GpuGrant
 from actors.model.job import Job, Task
 from actors.model.keys import Key
 from actors.model.spec import Concurrency, JobSpec
-from actors.runtime import After, Answered, Context, Effect, Effects, PassOn, Reply, Tell, handles
+from actors.runtime import After, Answered, Context, Effect, Effects, PassOn, Tell, handles
 from actors.store.replica_messages import ExtendTxn, SubmitTxn
 
 _SERVERS_S: Final = 1.0
@@ -236,15 +234,6 @@ class Scheduler(SlotKeeper):
         """Count all GPUs as booked, or stop doing so."""
         self._are_cards_withheld = message.are_withheld
         return self.decide()
-
-    @handles(WhichAreKept)
-    def which_are_kept(self, message: WhichAreKept, context: Context) -> Effects:
-        """Answer with the checkpoints that are still needed here."""
-        assert context.reply is not None, "WhichAreKept is an ask"
-        if not self._claim_as:  # without a session, the view may be older than the directories
-            return [Reply(context.reply, message.checkpoints)]
-        kept = [each for each in message.checkpoints if is_kept(self.view, self._node, *each)]
-        return [Reply(context.reply, frozenset(kept))]
 
     def decide(self) -> Iterator[Effect]:
         """Claim the next work of this node for each free slot."""

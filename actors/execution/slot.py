@@ -24,9 +24,10 @@ from actors.core.cluster.node_state import is_alone
 from actors.core.consumer.input import BatchInput
 from actors.core.gpu.eviction import gives_way
 from actors.core.job.artifacts import release_gpus
+from actors.core.job.finish import LOST
 from actors.core.job.launch import ending, in_pool, late_ending, output_to_file
 from actors.core.job.local_stops import LocalStops
-from actors.core.job.reuse import without_worker_files, worker_files
+from actors.core.job.reuse import worker_files
 from actors.core.job.stop_reasons import NO_CHECKPOINT
 from actors.core.job.value_files import may_have_result_files
 from actors.core.spec.job_types import JOB_TYPES, JobType
@@ -42,8 +43,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Start,
 )
 from actors.errors import Unavailable
-from actors.execution.attempt_checkpoint import AttemptCheckpoint, CheckpointStep
-from actors.execution.attempt_files import INTERRUPTED, AttemptFiles, FilesStep
+from actors.execution.attempt_files import INTERRUPTED, AttemptFiles, FilesStep, needs_directory
 from actors.execution.attempt_launch import LaunchBuilder
 from actors.execution.attempt_secrets import AttemptSecrets
 from actors.execution.attempt_volumes import AttemptVolumes, CheckVolumes, VolumesStep, needs_check
@@ -127,11 +127,11 @@ class _FreeGpus(msgspec.Struct, frozen=True):
     attempt: str
 
 
-_Tag = _Archive | _Finish | _FreeGpus | _Late | _Read | CheckpointStep | FilesStep | VolumesStep
+_Tag = _Archive | _Finish | _FreeGpus | _Late | _Read | FilesStep | VolumesStep
 
 
 class ExecutorSlot(LoopActor):
-    """One per slot of the node. `checkpoints` is the directory of all jobs' checkpoints.
+    """One per slot of the node.
 
     While the node `is_worker`, a voter gets copies of its logs and outputs.
     """
@@ -148,16 +148,13 @@ class ExecutorSlot(LoopActor):
         open_secret: Callable[[str], str],
         job_types: Mapping[str, JobType[Any, Any]] = JOB_TYPES,
         cards: Callable[[], Iterable[Card]] = tuple,
-        checkpoints: str = "",
         workspaces: Workspaces | None = None,
         check_volumes: CheckVolumes | None = None,
         is_worker: Callable[[], bool] = bool,
         local_stops: Callable[[], LocalStops] = LocalStops,
     ) -> None:
         super().__init__()
-        self._launches = LaunchBuilder(
-            view, name, open_secret, job_types, cards, checkpoints, workspaces
-        )
+        self._launches = LaunchBuilder(view, name, open_secret, job_types, cards, workspaces)
         self._is_cut_off = False
         self._machine_stops = False
         self._view = view
@@ -192,7 +189,6 @@ class ExecutorSlot(LoopActor):
         self._awaits_metrics = False
         self._archive_failed = False  # then the job finishes without its metrics
         self._files: AttemptFiles | None = None
-        self._checkpoint: AttemptCheckpoint | None = None
         self._secrets: AttemptSecrets | None = None
         self._volumes: AttemptVolumes | None = None
         self._freeing_gpus = False
@@ -212,9 +208,8 @@ class ExecutorSlot(LoopActor):
         assert entry is not None, "an attempt has its spec (I-h)"
         self._spec = entry.noun
         self._secrets = AttemptSecrets(self._view, self.attempt, self._spec, self._open_secret)
-        if self._spec.checkpoint is not None:
-            self._checkpoint = AttemptCheckpoint(self._view, self.attempt)
-        if without_worker_files(self._spec).files or self._spec.artifacts is not None:
+        has_job_folder = self._spec.checkpoint is not None and self._workspaces is not None
+        if has_job_folder or needs_directory(self._spec):
             self._files = self._new_files()
         self._supervisor = addresses.supervisor(entry.noun.executor)
         return [Tell(self._supervisor, Follow(message.attempt)), *(self._act() or ())]
@@ -336,12 +331,11 @@ class ExecutorSlot(LoopActor):
                 if fetch := self._input.request():
                     yield Ask(addresses.TOPIC_ROUTER, fetch, _Read(self.attempt))
                 return
-        if self._checkpoint and not self._checkpoint.is_ready and self._held is None:
-            is_checked = self._checkpoint.is_ready is not None
-            yield from self._kill(NO_CHECKPOINT) if is_checked else self._checkpoint.check()
+        if self._files is not None and self._files.lacks_checkpoint:
+            yield from self._kill(NO_CHECKPOINT)
             return
         if self._files is not None and not self._files.is_prepared:
-            yield from self._files.prepare(adopts=adopts)
+            yield from self._files.prepare(adopts=adopts, is_held=self._held is not None)
             return
         try:
             what = self._launch(self._spec, adopts=adopts)
@@ -531,7 +525,12 @@ class ExecutorSlot(LoopActor):
             if self._archived is None:
                 return
         attempt = self.attempt
+        if self._exit is not None and self._exit.left_in:
+            self._files = self._files or self._new_files()
         if self._files is not None:
+            if (lost := self._files.unkept_loss(self._exit)) is not None:
+                yield from self._files.keep(lost, LOST)
+                return
             yield from self._files.discard(self._exit)
         yield Tell(self._supervisor, Unfollow(attempt) if self._held is None else Ack(attempt))
         yield Tell(addresses.SCHEDULER, SlotFree(self._index, attempt))
@@ -558,8 +557,6 @@ class ExecutorSlot(LoopActor):
                 self._files.answered(message.tag, message.value)
             case VolumesStep() if self._volumes is not None:
                 self._volumes.answered(message.value)
-            case CheckpointStep() if self._checkpoint is not None:
-                self._checkpoint.answered(message.value)
         yield from self._act() or ()
 
     @handles(Failed)
@@ -586,6 +583,4 @@ class ExecutorSlot(LoopActor):
                 self._files.failed(message.tag)
             case VolumesStep() if self._volumes is not None:
                 self._volumes.answered(None)
-            case CheckpointStep() if self._checkpoint is not None:
-                self._checkpoint.answered(None)
         return [After(_RETRY_S, Look(), key="look")]

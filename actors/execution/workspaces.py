@@ -13,18 +13,28 @@ import traceback
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
+from itertools import filterfalse
 from pathlib import Path, PurePosixPath
 from typing import Final, Protocol, TypeVar
 
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.files.layout import CONTAINER_WORK, Part, lay_out, leaving_room
+from actors.core.files.kept import Selection
+from actors.core.files.layout import CONTAINER_WORK, Part, inside_work, lay_out, leaving_room
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.objects import OpenObjects
 from actors.core.files.patterns import Patterns
+from actors.core.files.sending import Sending, is_sent_once, sources_of
 from actors.core.files.work_port import FILES, FOR_WORKER, SECRETS, Check, Download, Stage
-from actors.core.job.artifacts import SKIPPED_TOLD, Collected, first_skipped, how_to_fetch
+from actors.core.job.artifacts import (
+    SKIPPED_TOLD,
+    Collected,
+    carries_artifacts,
+    first_skipped,
+    how_to_fetch,
+    works_in_job_folder,
+)
 from actors.core.job.launch import with_own_volume
 from actors.core.job.work import brief
 from actors.core.python.variables import RESULT_FILES
@@ -32,8 +42,8 @@ from actors.core.spec.job_types import JOB_TYPES
 from actors.core.supervisor.supervisor_protocol import Launch, Volume, Work, WorkerFiles
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound, ReadOnly, Unavailable
+from actors.execution.attempt_folders import AttemptFolders
 from actors.execution.git_files import GitFiles
-from actors.execution.kept_folders import KeptFolders
 from actors.execution.trees import Trees
 from actors.execution.uploads import Uploads
 from actors.execution.url_files import UrlFiles
@@ -47,6 +57,7 @@ from actors.model.spec import JobSpec
 T = TypeVar("T")
 _log: Final = logging.getLogger(__name__)
 _BUSY_PAUSE_S: Final = 5.0
+_TICK_S: Final = 0.011  # of the clock for the times of files
 
 
 class WorkStore(Protocol):
@@ -113,14 +124,14 @@ class Workspaces:
         chunks: Path,
         download: Download,
         open_objects: OpenObjects,
-        kept: KeptFolders,
+        folders: AttemptFolders,
         trees: Trees,
         git: GitFiles,
         open_secret: Callable[[str], str],
     ) -> None:
         self._git = git
         self._open_secret = open_secret
-        self.kept = kept
+        self.folders = folders
         self._trees = trees
         self.store = store
         self._chunks = chunks
@@ -164,10 +175,43 @@ class Workspaces:
         for source in spec.datasets:
             in_use.enter_context(files.using(source.set))
             await self._trees.enter(attempt, source, may_write=not _runs_apart(spec))
+        if works_in_job_folder(spec):
+            await self._send(attempt, spec, in_use, files)
+            spec = _of_each_attempt(spec)
         parts = await self._fetch(attempt, spec, in_use, files)
-        await files.threads.run_long("disk", partial(self._write, attempt, spec, parts, files))
+        write = partial(
+            self._write, attempt, self.folders.job_folder_of(attempt), spec, parts, files
+        )
+        await files.threads.run_long("disk", write)
+        if spec.checkpoint is not None:  # or a file that it rewrites at once could still look sent
+            await asyncio.sleep(_TICK_S)
         if not _runs_apart(spec):  # else its supervisor has yet to read the chunks
             self._in_use.pop(attempt).close()
+
+    async def _send(self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles) -> None:
+        """Bring a resumable job's files into its job folder, unless an earlier attempt has."""
+        job_id, folder = keys.attempt_parts(attempt)[0], self.folders.job_folder_of(attempt)
+        store, is_mounted = self.folders.store, _runs_apart(spec)
+        if await files.threads.run(store.has_received, folder, sources_of(job_id, spec)):
+            return
+        once = replace(spec, files=tuple(filter(is_sent_once, spec.files)))
+        parts = await self._fetch(attempt, once, in_use, files)
+
+        def send(worker: Worker) -> None:
+            laid_out = lay_out(parts, CONTAINER_WORK)
+            entries = inside_work(leaving_room(laid_out, spec.datasets, CONTAINER_WORK))
+            worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
+            add = partial(self._add_datasets, () if is_mounted else spec.datasets, worker)
+            sending = Sending(job_id, spec, entries, is_mounted=is_mounted)
+            store.send(
+                folder, sending, partial(_read_chunk, parts, files, worker), add, worker.check
+            )
+
+        await files.threads.run_long("disk", send)
+
+    def _add_datasets(self, datasets: Sequence[FileSource], worker: Worker, top: Path) -> None:
+        for source in datasets:
+            self._trees.place(source, top, worker)
 
     async def _fetch(
         self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles
@@ -213,14 +257,16 @@ class Workspaces:
         )
 
     def _write(
-        self, attempt: str, spec: JobSpec, parts: list[Part], files: NodeFiles, worker: Worker
+        self,
+        attempt: str,
+        folder: str,
+        spec: JobSpec,
+        parts: list[Part],
+        files: NodeFiles,
+        worker: Worker,
     ) -> None:
         read = partial(_read_chunk, parts, files, worker)
-
-        def add_datasets(top: Path) -> None:
-            for source in spec.datasets:
-                self._trees.place(source, top, worker)
-
+        add_datasets = partial(self._add_datasets, spec.datasets, worker)
         secrets = {
             each.secret: worker.call(self._secret(each.secret)) for each in spec.secret_files
         }
@@ -229,6 +275,9 @@ class Workspaces:
         if not _runs_apart(spec):
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
             by_path = {each.secret_path: secrets[each.secret] for each in spec.secret_files}
+            if works_in_job_folder(spec):
+                self.folders.store.admit(folder, by_path, spec.user, worker.check)
+                by_path = {}
             self.store.fill(attempt, entries, spec.user, read, worker.check, add_datasets, by_path)
             return
         for chunk in {chunk for entry in entries for chunk in entry.chunks}:
@@ -238,6 +287,8 @@ class Workspaces:
     def given_to(self, launch: Launch, attempt: str, spec: JobSpec) -> Launch:
         """Return a launch that starts among the attempt's files."""
         directory = self.store.path(attempt)
+        if spec.is_resumable:
+            launch = self._in_job_folder(launch, attempt, spec)
         if not _runs_apart(spec):
             return replace(launch, cwd=launch.cwd or str(directory / FILES))
         for source in spec.datasets:
@@ -248,6 +299,8 @@ class Workspaces:
             file = str(directory / SECRETS / source.secret)
             target = str(PurePosixPath("/", CONTAINER_WORK, source.secret_path))
             launch = with_own_volume(launch, Volume(file, target, read_only=True, is_own=True))
+        if spec.is_resumable:
+            spec = _of_each_attempt(spec)
         if not (_has_volume(spec) or _copied(spec)):
             return launch
         first = CONTAINER_WORK if _has_volume(spec) else _copied(spec)[0].target.strip("/")
@@ -259,6 +312,14 @@ class Workspaces:
             artifacts=spec.artifacts.paths if spec.artifacts is not None else (),
         )
         return replace(launch, work=work)
+
+    def _in_job_folder(self, launch: Launch, attempt: str, spec: JobSpec) -> Launch:
+        top = str(self.store.path(self.folders.job_folder_of(attempt)) / FILES)
+        if not _runs_apart(spec):
+            return replace(launch, cwd=launch.cwd or top, folder=launch.cwd or top)
+        launch = with_own_volume(launch, Volume(top, f"/{CONTAINER_WORK}", is_own=True))
+        start = f"/{CONTAINER_WORK}" if _starts_in_work(spec) else None
+        return replace(launch, cwd=launch.cwd or start, folder=top)
 
     async def check_datasets(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
         """Return why an attempt that has exited may have read wrong data, or an empty text."""
@@ -291,7 +352,8 @@ class Workspaces:
         """Store the artifacts of an attempt that has exited, and make them durable here."""
         stay, stage_of = how_to_fetch(attempt), self.store.stage
         if spec.artifacts is None:
-            spec, stage_of = replace(spec, artifacts=Artifacts(()), cwd=None), self._stage_of_result
+            spec = replace(spec, artifacts=Artifacts(()), cwd=None, checkpoint=None)
+            stage_of = self._stage_of_result
             stay = "they are the function's result, which `jobctl job download --folder` may get"
         elif spec.cwd and not _runs_apart(spec):
             stay = f"they are in {spec.cwd}"
@@ -300,12 +362,14 @@ class Workspaces:
             stage = await files.threads.run(stage_of, attempt)
             if stage == "new":
                 return Collected()
-            if _runs_apart(spec) and not await files.threads.run(self.store.has_archive, attempt):
+            is_copied_out = _runs_apart(spec) and not spec.is_resumable
+            if is_copied_out and not await files.threads.run(self.store.has_archive, attempt):
                 return Collected()
             if stage == "restarted":
                 cause = "the machine was restarted, so its artifacts may be incomplete"
                 return Collected(problem=f"{cause}; {stay}", is_lost=True)
-            take = partial(files.take_from, "disk", partial(self._pack, attempt, spec), "one")
+            pack = partial(self._pack, attempt, self.folders.job_folder_of(attempt), spec)
+            take = partial(files.take_from, "disk", pack, "one")
             packed = await _patiently(attempt, take, is_stopping)
         except Exception as error:
             size = await self._size(attempt, spec, files) if isinstance(error, ReadOnly) else ""
@@ -332,23 +396,41 @@ class Workspaces:
     async def _size(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
         """Describe the size of artifacts. The chunk store's error names only their next part."""
         assert spec.artifacts is not None, "only a job with artifacts has them collected"
-        size = partial(self.store.artifact_bytes, attempt, spec.cwd, Patterns(spec.artifacts.paths))
+        name, cwd = (
+            (self.folders.job_folder_of(attempt), None)
+            if works_in_job_folder(spec)
+            else (attempt, spec.cwd)
+        )
+        size = partial(self.store.artifact_bytes, name, cwd, Patterns(spec.artifacts.paths))
         with suppress(JobdError):
             size_bytes = await files.threads.run_long("disk", lambda worker: size(worker.check))
             return f" of {size_text(size_bytes)}"
         return ""
 
-    def _pack(self, attempt: str, spec: JobSpec, store: Store, worker: Worker) -> Packed:
+    def _pack(
+        self, attempt: str, folder: str, spec: JobSpec, store: Store, worker: Worker
+    ) -> Packed:
         assert spec.artifacts is not None, "only a job with artifacts has them collected"
+        paths, check = spec.artifacts.paths, worker.check
+        if works_in_job_folder(spec):
+            self.folders.store.admit(folder, {}, None, check)  # which deletes its secret files
+            packed = self.folders.contents.pack(Selection(folder, paths), None, store, check)
+            result = self.store.pack_directory(attempt, None, Patterns(()), store, check)
+            return packed.overlaid(result)
         if _runs_apart(spec):
-            return self.store.pack_archive(attempt, store, worker.check)
-        patterns = Patterns(spec.artifacts.paths)
-        return self.store.pack_directory(attempt, spec.cwd, patterns, store, worker.check)
+            packed = self.store.pack_archive(attempt, store, check)
+        else:
+            packed = self.store.pack_directory(attempt, spec.cwd, Patterns(paths), store, check)
+        if not carries_artifacts(spec):
+            return packed
+        own = Selection(attempt, paths, is_artifacts=True)
+        return self.folders.with_carried(packed, own, folder, store, check)
 
     async def discard(self, attempt: str, is_uncollected: bool, files: NodeFiles) -> None:
         """Forget an attempt, and delete its directory unless that is to be kept."""
         self._in_use.pop(attempt, ExitStack()).close()
-        await self.kept.settle(attempt, is_uncollected and await self.may_have_run(attempt, files))
+        stays = is_uncollected and await self.may_have_run(attempt, files)
+        await self.folders.kept.settle(attempt, stays)
 
 
 def _read_chunk(parts: list[Part], files: NodeFiles, worker: Worker, chunk: str) -> bytes:
@@ -410,7 +492,16 @@ def _copied(spec: JobSpec) -> list[FileSource]:
     return [source for source in spec.files if not (source.dataset or source.secret)]
 
 
+def _of_each_attempt(spec: JobSpec) -> JobSpec:
+    """Return a resumable job's spec without the files and the artifacts in its job folder."""
+    return replace(spec, files=tuple(filterfalse(is_sent_once, spec.files)), artifacts=None)
+
+
 def _has_volume(spec: JobSpec) -> bool:
+    return _starts_in_work(spec) and not spec.is_resumable
+
+
+def _starts_in_work(spec: JobSpec) -> bool:
     """Return whether a container needs a working directory, and not only folders of its own."""
     return spec.artifacts is not None or any(each.target[:1] != "/" for each in spec.files)
 

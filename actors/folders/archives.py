@@ -26,7 +26,7 @@ from actors.folders.tar_reader import Readable, TarReader
 
 TAR_END: Final = bytes(2 * tarfile.BLOCKSIZE)
 _TYPES: Final = {"file": tarfile.REGTYPE, "directory": tarfile.DIRTYPE, "link": tarfile.SYMTYPE}
-_MTIME: Final = 946_684_800  # a set has no times, and zip can't store a time before 1980
+SET_MTIME_S: Final = 946_684_800  # a set has no times, and zip can't store a time before 1980
 _PADDING_BYTES: Final = 4 * 1024 * 1024  # tar pads an archive to a multiple of its record size
 _BUFFER_BYTES: Final = 64 * 1024
 _MALFORMED: Final = (tarfile.TarError, gzip.BadGzipFile, zlib.error, EOFError)
@@ -41,7 +41,7 @@ def tar_header(entry: FileEntry, *, prefix: str = "", world_writable: bool = Fal
     member.type, member.size, member.linkname = _TYPES[entry.kind], entry.size_bytes, entry.target
     is_plain = entry.kind == "file" and not entry.is_executable
     member.mode = (0o666 if is_plain else 0o777) & ~(0 if world_writable else 0o022)
-    member.mtime = _MTIME
+    member.mtime = SET_MTIME_S
     return member.tobuf(tarfile.PAX_FORMAT, "utf-8")
 
 

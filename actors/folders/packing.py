@@ -92,6 +92,11 @@ class Packed:
             for index, digest in enumerate(entry.chunks)
         }
 
+    def overlaid(self, other: Packed) -> Packed:
+        """Return the union of two sets whose chunks are stored. The other set's entries win."""
+        entries = {entry.path: entry for entry in (*self.entries, *other.entries)}
+        return Packed(list(entries.values()), self.skipped + other.skipped, {})
+
     def read(self, digest: str) -> bytes:
         """Return a chunk of the listing, or read a chunk of a file again.
 

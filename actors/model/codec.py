@@ -71,7 +71,7 @@ _CAUSE: Final = attrgetter("cause")
 
 
 def _has_shared_fields_of_8(record: Job | Task) -> bool:
-    return bool(record.last) and any(map(_CAUSE, record.last))
+    return bool(record.last) and (record.left is not None or any(map(_CAUSE, record.last)))
 
 
 # Which schema a noun needs that has fields of a later one than the first, by its type.

@@ -10,6 +10,7 @@ from actors.model.call import ChildInputs
 from actors.model.cause import Cause
 from actors.model.end_cause import EndCause
 from actors.model.gpu import GpuGrant
+from actors.model.leftovers import Leftovers
 from actors.model.metric import Metric
 
 JobState = Literal[
@@ -84,6 +85,7 @@ class Task(Progress, frozen=True, array_like=True, kw_only=True):
     displaced_by: str = ""
     unsaved: int = 0
     metrics: tuple[Metric, ...] = ()
+    left: Leftovers | None = None
 
 
 class Job(Progress, frozen=True, array_like=True, kw_only=True):
@@ -123,6 +125,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     undone_n: int = 0  # a restore has undone attempts up to this number, so new attempts skip them
     stop_cause: EndCause = ""  # of its cancel
     fresh_start: FreshStart | None = None  # the latest, of any task
+    left: Leftovers | None = None  # the files that exist only on its nodes
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -17,7 +17,7 @@ def test_one_of_two_resumes_wins_and_waits_for_the_node_of_the_checkpoint(tmp_pa
         script = "cd $JOBD_CHECKPOINT; test -e epoch9 && exit; touch epoch9; false"
         old = first.ended(first.submit(shell=script, checkpoint={"wait": "1s"}))
         path = f"/jobs/{old['id']}"
-        (holder,) = (node for node in cluster.nodes if any(node.data.glob("checkpoints/*")))
+        (holder,) = (node for node in cluster.nodes if any(node.data.glob("work/*/checkpoint")))
         others = [node for node in cluster.nodes if node is not holder]
         for node in others:
             node.call("GET", f"{path}?consistency=linearizable")

@@ -199,6 +199,10 @@ class NodeProcess:
         job_id: str = made["id"]
         return job_id
 
+    def checkpoint(self, job_id: str) -> Path:
+        """Return the checkpoint directory that a job has created."""
+        return self.data / f"work/{job_id}.00000.0000/checkpoint"
+
     def job(self, job_id: str) -> dict[str, Any]:
         """Return a job."""
         job: dict[str, Any] = self.call("GET", f"/jobs/{job_id}")

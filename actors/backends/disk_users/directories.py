@@ -16,10 +16,11 @@ from actors.errors import Conflict
 WORTH_LISTING_BYTES: Final = 2**20
 
 
-def size_of(top: Path) -> int:
+def size_of(top: Path, check: Callable[[], None] = lambda: None) -> int:
     """Return the space of the readable files in a tree. Hard links share their file's space."""
     size_bytes, left = 0, [str(top)]
     while left:
+        check()
         path = left.pop()
         with suppress(OSError):
             status = os.lstat(path)

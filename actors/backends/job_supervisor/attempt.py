@@ -23,6 +23,7 @@ from actors.backends.job_supervisor.checkpoint import has_changed
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.output import find_output
 from actors.backends.job_supervisor.spool import Spawned
+from actors.core.files.work_port import is_costly
 from actors.core.security.masking import secret_part, secrets_of, with_texts
 from actors.core.security.redact import Redactor
 from actors.core.security.secret_forms import Masker, forms_of
@@ -290,7 +291,14 @@ class Attempt:
     def _has_saved(self) -> bool | None:
         if self.cause != "killed" or not self.launch.checkpoint or not self._started_ms:
             return None
-        return has_changed(self.launch.checkpoint, self._started_ms)
+        places = filter(None, (self.launch.checkpoint, self.launch.folder))
+        changes = {has_changed(place, self._started_ms) for place in places}
+        return True in changes or (None if None in changes else False)
+
+    def is_costly(self) -> bool:
+        """Return whether the node may keep the files of this attempt, whatever its outcome."""
+        launch, ran_ms = self.launch, _now_ms() - self._started_ms
+        return is_costly(ran_ms, has_checkpoint=bool(launch.checkpoint), has_gpu=bool(launch.gpus))
 
     def _report(self, exit_record: ExitRecord) -> None:
         self._listener.ended(self, with_texts(exit_record, self.masked))

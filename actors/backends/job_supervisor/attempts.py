@@ -57,6 +57,8 @@ class Attempts:
     def start(self, key: str, launch: Launch) -> None:
         """Start an attempt."""
         attempt = self._held[key] = Attempt(key, launch, self._spool.path(key), self)
+        for note in launch.notes:
+            attempt.log_note(note)
         self._runner.start(attempt)
 
     def resume(self, key: str, launch: Launch) -> None:

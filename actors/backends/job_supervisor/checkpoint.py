@@ -14,7 +14,7 @@ _INSPECTED_FILES: Final = 2_000  # the supervisor does nothing else meanwhile
 
 
 def make_checkpoint(path: str, mode: int) -> None:
-    """Make `<data>/checkpoints/<job>/<task>` unless it is there. Raises OSError."""
+    """Create a checkpoint and the two directories above it, if they are missing. Raises OSError."""
     directory = Path(path)
     for each, its_mode in (
         (directory.parent.parent, PASSABLE),

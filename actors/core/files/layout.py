@@ -57,6 +57,12 @@ def leaving_room(
     return entries
 
 
+def inside_work(entries: Iterable[FileEntry]) -> list[FileEntry]:
+    """Return the entries of a container's working directory, with their paths in it."""
+    inside = (entry for entry in entries if entry.path.startswith(f"{CONTAINER_WORK}/"))
+    return [replace(entry, path=entry.path[len(CONTAINER_WORK) + 1 :]) for entry in inside]
+
+
 def _placed(source: FileSource, entries: list[FileEntry]) -> list[FileEntry]:
     """Return the entries that a source takes from its set, at their paths below its target."""
     # The set of a URL has only the downloaded file or folder, which is its first entry.

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import AsyncGenerator, Callable
 from typing import Final, Literal
 
+from actors import limits
+
 WORK_ROOT: Final = "work"  # in the data directory
 # The names in an attempt's directory, which the node shares with the job supervisor.
 FILES: Final = "files"
@@ -24,3 +26,8 @@ Check = Callable[[], None]
 
 # Yields the body at a URL, within the URL policy. Raises InvalidInput, which says what went wrong.
 Download = Callable[[str], AsyncGenerator[bytes, None]]
+
+
+def is_costly(ran_ms: int, *, has_checkpoint: bool, has_gpu: bool) -> bool:
+    """Return whether the files that an attempt wrote outlast it, whatever its outcome."""
+    return has_checkpoint or has_gpu or ran_ms >= limits.COSTLY_WORK_S * 1000

@@ -2,26 +2,35 @@
 
 Rules:
 1. Artifacts are collected after every attempt that ran, whether it succeeded, failed or was
-   cancelled. An attempt that was stopped to make room starts again at once, so it has none.
+   cancelled. An attempt that was stopped to make room starts again at once, so it has none yet.
 2. The attempt gives up its GPUs before collecting starts, because collecting may take long.
 3. If collecting fails, the attempt fails and is not retried. Its files stay on the node for a day.
    So do the files of an attempt that the other nodes have given up.
 4. Only an attempt that succeeded has its artifacts uploaded, so that a failure never replaces good
    objects. If the upload fails, the attempt fails as in rule 3, but keeps its artifacts.
+5. With a plain `checkpoint`, each attempt has a new working directory. The artifacts that it wrote
+   are carried over in the job folder, unless it failed or was lost, since they may then be partial.
+   Each collection includes them, except where its own attempt has written a newer version.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
+from pathlib import PurePosixPath
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
+from actors.core.files.layout import CONTAINER_WORK
+from actors.core.files.listing import FileEntry
+from actors.core.files.patterns import Patterns
+from actors.core.files.work_port import is_costly
 from actors.core.job import launch
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.poll import is_unmet_check
 from actors.core.job.work import brief, put
+from actors.core.python.variables import RESULT_FILES
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
@@ -118,6 +127,53 @@ def has_own_folder(spec: JobSpec) -> bool:
     )
 
 
+def works_in_job_folder(spec: JobSpec) -> bool:
+    """Return whether the attempts of a job share a working directory that belongs to the node."""
+    return spec.is_resumable and has_own_folder(spec)
+
+
+def carries_artifacts(spec: JobSpec) -> bool:
+    """Return whether rule 5 applies to a job."""
+    return spec.checkpoint is not None and not spec.is_resumable and has_own_folder(spec)
+
+
+def inherited(
+    carried: Iterable[str], written: Collection[str], own: Sequence[FileEntry]
+) -> set[str]:
+    """Return the carried artifacts that join an attempt's `own`, of which it has `written` some."""
+    files = {entry.path for entry in own if entry.kind != "directory"}
+    folders = {str(above) for path in files for above in PurePosixPath(path).parents}
+    return {
+        path
+        for path in carried
+        if path not in written and path not in folders
+        if files.isdisjoint(map(str, PurePosixPath(path).parents))
+    }
+
+
+def work_of(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> int:
+    """Return how many milliseconds an attempt has worked, or 0 unless that work was costly."""
+    ran_ms = max(exit_.ended_ms - exit_.started_ms, 1) if exit_.started_ms else 1
+    if not is_costly(ran_ms, has_checkpoint=bool(spec.checkpoint), has_gpu=bool(spec.gpu)):
+        return 0
+    is_repeated = ending.awaits or is_unmet_check(spec, ending.reason, ending.exit_code)
+    return 0 if is_repeated or exit_.reason == "spawn" else ran_ms
+
+
+def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:
+    """Return the test for written files that exist nowhere else, unlike saved artifacts."""
+    work = f"/{CONTAINER_WORK}/"
+    elsewhere = Patterns(
+        (
+            *(spec.artifacts.paths if spec.artifacts is not None and is_saved else ()),
+            *(each.secret_path.removeprefix(work) for each in spec.secret_files),  # mount points
+            RESULT_FILES,
+            "**/__pycache__",
+        )
+    )
+    return lambda path: not elsewhere.covers(path)
+
+
 def keeps_folder(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
     """Return whether the user may want to look into the folder of an attempt that ends so."""
     if not has_own_folder(spec) or exit_.reason == "spawn":
@@ -135,6 +191,11 @@ def is_uncollected(view: View, attempt: str, spec: JobSpec, exit_: ExitRecord | 
         return False
     if spec.placement.pool is None and not has_own_folder(spec):  # they stay in its `cwd`
         return False
+    return not has_record(view, attempt)
+
+
+def has_record(view: View, attempt: str) -> bool:
+    """Return whether the artifacts of a task are those of this attempt."""
     job_id, index, n = keys.attempt_parts(attempt)
     record = view.get(keys.artifacts(job_id, index))
-    return record is None or record.noun.attempt != n
+    return record is not None and record.noun.attempt == n

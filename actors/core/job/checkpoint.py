@@ -1,11 +1,12 @@
 """Checkpoints: a directory on a job's node that outlives the job's attempts, and its failure.
 
 Rules (`checkpoint_wait.py` has K1, K4 and K6):
-K2  A node keeps the directory until its owner succeeds, runs elsewhere or can no longer be retried.
+K2  A node keeps the directory until its task succeeds or its owner can no longer be retried, even
+    if the task has run elsewhere. After a success, it can be resumed until its node gives it up.
 K3  A directory is named after the job that created it, and never moves. Its `Custody` names its one
     owner, and stays as long as either job, so that the creator can't become the owner again.
-K5  A node that needs the space first commits that it gives a directory up, and then deletes it. So
-    either that commit or a resume (`resume.py`) conflicts on the `Custody`.
+K5  A node first commits that it gives a directory up, and then deletes it. So either
+    that commit or a resume (`resume.py`) conflicts on the `Custody`.
 """
 
 from __future__ import annotations
@@ -61,13 +62,34 @@ def resumed_on(view: View, job: Job, index: int) -> str:
     return ""
 
 
+def lineage_of(view: View, job_id: str) -> list[str]:
+    """Return a job and the jobs that it resumes, as far as their records name them."""
+    jobs = [job_id]
+    while (entry := view.get(keys.job(jobs[-1]))) is not None and entry.noun.resumes:
+        jobs.append(entry.noun.retry_of or entry.noun.resumes)
+    return jobs
+
+
 def is_kept(view: View, node: str, directory: str, index: int) -> bool:
-    """Return whether a node still keeps the directory of a job or a task (K2)."""
+    """Return whether a node keeps the directory of a job or a task without a deadline (K2)."""
     custody = custody_of(view, directory)
     owner = load_job(view, custody.owner)
     if owner is None or node in custody.freed or not _may_continue(owner):
         return False
-    return _node_of(view, owner, index) == node
+    return owner.job.state != "succeeded" and bool(_node_of(view, owner, index))
+
+
+def is_promised(view: View, node: str, directory: str, index: int) -> bool:
+    """Return whether a node has to `give_up` a directory before it deletes it (K5)."""
+    tasks = saved(view, custody_of(view, directory).owner).get(node, ())
+    return index in tasks or is_kept(view, node, directory, index)
+
+
+def has_given_up(view: View, owner: Work) -> str:
+    """Return a node that has deleted the newest checkpoint of one of a job's tasks, or ""."""
+    freed = custody_of(view, directory_of(owner.job_id, owner.job)).freed
+    nodes = (_node_of(view, owner, index) for index in range(owner.spec.tasks if freed else 0))
+    return next((node for node in nodes if node in freed), "")
 
 
 def saved(view: View, job_id: str) -> dict[str, tuple[int, ...]]:
@@ -84,9 +106,15 @@ def saved(view: View, job_id: str) -> dict[str, tuple[int, ...]]:
     return {node: tuple(indexes) for node, indexes in tasks.items()}
 
 
+def awaits_resume(view: View, job_id: str) -> bool:
+    """Return whether a job has a checkpoint with work that it hasn't completed."""
+    job = view.get(keys.job(job_id))
+    return job is not None and job.noun.state != "succeeded" and bool(saved(view, job_id))
+
+
 def _may_continue(owner: Work) -> bool:
     spec, state = owner.spec, owner.job.state
-    can_be_retried = state != "succeeded" and spec.batch is None and spec.server is None
+    can_be_retried = spec.batch is None and spec.server is None
     return spec.checkpoint is not None and (state not in TERMINAL or can_be_retried)
 
 
@@ -97,13 +125,18 @@ def _node_of(view: View, owner: Work, index: int) -> str:
         return resumed_on(view, owner.job, index)
     if (running := view.get(keys.attempt(owner.job_id, index, work.record.n))) is not None:
         return running.noun.node
-    return "" if work.record.state == "succeeded" else work.record.last[-1].node
+    if "succeeded" in (owner.job.state, work.record.state):
+        left = work.record.left
+        if owner.job.state != "succeeded" or left is None or not left.has_state:
+            return ""
+    return work.record.last[-1].node
 
 
-def give_up(view: View, job_id: str, node: str, size_bytes: int, now_ms: int) -> Txn:
+def give_up(view: View, job_id: str, node: str, size_bytes: int | None, now_ms: int) -> Txn:
     """Return the transaction after which a node may delete a job's checkpoints (K5).
 
-    A cluster that can't store a custody can't resume either. Raises Conflict.
+    An expiry has no `size_bytes`, and emits no event. A cluster that can't store a custody can't
+    resume either. Raises Conflict.
     """
     work = load_job(view, job_id)
     if work is None:
@@ -113,10 +146,11 @@ def give_up(view: View, job_id: str, node: str, size_bytes: int, now_ms: int) ->
     if custody.owner != job_id or work.job.state not in TERMINAL:
         raise Conflict(f"job {custody.owner} is using it")
     freed = put(keys.custody(directory), replace(custody, freed=(*custody.freed, node)))
+    event = work.event("checkpoint_deleted", node=node, size_bytes=size_bytes)
     return Txn(
         (*work.checks(), same_custody(view, directory)),
         (freed,) if level_of(view) >= CUSTODY_SCHEMA else (),
-        (work.event("checkpoint_deleted", node=node, size_bytes=size_bytes),),
+        (event,) if size_bytes is not None else (),
         now_ms,
     )
 

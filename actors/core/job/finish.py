@@ -36,6 +36,7 @@ from actors.core.job.checkpoint import resumed_on
 from actors.core.job.checkpoint_wait import pinned, survives_loss
 from actors.core.job.displace import displacer
 from actors.core.job.end_causes import sentence, storable
+from actors.core.job.leftovers import with_leftovers
 from actors.core.job.output import keep_output
 from actors.core.job.poll import after_check, is_unmet_check
 from actors.core.job.states import ATTEMPT, move
@@ -62,6 +63,7 @@ from actors.model.event import EventDraft
 from actors.model.job import QUEUE_SCHEMA, TERMINAL, Attempt, Job, Outcome, Output, Summary, Task
 from actors.model.job_files import ArtifactRecord
 from actors.model.keys import Key
+from actors.model.leftovers import Leftovers
 from actors.model.metric import METRICS_SCHEMA, Metric
 
 _OUTCOMES = frozenset(row.target for row in ATTEMPT if row.source == "running")
@@ -93,6 +95,7 @@ class Ending(msgspec.Struct, frozen=True):
     metrics: tuple[Metric, ...] = ()
     retry_after_ms: int | None = None  # a function has asked for this delay
     cause: EndCause = ""
+    left: Leftovers | None = None
 
 
 LOST = Ending("lost", "node_lost")
@@ -286,6 +289,8 @@ def _end(
         delay_ms = ending.retry_after_ms
         record = after_attempt(work, summary, now_ms=now_ms, rand=rand, delay_ms=delay_ms)
     record = _with_metrics(view, record, ending)
+    if ending.left is not None:
+        record = with_leftovers(view, work.spec, record, ending.left)
     inputs = child_inputs.added_to(work.job)
     if work.spec.durable and isinstance(record, Job) and record.state in TERMINAL:
         record, inputs = _with_children(view, job_id, record)

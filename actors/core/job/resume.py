@@ -4,7 +4,8 @@ Rules:
 S1  One transaction accepts the new job and makes it the owner. It checks the `Custody`, so only one
     of two resumes commits. It checks the old job's records, so an earlier eviction wins.
 S2  The new spec may differ, as long as each task can still get its directory.
-S3  A task of a fan-out that has succeeded, or has never started, has no checkpoint to take over.
+S3  A task that has never started has no checkpoint to take over, nor has one that has succeeded in
+    an unsuccessful fan-out.
 """
 
 from __future__ import annotations
@@ -14,7 +15,13 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import name_of
-from actors.core.job.checkpoint import custody_of, directory_of, resumed_by, same_custody, saved
+from actors.core.job.checkpoint import (
+    directory_of,
+    has_given_up,
+    resumed_by,
+    same_custody,
+    saved,
+)
 from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.evict import is_partly_evicted
 from actors.core.job.work import Work, load_job, put
@@ -39,7 +46,7 @@ def take_checkpoint(view: View, old_id: str, new_id: str, spec: JobSpec) -> tupl
         remedy = "wait for it to finish, or cancel it first"
         raise Conflict(f"job {old_id} has not finished", remedy=remedy)
     directory, tasks = directory_of(old_id, old.job), saved(view, old_id)
-    if not tasks or custody_of(view, directory).freed:
+    if not tasks or has_given_up(view, old):
         remedy = "resume that job instead" if resumed_by(view, old_id, old.job) else _AFRESH
         raise Conflict(f"job {old_id} can't be resumed: {why_not_saved(view, old)}", remedy=remedy)
     for node in tasks:
@@ -76,12 +83,12 @@ def why_not_saved(view: View, work: Work) -> str:
     """Return why a job has no checkpoint to read or to resume."""
     if work.spec.checkpoint is None:
         return "its spec has no `checkpoint`"
-    if work.job.state == "succeeded":
-        return "it has succeeded, so its checkpoint was deleted"
     if owner := resumed_by(view, work.job_id, work.job):
         return f"job {owner} has taken its checkpoint over"
-    if freed := custody_of(view, directory_of(work.job_id, work.job)).freed:
-        return f"node {name_of(view, freed[0])} has deleted its checkpoint to free disk space"
+    if work.job.state == "succeeded":
+        return "it has succeeded, and its checkpoint was empty or has been deleted since"
+    if node := has_given_up(view, work):
+        return f"node {name_of(view, node)} has deleted its checkpoint to free disk space"
     if work.job.state == "running":
         return f"it is still running, so interrupt it first with `jobctl job hold {work.job_id}`"
     return "its checkpoint is gone" if has_begun(work) else "it has never started"

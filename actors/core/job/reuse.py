@@ -53,6 +53,8 @@ def _obstacle(spec: JobSpec) -> str:
     """Name the setting for which a call needs a directory or a standard input of its own."""
     if spec.artifacts is not None:
         return "artifacts"
+    if spec.is_resumable:
+        return "checkpoint.folder"
     if spec.datasets:
         return "a dataset"
     if any(each.git or each.secret for each in spec.files):

@@ -44,7 +44,7 @@ def with_value_folders(launch: Launch, view: View, spec: JobSpec, job: Job, top:
         return replace(launch, environment=launch.environment | variables, pool=InPool(results=top))
     if any(each.target == ARGUMENT_FILES for each in spec.files):
         variables[ARGUMENTS] = f"{top}/{ARGUMENT_FILES}"
-    if spec.files and spec.artifacts is None and not spec.cwd:
+    if spec.files and spec.artifacts is None and not (spec.cwd or spec.is_resumable):
         variables[DISCARDED] = msgspec.json.encode([e.folder for e in spec.datasets]).decode()
     if has_files:
         variables[RESULTS] = f"{top}/{FILES}/{RESULT_FILES}"

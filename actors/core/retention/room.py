@@ -23,7 +23,7 @@ from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.files import references
 from actors.core.job import cache
 from actors.core.job.artifact_records import expires_ms, run_of
-from actors.core.job.checkpoint import saved
+from actors.core.job.checkpoint import awaits_resume
 from actors.core.retention.artifacts import deletion
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
@@ -91,7 +91,9 @@ class Room:
             return None
         if job.held_by(self._view, entry.noun):
             return self._evict_run(entry.noun.run)
-        if not self._is_kept(entry.revision, entry.noun.since_ms) or saved(self._view, job_id):
+        if not self._is_kept(entry.revision, entry.noun.since_ms) or awaits_resume(
+            self._view, job_id
+        ):
             return None
         return partial(job.evict, self._view, [job_id], now_ms=self._now_ms)
 

@@ -7,7 +7,7 @@ from typing import Final, TypeVar
 
 import msgspec
 
-from actors.core.job.checkpoint import saved
+from actors.core.job.checkpoint import awaits_resume
 from actors.core.store.state import State
 from actors.core.store.view import Rows
 from actors.model import keys
@@ -41,7 +41,7 @@ def measure_job(state: State, job_id: str, unit: Unit) -> Iterator[None]:
     unit.size_bytes += len(spec.noun.files) * RECORD_BYTES  # its references
     _add_blobs(state, unit, spec.noun.input_digest, spec.noun.module_digest)
     if spec.noun.checkpoint is not None:
-        unit.has_checkpoint |= bool(saved(state, job_id))
+        unit.has_checkpoint |= awaits_resume(state, job_id)
         unit.size_bytes += _size(state, keys.custody(job_id))
     for index in range(spec.noun.tasks):
         unit.size_bytes += _size(state, keys.task(job_id, index))

@@ -20,6 +20,8 @@ _Record = TypeVar("_Record", bound=msgspec.Struct)
 _CODES: Final = frozenset(
     {
         "outcome",
+        "place",
+        "node",
         "reason",
         "cause",
         "kill_reason",
@@ -27,7 +29,6 @@ _CODES: Final = frozenset(
         "image",
         "digest",
         "set",
-        "node",
         "output_path",
     }
 )

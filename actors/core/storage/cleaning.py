@@ -13,12 +13,17 @@ CLEANING_ORDER: Final = ("tree", "files", "environment", "image", "folder", "log
 
 
 def in_cleaning_order(items: Iterable[DiskItem]) -> list[DiskItem]:
-    """Return the items that the node may delete by itself: by kind, and then the oldest first."""
+    """Return the items that the node may delete by itself: by kind, the cheapest, the oldest."""
     free = (e for e in items if (e.is_spare or e.is_expendable) and not e.kept_for)
     return sorted(
         (item for item in free if item.kind in CLEANING_ORDER),
-        key=lambda item: (CLEANING_ORDER.index(item.kind), item.used_ms),
+        key=lambda item: (CLEANING_ORDER.index(_rank(item)), item.work_ms, item.used_ms),
     )
+
+
+def _rank(item: DiskItem) -> str:
+    """A folder with costly work is as hard to replace as a checkpoint."""
+    return "checkpoint" if item.work_ms else item.kind
 
 
 def next_deletion(
@@ -37,7 +42,7 @@ def next_deletion(
             continue
         if (wanted_bytes := disk.excess_bytes - deferred_bytes[disk]) <= 0:
             continue
-        if item.kind == "checkpoint" and disk.spare_bytes > 0:
+        if _rank(item) == "checkpoint" and disk.spare_bytes > 0:
             continue
         if disk.spare_bytes <= 0 or now_ms - item.used_ms >= limits.DISK_GRACE_S * 1000:
             return item, wanted_bytes

@@ -21,6 +21,7 @@ class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     A spare item can be recreated, so a prune deletes it without being given its name. When space is
     low, the node deletes spare and expendable items by itself. An item can't be deleted while
     `kept_for` names its user, such as "job ID". `used_ms` is its last use, or 0 if that is unknown.
+    `work_ms` is how long a job took to write files that exist only here.
     """
 
     kind: str
@@ -31,6 +32,7 @@ class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     is_expendable: bool = False
     kept_for: str = ""
     is_in_engine: bool = False
+    work_ms: int = 0
 
 
 class UnmeasuredError(Exception):

@@ -274,22 +274,6 @@ class JobLogStore(Protocol):
         """Release the files."""
 
 
-class CheckpointStore(Protocol):
-    """The checkpoints that jobs have left on this node for their next attempts. Calls block."""
-
-    def all(self) -> frozenset[tuple[str, int]]:
-        """Return the job and the task of each checkpoint."""
-
-    def delete(self, job_id: str, task: int | None = None) -> None:
-        """Delete a task's checkpoint, or all of a job's. Raises ReadOnly, StorageFailed."""
-
-    def has(self, job_id: str, task: int, may_be_empty: bool) -> bool:
-        """Return whether a checkpoint is there."""
-
-    def sizes(self) -> dict[str, int]:
-        """Return the space that the checkpoints of each job take."""
-
-
 class OutputStore(Protocol):
     """Outputs that are too large for a record or were rejected, one for each task. Calls block.
 

@@ -60,6 +60,7 @@ CAPABILITIES: Final = (
     "tagged_input",
     "devices",
     "pool_files",
+    "folder",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer
@@ -259,6 +260,8 @@ class Launch(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     pool: InPool | None = None
     interactive: bool = False  # a placeholder runs, and the job's command waits for an `Exec`
     has_text_output: bool = False  # $JOBD_OUTPUT holds plain text instead of JSON
+    folder: str = ""  # on the node: the working directory that the job's attempts share
+    notes: tuple[str, ...] = ()  # sentences for the start of the log
 
     @property
     def command(self) -> Command:
@@ -291,7 +294,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     obstacle: str = ""  # what kept it from starting, where `spawn` can be told more exactly
     image: str = ""  # the digest of the image that a container ran
     artifacts_error: str = ""  # why the artifacts could not be copied out of a container
-    left_in: str = ""  # the temporary working directory, if a failure has left files in it
+    left_in: str = ""  # the temporary working directory, if the node may keep its files
     has_saved: bool | None = None  # after a kill: whether it changed its checkpoint, if known
     may_have_metrics: bool = False  # in its log
 

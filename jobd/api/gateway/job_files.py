@@ -43,8 +43,8 @@ class JobFiles:
             remedy = "A job keeps files only if its spec has `artifacts`."
         elif job is not None and job.noun.state not in TERMINAL:
             remedy = (
-                "Wait for the job to finish. Artifacts are collected when an attempt succeeds, "
-                "fails or is cancelled, but not when it is interrupted."
+                "Wait for the job to finish. If it has a checkpoint, you can also hold it, and "
+                "get its files so far with `jobctl job download`."
             )
         elif job is not None and job.noun.reason == "artifacts":
             remedy = (

@@ -57,19 +57,22 @@ class JobFolders:
         except (ActorDied, ActorUnavailable, AskTimeout, DeadLetter) as error:
             raise NodeUnreachable.at(node, _WHAT, str(error)) from error
 
-    async def find(self, job_id: str, nodes: Collection[str]) -> tuple[list[KeptFolder], list[str]]:
-        """Return the folders that some nodes keep of a job, and the nodes that are unreachable."""
-        folders: list[KeptFolder] = []
+    async def find(
+        self, job_id: str, nodes: Collection[str]
+    ) -> tuple[list[tuple[KeptFolder, str]], list[str]]:
+        """Return a job's folders on some nodes, each with its node, and the unreachable nodes."""
+        folders: list[tuple[KeptFolder, str]] = []
         away: list[str] = []
 
         async def ask(node: str) -> None:
             try:
-                folders.extend((await self._ask(node, FindFolders(job_id))).folders)
+                found = await self._ask(node, FindFolders(job_id))
+                folders.extend((folder, node) for folder in found.folders)
             except NodeUnreachable:
                 away.append(node)
 
         await asyncio.gather(*map(ask, nodes))
-        return sorted(folders, key=lambda folder: folder.attempt), sorted(away)
+        return folders, sorted(away)
 
     async def protected(self, job_id: str, checkpoints: bool) -> dict[KeptFolder, str]:
         """Return a job's folders or checkpoints that an adoption protected, with their nodes."""

@@ -9,16 +9,18 @@ from functools import partial
 from typing import Annotated, Any, Final
 
 import msgspec
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.node_names import name_of
 from actors.core.files.bundle import bundle
-from actors.core.files.kept import KeptFolder, Selection, Source
+from actors.core.files.kept import KeptFolder, Selection, Source, is_job_folder
 from actors.core.files.listing import FileEntry
 from actors.core.job.artifacts import has_own_folder, is_uncollected
 from actors.core.job.checkpoint import directory_of, saved
+from actors.core.job.leftovers import left_files
 from actors.core.job.resume import why_not_saved
-from actors.core.job.work import load_job
+from actors.core.job.work import load, load_job
 from actors.core.scheduling.waiting import spec_of
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.view import View
@@ -75,7 +77,9 @@ async def list_job_folders(call: Call[FoldersQuery, None]) -> Reply:
     """List the working directories that nodes keep of a job's attempts.
 
     A folder is kept after a failure, if a pattern of `artifacts` has matched nothing, or if the
-    artifacts could not be collected.
+    artifacts could not be collected. It is also kept if it has uncollected files, and the job has a
+    checkpoint or a GPU, or ran for a minute. A resumable job has one folder, which is listed under
+    its last attempt.
 
     After a restore, an admin also gets the folders that the backup didn't know, or with
     `checkpoint` only such checkpoints. These stay beyond `expires_at`, until you prune them.
@@ -120,12 +124,21 @@ async def _find(
                 attempts[key] = summary
     nodes = {summary.node for summary in attempts.values()}
     folders, away = await service.find(job_id, set(filter(service.may_keep, nodes)))
-    items = [
-        _folder_view(folder, attempts[folder.attempt].node, attempts[folder.attempt].outcome)
-        for folder in folders
-        if folder.attempt in attempts and (folder.is_uncollected or not only_uncollected)
-    ]
-    return items, away
+    latest = {(keys.attempt_parts(key)[1], each.node): key for key, each in attempts.items()}
+    items: dict[str, FolderView] = {}
+    for folder, node in sorted(folders, key=lambda each: is_job_folder(each[0].attempt)):
+        _, index, n = keys.attempt_parts(folder.attempt)
+        name = folder.attempt if n else latest.get((index, node), "")
+        if only_uncollected:
+            is_listed = name in attempts and (folder.is_uncollected or not n)
+        else:  # a record has only the last attempts
+            is_listed = name in attempts or (
+                n > 0 and task in (None, index) and not folder.is_protected
+            )
+        if is_listed and view.get(keys.attempt(job_id, index, n)) is None:
+            outcome = attempts[name].outcome if name in attempts else ""
+            items.setdefault(name, _folder_view(replace(folder, attempt=name), node, outcome))
+    return [items[name] for name in sorted(items)], away
 
 
 def _folder_view(folder: KeptFolder, node: str, outcome: str) -> FolderView:
@@ -158,7 +171,7 @@ async def _recorded_source(call: Call[Any, Any], is_open: bool) -> Source:
     view, n = await view_of(call.gateway, job_id), query.attempt
     if query.checkpoint:
         job_with_task(view, job_id, query.task)
-        return _checkpoint(call)
+        return _checkpoint(call, view)
     node = node_of_attempt(view, job_id, query.task, n) if is_open else None
     is_running = view.get(keys.attempt(job_id, query.task, n)) is not None
     if node is None or is_running or not call.gateway.job_folders.may_keep(node):
@@ -174,12 +187,16 @@ async def _recorded_source(call: Call[Any, Any], is_open: bool) -> Source:
     return Source(node, Selection(attempt, query.path or (".",)))
 
 
-def _checkpoint(call: Call[Any, Any]) -> Source:
+def _checkpoint(call: Call[Any, Any], recorded: View) -> Source:
     """Return the files of a checkpoint that no attempt is using."""
     view, job_id, query = call.gateway.view, call.path("id"), call.query
-    work, progress = load_job(view, job_id), progress_of(view, job_id, query.task)
+    work, progress = load_job(view, job_id), progress_of(recorded, job_id, query.task)
     node = next((node for node, tasks in saved(view, job_id).items() if query.task in tasks), "")
-    if work is None or not node:
+    if work is None:  # its node may still keep it
+        node = progress.last[-1].node if progress is not None and progress.last else ""
+    elif not node and (task := load(view, job_id, query.task)):  # it can't be resumed
+        node = next((e.node for e, _ in left_files(view, task) if e.place == "checkpoint"), "")
+    if not node:
         why = "it is only in the history" if work is None else why_not_saved(view, work)
         raise NotFound(f"job {job_id} has no checkpoint to read: {why}")
     if not call.gateway.job_folders.may_keep(node, CUSTODY_SCHEMA):
@@ -187,13 +204,20 @@ def _checkpoint(call: Call[Any, Any]) -> Source:
     n = progress.n if progress is not None else 0
     if query.attempt not in (0, n):
         raise NotFound(f"the checkpoint is that of attempt {n}", remedy="Repeat the download.")
-    attempt, directory = keys.attempt(job_id, query.task, n), directory_of(job_id, work.job)
+    attempt = keys.attempt(job_id, query.task, n)
+    directory = directory_of(job_id, find_job(recorded, job_id).noun)
     return Source(node, Selection(attempt, query.path or (".",), checkpoint=directory))
 
 
 def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
     spec = spec_of(view, job_id)
-    if saved(view, job_id):
+    if spec.is_resumable and has_own_folder(spec) and (work := load_job(view, job_id)):
+        remedy = (
+            "Leave out --attempt."
+            if saved(view, job_id)
+            else f"That is because {why_not_saved(view, work)}."
+        )
+    elif saved(view, job_id):
         remedy = "To read its checkpoint, use --checkpoint instead of --folder."
     elif JOB_TYPES[spec.type].files == "container" and not (spec.files or spec.artifacts):
         remedy = "A container has a folder only if it has `files` or `artifacts` (--send or --get)."
@@ -203,8 +227,9 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
         remedy = "Wait for the job to end, or look inside with `jobctl job exec`."
     else:
         remedy = (
-            "A node keeps a folder only after a failure or an unmatched pattern, by default for a "
-            "day. It deletes the folder earlier if it needs the space."
+            "A node keeps a folder only after a failure or an unmatched pattern, or with the "
+            "uncollected files of a job that has a checkpoint or a GPU, or ran for a minute. It "
+            "does so for a day by default, and deletes the folder earlier if it needs the space."
         )
     whose = f"attempt {n} of " * bool(n) + f"task {task} of " * spec.fanned_out
     return NotFound(f"no node keeps a folder of {whose}job {job_id}", remedy=remedy)

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 from functools import cache
-from typing import Any
+from itertools import islice
+from typing import Any, Final
 
 import msgspec
 
@@ -15,6 +16,8 @@ from actors.core.job import whole
 from actors.core.job.checkpoint import resumed_by, saved
 from actors.core.job.checkpoint_wait import checkpoint_warning
 from actors.core.job.finish import adoption_note
+from actors.core.job.leftovers import left_files
+from actors.core.job.work import Work, load
 from actors.core.python.unset_fields import without_marks
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.job_types.job_type import SUMMARY_CHARS
@@ -25,8 +28,9 @@ from actors.errors import NotFound
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.ids import is_id
-from actors.model.job import TERMINAL, Attempt, Job, JobState, Progress, Summary, Task
+from actors.model.job import TERMINAL, Attempt, Job, JobState, Summary, Task
 from actors.model.job_files import Artifacts
+from actors.model.leftovers import LeftFiles
 from actors.model.spec import JobSpec
 from actors.model.topic import Batch
 from jobd.api.base.stamp import stamp, stamp_or_none
@@ -39,7 +43,10 @@ from jobd.api.views.job_views import (
     CheckpointView,
     JobDetail,
     JobView,
+    LeftFilesView,
 )
+
+_TASKS_WITH_FILES: Final = 10
 
 
 def job_view(view: View, job_id: str, entry: Entry[Job]) -> JobView:
@@ -57,16 +64,49 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
     ports = spec.noun.backend.get("ports", ()) if spec is not None else ()
     node = view.get(keys.node(shown["node"])) if ports and job.state == "running" else None
     kept = {} if isinstance(view, PastJob) else saved(view, job_id)
+    with_files = _with_leftovers(view, job_id, job)
     return JobDetail(
         **shown,
         spec=_shown_spec(whole(view, spec.noun)) if spec is not None and has_spec else {},
         checkpoints=[CheckpointView(where, list(tasks)) for where, tasks in kept.items()],
         resumed_by=resumed_by(view, job_id, job) or None,
+        left_files=[
+            _left_view(work, *each) for work in with_files for each in left_files(view, work)
+        ],
+        file_warnings=[text for work in with_files for text in _file_warnings(work)],
         commits=job.commits or {},
         task_states=dict(Counter(states)) if states else {},
         failed_task=_failed_task(states) if job.state in ("failed", "expired") else None,
         addresses=addresses_of(ports, node.noun) if node is not None else [],
     )
+
+
+def _with_leftovers(view: View, job_id: str, job: Job) -> list[Work]:
+    """Return the first tasks that have left files or warnings."""
+    if job.tasks == 1 and job.left is None:
+        return []
+    tasks = (index for index, record in _progresses(view, job_id, job, 0) if record.left)
+    return [
+        work for index in islice(tasks, _TASKS_WITH_FILES) if (work := load(view, job_id, index))
+    ]
+
+
+def _left_view(work: Work, left: LeftFiles, until_ms: int | None) -> LeftFilesView:
+    return LeftFilesView(
+        task=work.task_index,
+        attempt=left.attempt,
+        node=left.node,
+        place=left.place,
+        paths=list(left.paths),
+        files=left.files,
+        size_bytes=left.size_bytes,
+        expires_at=stamp_or_none(until_ms or 0),
+    )
+
+
+def _file_warnings(work: Work) -> list[str]:
+    whose = f"in task {work.task_index}, " if work.spec.fanned_out else ""
+    return [whose + text for text in work.record.left.warnings] if work.record.left else []
 
 
 def _shown_spec(spec: JobSpec) -> dict[str, Any]:
@@ -169,7 +209,7 @@ def output_files_of(view: View, job_id: str) -> list[ArtifactView]:
     return found
 
 
-def _progresses(view: View, job_id: str, job: Job, after: int) -> Iterator[tuple[int, Progress]]:
+def _progresses(view: View, job_id: str, job: Job, after: int) -> Iterator[tuple[int, Job | Task]]:
     if job.tasks == 1:
         yield 0, job
         return

@@ -12,15 +12,16 @@ from collections.abc import Callable
 from typing import Final
 
 from actors import addresses
-from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.kept_directories import protect_folder
 from actors.backends.work_directories import WorkDirectories
 from actors.core.cluster.adoption import AskDescent, Descent, may_leave, why_not_follow
 from actors.core.consensus.group import Group
+from actors.core.files.kept import is_job_folder, job_folder
 from actors.core.files.work_port import WORK_ROOT
 from actors.core.job.carryover import CarriedOver, Carryover, report
 from actors.core.store.view import View
 from actors.errors import JobdError
+from actors.model.keys import attempt_parts
 from actors.runtime.hosts.clock import SystemClock
 from actors.runtime.transport.keys import Keys
 from jobd.config import Config
@@ -53,7 +54,6 @@ class ClusterSwitch:
         self._links = links
         self._logs = logs
         self._folder = AdoptionFolder(directory.path, config.storage.engine)
-        self._checkpoints = CheckpointDirectories(directory.path / "checkpoints")
         self._work = WorkDirectories(directory.path / WORK_ROOT)
         self._recorded: list[CarriedOver] = []
         self._open_logs: list[str] = []
@@ -101,8 +101,9 @@ class ClusterSwitch:
 
     async def _move(self, entrance: Entrance, other: Descent) -> None:
         voter = await entrance.link_to(other.cluster)
-        checkpoints = sorted(await asyncio.to_thread(self._checkpoints.all))
-        folders = await asyncio.to_thread(self._work.attempts)
+        names = await asyncio.to_thread(self._work.folders)
+        checkpoints = [attempt_parts(name)[:2] for name in names if is_job_folder(name)]
+        folders = [name for name in names if not is_job_folder(name)]
         logs = await self._logs.since(other.known_until_ms)
         node, revision = self._directory.node_id, self._view.revision
         pages = report(self._view, node, checkpoints, folders, logs)
@@ -122,10 +123,8 @@ class ClusterSwitch:
             _log.warning("staying in this node's own cluster, which has responded again")
             return
         for page in self._recorded:
-            for job_id, _ in page.unknown:
-                self._checkpoints.protect(job_id)
-            for attempt in page.unknown_folders:
-                protect_folder(self._work, attempt, SystemClock().now_ms())
+            for name in (*(job_folder(*each) for each in page.unknown), *page.unknown_folders):
+                protect_folder(self._work, name, SystemClock().now_ms())
         self._logs.postpone(self._open_logs)
         self._folder.commit()
         _log.info("left the cluster %s for its restored successor", self._group.epoch.cluster)

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors import addresses, limits
-from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.container_engine import engine_sockets, find_engine, lacks_extra
 from actors.backends.disk import MIN_FREE, disk_usage
 from actors.backends.disk_reserve import Reserve
@@ -20,18 +19,15 @@ from actors.backends.disk_users.engine import EngineData, Images, open_store, wi
 from actors.backends.disk_users.environments import Environments
 from actors.core.job.work import load_job
 from actors.core.storage.disk_users import Disks, DiskUser
-from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.core.text.sizes import size_text
 from actors.errors import AskTimeout, Busy, ConfigError
-from actors.execution.checkpoint_space import CheckpointSpace
 from actors.execution.disk_cleaner import DiskCleaner, Outcome
 from actors.execution.disk_watch import DiskWatch
 from actors.execution.run_log import MakeRoom
 from actors.model import keys
 from actors.model.spec import JobSpec
 from actors.runtime import LoopHost
-from actors.store.replica_messages import SubmitTxn
 from jobd.api.view_builders.disks import disk_report
 from jobd.api.views.disk_views import DiskReport
 from jobd.node.data.data_directory import RESERVE, NodeDirectory
@@ -74,10 +70,6 @@ class DiskSpace:
         self._users = users
         users.append(Environments(data / "python/environments", self._running))
         users.append(OldLogs(data / "joblogs", lambda n: host.ask(addresses.RUN_LOG, MakeRoom(n))))
-        checkpoints = CheckpointDirectories(data / "checkpoints")
-        users.append(
-            CheckpointSpace(checkpoints, view, directory.node_id, host.clock, self._commit)
-        )
         self._manual: list[DiskUser] = [OtherData(data, _COVERED)]
         self._cleaner = DiskCleaner(host.clock, self._measure, users, self._manual)
         self._engine_roots: list[Path] = []
@@ -115,9 +107,6 @@ class DiskSpace:
         self._engine_roots = await asyncio.to_thread(store.roots)
         self._users.append(Images(store, data / "containers/images", self._running))
         self._manual.append(EngineData(store, self._running))
-
-    async def _commit(self, txn: Txn) -> object:
-        return await self._host.ask(addresses.REPLICA, SubmitTxn(txn))
 
     def _measure(self) -> Disks:
         self._directory.check_in_place()

@@ -14,7 +14,6 @@ from msgspec.structs import replace
 
 from actors import addresses
 from actors.backends import machine_size
-from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.container_engine import engine_sockets
 from actors.backends.devices import find_devices
 from actors.backends.job_supervisor.client import SupervisorClient
@@ -31,10 +30,9 @@ from actors.core.store.state import State
 from actors.core.supervisor.machine_variables import named_variables
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.execution.agent import NodeAgent
-from actors.execution.checkpoints import Checkpoints
+from actors.execution.attempt_folders import AttemptFolders
 from actors.execution.device_watch import DeviceWatch
 from actors.execution.keep_awake import KeepAwake
-from actors.execution.kept_folders import KeptFolders
 from actors.execution.parent import Execution
 from actors.execution.pool_link import PoolLink
 from actors.execution.scheduler import Scheduler
@@ -75,7 +73,7 @@ def start_execution(
     vault: Vault,
     describe: Callable[[], NodeRecord],
     probe: GpuProbe,
-    kept: KeptFolders,
+    folders: AttemptFolders,
     trees: Trees,
     cluster: Callable[[], str],
 ) -> None:
@@ -98,9 +96,8 @@ def start_execution(
         cards=cards,
         is_worker=peers.is_worker,
         local_stops=partial(local_stops, actors),
-        checkpoints=_start_checkpoints(actors, data / "checkpoints"),
         check_volumes=with_checked_volumes,
-        workspaces=start_workspaces(actors, state, peers, data, settings, vault, kept, trees),
+        workspaces=start_workspaces(actors, state, peers, data, settings, vault, folders, trees),
     )
     scheduler = partial(Scheduler, state, peers, total=capacity, offers=offers, cards=cards)
     actors.spawn(addresses.SCHEDULER, partial(_new_scheduler, actors, scheduler, slot), parent)
@@ -122,11 +119,6 @@ def start_execution(
         parent,
     )
     _keep_awake(actors, ports, LogindLock() if own.keep_awake else None)
-
-
-def _start_checkpoints(actors: PinnedActors, root: Path) -> str:
-    actors.spawn(addresses.CHECKPOINTS, lambda: Checkpoints(CheckpointDirectories(root)))
-    return str(root)
 
 
 def _new_scheduler(

@@ -40,8 +40,8 @@ from actors.core.timing.ageing import Ageing
 from actors.core.timing.cluster_clock import ClusterClock
 from actors.errors import DataDirectory, JobdError, StorageFailed
 from actors.execution.agent import ClaimsForbidden, Leave
+from actors.execution.attempt_folders import AttemptFolders
 from actors.execution.gpus import Gpus
-from actors.execution.kept_folders import KeptFolders
 from actors.execution.trees import Trees
 from actors.files.node_files import NodeFiles
 from actors.files.pushes import UnfinishedPushes
@@ -122,7 +122,7 @@ from jobd.node.wiring.topics import open_topic_log, start_topics
 from jobd.node.wiring.tunnels import open_tunnels
 from jobd.node.wiring.unknown_logs import UnknownLogs
 from jobd.node.wiring.upgrades import FORMATS, NodeUnderChange
-from jobd.node.wiring.workspaces import open_kept_folders, ref_resolver
+from jobd.node.wiring.workspaces import membership_of, open_folders, ref_resolver
 from jobd.release.installed import own_release
 from jobd.tunnel.door import TunnelDoor
 from jobd.upgrade.machine import LocalMachine
@@ -293,7 +293,7 @@ class Node:
             vault=self._vault,
             describe=self._describe,
             probe=self._probe,
-            kept=self._kept_folders(),
+            folders=self._open_folders(),
             trees=self._start_trees(),
             cluster=lambda: self._group.epoch.cluster,
         )
@@ -303,11 +303,11 @@ class Node:
         self._follow_upgrades()
         self.gateway.changes.follow()
 
-    def _kept_folders(self) -> KeptFolders:
-        data = self._directory.path
-        kept = open_kept_folders(self.state, self.files, self.host.clock, data, self._config)
-        self._disk_users.append(kept)
-        return kept
+    def _open_folders(self) -> AttemptFolders:
+        data, member = self._directory.path, membership_of(self.host, self.state, self._directory)
+        folders = open_folders(member, self.files, self.host.clock, data, self._config)
+        self._disk_users.append(folders.kept)
+        return folders
 
     def _start_trees(self) -> Trees:
         data = self._directory.path

@@ -12,13 +12,15 @@ from pathlib import Path
 from typing import Final
 
 from actors import addresses, limits
-from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.container_engine import engine_sockets, find_engine, measure_engine
 from actors.backends.engine_address import is_cri
+from actors.backends.engine_folders import KeptVolumes
 from actors.backends.fetch.downloads import download
 from actors.backends.fetch.git import fetch_commit, resolve_ref
 from actors.backends.fetch.session import Allowed
-from actors.backends.kept_directories import KeptDirectories, KeptVolumes
+from actors.backends.folder_contents import FolderContents
+from actors.backends.job_directories import JobDirectories
+from actors.backends.kept_directories import KeptDirectories
 from actors.backends.s3 import S3Objects
 from actors.backends.work_directories import WorkDirectories
 from actors.core.cluster.peers import Peers
@@ -27,36 +29,56 @@ from actors.core.security.sealing import Vault
 from actors.core.security.url_policy import parse_networks
 from actors.core.store.view import View
 from actors.errors import InvalidInput, NotFound, Unavailable
+from actors.execution.attempt_folders import AttemptFolders
 from actors.execution.folder_keeper import FolderKeeper
 from actors.execution.git_files import GitFiles
-from actors.execution.kept_folders import KeptFolders
+from actors.execution.kept_folders import KeptFolders, Membership
 from actors.execution.trees import Trees
 from actors.execution.workspaces import Workspaces
 from actors.files.node_files import NodeFiles
 from actors.homes.expiry import ExpiryHome
-from actors.runtime import Clock
+from actors.model import keys
+from actors.runtime import Clock, LoopHost
+from actors.store.replica_messages import SubmitTxn
 from jobd.api.gateway.own_node import ResolveRefs
 from jobd.config import Config, ExecutionSection
 from jobd.config_sections.s3 import S3Section
+from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.files import FILES
 
 _KEY: Final = "execution.download_networks"
 
 
-def open_kept_folders(
-    view: View, files: NodeFiles, clock: Clock, data: Path, config: Config
-) -> KeptFolders:
-    """Return the service for the folders that outlive their attempts."""
-    sockets = engine_sockets(config.execution.container.address, os.environ)
-    checkpoints = CheckpointDirectories(data / "checkpoints")
-    store = KeptDirectories(
-        WorkDirectories(data / WORK_ROOT), partial(_volumes, sockets), checkpoints
+def membership_of(host: LoopHost, view: View, directory: NodeDirectory) -> Membership:
+    """Return a node's place in its cluster."""
+
+    def has_session() -> bool:
+        session = view.get(keys.session(directory.node_id))
+        return session is not None and session.noun.incarnation == directory.incarnation
+
+    return Membership(
+        directory.node_id,
+        view,
+        has_session,
+        lambda txn: host.ask(addresses.REPLICA, SubmitTxn(txn)),
     )
-    return KeptFolders(store, view, files.threads, clock, config.storage.failed_folders.keep_ms)
 
 
-def _volumes(sockets: Sequence[str]) -> KeptVolumes:
+def open_folders(
+    membership: Membership, files: NodeFiles, clock: Clock, data: Path, config: Config
+) -> AttemptFolders:
+    """Return the services for the folders that outlive their attempts."""
+    sockets = engine_sockets(config.execution.container.address, os.environ)
+    work, connect = WorkDirectories(data / WORK_ROOT), partial(_volumes, sockets, data)
+    store, contents = KeptDirectories(work, connect), FolderContents(work, connect)
+    keep_ms = config.storage.failed_folders.keep_ms
+    kept = KeptFolders(store, contents.open, membership, files.threads, clock, keep_ms)
+    shared = JobDirectories(work, connect)
+    return AttemptFolders(shared, contents, kept, membership.view, files.threads, clock)
+
+
+def _volumes(sockets: Sequence[str], data: Path) -> KeptVolumes:
     """Connect to Docker or Podman, from a thread. Only then does the node import their package."""
     from actors.backends.job_supervisor.containers.docker.kept_volumes import DockerVolumes
 
@@ -65,7 +87,7 @@ def _volumes(sockets: Sequence[str]) -> KeptVolumes:
             "the container engine that has the job's folder is not running",
             remedy="`jobctl node doctor NODE` checks the engine.",
         )
-    return DockerVolumes(address, measure_engine)
+    return DockerVolumes(address, data, measure_engine)
 
 
 def start_workspaces(
@@ -75,13 +97,13 @@ def start_workspaces(
     data: Path,
     settings: ExecutionSection,
     vault: Vault,
-    kept: KeptFolders,
+    folders: AttemptFolders,
     trees: Trees,
 ) -> Workspaces:
     """Spawn the actors that delete old records and directories, and return the slots' service."""
     directories = WorkDirectories(data / WORK_ROOT)
     actors.spawn(addresses.EXPIRY, lambda: ExpiryHome(view, peers))
-    actors.spawn(addresses.FOLDERS, lambda: FolderKeeper(kept))
+    actors.spawn(addresses.FOLDERS, lambda: FolderKeeper(folders.kept))
     allowed = Allowed(parse_networks(settings.download_networks), _KEY)
     open_objects = partial(_open_objects, settings.s3, vault)
     git = GitFiles(view, partial(fetch_commit, allowed), directories.scratch)
@@ -90,7 +112,7 @@ def start_workspaces(
         data / FILES,
         partial(download, allowed),
         open_objects,
-        kept,
+        folders,
         trees,
         git,
         vault.open,
@@ -128,5 +150,5 @@ def _open_objects(settings: S3Section, vault: Vault, check: Callable[[], None]) 
             )
         return value
 
-    keys = credential(settings.access_key_secret), credential(settings.secret_key_secret)
-    return S3Objects(settings.endpoint, settings.region, *keys, check)
+    pair = credential(settings.access_key_secret), credential(settings.secret_key_secret)
+    return S3Objects(settings.endpoint, settings.region, *pair, check)

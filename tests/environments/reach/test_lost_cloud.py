@@ -155,9 +155,9 @@ def test_work_that_is_newer_than_the_backup_is_stopped_and_kept(owner):
     assert owner.job("train")["attempt"] == 3
     assert "epoch 1" in owner.jobctl("job logs train --attempt 2")
     owner.train("again", "videos")
-    checkpoint = owner.pc.data / "checkpoints" / unknown
+    checkpoint = owner.pc.data / f"work/{unknown}.00000.0000/checkpoint"
     owner.jobctl("node prune pc")
-    assert (checkpoint / "0/epoch").read_text() == "1"
+    assert (checkpoint / "epoch").read_text() == "1"
     assert unknown in owner.jobctl("node disk pc -o json")
     owner.jobctl(f"node prune pc --checkpoint {unknown}")
     assert not checkpoint.exists()

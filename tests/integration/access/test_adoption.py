@@ -64,7 +64,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         model = "trap 'echo bye' TERM; echo weights | tee model $JOBD_CHECKPOINT/epoch; "
         model += "sleep 600 & wait"
         unrecorded = pc.submit(shell=model, artifacts=["model"], checkpoint={}, tasks=2, **on_pc)
-        until(lambda: sum(f.stat().st_size for f in pc.data.glob("checkpoints/*/*/epoch")) == 16)
+        until(lambda: sum(f.stat().st_size for f in pc.data.glob("work/*/checkpoint/epoch")) == 16)
         until(lambda: pc.logs(unrecorded, task=1))
         cloud.kill()
 

@@ -1,9 +1,13 @@
 """A node without privileges keeps the checkpoint of a container that runs as another user."""
 
+from typing import ClassVar
+
 import pytest
 
-from tests.integration.containers.jobs import submit
+from tests.integration.containers.conftest import ENGINE
+from tests.integration.containers.jobs import IMAGE, submit
 from tests.integration.doors.conftest import Jobctl
+from tests.integration.job_files.folder_scenarios import FolderScenarios
 from tests.integration.node_process import NodeProcess, until
 
 pytestmark = pytest.mark.slow
@@ -14,10 +18,11 @@ trap 'mkdir step; echo 41 >step/weights; chmod 600 step/weights; exit' TERM
 echo up; sleep 99 & wait"""
 
 
-@pytest.fixture
-def node(engine, tmp_path):
-    node = NodeProcess(tmp_path / "data")
-    node.prefix = ("setpriv", "--inh-caps=-all", "--bounding-set=-all")
+@pytest.fixture(scope="module")
+def node(engine, tmp_path_factory):
+    node = NodeProcess(tmp_path_factory.mktemp("node") / "data")
+    if ENGINE != "containerd":  # which can't read private files for its node
+        node.prefix = ("setpriv", "--inh-caps=-all", "--bounding-set=-all")
     node.environment |= engine.environment
     try:
         yield node.start()
@@ -37,3 +42,7 @@ def test_private_files_are_downloaded_and_resumed(node, engine, tmp_path):
     resumed = node.call("POST", f"/jobs/{job_id}/retry?resume=true")
     assert node.ended(resumed["id"])["state"] == "succeeded"
     until(lambda: not engine.containers())
+
+
+class TestContainers(FolderScenarios):
+    keys: ClassVar = {"type": "container", "image": IMAGE, "user": "1000:1000"}

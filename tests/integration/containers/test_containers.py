@@ -242,7 +242,7 @@ def test_the_user_of_a_node_can_delete_what_another_wrote_to_a_checkpoint(
     job_id = submit(node, script, user="1000:1000", checkpoint={"wait": "1m"})
     until(lambda: node.logs(job_id))
     unprivileged = ["setpriv", "--inh-caps=-all", "--bounding-set=-all"]
-    saved = node.data / "checkpoints" / job_id / "0" / "step-1"
+    saved = node.checkpoint(job_id) / "step-1"
     removal = subprocess.run([*unprivileged, "rm", "-r", saved], capture_output=True, check=False)
     node.call("POST", f"/jobs/{job_id}/cancel")
     node.ended(job_id)

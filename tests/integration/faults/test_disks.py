@@ -191,8 +191,8 @@ def test_a_full_disk_frees_a_finished_jobs_checkpoint_with_an_event(small_disk: 
         until(lambda: node.job(waits)["state"] == "scheduled")
         failed = node.ended(node.submit(**spec))["id"]
         fill(small_disk)
-        until(lambda: not (node.data / "checkpoints" / failed).exists())
+        until(lambda: not node.checkpoint(failed).exists())
         query = "/events?types=jobd:job:checkpoint_deleted"
         events = until(lambda: node.call("GET", query)["items"])
         assert [event["data"]["job"] for event in events] == [failed]
-        assert (node.data / "checkpoints" / waits / "0/weights").exists()
+        assert (node.checkpoint(waits) / "weights").exists()

@@ -19,7 +19,7 @@ def test_a_shutdown_requeues_a_job_but_a_restart_of_the_node_does_not(tmp_path):
     path = {"PATH": f"{tmp_path}:{os.environ['PATH']}"}
     with running(tmp_path / "data", "--slots", "2", environment=path) as node:
         trains, other = node.submit(shell=TRAINING, checkpoint={}), node.submit(shell="sleep 99")
-        saved = node.data / "checkpoints" / trains / "0/saved"
+        saved = node.checkpoint(trains) / "saved"
         until(lambda: node.logs(trains))
         node.stop()
         node.start()

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.errors import Conflict, NotFound
+from actors.errors import Conflict
 from jobd.client import Client
 
 # Each attempt adds an epoch, and the third epoch is the last.
@@ -47,15 +47,13 @@ def test_resumes_hand_a_checkpoint_on(node, client, tmp_path):
     assert (tmp_path / "epochs").read_text() == "\n\n"
     assert [f.size_bytes for f in client.list_files(client.wait(afresh), checkpoint=True)] == [1]
     third = client.wait(client.retry(second, resume=True, changes={"priority": 7}))
-    assert (third.state, third.priority, third.checkpoints) == ("succeeded", 7, [])
-    with pytest.raises(NotFound, match="has succeeded"):
-        client.download_files(third, to=tmp_path, checkpoint=True)
+    assert (third.state, third.priority, len(third.checkpoints)) == ("succeeded", 7, 1)
 
 
 @pytest.mark.parametrize("is_emptied", [False, True])
 def test_a_resume_never_starts_from_scratch(node, client, is_emptied):
     first = client.submit(SPEC, wait=True)
-    directory = node.data / "checkpoints" / first.id / "0"
+    directory = node.checkpoint(first.id)
     shutil.rmtree(directory)
     if is_emptied:
         directory.mkdir()
@@ -95,7 +93,7 @@ def test_a_prune_deletes_a_checkpoint_only_by_name(node, client):
     listed = jobctl("node", "disk", job.node).stdout.splitlines()
     assert any(job.id in line and "prune --checkpoint" in line for line in listed)
     jobctl("node", "prune", job.node, "--checkpoint", job.id)
-    assert not (node.data / "checkpoints" / job.id).exists()
+    assert not node.checkpoint(job.id).exists()
     with pytest.raises(Conflict, match="to free disk space"):
         client.retry(job, resume=True)
 

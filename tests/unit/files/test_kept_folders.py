@@ -63,7 +63,7 @@ async def test_the_job_with_the_most_folders_loses_its_oldest(tmp_path):
     async with bench_in(tmp_path) as bench:
         spared = [await fail(bench, "model", is_uncollected=True), await fail(bench, "training")]
         tasks = [await fail(bench, "many", task) for task in range(5)]
-        assert set(bench.directories.attempts()) == {*spared, *tasks[-2:]}
+        assert set(bench.directories.folders()) == {*spared, *tasks[-2:]}
 
 
 @pytest.mark.limits(KEPT_FOLDERS=3)
@@ -75,7 +75,7 @@ async def test_a_schedule_that_keeps_failing_displaces_only_its_own_folders(tmp_
         )
         bench.node.commit(Txn((), tuple((keys.job(job), record) for job in "abcd")))
         training, *pings = [await fail(bench, job) for job in ("training", *"abcd")]
-        assert set(bench.directories.attempts()) == {training, *pings[-2:]}
+        assert set(bench.directories.folders()) == {training, *pings[-2:]}
 
 
 @on_loop
@@ -85,7 +85,7 @@ async def test_a_machine_that_sleeps_past_the_deadline_keeps_the_folder_for_a_da
         for passing, hours, left in ((pass_time, 60, [model]), (stay_awake, 25, [])):
             passing([bench.node], hours * HOUR_S)
             await bench.kept.sweep()
-            assert bench.directories.attempts() == left
+            assert bench.directories.folders() == left
 
 
 @on_loop
@@ -100,7 +100,7 @@ async def test_the_time_that_a_machine_is_switched_off_does_not_count(tmp_path):
             for _ in range(2):
                 stay_awake([bench.node], 5 * HOUR_S)
                 await kept.sweep()
-            assert set(bench.directories.attempts()) == left
+            assert set(bench.directories.folders()) == left
 
 
 @on_loop
@@ -110,7 +110,7 @@ async def test_a_restart_after_a_long_sleep_keeps_the_folder(tmp_path):
         pass_time([bench.node], 60 * HOUR_S)
         await bench.kept.sweep()
         await Bench(bench.node, tmp_path).kept.sweep()
-        assert bench.directories.attempts() == [model]
+        assert bench.directories.folders() == [model]
 
 
 @on_loop
@@ -123,7 +123,7 @@ async def test_a_restart_keeps_the_deadline_and_a_crash_gets_a_day(tmp_path):
             restarted = Bench(bench.node, tmp_path)
             stay_awake([bench.node], hours * HOUR_S)
             await restarted.kept.sweep()
-            assert set(bench.directories.attempts()) == left
+            assert set(bench.directories.folders()) == left
             assert not partial_archive.exists()
 
 
@@ -141,7 +141,7 @@ async def test_only_a_user_deletes_the_folders_that_a_restored_cluster_does_not_
         assert [item.is_expendable for item in items] == [False, False]
         for item in items:
             await bench.kept.delete(item, 0)
-        assert not bench.directories.attempts()
+        assert not bench.directories.folders()
 
 
 @on_loop
@@ -154,11 +154,11 @@ async def test_cleaning_spares_uncollected_artifacts_and_folders_that_are_being_
         items = {item.name: item for item in await bench.kept.items()}
         assert [name for name, item in items.items() if item.is_expendable] == ["failed"]
         await bench.kept.delete(items["model"], 0)
-        assert len(bench.directories.attempts()) == 2
+        assert len(bench.directories.folders()) == 2
         stay_awake([bench.node], 25 * HOUR_S)
         await bench.kept.readings.describe(Selection(read, (".",)))
         await bench.kept.sweep()
-        assert bench.directories.attempts() == [read]
+        assert bench.directories.folders() == [read]
 
 
 @pytest.mark.limits(FOLDER_READINGS=1)

@@ -5,20 +5,23 @@ import threading
 from contextlib import asynccontextmanager
 from functools import partial
 
+from actors import addresses
 from actors.backends.fetch.git import fetch_commit
 from actors.backends.fetch.session import Allowed
 from actors.backends.tree_directories import TreeDirectories
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import digest_of
 from actors.execution.git_files import GitFiles
+from actors.execution.kept_folders import Membership
 from actors.execution.trees import Trees
 from actors.execution.workspaces import Workspaces
 from actors.folders.packing import Packed
 from actors.model import keys
 from actors.model.job_files import Artifacts, Upload
 from actors.model.spec import JobSpec
+from actors.store.replica_messages import SubmitTxn
 from jobd.config import Config
-from jobd.node.wiring.workspaces import open_kept_folders
+from jobd.node.wiring.workspaces import open_folders
 from tests.support.waiting import eventually
 from tests.unit.files.nodes import cluster
 
@@ -61,17 +64,22 @@ class Bench:
     def __init__(self, node, directory):
         self.node, self.files, self.network = node, node.files, SlowNetwork()
         self.directories = WorkDirectories(directory / "work")
-        self.kept = open_kept_folders(node.state, node.files, node.host.clock, directory, Config())
+        member = Membership(node.name, node.state, lambda: True, self._submit)
+        self.folders = open_folders(member, node.files, node.host.clock, directory, Config())
+        self.kept = self.folders.kept
         self.workspaces = Workspaces(
             self.directories,
             directory,
             self.network.download,
             lambda _: self.network,
-            self.kept,
+            self.folders,
             Trees(TreeDirectories(directory / "trees"), node.state, node.name, node.files),
             GitFiles(node.state, partial(fetch_commit, Allowed((), "")), self.directories.scratch),
             {}.__getitem__,
         )
+
+    def _submit(self, txn):
+        return self.node.host.ask(addresses.REPLICA, SubmitTxn(txn))
 
     def prepare(self, number, spec):
         return self.workspaces.prepare(attempt(number), spec, self.files)

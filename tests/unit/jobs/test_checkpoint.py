@@ -5,14 +5,11 @@ from __future__ import annotations
 import stat
 from pathlib import Path
 
-from actors import addresses
-from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.job_supervisor.checkpoint import make_checkpoint
 from actors.core.cluster import session
 from actors.core.job.launch import with_checkpoint
 from actors.core.scheduling.explain import explain
 from actors.core.supervisor.supervisor_protocol import Container, Launch, Volume
-from actors.execution.checkpoints import Checkpoints
 from actors.model.job import Outcome
 from actors.model.spec import Checkpoint, NodeLost
 from tests.unit.jobs.gpu_node import GpuNode
@@ -58,23 +55,6 @@ def test_the_wait_for_that_node_outlasts_a_restart() -> None:
 def test_a_lost_node_is_not_waited_for_again() -> None:
     node = GpuNode()
     assert ended_elsewhere(node, "lost") in node.running()
-
-
-def test_a_node_keeps_it_until_the_job_has_ended_or_runs_elsewhere(tmp_path: Path) -> None:
-    node, store = GpuNode(), CheckpointDirectories(tmp_path)
-    node.host.spawn(lambda: Checkpoints(store), addresses.CHECKPOINTS)
-    here = node.submit(checkpoint=WAITS)
-    ended = node.submit(checkpoint=WAITS)
-    elsewhere = ended_elsewhere(node, "preempted")
-    for job_id in (here, ended, elsewhere):
-        make_checkpoint(f"{tmp_path}/{job_id}/0", 0o700)
-    node.end(ended)
-    node.settle(31)
-    assert store.all() == {(here, 0)}
-    node.end(here, "preempted")
-    node.settle(31)
-    assert store.all() == {(here, 0)}, "it runs again, where it was"
-    assert not (tmp_path / ended).exists()
 
 
 def test_where_a_job_finds_it(tmp_path: Path) -> None:

@@ -6,7 +6,6 @@ import os
 
 import pytest
 
-from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import FileEntry, digest_of
 from actors.errors import Cancelled, ReadOnly
@@ -53,11 +52,8 @@ def test_a_deep_or_locked_tree_is_deleted_without_following_links(tmp_path, leve
     directories.fill(OPEN, [], None, lambda _: b"")
     dig(directories.path(OPEN) / "files", outside, levels)
     directories.discard(OPEN)
-    (checkpoint := tmp_path / "checkpoints/job/0").mkdir(parents=True)
-    dig(checkpoint, outside, levels)
-    CheckpointDirectories(tmp_path / "checkpoints").delete("job", 0)
     left = {str(path.relative_to(tmp_path)) for path in tmp_path.rglob("*")}
-    assert left == {"outside", "outside/kept", "checkpoints", "work", "work/.trash"}
+    assert left == {"outside", "outside/kept", "work", "work/.trash"}
 
 
 @pytest.mark.slow

@@ -291,16 +291,7 @@ class Process:
         reason, detail = self._why(code)
         said = failure if reason == "exit" else Failure(detail)
         is_suspended = said.reason in SUSPENSIONS  # its replay writes the files again
-        left = "" if is_suspended else _named(self._left_files())
-        cause, left_in = self.attempt.cause, ""
-        if left and (code or cause) and cause != "killed":  # its node may keep them
-            left_in = f"{self.attempt.directory}/work"
-            self.attempt.log_note(f"the job has left these files in its folder: {left}")
-        elif left:
-            self.attempt.log_note(
-                "the job's temporary working directory is deleted with these files:"
-                f" {left}; to keep them, use `artifacts` or --get"
-            )
+        left_in = "" if is_suspended else self._leave_files(code)
         if self.group is not None:
             self.group.remove()
         self.attempt.ended(
@@ -314,17 +305,31 @@ class Process:
             left_in=left_in,
         )
 
-    def _left_files(self) -> list[str]:
-        """Return the files of a temporary working directory, without hidden ones and caches."""
-        if self.attempt.launch.command.cwd is not None:
-            return []
+    def _leave_files(self, code: int) -> str:
+        """Return the temporary working directory if the node may keep its files, or else ""."""
+        attempt, directory = self.attempt, f"{self.attempt.directory}/work"
+        if attempt.launch.cwd is not None:
+            return ""
         try:
-            names = os.listdir(f"{self.attempt.directory}/work")  # noqa: PTH208 - hot path
+            names = os.listdir(directory)  # noqa: PTH208 - hot path
         except OSError:
-            return []
-        python = self.attempt.launch.python
-        module = python.module.partition("/")[0] if python else ""  # the job's runner wrote it
-        return sorted(name for name in names if name[0] not in "._" and name != module)
+            return ""
+        if python := attempt.launch.python:  # the job's runner wrote its module
+            names = [name for name in names if name != python.module.partition("/")[0]]
+        if not names:
+            return ""
+        if attempt.is_costly():  # the job's record names them
+            return directory
+        left = _named(sorted(name for name in names if name[0] not in "._"))
+        if left and (code or attempt.cause) and attempt.cause != "killed":
+            attempt.log_note(f"the job has left these files in its folder: {left}")
+            return directory
+        if left:
+            attempt.log_note(
+                "the job's temporary working directory is deleted with these files:"
+                f" {left}; to keep them, use `artifacts` or --get"
+            )
+        return ""
 
     def _why(self, code: int) -> tuple[ExitReason, str]:
         """Return the reason of the end, and a sentence where the reason alone says too little."""

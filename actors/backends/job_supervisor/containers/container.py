@@ -301,7 +301,9 @@ class Container:
         uncopied = copy_out(handle, work) if work is not None and work.artifacts else ""
         why = handle.loss(was_away=self._was_engine_away)
         was_stopped = self.kill_at != NEVER or bool(why)
-        if work is not None and (found.code or uncopied or was_stopped or has_unmatched(work)):
+        ran_ms = found.ended_ms - found.started_ms
+        may_be_kept = found.code or uncopied or was_stopped or self.attempt.is_costly()
+        if work is not None and (may_be_kept or has_unmatched(work)):
             self._is_removable = self._engine.keep_folder(self.attempt.key, Path(work.directory))
         if why:
             raise _LostError(why)
@@ -309,7 +311,6 @@ class Container:
             handle.fetch_output(self.spool / "output", launch.output_bytes or OUTPUT_BYTES)
         except (OSError, tarfile.TarError) as error:
             raise _LostError(f"its output can't be kept: {error}") from None
-        ran_ms = found.ended_ms - found.started_ms
         advice, code = Advice(), exit_code(found.code, self._complaints)
         if code and launch.container is not None:
             advice = advice_on(self._engine, launch.container, code, self._complaints)

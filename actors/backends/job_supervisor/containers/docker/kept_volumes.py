@@ -34,12 +34,14 @@ from actors.backends.job_supervisor.containers.docker.names import (
 from actors.backends.job_supervisor.containers.docker.work import is_work_volume
 from actors.backends.job_supervisor.containers.engine import EngineAwayError, name_of
 from actors.backends.job_supervisor.containers.work import WORK
+from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import IN_ENGINE
 from actors.errors import NotFound, Unavailable
+from actors.folders.archives import TAR_END, tar_header
 from actors.folders.tar_reader import Readable
 
 _ATTEMPT_LABEL: Final = "jobd.folder_of"
-_CHECKPOINTS_LABEL: Final = "jobd.checkpoints_in"
+_DIRECTORIES_LABEL: Final = "jobd.folders_in"
 _PROCESS_LABEL: Final = "jobd.node_process"
 _THIS_PROCESS: Final = uuid.uuid4().hex
 
@@ -53,19 +55,18 @@ def _reader_request(image: str, mount: object, labels: dict[str, str]) -> dict[s
     }
 
 
-def _create_checkpoint_reader(client: APIClient, directory: Path) -> str:
+def _create_directory_reader(client: APIClient, root: Path, directory: Path) -> str:
     """Create a reader from any image, and remove those that a crash of the node has left."""
-    root = str(directory.parents[1])
-    for each in client.containers(all=True, filters={"label": f"{_CHECKPOINTS_LABEL}={root}"}):
+    for each in client.containers(all=True, filters={"label": f"{_DIRECTORIES_LABEL}={root}"}):
         if each["Labels"].get(_PROCESS_LABEL) != _THIS_PROCESS:
             remove_if_possible(client.remove_container, each["Id"], v=True, force=True)
-    mount = {"Type": "bind", "Source": str(directory), "Target": WORK, "ReadOnly": True}
-    labels = {_CHECKPOINTS_LABEL: root, _PROCESS_LABEL: _THIS_PROCESS}
+    mount = {"Type": "bind", "Source": str(directory), "Target": WORK}
+    labels = {_DIRECTORIES_LABEL: str(root), _PROCESS_LABEL: _THIS_PROCESS}
     for image in client.images(quiet=True):
         with suppress(APIError):  # the image may be for another platform, or just deleted
             request = _reader_request(image, mount, labels)
             return str(client.create_container_from_config(request)["Id"])
-    raise Unavailable("the container engine can't create a container to read the checkpoint")
+    raise Unavailable("the container engine can't create a container to read the job's folder")
 
 
 def _work_volume(container: dict[str, Any], attempt: str) -> str | None:
@@ -128,7 +129,8 @@ def drop_volume(client: APIClient, attempt: str) -> None:
 class DockerVolumes:
     """Implements `KeptVolumes`, in the node. `measure` is the node's `measure_engine`."""
 
-    def __init__(self, host: str, measure: Callable[[str, float], Any]) -> None:
+    def __init__(self, host: str, data: Path, measure: Callable[[str, float], Any]) -> None:
+        self._data = data
         self._measure = measure
         self._daemon = Daemon(host, owner="")
 
@@ -155,15 +157,26 @@ class DockerVolumes:
                 yield io.BufferedReader(Pieces(pieces), PIECE_BYTES)
 
     @contextmanager
-    def checkpoint_archive(self, directory: Path) -> Iterator[Readable]:
-        """Open the archive of a task's whole checkpoint."""
+    def _mounted(self, directory: Path) -> Iterator[tuple[APIClient, str]]:
         with self._client() as client:
-            reader = _create_checkpoint_reader(client, directory.absolute())
+            reader = _create_directory_reader(client, self._data, directory.absolute())
             try:
-                with archive_at(client, reader, f"{WORK}/.") as pieces:
-                    yield io.BufferedReader(Pieces(pieces), PIECE_BYTES)
+                yield client, reader
             finally:
                 remove_if_possible(client.remove_container, reader, v=True, force=True)
+
+    @contextmanager
+    def directory_archive(self, directory: Path) -> Iterator[Readable]:
+        """Open the archive of a whole directory."""
+        with self._mounted(directory) as mounted, archive_at(*mounted, f"{WORK}/.") as pieces:
+            yield io.BufferedReader(Pieces(pieces), PIECE_BYTES)
+
+    def unlock(self, directory: Path, folders: Collection[str]) -> None:
+        """Open some folders to all users. Unpacking a folder that exists sets its mode."""
+        entries = (FileEntry(path, "directory") for path in folders)
+        headers = b"".join(tar_header(entry, world_writable=True) for entry in entries)
+        with self._mounted(directory) as (client, reader):
+            client.put_archive(reader, WORK, headers + TAR_END)
 
     def sizes(self, attempts: Collection[str]) -> dict[str, int]:
         """Return the size of each attempt's volume."""

@@ -1,0 +1,80 @@
+"""Reach the files of a folder that only the container engine can read or change.
+
+A container's files belong to its user, such as root. A default ACL opens most of them to the node,
+but not those with an explicit mode: safetensors writes 0600, and Go creates folders with 0755.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+from collections.abc import Callable, Collection, Mapping
+from contextlib import AbstractContextManager
+from pathlib import Path
+from typing import Final, Protocol
+
+from actors.core.files.patterns import Patterns
+from actors.core.files.work_port import Check
+from actors.errors import Unavailable
+from actors.folders.collecting import artifacts_in
+from actors.folders.packing import Found, Skipped, is_folder, walk
+from actors.folders.tar_reader import Readable
+
+_log: Final = logging.getLogger(__name__)
+
+
+class KeptVolumes(Protocol):
+    """The container engine's access to folders. Methods raise JobdError."""
+
+    def archive(self, attempt: str) -> AbstractContextManager[Readable]:
+        """Open a tar archive of the contents of an attempt's volume."""
+
+    def directory_archive(self, directory: Path) -> AbstractContextManager[Readable]:
+        """Open a tar archive of a directory that the node's user can't read."""
+
+    def unlock(self, directory: Path, folders: Collection[str]) -> None:
+        """Open some folders below a directory to all users."""
+
+    def sizes(self, attempts: Collection[str]) -> Mapping[str, int]:
+        """Return the size of each attempt's volume."""
+
+    def drop(self, attempt: str) -> None:
+        """Remove an attempt's volume."""
+
+
+Connect = Callable[[], KeptVolumes]  # raises Unavailable
+
+
+def has_private_files(top: Path, patterns: Patterns, check: Check) -> bool:
+    """Return whether the node's user can't read some of the matches in a directory."""
+    skipped: list[Skipped] = []
+    found = (Path(each.source) for each in artifacts_in(top, patterns, skipped, check))
+    paths = (*found, *(top / each.path for each in skipped))
+    return not all(os.access(path, os.R_OK, follow_symlinks=False) for path in paths)
+
+
+def unlock(
+    top: Path, connect: Connect, check: Check, is_wanted: Callable[[str], bool] = bool
+) -> None:
+    """Let the node change the folders that other users have created below a directory."""
+
+    def keep(path: str, is_a_folder: bool) -> bool:
+        check()
+        return is_a_folder and is_wanted(path)
+
+    tried: set[str] = set()
+    while os.access(top, os.R_OK) and is_folder(top.lstat()):  # a round may reveal further folders
+        found = walk(top, keep=keep, skipped=[])
+        if not (locked := {each.path for each in found if _is_locked(each)} - tried):
+            return
+        tried |= locked
+        try:
+            connect().unlock(top, sorted(locked))
+        except Unavailable as error:
+            _log.warning("the folders of other users in %s stay locked: %s", top, error.message)
+            return
+
+
+def _is_locked(folder: Found) -> bool:
+    is_open = os.access(folder.source, os.R_OK | os.W_OK | os.X_OK)
+    return not is_open and folder.stat.st_uid != os.geteuid()

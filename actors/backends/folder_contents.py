@@ -1,0 +1,184 @@
+"""Read the files of a folder, whether they are in a directory, an archive or an engine's volume."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tarfile
+from collections.abc import Collection, Iterator
+from contextlib import contextmanager, suppress
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from actors import limits
+from actors.backends.disk import check_room, refusing
+from actors.backends.engine_folders import Connect, has_private_files
+from actors.backends.job_supervisor.work_files import write_files
+from actors.backends.secret_files import delete_secret_files
+from actors.backends.sent_files import SENT, SentFiles, Stamp, read_sent, stamp_of
+from actors.backends.work_directories import WorkDirectories
+from actors.core.files.kept import Selection, WrittenFile, is_job_folder
+from actors.core.files.layout import CONTAINER_WORK
+from actors.core.files.patterns import Patterns, names_of
+from actors.core.files.work_port import ARCHIVE, FILES, IN_ENGINE, MOUNTED, Check
+from actors.errors import Corrupt, NotFound, Unavailable
+from actors.folders.archives import pack_tar
+from actors.folders.collecting import (
+    artifacts_in,
+    dangling_links,
+    matching_files,
+    skipped_in_archive,
+)
+from actors.folders.in_place import ArchiveInPlace, FolderInPlace, InPlace, OpenArchive
+from actors.folders.packing import Packed, Progress, Skipped, Store, is_folder, pack
+from actors.folders.tar_reader import Readable, TarReader
+
+_WHAT: Final = "the job's folder"
+
+
+class FolderContents:
+    """Implements `ContentStore`."""
+
+    def __init__(self, work: WorkDirectories, connect: Connect) -> None:
+        self._work = work
+        self._connect = connect
+
+    def _place(self, selection: Selection) -> Path | OpenArchive:
+        """Return where the files of a selection are. Raises NotFound."""
+        name = selection.attempt
+        directory, names = self._work.path(name), self._work.names(name)
+        if selection.checkpoint:
+            if (path := self._work.checkpoint(name)).is_symlink() or not path.is_dir():
+                raise NotFound("the job's checkpoint is no longer on its node")
+            return path
+        if not is_job_folder(name):  # whose next attempt may be about to start
+            delete_secret_files(directory)
+        if ARCHIVE in names and (selection.is_artifacts or names.isdisjoint((MOUNTED, IN_ENGINE))):
+            return partial(_opened, directory / ARCHIVE)
+        if IN_ENGINE in names:
+            return partial(self._connect().archive, name)
+        if MOUNTED in names:
+            return directory / MOUNTED / CONTAINER_WORK
+        if FILES in names:
+            return directory / FILES
+        raise NotFound("the job's folder has been deleted")
+
+    def _readable(self, selection: Selection, check: Check) -> Path | OpenArchive:
+        """Like `_place`, but go through the engine if a container has left private files."""
+        place, patterns = self._place(selection), Patterns(selection.patterns)
+        may_be_mounted = is_job_folder(selection.attempt)
+        if isinstance(place, Path) and may_be_mounted and has_private_files(place, patterns, check):
+            with suppress(Unavailable):  # the set then names the unreadable files
+                return partial(self._connect().directory_archive, place)
+        return place
+
+    @refusing(_WHAT)
+    def open(self, selection: Selection, progress: Progress) -> InPlace:
+        """Read the selected files once, and return their set."""
+
+        def check() -> None:
+            progress(0)
+
+        name, patterns = selection.attempt, Patterns(selection.patterns)
+        is_resumable = is_job_folder(name) and SENT in self._work.names(name)
+        if is_resumable and not any(self._work.checkpoint(name).glob("*")):
+            selection = Selection(name, selection.patterns)  # its folder is its checkpoint
+        if isinstance(place := self._readable(selection, check), Path):
+            return FolderInPlace(place, patterns, progress)
+        return ArchiveInPlace(place, patterns, progress)
+
+    @refusing(_WHAT)
+    def pack(
+        self, selection: Selection, only: Collection[str] | None, store: Store, check: Check
+    ) -> Packed:
+        """Store the selected files, or `only` those with some paths."""
+        patterns = Patterns(selection.patterns)
+        is_wanted = patterns.covers if only is None else only.__contains__
+        if isinstance(place := self._readable(selection, check), Path):
+            skipped: list[Skipped] = []
+            found = (e for e in artifacts_in(place, patterns, skipped, check) if is_wanted(e.path))
+            packed = pack(found, store=store, progress=lambda _: check(), strict=False)
+            packed.skipped += skipped + (dangling_links(packed) if only is None else [])
+            return packed
+        with place() as archive:
+            packed = pack_tar(
+                archive,
+                store=store,
+                rename=lambda path: path if is_wanted(path) else None,
+                progress=lambda _: check(),
+                strict=False,
+            )
+        packed.skipped = skipped_in_archive(packed)
+        return packed
+
+    def written(self, selection: Selection, check: Check) -> Iterator[WrittenFile]:
+        """Yield the selected files that the job has created or changed."""
+        with refusing(_WHAT), suppress(NotFound):
+            place, patterns = self._place(selection), Patterns(selection.patterns)
+            directory = self._work.path(selection.attempt)
+            sent = SentFiles() if selection.checkpoint else read_sent(directory)
+            if not isinstance(place, Path):
+                yield from _written_in_archive(place, patterns, sent, check)
+                return
+            unreadable: list[Skipped] = []
+            find = artifacts_in if selection.is_artifacts else matching_files
+            place = place.parent.resolve() / place.name
+            for found in find(place, patterns, unreadable, check):
+                stamp, origin = stamp_of(found.stat), found.source.removeprefix(f"{place}/")
+                if not is_folder(found.stat) and sent.find(origin, stamp) is None:
+                    yield WrittenFile(found.path, stamp.size_bytes, stamp.modified_ns)
+            yield from (WrittenFile(each.path, 0, 0) for each in unreadable)
+
+    @refusing(_WHAT)
+    def copy_written(self, selection: Selection, top: Path, check: Check) -> None:
+        """Put the written artifacts of an attempt into a directory, as hard links if possible."""
+        if not (written := {each.path: each for each in self.written(selection, check)}):
+            return
+        place, patterns = self._place(selection), Patterns(selection.patterns)
+        if isinstance(place, Path):
+            for found in artifacts_in(place, patterns, [], check):
+                if found.path in written and not is_folder(found.stat):
+                    _link_or_copy(Path(found.source), top / found.path)
+            return
+        archive = ArchiveInPlace(place, patterns, lambda _: check())
+        entries = [each for each in archive.packed.entries if each.path in written]
+        try:
+            write_files(entries, top, partial(archive.read, check=check), check)
+        finally:
+            archive.rest()
+        for entry in entries:
+            times = (written[entry.path].modified_ns,) * 2
+            os.utime(top / entry.path, ns=times, follow_symlinks=False)
+
+
+def _written_in_archive(
+    open_archive: OpenArchive, patterns: Patterns, sent: SentFiles, check: Check
+) -> Iterator[WrittenFile]:
+    try:
+        with open_archive() as stream:
+            for member in (archive := TarReader(stream)):
+                check()
+                path = "/".join(names_of(member.name))
+                stamp = Stamp(member.size, int(member.mtime) * 10**9)
+                if not member.isdir() and patterns.covers(path) and not sent.find(path, stamp):
+                    yield WrittenFile(path, stamp.size_bytes, stamp.modified_ns)
+                while archive.read(limits.FILE_CHUNK_BYTES):
+                    check()
+    except tarfile.TarError as error:
+        raise Corrupt(f"the archive of the job's folder is incomplete: {error}") from None
+
+
+def _link_or_copy(source: Path, target: Path) -> None:
+    target.parent.mkdir(parents=True, exist_ok=True)
+    try:
+        os.link(source, target, follow_symlinks=False)
+    except OSError:  # the file system has no hard links, or the file is another user's
+        check_room(target.parent, source.lstat().st_size)
+        shutil.copy2(source, target, follow_symlinks=False)
+
+
+@contextmanager
+def _opened(archive: Path) -> Iterator[Readable]:
+    with refusing(_WHAT), archive.open("rb") as file:
+        yield file

@@ -1,0 +1,128 @@
+"""Write into a job folder: the sent files of a resumable job, or the artifacts of an attempt.
+
+New files are complete in `arriving/` before any of them moves into `files/`, so a full disk or a
+crash never damages a file that is there.
+"""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Final
+
+from actors.backends.disk import refusing
+from actors.backends.engine_folders import Connect, unlock
+from actors.backends.job_supervisor.checkpoint import keep_deletable
+from actors.backends.job_supervisor.spool import PASSABLE
+from actors.backends.job_supervisor.work_files import write_files
+from actors.backends.secret_files import delete_secret_files, write_secret_files
+from actors.backends.sent_files import SENT, SentFiles, read_sent, update
+from actors.backends.work_directories import WorkDirectories, hand_over
+from actors.core.files.listing import Read
+from actors.core.files.sending import Sending
+from actors.core.files.work_port import FILES, Check
+from actors.folders.packing import is_folder, walk
+from actors.folders.removing import remove_tree
+
+_WHAT: Final = "the job's folder"
+
+
+class JobDirectories:
+    """Implements `JobFolderStore`."""
+
+    def __init__(self, work: WorkDirectories, connect: Connect) -> None:
+        self._work = work
+        self._connect = connect
+        self.checkpoint = work.checkpoint
+
+    def has_state(self, folder: str, may_be_empty: bool) -> bool:
+        """Return whether a job folder has something to resume."""
+        if self._work.names(folder) >= {SENT, FILES}:
+            return True
+        try:
+            return any(self.checkpoint(folder).iterdir()) or may_be_empty
+        except OSError as error:
+            return isinstance(error, PermissionError)  # a container may have locked us out
+
+    @refusing(_WHAT)
+    def has_received(self, folder: str, sources: str) -> bool:
+        """Return whether a working directory already has the files of these sources."""
+        is_there = FILES in self._work.names(folder)
+        return is_there and read_sent(self._work.path(folder)).sources == sources
+
+    @refusing(_WHAT)
+    def unreplaced(self, folder: str, job_id: str) -> tuple[str, ...]:
+        """Return the written files that the files of a resume would have replaced or deleted."""
+        sent = read_sent(self._work.path(folder))
+        return sent.unreplaced if sent.job_id == job_id else ()
+
+    @refusing(_WHAT)
+    def send(
+        self, folder: str, sending: Sending, read: Read, add: Callable[[Path], None], check: Check
+    ) -> None:
+        """Bring the working directory up to date with a job's files. `add` completes those."""
+        directory = self._work.path(folder)
+        with self._arriving(folder, check) as arriving:
+            write_files(sending.entries, arriving, read, check)
+            add(arriving)
+            if sending.is_mounted:
+                _share(directory, arriving)
+            touched = {*read_sent(directory).files, *(each.path for each in sending.entries)}
+            unlock(directory / FILES, self._connect, check, touched.__contains__)
+            done = SentFiles(sources=sending.sources, job_id=sending.job_id)
+            update(directory, arriving, sending.version_of, done, check)
+
+    @refusing(_WHAT)
+    def admit(
+        self, folder: str, secrets: Mapping[str, str], user: str | None, check: Check
+    ) -> None:
+        """Give the working directory to a command's user, with the secret files of one attempt."""
+        delete_secret_files(directory := self._work.create(folder))
+        if secrets:
+            write_secret_files(directory, secrets)
+        if user is not None:
+            directory.chmod(PASSABLE)
+            hand_over(directory / FILES, user, check)
+
+    @refusing(_WHAT)
+    def carry(self, folder: str, write: Callable[[Path], None], check: Check) -> None:
+        """Let `write` produce files, which replace the earlier files at their paths."""
+        top = self._work.path(folder) / FILES
+        with self._arriving(folder, check) as arriving:
+            write(arriving)
+            for found in walk(arriving):
+                target, is_a_folder = top / found.path, is_folder(found.stat)
+                if os.path.lexists(target) and is_folder(target.lstat()) != is_a_folder:
+                    remove_tree(target, check)
+                if is_a_folder:
+                    target.mkdir(exist_ok=True)
+                else:
+                    Path(found.source).replace(target)
+
+    @contextmanager
+    def _arriving(self, folder: str, check: Check) -> Iterator[Path]:
+        directory = self._work.create(folder)
+        delete_secret_files(directory)
+        if (directory / FILES).is_symlink():  # the job has replaced its own directory
+            (directory / FILES).unlink()
+        (directory / FILES).mkdir(0o700, exist_ok=True)
+        remove_tree(arriving := directory / "arriving", check)
+        arriving.mkdir(0o700)
+        try:
+            yield arriving
+        finally:
+            remove_tree(arriving)
+
+
+def _share(directory: Path, arriving: Path) -> None:
+    """Open a working directory to whatever user a container has, but to nobody on the machine."""
+    directory.chmod(0o700)
+    if (top := directory / FILES).stat().st_uid == os.geteuid():  # else a container has taken it
+        top.chmod(0o777)
+        keep_deletable(str(top))
+    for found in walk(arriving):
+        if not stat.S_ISLNK(found.stat.st_mode):
+            Path(found.source).chmod(0o777 if found.stat.st_mode & stat.S_IXUSR else 0o666)

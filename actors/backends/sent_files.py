@@ -1,0 +1,170 @@
+"""Tell the files that were sent to a job from those that it wrote, and send changes to its folder.
+
+A file counts as sent while it has the size and the modification time with which it arrived.
+Contents can't tell, because a deterministic job writes the very file that an earlier run returned.
+
+An update first records the stamps of the arriving files beside the old stamps, and then moves the
+files in. After a crash at any point, no sent file looks written, so the update can be repeated.
+"""
+
+from __future__ import annotations
+
+import filecmp
+import os
+import stat
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Final, NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from actors.backends.disk import sync_path
+from actors.backends.syncfs import sync_file_system
+from actors.core.files.layout import inside_work
+from actors.core.files.listing import FileEntry
+from actors.core.files.work_port import ENTRIES, FILES, PARTIAL, Check
+from actors.folders.archives import SET_MTIME_S
+from actors.folders.packing import is_folder, walk
+
+SENT: Final = "sent"
+
+
+class Stamp(NamedTuple):
+    """The size and the time of a file or a link. `version` identifies its contents."""
+
+    size_bytes: int
+    modified_ns: int
+    version: str = ""
+
+
+_FOLDER: Final = Stamp(-1, 0, "folder")
+
+
+def stamp_of(status: os.stat_result, version: str = "") -> Stamp:
+    """Return the stamp of a file on the disk. As in an archive, a link has no size."""
+    if is_folder(status):
+        return _FOLDER
+    return Stamp(status.st_size if stat.S_ISREG(status.st_mode) else 0, status.st_mtime_ns, version)
+
+
+class SentFiles(msgspec.Struct, frozen=True, array_like=True):
+    """The files that were sent to a working directory."""
+
+    files: dict[str, Stamp] = {}
+    arriving: dict[str, list[Stamp]] = {}  # from updates that haven't completed
+    sources: str = ""  # identifies the spec's `files` of the last complete update
+    job_id: str = ""  # of that update
+    unreplaced: tuple[str, ...] = ()  # the written files that it left as they were
+
+    def find(self, path: str, found: Stamp) -> Stamp | None:
+        """Return the stamp with which a file was sent, or None if the job has written it."""
+        stamps = (self.files.get(path), *self.arriving.get(path, ()))
+        return next((each for each in stamps if each and each[:2] == found[:2]), None)
+
+
+def read_sent(folder: Path) -> SentFiles:
+    """Return the sent files of a folder. Without an intact list, all files count as written."""
+    with suppress(FileNotFoundError, msgspec.DecodeError):
+        return msgspec.msgpack.decode((folder / SENT).read_bytes(), type=SentFiles)
+    with suppress(FileNotFoundError, msgspec.DecodeError):
+        entries = msgspec.msgpack.decode((folder / ENTRIES).read_bytes(), type=list[FileEntry])
+        time_ns = SET_MTIME_S * 10**9
+        return SentFiles({e.path: Stamp(e.size_bytes, time_ns) for e in inside_work(entries)})
+    return SentFiles()
+
+
+def note_sent(folder: Path, check: Check) -> None:
+    """Record that all files of a new working directory were sent."""
+    if stamps := dict(_stamps(folder / FILES, lambda _: "", check)):
+        (folder / SENT).write_bytes(msgspec.msgpack.encode(SentFiles(stamps)))
+
+
+def update(
+    folder: Path, arrived: Path, version_of: Callable[[str], str], done: SentFiles, check: Check
+) -> None:
+    """Move the files in `arrived` into a job folder, and delete the files that are no longer sent.
+
+    Files that the job has written stay as they are. `done` names the update. Raises OSError.
+    """
+    new, sent, top = dict(_stamps(arrived, version_of, check)), read_sent(folder), folder / FILES
+    arriving = {path: [*sent.arriving.get(path, ()), stamp] for path, stamp in new.items()}
+    sent = replace(sent, arriving=sent.arriving | arriving, sources="")
+    _commit(folder, sent)
+    unreplaced = set()
+    for path in sorted({*sent.files, *sent.arriving}, reverse=True):
+        check()
+        if (there := _stamp_at(top, path)) is None:
+            continue
+        if sent.find(path, there) is None:
+            unreplaced |= {path} if path not in new else set()
+        elif path not in new or (there == _FOLDER) != (new[path] == _FOLDER):
+            _remove(top / path, is_a_folder=there == _FOLDER)
+    for path, stamp in sorted(new.items()):
+        check()
+        there, earlier = _stamp_at(top, path), sent.files.get(path)
+        as_sent = earlier if there is None else sent.find(path, there)
+        if as_sent is not None and as_sent.version == stamp.version:
+            new[path] = as_sent  # it keeps its time for `make`, or stays deleted
+        elif there is not None and (as_sent is None or there == _FOLDER):
+            unreplaced |= set() if _is_same(arrived / path, top / path) else {path}
+        elif not _move_in(arrived, top, path):
+            unreplaced.add(path)
+    _commit(folder, replace(done, files=new, unreplaced=tuple(sorted(unreplaced))))
+
+
+def _stamps(
+    top: Path, version_of: Callable[[str], str], check: Check
+) -> Iterator[tuple[str, Stamp]]:
+    for found in walk(top):
+        check()
+        yield found.path, stamp_of(found.stat, version_of(found.path))
+
+
+def _commit(folder: Path, sent: SentFiles) -> None:
+    """Replace the list once its files are durable. A truncated file would look written."""
+    partial = folder / f"{SENT}{PARTIAL}"
+    partial.write_bytes(msgspec.msgpack.encode(sent))
+    sync_file_system(folder)
+    partial.replace(folder / SENT)
+    sync_path(folder)
+
+
+def _stamp_at(top: Path, path: str) -> Stamp | None:
+    """Return the stamp at a path, or None unless only real folders lead to a file there."""
+    stamp = stamp_of(top.lstat())
+    for name in path.split("/"):
+        if stamp != _FOLDER or not os.path.lexists(top := top / name):
+            return None
+        stamp = stamp_of(top.lstat())
+    return stamp
+
+
+def _remove(path: Path, *, is_a_folder: bool) -> None:
+    if not is_a_folder:
+        path.unlink()
+    elif not any(path.iterdir()):
+        path.rmdir()
+
+
+def _move_in(arrived: Path, top: Path, path: str) -> bool:
+    """Put an entry in its place. Return False if the job has put a file or a link above it."""
+    for name in path.split("/"):
+        arrived, top = arrived / name, top / name
+        if not is_folder(status := arrived.lstat()):
+            arrived.replace(top)
+        elif not os.path.lexists(top):
+            top.mkdir()
+            top.chmod(stat.S_IMODE(status.st_mode))
+        elif not is_folder(top.lstat()):
+            return False
+    return True
+
+
+def _is_same(sent: Path, written: Path) -> bool:
+    with suppress(OSError):
+        if sent.is_symlink() or written.is_symlink():
+            return sent.readlink() == written.readlink()
+        return filecmp.cmp(sent, written, shallow=False)
+    return False

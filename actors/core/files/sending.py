@@ -1,0 +1,51 @@
+"""The files that a resumable job gets once, in the working directory of its job folder."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import PurePosixPath
+
+import msgspec
+
+from actors.core.files.layout import CONTAINER_WORK
+from actors.core.files.listing import FileEntry, digest_of
+from actors.core.python.variables import ARGUMENT_FILES
+from actors.model.job_files import FileSource, without_origins
+from actors.model.spec import JobSpec
+
+
+def is_sent_once(source: FileSource) -> bool:
+    """Return whether an entry of `files` stays in the working directory between attempts."""
+    work = PurePosixPath("/", CONTAINER_WORK)
+    is_inside = (work / source.target).is_relative_to(work)
+    return is_inside and not source.secret and source.target != ARGUMENT_FILES
+
+
+def sources_of(job_id: str, spec: JobSpec) -> str:
+    """Return a digest that differs if a resume may bring other files than its predecessor."""
+    sources = tuple(filter(is_sent_once, spec.files))
+    may_move = any(each.follows_ref or (each.url and not each.sha256) for each in sources)
+    parts = spec.type, without_origins(sources), job_id if may_move else ""
+    return digest_of(msgspec.msgpack.encode(parts))
+
+
+class Sending:
+    """A job's files. If the working directory `is_mounted`, any user may change them."""
+
+    def __init__(
+        self, job_id: str, spec: JobSpec, entries: Sequence[FileEntry], *, is_mounted: bool
+    ) -> None:
+        self.job_id = job_id
+        self.sources = sources_of(job_id, spec)
+        self.entries = entries
+        self.is_mounted = is_mounted
+        self._by_path = {entry.path: entry for entry in entries}
+        self._datasets = spec.datasets
+
+    def version_of(self, path: str) -> str:
+        """Identify the contents of an entry, or of a file of a dataset."""
+        if (entry := self._by_path.get(path)) is not None:
+            return digest_of(msgspec.msgpack.encode(entry))
+        return "".join(
+            e.set for e in self._datasets if PurePosixPath(path).is_relative_to(e.folder)
+        )

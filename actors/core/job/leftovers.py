@@ -1,0 +1,103 @@
+"""Name the files that a job has left on its node, in its record and in warnings."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from actors.core.files.kept import WrittenFile
+from actors.core.job.checkpoint import custody_of, directory_of, is_kept
+from actors.core.job.work import Work
+from actors.core.store.level import level_of
+from actors.core.store.view import View
+from actors.model.job import Job, Task
+from actors.model.leftovers import LEFTOVERS_SCHEMA, LeftFiles, Leftovers
+from actors.model.spec import JobSpec
+
+_NAMED: Final = 5  # files
+_PATH_CHARS: Final = 120
+_ENTRIES: Final = 4  # in a record
+
+
+class Tally:
+    """Counts files, and remembers the largest. It `is_complete` if no file may be missing."""
+
+    def __init__(self) -> None:
+        self.files = 0
+        self.size_bytes = 0
+        self.is_complete = False
+        self._largest: list[tuple[int, str]] = []
+
+    def __bool__(self) -> bool:
+        """Return whether there may be any files."""
+        return self.files > 0 or not self.is_complete
+
+    def count(self, files: Iterable[WrittenFile]) -> None:
+        """Count all files. If their listing raises, the earlier files still count."""
+        for file in files:
+            self.files += 1
+            self.size_bytes += file.size_bytes
+            self._largest = sorted([*self._largest, (-file.size_bytes, file.path)])[:_NAMED]
+        self.is_complete = True
+
+    @property
+    def paths(self) -> tuple[str, ...]:
+        """The paths of the largest files."""
+        return tuple(_shown(path) for _, path in self._largest)
+
+
+def _shown(path: str) -> str:
+    """Leave out whole names of a long path, because a part of a secret wouldn't be masked."""
+    name = path.rpartition("/")[2]
+    path = path if len(path) <= _PATH_CHARS or name == path else f"…/{name}"
+    return "".join(each if each.isprintable() else "?" for each in path)
+
+
+def _named(paths: Sequence[str]) -> str:
+    more = f" and {len(paths) - _NAMED:,} more" if len(paths) > _NAMED else ""
+    return ", ".join(map(_shown, sorted(paths)[:_NAMED])) + more
+
+
+def unreplaced_warning(paths: Sequence[str]) -> str:
+    """Return the warning about sent files that the job had written itself."""
+    return (
+        f"the resume kept the job's own {_named(paths)}, because sent files never replace files "
+        "that the job wrote"
+    )
+
+
+def stranded_warning(job_id: str, n: int, paths: Sequence[str]) -> str:
+    """Return the warning about artifacts whose newest version is in an earlier attempt's folder."""
+    return (
+        f"the artifacts lack {_named(paths)} as written by attempt {n}, which didn't end cleanly; "
+        f"these files may be partial, and `jobctl job download {job_id} --folder --attempt {n}` "
+        "gets them; with --resumable, all attempts share one folder"
+    )
+
+
+def _is_in_job_folder(spec: JobSpec, left: LeftFiles) -> bool:
+    return left.place == "checkpoint" or spec.is_resumable
+
+
+def with_leftovers(view: View, spec: JobSpec, record: Job | Task, new: Leftovers) -> Job | Task:
+    """Add an attempt's leftovers to a record, if the cluster can store them."""
+    earlier = record.left.files if record.left is not None else ()
+    files = (*(each for each in earlier if not _is_in_job_folder(spec, each)), *new.files)
+    left = replace(new, files=files[-_ENTRIES:])
+    is_stored = left != Leftovers() and level_of(view) >= LEFTOVERS_SCHEMA
+    return replace(record, left=left if is_stored else None)
+
+
+def left_files(view: View, work: Work) -> Iterator[tuple[LeftFiles, int | None]]:
+    """Yield the files that a task has left, each with its deadline if it has one yet."""
+    directory = directory_of(work.job_id, work.job)
+    custody = custody_of(view, directory)
+    is_readable = custody.owner == work.job_id and work.record.state != "running"
+    for left in work.record.left.files if work.record.left is not None else ():
+        if not _is_in_job_folder(work.spec, left):
+            yield left, left.until_ms
+        elif is_readable and left.node not in custody.freed:
+            is_held = is_kept(view, left.node, directory, work.task_index)
+            yield left, None if is_held else left.until_ms

@@ -1,0 +1,276 @@
+"""Let an attempt enter its job folder, and account for the files that it wrote when it leaves.
+
+Each method can be repeated after a crash. `actors/core/job/artifacts.py` has the rules.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import Final, Protocol
+
+from actors import limits
+from actors.core.files.kept import Selection, WrittenFile
+from actors.core.files.listing import Read
+from actors.core.files.sending import Sending
+from actors.core.files.work_port import Check
+from actors.core.job.artifacts import (
+    carries_artifacts,
+    has_own_folder,
+    inherited,
+    keeps_folder,
+    own_files,
+    work_of,
+)
+from actors.core.job.checkpoint import lineage_of, resumed_on
+from actors.core.job.finish import Ending
+from actors.core.job.folders import job_folder_of, user_of
+from actors.core.job.leftovers import Tally, stranded_warning, unreplaced_warning
+from actors.core.job.work import load
+from actors.core.store.level import level_of
+from actors.core.store.view import View
+from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.errors import AskTimeout, JobdError, ReadOnly
+from actors.execution.kept_folders import KeptFolders
+from actors.files.threads import FileThreads, Worker
+from actors.folders.packing import Packed, Store
+from actors.model import keys
+from actors.model.leftovers import LEFTOVERS_SCHEMA, LeftFiles, Leftovers, Place
+from actors.model.spec import JobSpec
+from actors.runtime import Clock
+
+_log: Final = logging.getLogger(__name__)
+_ALL: Final = (".",)
+_WARNINGS: Final = 3  # about the artifacts of earlier attempts
+
+
+class ContentStore(Protocol):
+    """The files in folders. Methods block, and raise JobdError."""
+
+    def pack(
+        self, selection: Selection, only: Collection[str] | None, store: Store, check: Check
+    ) -> Packed:
+        """Store the selected files, or `only` those with some paths."""
+
+    def written(self, selection: Selection, check: Check) -> Iterator[WrittenFile]:
+        """Yield the selected files that the job has created or changed."""
+
+    def copy_written(self, selection: Selection, top: Path, check: Check) -> None:
+        """Put the written artifacts of an attempt into a directory."""
+
+
+class JobFolderStore(Protocol):
+    """The job folders of this node. Methods block, and raise JobdError."""
+
+    def checkpoint(self, folder: str, may_roll_back: bool = False) -> Path:
+        """Return the checkpoint directory of a job folder."""
+
+    def has_state(self, folder: str, may_be_empty: bool) -> bool:
+        """Return whether a job folder has something to resume."""
+
+    def has_received(self, folder: str, sources: str) -> bool:
+        """Return whether a working directory already has the files of these sources."""
+
+    def unreplaced(self, folder: str, job_id: str) -> tuple[str, ...]:
+        """Return the written files that the files of a resume would have replaced or deleted."""
+
+    def send(
+        self, folder: str, sending: Sending, read: Read, add: Callable[[Path], None], check: Check
+    ) -> None:
+        """Bring the working directory up to date with a job's files. `add` completes those."""
+
+    def admit(
+        self, folder: str, secrets: Mapping[str, str], user: str | None, check: Check
+    ) -> None:
+        """Give the working directory to a command's user, with the secret files of one attempt."""
+
+    def carry(self, folder: str, write: Callable[[Path], None], check: Check) -> None:
+        """Let `write` produce files, which replace the earlier files at their paths."""
+
+
+class AttemptFolders:
+    """One per node."""
+
+    def __init__(
+        self,
+        store: JobFolderStore,
+        contents: ContentStore,
+        kept: KeptFolders,
+        view: View,
+        threads: FileThreads,
+        clock: Clock,
+    ) -> None:
+        self.store = store
+        self.contents = contents
+        self.kept = kept
+        self._view = view
+        self._threads = threads
+        self._clock = clock
+        self.job_folder_of = partial(job_folder_of, view)
+
+    # -- before the start
+
+    async def enter(self, attempt: str, may_have_started: bool) -> str:
+        """Return an attempt's checkpoint directory, or "" if a resume would start from scratch."""
+        job_id, index, n = keys.attempt_parts(attempt)
+        folder, work = self.job_folder_of(attempt), load(self._view, job_id, index)
+        await self.kept.hand_over(folder)
+        if work is not None and resumed_on(self._view, work.job, index) and not may_have_started:
+            # A task or a step that had saved nothing yet mustn't fail the resume of the others.
+            may_be_empty = n > 1 or work.spec.fanned_out or bool(work.job.run)
+            may_be_empty |= work.spec.is_resumable and not has_own_folder(work.spec)
+            if not await self._threads.run(self.store.has_state, folder, may_be_empty):
+                return ""
+        may_roll_back = level_of(self._view) < LEFTOVERS_SCHEMA
+        return str(await self._threads.run(self.store.checkpoint, folder, may_roll_back))
+
+    async def resume_warnings(self, attempt: str) -> tuple[str, ...]:
+        """Return the warning about the files that a resume didn't replace, if there are any."""
+        asked = self.job_folder_of(attempt), keys.attempt_parts(attempt)[0]
+        with suppress(JobdError):
+            if paths := await self._threads.run(self.store.unreplaced, *asked):
+                return (unreplaced_warning(paths),)
+        return ()
+
+    # -- artifacts across attempts
+
+    def with_carried(
+        self, packed: Packed, own: Selection, folder: str, store: Store, check: Check
+    ) -> Packed:
+        """Add the artifacts of earlier attempts to an attempt's `own`. This blocks."""
+        carried = Selection(folder, own.patterns, is_artifacts=True)
+        if not (paths := self._times(carried, check)):
+            return packed
+        wanted = inherited(paths, self._times(own, check), packed.entries)
+        return packed.overlaid(self.contents.pack(carried, wanted, store, check))
+
+    def _times(self, selection: Selection, check: Check) -> dict[str, int]:
+        return {each.path: each.modified_ns for each in self.contents.written(selection, check)}
+
+    async def _carry(self, own: Selection) -> bool:
+        """Put an attempt's written artifacts into its job folder, and return whether they fit."""
+        folder = self.job_folder_of(own.attempt)
+
+        def carry(worker: Worker) -> None:
+            write = partial(self.contents.copy_written, own, check=worker.check)
+            self.store.carry(folder, write, worker.check)
+
+        try:
+            await self._threads.run_long("disk", carry)
+        except JobdError as error:
+            _log.warning("the artifacts of %s stay in its folder: %s", own.attempt, error.message)
+            return False
+        return True
+
+    async def _stranded(self, own: Selection) -> list[str]:
+        """Return warnings about the artifacts that only the folders of failed attempts have."""
+        job_id, index, _ = keys.attempt_parts(own.attempt)
+        failed = await self.kept.of_failures(lineage_of(self._view, job_id), index)
+        carried = Selection(self.job_folder_of(own.attempt), own.patterns, is_artifacts=True)
+        warnings: list[str] = []
+
+        def compare(worker: Worker) -> None:
+            times, seen = self._times(carried, worker.check), set(self._times(own, worker.check))
+            for attempt in sorted(failed, reverse=True):
+                its = self._times(Selection(attempt, own.patterns, True), worker.check)
+                if paths := [path for path in its.keys() - seen if its[path] > times.get(path, -1)]:
+                    its_job, _, n = keys.attempt_parts(attempt)
+                    warnings.append(stranded_warning(its_job, n, paths))
+                    seen.update(paths)
+
+        try:
+            if failed:
+                await self._threads.run_long("disk", compare)
+        except JobdError as error:
+            warnings.append(f"failed attempts may have written further artifacts: {error.message}")
+        return warnings[:_WARNINGS]
+
+    # -- after the exit
+
+    async def leave(
+        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
+    ) -> Leftovers | None:
+        """Keep the folders of an attempt that has ended. Costly work waits for room to do that."""
+        work_ms = work_of(spec, exit_, ending)
+        try:
+            left = Leftovers()
+            if not spec.is_resumable and has_own_folder(spec):
+                left = await self._leave_own(attempt, spec, exit_, ending)
+            if spec.checkpoint is not None:
+                left = await self._leave_shared(attempt, spec, work_ms, ending, left)
+        except JobdError as error:
+            if work_ms and isinstance(error, ReadOnly):
+                raise
+            _log.warning("the folder of %s can't be marked as kept: %s", attempt, error.message)
+            return None
+        return left if work_ms else None
+
+    async def _leave_own(
+        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
+    ) -> Leftovers:
+        work_ms, has_failed = work_of(spec, exit_, ending), keeps_folder(spec, exit_, ending)
+        is_saved, warnings = ending.artifacts is not None, []
+        await self.kept.take(attempt, exit_.left_in)
+        if spec.artifacts is not None and carries_artifacts(spec) and work_ms:
+            own = Selection(attempt, spec.artifacts.paths, is_artifacts=True)
+            warnings = await self._stranded(own) if is_saved else []
+            is_carried = ending.outcome not in ("failed", "lost") and await self._carry(own)
+            is_saved, has_failed = is_saved or is_carried, has_failed or not is_carried
+        is_uncollected = has_failed and spec.artifacts is not None and not is_saved
+        if not (is_uncollected or self.kept.keep_ms):
+            return Leftovers()
+        tally = Tally()
+        if work_ms:
+            tally = await self._tally(Selection(attempt, _ALL), own_files(spec, is_saved=is_saved))
+        has_skipped = ending.artifacts is not None and bool(ending.artifacts.skipped)
+        if has_failed or (work_ms and (tally or has_skipped)):
+            await self.kept.keep(attempt, is_uncollected, is_left=not has_failed, work_ms=work_ms)
+        return Leftovers(self._named(attempt, {"folder": tally}), tuple(warnings))
+
+    async def _leave_shared(
+        self, attempt: str, spec: JobSpec, work_ms: int, ending: Ending, left: Leftovers
+    ) -> Leftovers:
+        folder = self.job_folder_of(attempt)
+        if user_of(self._view, self.kept.node, folder) not in ("", attempt):
+            return left
+        saves = await self._tally(Selection(folder, _ALL, checkpoint=folder), bool)
+        has_state = spec.is_resumable or bool(saves)
+        await self.kept.keep_shared(folder, attempt, work_ms if has_state else 0)
+        tallies: dict[Place, Tally] = {"checkpoint": saves}
+        if spec.is_resumable:
+            is_own = own_files(spec, is_saved=ending.artifacts is not None)
+            tallies["folder"] = await self._tally(Selection(folder, _ALL), is_own)
+            left = Leftovers(warnings=await self.resume_warnings(attempt))
+        if ending.outcome == "succeeded" and not self.kept.keep_ms:
+            return left
+        return Leftovers((*left.files, *self._named(attempt, tallies)), left.warnings, has_state)
+
+    async def _tally(self, selection: Selection, is_counted: Callable[[str], bool]) -> Tally:
+        """Count written files for a bounded time, because other jobs may be waiting for the GPU."""
+        tally, now_s = Tally(), self._clock.monotonic_s
+
+        def count() -> None:
+            until_s = now_s() + limits.LEFT_FILES_SEARCH_S
+
+            def check() -> None:
+                if now_s() > until_s:
+                    raise AskTimeout("the folder is too large")
+
+            tally.count(e for e in self.contents.written(selection, check) if is_counted(e.path))
+
+        with suppress(JobdError):  # the tally is then incomplete, so its folder stays
+            await self._threads.run_long("check", lambda _: count())
+        return tally
+
+    def _named(self, attempt: str, tallies: Mapping[Place, Tally]) -> tuple[LeftFiles, ...]:
+        n, until_ms = keys.attempt_parts(attempt)[2], self._clock.now_ms() + self.kept.keep_ms
+        return tuple(
+            LeftFiles(
+                place, n, self.kept.node, tally.paths, tally.files, tally.size_bytes, until_ms
+            )
+            for place, tally in tallies.items()
+            if tally.files
+        )

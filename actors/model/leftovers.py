@@ -1,0 +1,31 @@
+"""The part of a job's record that describes the files that exist only on its node."""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+import msgspec
+
+LEFTOVERS_SCHEMA: Final = 8
+
+Place = Literal["folder", "checkpoint"]
+
+
+class LeftFiles(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """Files that a job wrote, and that weren't collected. `paths` are the largest of them."""
+
+    place: Place
+    attempt: int
+    node: str
+    paths: tuple[str, ...]
+    files: int
+    size_bytes: int
+    until_ms: int
+
+
+class Leftovers(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """The files that a task has left. With `has_state`, a resume can continue after its success."""
+
+    files: tuple[LeftFiles, ...] = ()
+    warnings: tuple[str, ...] = ()
+    has_state: bool = False

@@ -1,0 +1,119 @@
+"""The life of a job's files across interruptions and resumes, for commands and for containers."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from tests.integration.job_files.conftest import (
+    artifacts,
+    kept_files,
+    succeeded,
+    upload,
+    work_directories,
+)
+from tests.integration.node_process import NodeProcess, until
+
+RESUMABLE = {"folder": True}
+RAW = {"Content-Type": "application/octet-stream"}
+WAITS = "echo up; exec sleep 99"
+
+
+def log_of(node: NodeProcess, job_id: str) -> str:
+    return "".join(line["text"] for line in node.logs(job_id))
+
+
+def hold(node: NodeProcess, job_id: str, n: int = 1) -> None:
+    until(lambda: node.job(job_id)["attempt"] == n and "up\n" in log_of(node, job_id))
+    node.call("POST", f"/jobs/{job_id}/hold")
+    until(lambda: node.job(job_id)["state"] == "pending")
+
+
+def left(node: NodeProcess, job_id: str) -> dict[str, list[str]]:
+    return {each["place"]: each["paths"] for each in node.job(job_id)["left_files"]}
+
+
+class FolderScenarios:
+    keys: dict[str, Any]
+
+    def submit(self, node: NodeProcess, shell: str, resumes: str = "", **spec: Any) -> str:
+        key = "command" if "image" in self.keys else "shell"
+        spec = {"name": "train", key: shell} | self.keys | spec
+        return node.call("POST", "/jobs" + f"?resume={resumes}" * bool(resumes), spec)["id"]
+
+    def test_the_newest_written_artifact_outlasts_interruptions(self, node):
+        script = f"""cd model; test ! -e early || exit 9
+        case $JOBD_ATTEMPT in
+        1) for name in best last early; do echo one >$name; done; {WAITS};;
+        2) echo two >best; {WAITS};;
+        3) echo old >last;;
+        esac"""
+        sent = upload(node, {f"model/{name}": b"old\n" for name in ("best", "last", "config")})
+        job_id = self.submit(node, script, checkpoint={}, files=[sent], artifacts=["model"])
+        for n in (1, 2):
+            hold(node, job_id, n)
+            assert kept_files(node, job_id, "artifacts=true")["model/early"] == b"one\n"
+            node.call("POST", f"/jobs/{job_id}/release")
+        assert artifacts(node, succeeded(node, job_id)) == {
+            "model/best": b"two\n",
+            "model/last": b"old\n",
+            "model/early": b"one\n",
+            "model/config": b"old\n",
+        }
+        assert (left(node, job_id), node.job(job_id)["file_warnings"]) == ({}, [])
+        until(lambda: len(work_directories(node, job_id)) == 1)
+
+    def test_artifacts_of_a_failed_attempt_stay_in_its_folder(self, node):
+        script = "mkdir m; echo $JOBD_ATTEMPT >m/last; test $JOBD_ATTEMPT = 2 || ! echo x >m/best"
+        retry = {"max_attempts": 2, "delay": "1ms"}
+        job_id = self.submit(node, script, checkpoint={}, artifacts=["m"], retry=retry)
+        assert artifacts(node, succeeded(node, job_id)) == {"m/last": b"2\n"}
+        (warning,) = node.job(job_id)["file_warnings"]
+        assert "lack m/best as written by attempt 1" in warning and "--resumable" in warning
+        assert kept_files(node, job_id, "attempt=1")["m/best"] == b"x\n"
+
+    def test_a_success_leaves_its_uncollected_files_until_the_job_is_deleted(self, node):
+        script = "echo >>$JOBD_CHECKPOINT/epochs; echo model >model; echo log >log"
+        spec = {"checkpoint": {}, "files": [upload(node, {"a": b"a"})], "artifacts": ["log"]}
+        first = succeeded(node, self.submit(node, script, **spec))
+        assert left(node, first) == {"folder": ["model"], "checkpoint": ["epochs"]}
+        assert kept_files(node, first)["model"] == b"model\n"
+        second = succeeded(node, self.submit(node, script, first, **spec))
+        node.call("DELETE", f"/jobs/{first}")
+        until(lambda: len(work_directories(node, first)) == 1)
+        assert kept_files(node, second, "checkpoint=true") == {"epochs": b"\n\n"}
+        node.call("DELETE", f"/jobs/{second}")
+        until(lambda: not work_directories(node, first) + work_directories(node, second))
+
+    def test_a_resumable_job_continues_in_its_folder(self, node):
+        node.call("PUT", "/secrets/key", b"very-secret", RAW)
+        script = f"""set -e; test -s key; pwd >>places; mkdir -p -m 700 out; echo >>out/epochs
+        chmod 600 out/epochs; test -e todo || exit 0; rm todo; echo job >config; {WAITS}"""
+        files = {"todo": b"", "config": b"one\n", "code": b"one", "old/gone": b""}
+
+        def spec() -> dict[str, Any]:
+            sent = [upload(node, files), {"secret": "key"}]
+            return {"checkpoint": RESUMABLE, "files": sent, "artifacts": ["out"]}
+
+        first = self.submit(node, script, **spec())
+        hold(node, first)
+        assert "unchanged" not in node.job(first)["detail"]
+        assert not kept_files(node, first, "checkpoint=true").get("key")
+        node.call("POST", f"/jobs/{first}/release")
+        assert artifacts(node, succeeded(node, first)) == {"out/epochs": b"\n\n"}
+        assert left(node, first) == {"folder": ["places", "config"]}
+
+        files = {"todo": b"", "config": b"two\n", "code": b"two", "out/new": b""}
+        second = succeeded(node, self.submit(node, script, first, **spec()))
+        (warning,) = node.job(second)["file_warnings"]
+        assert "the job's own config," in warning and warning in log_of(node, second)
+        kept = kept_files(node, second)
+        assert len(set(kept.pop("places").split())) == 1 and not kept.pop("key", b"")
+        assert kept == {"config": b"job\n", "code": b"two", "out/new": b"", "out/epochs": b"\n" * 3}
+
+    def test_a_resumable_job_needs_no_files(self, node):
+        script = "mkdir -p -m 700 a a/b; echo >>a/b/epochs; test $(wc -l <a/b/epochs) = 2"
+        retry = {"max_attempts": 2, "delay": "1ms"}
+        job_id = succeeded(node, self.submit(node, script, checkpoint=RESUMABLE, retry=retry))
+        assert kept_files(node, job_id) == {"a/b/epochs": b"\n\n"}
+        node.call("DELETE", f"/jobs/{job_id}")
+        until(lambda: not [*work_directories(node, job_id), *node.data.glob("work/.trash/*")])

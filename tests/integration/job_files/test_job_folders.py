@@ -1,0 +1,56 @@
+"""The folders of commands and Python jobs that have a checkpoint."""
+
+from typing import ClassVar
+
+import pytest
+
+from tests.integration.job_files.conftest import kept_files, succeeded, work_directories
+from tests.integration.job_files.folder_scenarios import (
+    RAW,
+    RESUMABLE,
+    WAITS,
+    FolderScenarios,
+    left,
+    log_of,
+)
+from tests.integration.node_process import until
+
+pytestmark = pytest.mark.shares_node
+
+
+class TestCommands(FolderScenarios):
+    keys: ClassVar = {"type": "command"}
+
+    def test_a_cancellation_leaves_a_temporary_directory(self, node):
+        job_id = self.submit(node, f"echo model >.model; {WAITS}", checkpoint={})
+        until(lambda: log_of(node, job_id))
+        node.call("POST", f"/jobs/{job_id}/cancel")
+        assert node.ended(job_id)["state"] == "cancelled"
+        assert left(node, job_id) == {"folder": [".model"]}
+        assert kept_files(node, job_id) == {".model": b"model\n"}
+
+    def test_a_users_own_directory_is_resumed_and_never_freed(self, node, tmp_path):
+        spec = {"checkpoint": RESUMABLE, "cwd": str(tmp_path)}
+        first = succeeded(node, self.submit(node, "echo >>epochs", **spec))
+        second = succeeded(node, self.submit(node, "echo >>epochs", first, **spec))
+        node.call("DELETE", f"/jobs/{second}")
+        until(lambda: not work_directories(node, first))
+        assert (tmp_path / "epochs").read_text() == "\n\n"
+
+    def test_a_secret_in_a_files_name_is_masked(self, node):
+        node.call("PUT", "/secrets/name", b"hidden-name", RAW)
+        job_id = self.submit(
+            node, "touch $NAME.pt", checkpoint={}, environment={"NAME": {"secret": "name"}}
+        )
+        (path,) = left(node, succeeded(node, job_id))["folder"]
+        assert path.endswith(".pt") and "hidden" not in path
+
+
+@pytest.mark.slow
+def test_a_python_function_continues_in_its_folder(node):
+    code = (
+        "def run():\n    with open('epochs', 'a') as file: file.write('x'); assert file.tell() > 1"
+    )
+    keys: ClassVar = {"code": code, "function": "run", "reuse": True, "checkpoint": RESUMABLE}
+    job_id = node.submit(type="python", retry={"max_attempts": 2, "delay": "1ms"}, **keys)
+    assert kept_files(node, succeeded(node, job_id)) == {"epochs": b"xx"}
