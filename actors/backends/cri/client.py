@@ -168,15 +168,16 @@ class Cri:
             return int(info_of(found.info, "info", "pid") or 0)
         return 0
 
-    def run_inside(self, container: str, command: list[str]) -> bool:
-        """Run a command in a container, and return whether it succeeded."""
+    def run_inside(self, container: str, command: list[str]) -> bytes | None:
+        """Run a command in a container, and return its output, or None if it fails."""
         request = cri.Exec(container, tuple(command), int(_ANSWER_S))
         try:
-            return self._call("ExecSync", request, cri.ExecResult).exit_code == 0
+            result = self._call("ExecSync", request, cri.ExecResult)
         except NoResponseError:
             raise
         except CriError:  # the container has ended, or lacks the program
-            return False
+            return None
+        return None if result.exit_code else result.stdout.encode()
 
     def stop(self, container: str, grace_s: int) -> None:
         """Send the image's stop signal if there is a grace period, and SIGKILL after it."""

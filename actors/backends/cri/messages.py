@@ -383,4 +383,5 @@ class Exec(Message, frozen=True):
 class ExecResult(Message, frozen=True):
     """How such a command ended."""
 
+    stdout: Annotated[str, 1] = ""
     exit_code: Annotated[int, 3] = 0

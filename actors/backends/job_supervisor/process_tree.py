@@ -18,9 +18,12 @@ from typing import Final, NamedTuple
 
 from actors.backends.proc import read_proc
 from actors.core.supervisor.attempt_mark import mark_of
+from actors.core.supervisor.stop_plan import ProcessRow
 
 ATTEMPT_VARIABLE: Final = "JOBD_ATTEMPT_KEY"
 SPOOL_VARIABLE: Final = "JOBD_SPOOL"  # /proc shows only its server's variables for a forked job
+SHELLS: Final = ("sh", "ash", "dash", "bash", "zsh")
+_FORKED: Final = 0x40  # PF_FORKNOEXEC
 
 
 class ProcessStat(NamedTuple):
@@ -38,6 +41,19 @@ def read_stat(pid: int) -> ProcessStat | None:
         return None
     fields = data.rpartition(b")")[2].split()  # the name may hold spaces and parentheses
     return ProcessStat(fields[0].decode(), int(fields[3]), int(fields[19]))
+
+
+def row_of(stat: bytes) -> ProcessRow | None:
+    """Parse the text of /proc/<pid>/stat. Return None unless it describes a living process."""
+    head, _, rest = stat.decode(errors="replace").rpartition(")")
+    pid, _, name = head.partition(" (")
+    fields = rest.split()
+    with contextlib.suppress(ValueError, IndexError):
+        parent, group, flags, caught = (int(fields[index]) for index in (1, 2, 6, 31))
+        if fields[0] not in "ZX":
+            is_fork, is_shell = bool(flags & _FORKED), name in SHELLS
+            return ProcessRow(int(pid), parent, name, caught, group, is_fork, is_shell)
+    return None
 
 
 def group_of(pid: int) -> int:

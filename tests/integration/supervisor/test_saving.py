@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
 from pathlib import Path
 
@@ -9,10 +10,10 @@ import pytest
 
 from actors.core.supervisor.supervisor_protocol import Kill
 from tests.integration.supervisor import trainer
+from tests.integration.supervisor.launch_lines import FURTHER, SAVED, USUAL, argv_of, install
 from tests.integration.supervisor.node import Node, attempt, run, shell, text_of
 
 TRAIN = f"{sys.executable} {trainer.__file__}"
-WRAP = "import subprocess, sys; subprocess.run(sys.argv[1:]); print(1)"
 
 
 def stopped(data: Path, line: str, grace_ms: int = 600_000, *, has_checkpoint: bool = True) -> str:
@@ -29,25 +30,17 @@ def stopped(data: Path, line: str, grace_ms: int = 600_000, *, has_checkpoint: b
     return text_of(data, stream=1).decode().removeprefix("up").strip()
 
 
+@pytest.fixture(scope="module")
+def prefix(tmp_path_factory: pytest.TempPathFactory) -> str:
+    directory = tmp_path_factory.mktemp("programs")
+    return f"cd {directory}; exec env {shlex.join(map('='.join, install(directory).items()))} "
+
+
 @pytest.mark.parametrize(
-    "line",
-    [
-        "exec {train} fork",
-        "{train} forkserver; echo next line",
-        "{train} spawn starting",
-        "{train} fork 2>&1 | tee log | cat",
-        "exec bash -euo pipefail -c '{train} fork 2>&1 | tee log'",
-        "{train} fork manager",
-        "{train} launch pt_elastic fork | tee log",
-        "exec {train} launch pt_elastic fork manager",
-        "{train} launch accelerate fork | tee log",
-        "yes | while read x; do {train} fork; done",
-        "{python} -c '{wrap}' {train} fork",
-    ],
+    "line", [*USUAL, *(pytest.param(line, marks=pytest.mark.slow) for line in FURTHER)]
 )
-def test_a_program_keeps_its_helpers_while_it_saves(tmp_path: Path, line: str) -> None:
-    line = line.format(train=TRAIN, python=sys.executable, wrap=WRAP)
-    assert stopped(tmp_path, line) == "signals=1 worker=True"
+def test_every_line_saves(tmp_path: Path, prefix: str, line: str) -> None:
+    assert stopped(tmp_path, prefix + shlex.join(argv_of(line))) == SAVED
 
 
 @pytest.mark.parametrize("method", ["spawn", "fork"])

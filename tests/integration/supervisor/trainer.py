@@ -26,7 +26,8 @@ def train(method: str, name: str = "pt_data_worker") -> None:
     worker.start()
     ours.recv()
     signals = []
-    signal.signal(signal.SIGTERM, lambda *_: signals.append(1))
+    number = signal.Signals[os.environ.get("SAVES_ON", "SIGTERM")]
+    signal.signal(number, lambda *_: signals.append(1))
     print("up")
     while not signals:
         time.sleep(0.01)

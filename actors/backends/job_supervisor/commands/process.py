@@ -14,8 +14,7 @@ Invariants
    process gets it when no ancestor is left to forward it, or when the leader is still running
    halfway through the grace period.
 3. An unrelated process that holds a pipe open causes no delay: the pipe is read until it is empty.
-4. As an exception to 2, the helpers (`saving.py`) of a job with a checkpoint get the kill signal
-   only after the programs that need them have exited.
+4. As an exception to 2, the processes of a job with a checkpoint follow their `stop_plan`.
 
 A process gets the kill signal only once, because many programs treat a second signal as a demand to
 exit immediately.
@@ -35,26 +34,25 @@ from typing import Final
 from actors.backends.fork_server.failure import Failure
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.commands.cgroup import Group
-from actors.backends.job_supervisor.commands.saving import LAUNCHERS, find_helpers, is_other_worker
+from actors.backends.job_supervisor.commands.saving import Saving, plan_for
 from actors.backends.job_supervisor.commands.spawn import Child, Plan
 from actors.backends.job_supervisor.process_tree import (
     children_of,
     descendants_of,
     group_of,
     kill_all,
-    survivors,
 )
-from actors.backends.proc import lineage, name_of, parent_of
+from actors.backends.proc import name_of
 from actors.core.python.durable import SUSPENSIONS
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
+from actors.core.supervisor.stop_plan import StopRequest
 from actors.core.supervisor.supervisor_protocol import ExitReason
 from actors.limits import LEFT_RUNNING_S
 
 _READ_BYTES: Final = 64 * 1024
 _DRAIN_READS: Final = 64  # of a pipe after the end; a stranger may write forever
 _LOOK_S: Final = 0.01  # what was killed, or is ending by itself, is looked at again
-_HELPERS_S: Final = 0.2  # between two checks of whether helpers are still needed
 _NAMED: Final = 5  # processes or files in a sentence
 
 
@@ -97,8 +95,7 @@ class Process:
         self._pass_on_at = NEVER  # half of the grace is over
         self._told: set[int] = set()  # who got the kill signal by itself
         self._is_group_told = False
-        self._helpers: dict[int, set[int]] = {}  # each with the programs that still need it
-        self._release_at = NEVER
+        self._saving: Saving | None = None
         self._status = 0
         self._cpu_s = 0.0
         self._max_rss_bytes = 0
@@ -131,19 +128,18 @@ class Process:
 
     def due(self) -> float:
         """Return when `tick` has something to do."""
-        return min(self._release_at, self._pass_on_at, NEVER if self.ended else self._kill_at)
+        turn_at = self._saving.due if self._saving else NEVER
+        return min(turn_at, self._pass_on_at, NEVER if self.ended else self._kill_at)
 
     def tick(self, now: float) -> None:
         """Take the next step of `terminate`."""
-        if now >= self._release_at:
-            self._release_helpers(now)
+        if self._saving and now >= self._saving.due:
+            self._tell(self._saving.take_due(now))
         if not self.ended and now >= self._kill_at:
             self._tell_killed([self._pid, *descendants_of(self._pid)])
             self.kill_tree()
         elif now >= self._pass_on_at:
             self._pass_on_at = NEVER
-            for pid in filter(is_other_worker, self._helpers):  # its program may be waiting for it
-                self._helpers[pid].clear()
             if not self.ended:  # a shell waits for what it started in another group
                 self._tell([pid for pid in descendants_of(self._pid) if group_of(pid) == pid])
 
@@ -157,38 +153,22 @@ class Process:
         elif self.attempt.cause is None:
             self.attempt.blame(cause, reason)
             if grace_s > 0:
-                self._pass_on_at = now + grace_s / 2
-                self._ask_to_stop(now)
-                self.deliver(signal.SIGCONT)  # a stopped job could not take it
+                self._ask_to_stop(grace_s, now)
         if grace_s <= 0:
             self.kill_tree()
         else:
             self._kill_at = min(self._kill_at, now + grace_s)
 
-    def _ask_to_stop(self, now: float) -> None:
-        """Send the kill signal to the leader's group, except for the helpers."""
-        pids = []
-        if self.attempt.launch.checkpoint:
-            pids = survivors(lambda pid, _: group_of(pid) == self._pid)
-            self._helpers = find_helpers(pids, self._kill_signal)
-        if not self._helpers:
-            self._is_group_told = True
-            self.deliver(self._kill_signal)
+    def _ask_to_stop(self, grace_s: float, now: float) -> None:
+        """Start the plan of a job that can save, or send the kill signal to the leader's group."""
+        request = StopRequest(self._kill_signal, grace_s, self._pid)
+        if self.attempt.launch.checkpoint and (plan := plan_for(request)):
+            self._saving = Saving(request, plan, time.monotonic())
             return
-        self._release_at = now + _HELPERS_S
-        launchers = [pid for pid in self._helpers if name_of(pid) in LAUNCHERS]
-        pids = [pid for pid in pids if group_of(pid) == self._pid or parent_of(pid) in launchers]
-        # Parents come first, or a shell could outlive its child and go on to its next command.
-        self._tell(sorted(pids, key=lambda pid: len(lineage(pid))))
-
-    def _release_helpers(self, now: float) -> None:
-        """Signal the helpers that were free at the last check, so a filter has time to finish."""
-        living = {pid: programs for pid, programs in self._helpers.items() if name_of(pid)}
-        self._helpers = {
-            pid: set(filter(name_of, programs)) for pid, programs in living.items() if programs
-        }
-        self._tell(living)
-        self._release_at = now + _HELPERS_S if self._helpers else NEVER
+        self._pass_on_at = now + grace_s / 2
+        self._is_group_told = True
+        self.deliver(self._kill_signal)
+        self.deliver(signal.SIGCONT)  # a stopped job could not take it
 
     def deliver(self, number: int) -> None:
         """Send a signal to the process group."""
@@ -258,9 +238,9 @@ class Process:
         return bool(self.pipes or self.shells) or any(group_of(pid) == self._pid for pid in rest)
 
     def _tell(self, pids: Iterable[int]) -> None:
-        """Send the kill signal to each that hasn't had it and isn't needed as a helper."""
+        """Send the kill signal to each that hasn't had it and isn't waiting for its turn."""
         for pid in pids:
-            if pid in self._told or pid in self._helpers:
+            if pid in self._told or (self._saving and pid in self._saving.waiting):
                 continue
             self._told.add(pid)
             with suppress(OSError):

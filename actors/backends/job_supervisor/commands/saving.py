@@ -1,90 +1,121 @@
-"""Find the helpers that a program needs while it saves a checkpoint.
-
-A program that handles the kill signal fails before it has saved if that signal also reaches:
-
-- its PyTorch data loader workers, because PyTorch raises an exception when one of them dies;
-- its launcher, `torchrun` or `accelerate`, which passes the signal on to those workers, and kills
-  the program after a grace period of its own (pausing it would block the ranks' shared store);
-- a filter such as `tee` that reads its output, because the next write would fail.
-
-`containers/saving.py` does the same from inside a container.
-"""
+"""List the processes of a command with a checkpoint, and follow their `stop_plan`."""
 
 from __future__ import annotations
 
+import os
+import signal
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import suppress
+from functools import cache
+from math import inf
 from pathlib import Path
 from typing import Final
 
-from actors.backends.job_supervisor.process_tree import descendants_of
-from actors.backends.proc import catches, name_of, parent_of, read_proc
+from actors.backends.job_supervisor.process_tree import SHELLS, read_stat, row_of
+from actors.backends.proc import name_of, read_proc
+from actors.core.supervisor.stop_plan import (
+    LINGER_S,
+    ProcessRow,
+    StopPlan,
+    StopRequest,
+    Turn,
+    stop_plan,
+)
 
-# PyTorch names its processes. The kernel keeps 15 characters.
-_LOADERS: Final = ("pt_data_worker", "torch_shm_manag")
-LAUNCHERS: Final = ("pt_elastic", "accelerate", "accelerate-laun")
-
-
-def find_helpers(pids: Sequence[int], number: int) -> dict[int, set[int]]:
-    """Return the helpers among a job's processes, each with the programs that need it."""
-    children: dict[int, list[int]] = defaultdict(list)
-    filters: dict[str, list[int]] = defaultdict(list)  # by the pipe that they read
-    programs = [pid for pid in pids if catches(pid, number) and name_of(pid) not in _LOADERS]
-    for pid in set(pids).difference(programs):
-        children[parent_of(pid)].append(pid)
-        if pipe := _pipe(pid, 0):
-            filters[pipe].append(pid)
-    helpers: dict[int, set[int]] = defaultdict(set)
-    for program in programs:
-        loaders = _loaders(program, children) if _uses_torch(program) else ()
-        for pid in (*loaders, *_launchers(program), *_readers(program, filters)):
-            helpers[pid].add(program)
-    return dict(helpers)
+_LOOK_S: Final = 0.05
 
 
-def is_other_worker(pid: int) -> bool:
-    """Return whether a process of `multiprocessing` has not turned out to serve a data loader."""
-    names = map(name_of, (pid, *descendants_of(pid)))
-    return _is_worker(pid) and not any(name in _LOADERS for name in names)
+class Saving:
+    """A plan in progress. Creating it pauses processes. Times are monotonic seconds."""
+
+    def __init__(self, request: StopRequest, plan: StopPlan, now: float) -> None:
+        self._request = request
+        self._turns = {turn: now + turn.at_s for turn in plan.turns}
+        self._births = {pid: _birth(pid) for turn in plan.turns for pid in turn.pids}
+        self.waiting = set(self._births)  # for their turn
+        self.due = now
+        for pid in plan.paused:
+            with suppress(OSError):
+                os.kill(pid, signal.SIGSTOP)
+
+    def take_due(self, now: float) -> list[int]:
+        """Return the processes whose turn has come."""
+        pids: list[int] = []
+        needed = cache(self._needed)
+        for turn, at in list(self._turns.items()):
+            is_early = any(map(self._lives, turn.after))
+            if now >= at:
+                del self._turns[turn]
+                kept = needed().intersection(turn.pids) if is_early else set()
+                if kept:
+                    self._turns[Turn(tuple(kept), inf, turn.after)] = inf
+                pids += [pid for pid in turn.pids if pid not in kept]
+            elif turn.after and not is_early:
+                self._turns[turn] = min(at, now + LINGER_S)
+        self.waiting.difference_update(pids)
+        self.due = now + _LOOK_S if self._turns else inf
+        return list(filter(self._lives, pids))
+
+    def _needed(self) -> set[int]:
+        """Plan again, because a worker that was starting may have become a data loader."""
+        plan = plan_for(self._request)
+        turns = plan.turns if plan else ()
+        return {pid for turn in turns if turn.at_s >= self._request.grace_s for pid in turn.pids}
+
+    def _lives(self, pid: int) -> bool:
+        return bool(name_of(pid)) and _birth(pid) == self._births[pid]
 
 
-def _loaders(parent: int, children: dict[int, list[int]]) -> Iterator[int]:
-    for pid in children[parent]:
-        if name_of(pid) in _LOADERS:
-            yield from (pid, *descendants_of(pid))
-        elif _is_worker(pid):  # a manager, a fork server, or a loader that has no name yet
-            yield from (pid, *_loaders(pid, children))
+def plan_for(request: StopRequest) -> StopPlan | None:
+    """Return the plan for a command's process group and its descendants."""
+    return stop_plan(_table(request.first), request)
 
 
-def _launchers(program: int) -> list[int]:
-    parent = parent_of(program)
-    if name_of(parent) not in LAUNCHERS:
-        return []
-    above = parent_of(parent)
-    return [parent, above] if name_of(above) == "uv" else [parent]  # uv would pass the signal on
+def _table(group: int) -> Iterator[ProcessRow]:
+    rows = _family(group)
+    writers: dict[str, list[int]] = defaultdict(list)
+    for pid in rows:
+        for target in {_target(pid, "fd/1"), _target(pid, "fd/2")}:
+            if target.startswith("pipe:"):
+                writers[target].append(pid)
+    has_torch = cache(lambda pid: b"libtorch" in read_proc(f"/proc/{pid}/maps"))
+    for pid, row in rows.items():
+        is_worker = row.is_fork or b"from multiprocessing." in read_proc(f"/proc/{pid}/cmdline")
+        starters = (row.parent, rows.get(row.parent, row).parent)  # a fork server may lie between
+        yield row._replace(
+            is_shell=row.is_shell or Path(_target(pid, "exe")).name in SHELLS,
+            is_torch_worker=is_worker and any(map(has_torch, rows.keys() & starters)),
+            awaits_child=_awaits_child(pid),
+            writers=tuple(writers[_target(pid, "fd/0")]),
+        )
 
 
-def _readers(program: int, filters: dict[str, list[int]]) -> list[int]:
-    found = [program]
-    for writer in found:  # the list grows meanwhile
-        for fd in (1, 2):
-            found += [pid for pid in filters[_pipe(writer, fd)] if pid not in found]
-    return found[1:]
+def _family(group: int) -> dict[int, ProcessRow]:
+    """Read all of /proc, because `children_of` misses the children of other threads."""
+    stats = (read_proc(f"{path}/stat") for path in Path("/proc").iterdir() if path.name.isdecimal())
+    found: list[ProcessRow] = []
+    others: dict[int, list[ProcessRow]] = defaultdict(list)
+    for row in filter(None, map(row_of, stats)):
+        (found if row.group == group else others[row.parent]).append(row)
+    for row in found:  # the list grows meanwhile
+        found += others.pop(row.pid, ())
+    return {row.pid: row for row in found}
 
 
-def _pipe(pid: int, fd: int) -> str:
+def _awaits_child(pid: int) -> bool:
     with suppress(OSError):
-        if (target := str(Path(f"/proc/{pid}/fd/{fd}").readlink())).startswith("pipe:"):
-            return target
+        threads = Path(f"/proc/{pid}/task").iterdir()
+        return any(read_proc(f"{thread}/wchan") == b"do_wait" for thread in threads)
+    return False
+
+
+def _target(pid: int, link: str) -> str:
+    with suppress(OSError):
+        return str(Path(f"/proc/{pid}/{link}").readlink())
     return ""
 
 
-def _uses_torch(pid: int) -> bool:
-    return b"libtorch" in read_proc(f"/proc/{pid}/maps")
-
-
-def _is_worker(pid: int) -> bool:
-    """Return whether a process was spawned by `multiprocessing`, or forked by a PyTorch script."""
-    own, parents = (read_proc(f"/proc/{each}/cmdline") for each in (pid, parent_of(pid)))
-    return b"from multiprocessing." in own or (own == parents and _uses_torch(pid))
+def _birth(pid: int) -> int | None:
+    status = read_stat(pid)
+    return status.start_ticks if status else None

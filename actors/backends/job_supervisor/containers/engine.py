@@ -161,7 +161,7 @@ class Engine(Protocol):
     def signal(self, container: str, number: int) -> None:
         """Send a signal to the program of a container."""
 
-    def ask_to_stop(self, container: str, kill_signal: str) -> None:
+    def ask_to_stop(self, container: str, kill_signal: str, grace_s: float) -> None:
         """Send a container its stop signal; the programs behind its shell get the signal, too."""
 
     def watch(self, on_pause: OnPause) -> None:

@@ -75,10 +75,11 @@ def program_of(launch: Launch, image: Image) -> Program:
     program = Program(container.entrypoint, container.command, number, has_init)
     if not has_init or number == signal.SIGKILL:
         return program
+    has_checkpoint = bool(launch.checkpoint)
     if is_shell_command(argv):
-        shell, *rest = with_trap(argv, number, launch.kill_grace_ms)
+        shell, *rest = with_trap(argv, number, launch.kill_grace_ms, has_checkpoint=has_checkpoint)
         return program._replace(entrypoint=(shell,), command=tuple(rest), shell=shell)
     if is_shell_command(command):  # behind an entrypoint that prepares the container
-        trapped = with_trap(command, number, launch.kill_grace_ms)
+        trapped = with_trap(command, number, launch.kill_grace_ms, has_checkpoint=has_checkpoint)
         return program._replace(command=trapped, shell=command[0])
-    return program._replace(shell=NO_TRAP) if launch.checkpoint else program
+    return program._replace(shell=NO_TRAP) if has_checkpoint else program

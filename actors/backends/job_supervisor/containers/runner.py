@@ -125,7 +125,8 @@ class Containers:
             self._ask_to_end(container)
 
     def _ask_to_end(self, container: Container) -> None:
-        ask = partial(self._engine.ask_to_stop, container.id, container.attempt.launch.kill_signal)
+        name, grace_s = container.attempt.launch.kill_signal, container.kill_at - time.monotonic()
+        ask = partial(self._engine.ask_to_stop, container.id, name, max(grace_s, 0))
         _in_thread(container.stop_command or ask)
 
     def signal(self, attempt: Attempt, number: int) -> None:

@@ -1,99 +1,134 @@
-"""Stop a container that has a checkpoint without ending the helpers that its program needs to save.
+"""List the processes of a container with a checkpoint, and follow their `stop_plan`.
 
-`commands/saving.py` describes those helpers. They get the signal after the programs that handle it
-have exited. The signal also reaches the children of a wrapper that would die of it. If the
-container would end with that wrapper, the wrapper is paused while they save.
-
-If the script fails, or the image has no shell, the engine signals the first process as usual.
+Both happen in a shell inside the container, because a node without privileges can't signal these
+processes. The turns run in the background there, so a paused process continues even if the job
+supervisor or the engine dies. An image without a shell gets the engine's own signal.
 """
 
 from __future__ import annotations
 
-from typing import Final
+import math
+from collections.abc import Callable, Iterable
+from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.containers.shell import sending
+from actors.backends.job_supervisor.process_tree import row_of
+from actors.core.supervisor.stop_plan import LINGER_S, ProcessRow, StopPlan, StopRequest, stop_plan
+
+# Runs a command in a container, and returns its output, or None if it fails.
+RunInside = Callable[[list[str]], bytes | None]
 
 NO_TRAP: Final = "-"  # the `SHELL_LABEL` of a container that has a checkpoint but runs no shell
-_SEND: Final = r"""
-number=$1 top=$2 has_trap=$3 family= now= later= programs= paused=
-inspect() {
-    read -r stat <"/proc/$1/stat" || return
-    name=${stat#*\(} && name=${name%\)*}
-    set -- ${stat##*) }
-    parent=$2 catches=$((${32} >> (number - 1) & 1))
-    [ "$1" != Z ]
-}
-children() { for pair in $family; do [ ${pair%:*} != $1 ] || echo ${pair#*:}; done; }
-is_launcher() ( # PID
-    inspect $1 && case $name in
-    pt_elastic | accelerate | accelerate-laun) exit 0 ;;
-    uv) for child in $(children $1); do is_launcher $child && exit 0; done ;;
-    esac
-    exit 1
-)
-is_shell() {
-    exe=/proc/$1/exe
-    [ $exe -ef /proc/$$/exe ] || [ $exe -ef /bin/sh ] || [ $exe -ef /bin/bash ]
-}
-is_later() { case " $later " in *" $1 "*) ;; *) return 1 ;; esac; }
-visit() {
-    inspect $1 || return
-    if is_launcher $1; then
-        later="$later $1"
-    elif [ $catches = 0 ] || { [ "$has_trap" ] && is_shell $1; }; then
-        now="$now $1"
-    else
-        now="$now $1" programs="$programs $1"
-        [ -z "$has_trap" ] || find_shells $1
-        return
-    fi
-    for child in $(children $1); do visit $child; done
-}
-find_shells() {
-    inspect $1 && [ "$name" != pt_data_worker ] || return
-    for child in $(children $1); do
-        if is_shell $1; then visit $child; else find_shells $child; fi
+# Prints FLAGS:WRITERS:STAT for each process.
+_LIST: Final = r"""
+[ "$JOBD_CHECKPOINT" ] || exit 1
+cd /proc && for p in [0-9]*; do
+    [ $p != 1 ] && [ $p != $$ ] && read -r stat <$p/stat || continue
+    flags= writers=
+    for shell in $$/exe /bin/sh /bin/bash; do [ $p/exe -ef $shell ] && flags=S; done
+    for file in $p/task/*/wchan; do
+        place=; read -r place <$file; [ "$place" = do_wait ] && flags=${flags}W
     done
-}
-spare_readers() {
-    for pid in $now; do
-        input=/proc/$pid/fd/0
-        [ $input -ef /proc/$1/fd/1 ] || [ $input -ef /proc/$1/fd/2 ] || continue
-        [ -p $input ] && ! is_later $pid && inspect $pid && [ $catches = 0 ] || continue
-        later="$later $pid"
-        spare_readers $pid
+    [ -p $p/fd/0 ] && for w in [0-9]*; do
+        [ $p/fd/0 -ef $w/fd/1 ] || [ $p/fd/0 -ef $w/fd/2 ] && writers="$writers $w"
     done
-}
-for process in /proc/[0-9]*; do
-    pid=${process#/proc/}
-    [ $pid != 1 ] && [ $pid != $$ ] && inspect $pid && family="$family $parent:$pid"
-done
-set -- $(children $top)
-for pid; do visit $pid; done
-for pid in $programs $later; do spare_readers $pid; done
-if [ $# = 1 ] && [ "$programs" ] && inspect $1 && [ $catches = 0 ]; then
-    kill -STOP $1 && paused=$1 later="$1 $later"
-fi
-[ "$now" ] || exit 1
-[ "$has_trap" ] || { [ $# = 1 ] && [ "$later" ]; } || exit 1
-kill -$number $(for pid in $now; do is_later $pid || echo $pid; done)
-[ -z "$later" ] || (
-    exec </dev/null >/dev/null 2>&1
-    {
-        for pid in $programs; do while inspect $pid; do sleep 0.1 || sleep 1; done; done
-        sleep 0.2
-        kill -$number $later
-        [ -z "$paused" ] || kill -CONT $paused
-    } &
-)
+    printf '%s\n' "$flags:$writers:$stat"
+done 2>/dev/null
 exit 0
+"""
+_TURN: Final = r"""
+exec </dev/null >/dev/null 2>&1
+lives() {
+    for p; do read -r stat </proc/$p/stat && case ${stat##*) } in [!Z]*) return ;; esac; done
+    return 1
+}
+turn() { # PIDS TENTHS AFTER
+    left=$2
+    while [ $left -gt 0 ] && lives $1; do
+        [ -z "$3" ] || lives $3 || [ $left -le $linger ] || left=$linger
+        if sleep 0.1; then left=$((left - 1)); else sleep 1; left=$((left - 10)); fi
+    done
+    kill -$number $1
+    kill -CONT $1
+}
 """
 
 
-def stopping(label: str, number: int, *, parent: int = 1) -> list[str]:
-    """Return the command that stops a container from inside, given its `SHELL_LABEL`."""
-    has_trap = label != NO_TRAP
-    shell, option, plain, *arguments = sending(label if has_trap else "sh", number, parent=parent)
-    # /proc/PID/stat doesn't show the handlers of real-time signals.
-    script = f'if [ "$JOBD_CHECKPOINT" ] && [ $1 -lt 32 ]; then {_SEND} fi; [ "$3" ] || exit 1'
-    return [shell, option, script + plain, *arguments, "yes" if has_trap else ""]
+class ContainerStop(NamedTuple):
+    """How a container is to be stopped."""
+
+    label: str  # its `SHELL_LABEL`
+    number: int
+    grace_s: float
+    parent: int = 1  # of its first process: the init process, or 0 if that is outside
+
+
+def stop_inside(run: RunInside, stop: ContainerStop) -> bool:
+    """Signal a container's processes. Return False if the engine has to send the signal."""
+    if not stop.label:
+        return False
+    if follow_plan(run, stop):
+        return True
+    usual = sending(stop.label, stop.number, parent=stop.parent)
+    return stop.label != NO_TRAP and run(usual) is not None
+
+
+def follow_plan(run: RunInside, stop: ContainerStop, *, is_first_told: bool = False) -> bool:
+    """Start the plan of a container, and return whether it has one.
+
+    `is_first_told` says that the engine has signalled the first process. Unless that process is a
+    shell, it may have forwarded the signal already, so nothing more is sent.
+    """
+    has_trap = stop.label != NO_TRAP
+    shell = stop.label if has_trap else "sh"
+    for is_last_try in (False, True):
+        table = _table(run([shell, "-c", _LIST]) or b"")
+        first = min((row for row in table if row.parent == stop.parent), default=None)
+        if first is None or (is_first_told and not first.is_shell):
+            return False
+        request = StopRequest(
+            stop.number, stop.grace_s, first.pid, is_container=True, has_trap=has_trap
+        )
+        if (plan := stop_plan(table, request)) is None:
+            return False
+        told = first.pid if is_first_told and first.pid not in plan.paused else None
+        # If a process has exited since the listing, its shell may have started the next program.
+        pids = _words(row.pid for row in table)
+        check = "" if is_last_try else f"for p in {pids}; do [ -e /proc/$p ] || exit 1; done"
+        if run([shell, "-c", check + _script(plan, stop.number, told)]) is not None:
+            return True
+    return False
+
+
+def _table(listing: bytes) -> list[ProcessRow]:
+    table = []
+    for line in listing.split(b"\n"):
+        flags, _, rest = line.partition(b":")
+        writers, _, stat = rest.partition(b":")
+        if row := row_of(stat):
+            table.append(
+                row._replace(
+                    is_shell=row.is_shell or b"S" in flags,
+                    awaits_child=b"W" in flags,
+                    writers=tuple(int(pid) for pid in writers.split() if pid.isdigit()),
+                )
+            )
+    return table
+
+
+def _script(plan: StopPlan, number: int, told: int | None) -> str:
+    lines = [_TURN, f"number={number} linger={_tenths(LINGER_S)}"]
+    if plan.paused:
+        lines.append(f"kill -STOP {_words(plan.paused)}")
+    for pids, at_s, after in sorted(plan.turns, key=lambda turn: turn.at_s):
+        untold = _words(pid for pid in pids if pid != told)
+        lines.append(f"turn '{untold}' {_tenths(at_s)} '{_words(after)}' {'&' if at_s else ''}")
+    return "\n".join([*lines, "exit 0"])
+
+
+def _tenths(seconds: float) -> int:
+    return math.ceil(seconds * 10)
+
+
+def _words(pids: Iterable[int]) -> str:
+    return " ".join(map(str, pids))

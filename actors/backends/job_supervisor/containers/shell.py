@@ -7,7 +7,8 @@ the container ends with it. Two short scripts change that, and need nothing but 
    exit instead of running its next line. A trap that the command sets replaces this one.
 2. To stop the job, a second shell in the container signals the shells and the programs that they
    started. It leaves out the children of those programs: a program needs its workers while it saves
-   its state, and PyTorch raises an exception if a worker dies.
+   its state, and PyTorch raises an exception if a worker dies. A job with a checkpoint follows
+   its stop plan instead (`saving.py`).
 """
 
 from __future__ import annotations
@@ -22,8 +23,16 @@ _SHELL: Final = re.compile(r"(.*/)?(ba|da|a)?sh")
 _RUNS_LINE: Final = re.compile(r"-[a-z]*c[a-z]*")
 # The loop is bounded, because the command may also send the signal to itself.
 _TRAP: Final = (
-    "trap 'jobd_n={rounds}; while [ $jobd_n -gt 0 ] && kill -0 -1 2>/dev/null;"
+    "trap 'jobd_n={rounds}; while [ $jobd_n -gt 0 ] && {others} 2>/dev/null;"
     " do sleep 0.1 2>/dev/null || sleep 1; jobd_n=$((jobd_n-1)); done; exit {code}' {number}; "
+)
+_ANY_OTHER: Final = "kill -0 -1"
+# This leaves out older processes, such as an entrypoint, and processes without a parent, which were
+# started from outside, such as the shell of `docker/standby.py`.
+_ANY_OTHER_OF_JOB: Final = (
+    "(set +f; cd /proc; read -r me <self/stat; for p in [0-9]*; do"
+    ' [ $p -gt $$ ] && [ $p != "${me%% *}" ] && read -r s <$p/stat || continue;'
+    ' case "${s##*) }" in ?" 0 "*) ;; *) exit 0 ;; esac; done; exit 1)'
 )
 # The outermost shell gets the signal first, or it would go on when its program ends.
 _SEND: Final = """
@@ -57,9 +66,12 @@ def runs_line(argv: Sequence[str]) -> bool:
     return _RUNS_LINE.fullmatch(argv[1]) is not None and argv[2][:1] not in "-+"
 
 
-def with_trap(argv: Sequence[str], number: int, grace_ms: int) -> tuple[str, ...]:
+def with_trap(
+    argv: Sequence[str], number: int, grace_ms: int, *, has_checkpoint: bool = False
+) -> tuple[str, ...]:
     """Return a shell command that waits for its programs after the signal `number`."""
-    trap = _TRAP.format(rounds=grace_ms // 100 + 1, code=128 + number, number=number)
+    others = _ANY_OTHER_OF_JOB if has_checkpoint else _ANY_OTHER
+    trap = _TRAP.format(others=others, rounds=grace_ms // 100 + 1, code=128 + number, number=number)
     if runs_line(argv):  # the trap goes on its first line, to keep line numbers
         return (*argv[:2], trap + argv[2], *argv[3:])
     return (argv[0], "-c", trap + '"$0" "$@"', *argv)

@@ -83,7 +83,8 @@ class Strays:
 
     def _ask(self, container: str) -> None:
         with suppress(EngineAwayError):
-            self._engine.ask_to_stop(container, "TERM")  # containerd responds only after the exit
+            # containerd responds only after the exit.
+            self._engine.ask_to_stop(container, "TERM", ORPHAN_GRACE_S)
 
     def _is_stray(self, labels: dict[str, str], old_supervisors: Iterable[int], task: str) -> bool:
         if (attempt := labels.get(ATTEMPT_LABEL)) is None:

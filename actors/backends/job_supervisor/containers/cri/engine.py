@@ -7,6 +7,7 @@ import platform
 import signal
 from collections.abc import Callable, Collection
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -34,7 +35,7 @@ from actors.backends.job_supervisor.containers.engine import (
 )
 from actors.backends.job_supervisor.containers.images import image_of
 from actors.backends.job_supervisor.containers.problems import NOT_STARTED
-from actors.backends.job_supervisor.containers.saving import stopping
+from actors.backends.job_supervisor.containers.saving import ContainerStop, stop_inside
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, sending
 from actors.backends.job_supervisor.containers.strays import home_label
 from actors.core.supervisor.supervisor_protocol import Container, Launch
@@ -108,13 +109,14 @@ class CriEngine:
             elif not _signal_process(self._client.pid(container), container, number):
                 self._client.run_inside(container, sending(SHELL, number, parent=0))
 
-    def ask_to_stop(self, container: str, kill_signal: str) -> None:
+    def ask_to_stop(self, container: str, kill_signal: str, grace_s: float) -> None:
         """Send a container its stop signal; the programs behind its shell get the signal, too."""
         with responding():
             if (state := self._client.state(container)) is None:
                 return
-            number, shell = int(state.labels[SIGNAL_LABEL]), state.labels.get(SHELL_LABEL)
-            if shell and self._client.run_inside(container, stopping(shell, number, parent=0)):
+            number, shell = int(state.labels[SIGNAL_LABEL]), state.labels.get(SHELL_LABEL, "")
+            stop = ContainerStop(shell, number, grace_s, parent=0)
+            if stop_inside(partial(self._client.run_inside, container), stop):
                 return
             if OWN_SIGNAL_LABEL in state.labels:
                 self.signal(container, number)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -21,6 +22,7 @@ from actors.backends.job_supervisor.containers.docker.kept_volumes import (
     kept_attempts,
 )
 from actors.backends.job_supervisor.containers.docker.names import set_aside, volumes_of
+from actors.backends.job_supervisor.containers.docker.standby import Standby
 from actors.backends.job_supervisor.containers.engine import (
     ATTEMPT_LABEL,
     OWNER_LABEL,
@@ -31,7 +33,7 @@ from actors.backends.job_supervisor.containers.engine import (
     Log,
     OnPause,
 )
-from actors.backends.job_supervisor.containers.saving import stopping
+from actors.backends.job_supervisor.containers.saving import ContainerStop, stop_inside
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, stop_signal
 from actors.core.supervisor.supervisor_protocol import Container, Exec, Launch
 
@@ -44,11 +46,12 @@ class DockerEngine:
     def __init__(self, host: str, owner: str, home: str = "") -> None:
         self._daemon = Daemon(host, owner, home)
         self._client = self._daemon.client
+        self._standby = Standby(self._daemon)
         self._ours = f"{OWNER_LABEL}={owner}"
 
     def handle(self, attempt: str, launch: Launch, log: Log) -> Handle:
         """Return the handle for an attempt's container."""
-        return DockerHandle(self._daemon, attempt, launch, log)
+        return DockerHandle(self._daemon, self._standby, attempt, launch, log)
 
     def attempts(self) -> Collection[str]:
         """Return the attempts that have a container or a kept volume."""
@@ -93,15 +96,16 @@ class DockerEngine:
         with self._client() as client:
             client.kill(container, number)
 
-    def ask_to_stop(self, container: str, kill_signal: str) -> None:
+    def ask_to_stop(self, container: str, kill_signal: str, grace_s: float) -> None:
         """Send a container its stop signal; the programs behind its shell get the signal, too."""
+        self._standby.dismiss(container)
         with self._client() as client:
             config = client.inspect_container(container)["Config"]
             # An earlier release didn't tell the engine which signal a job had chosen.
             chosen = kill_signal if kill_signal != "TERM" else None
             number = stop_signal(chosen, config.get("StopSignal"))
-            shell = config["Labels"].get(SHELL_LABEL)
-            if not shell or not _run_inside(client, container, stopping(shell, number)):
+            stop = ContainerStop(config["Labels"].get(SHELL_LABEL, ""), number, grace_s)
+            if not stop_inside(partial(_run_inside, client, container), stop):
                 client.kill(container, number)
 
     def execute(self, container: str, request: Exec) -> Execution:
@@ -118,12 +122,17 @@ class DockerEngine:
             with suppress(EngineAwayError), self._client() as client:
                 self._daemon.forget_traits()
                 self._remove_unused_volumes(client)
-                events = client.events(filters={**ours, "event": ["pause", "unpause"]}, decode=True)
+                wanted = {**ours, "event": ["pause", "unpause", "kill"]}
+                events = client.events(filters=wanted, decode=True)
                 for each in client.containers(filters={**ours, "status": "paused"}):
                     on_pause(each["Labels"][ATTEMPT_LABEL], is_paused=True)
                 for event in events:
-                    attempt = event["Actor"]["Attributes"][ATTEMPT_LABEL]
-                    on_pause(attempt, is_paused=event["Action"] == "pause")
+                    about, action = event["Actor"]["Attributes"], event["Action"]
+                    if action == "kill":
+                        number = stop_signal(about.get("signal"))
+                        self._standby.signalled(event["Actor"]["ID"], number)
+                    else:
+                        on_pause(about[ATTEMPT_LABEL], is_paused=action == "pause")
             self._daemon.forget_traits()
             time.sleep(_AGAIN_S)
 
@@ -162,11 +171,11 @@ class DockerEngine:
         return True
 
 
-def _run_inside(client: APIClient, container: str, command: list[str]) -> bool:
-    """Run a command in a container; return whether it succeeded."""
+def _run_inside(client: APIClient, container: str, command: list[str]) -> bytes | None:
+    """Run a command in a container, and return its output, or None if it fails."""
     try:
         run = client.exec_create(container, command)
-        client.exec_start(run)
-        return bool(client.exec_inspect(run)["ExitCode"] == 0)
+        output: bytes = client.exec_start(run)
+        return output if client.exec_inspect(run)["ExitCode"] == 0 else None
     except APIError:  # the container is paused, has ended, or may start no more processes
-        return False
+        return None

@@ -66,7 +66,7 @@ class DockerExecution:
             with daemon.client() as client:
                 self._start(client, request)
         except BaseException:
-            self._close()
+            self.close()
             raise
 
     def _start(self, client: APIClient, request: Exec) -> None:
@@ -172,7 +172,7 @@ class DockerExecution:
 
     def finish(self) -> int | None:
         """Release the connection, and return the exit code if the engine knows it."""
-        self._close()
+        self.close()
         if self._is_hung_up:
             return None
         with self._daemon.client() as client:
@@ -183,7 +183,8 @@ class DockerExecution:
         with suppress(OSError):  # this also wakes the threads that read and write
             self._socket.shutdown(socket.SHUT_RDWR)
 
-    def _close(self) -> None:
+    def close(self) -> None:
+        """Release the connection, which ends the command's input."""
         self._disconnect()
         self._stream.close()
         self._socket.close()

@@ -24,6 +24,7 @@ from actors.backends.job_supervisor.containers.docker.files import fetch_output
 from actors.backends.job_supervisor.containers.docker.kept_output import KeptOutput, pieces
 from actors.backends.job_supervisor.containers.docker.kept_volumes import temporary_reader
 from actors.backends.job_supervisor.containers.docker.names import is_set_aside, own_container
+from actors.backends.job_supervisor.containers.docker.standby import Standby
 from actors.backends.job_supervisor.containers.docker.work import copy_in, write_artifacts
 from actors.backends.job_supervisor.containers.engine import (
     IMAGE_LABEL,
@@ -55,8 +56,11 @@ class DockerHandle:
     from the engine's own log.
     """
 
-    def __init__(self, daemon: Daemon, attempt: str, launch: Launch, log: Log) -> None:
+    def __init__(
+        self, daemon: Daemon, standby: Standby, attempt: str, launch: Launch, log: Log
+    ) -> None:
         self._daemon = daemon
+        self._standby = standby
         self._attempt = attempt
         self._launch = launch
         self._log = log
@@ -132,7 +136,8 @@ class DockerHandle:
 
     def follow(self) -> None:
         """Log the output that the log lacks, until the container ends."""
-        with self._client() as client:
+        standby = self._standby.attending(self._id) if self._launch.checkpoint else nullcontext()
+        with standby, self._client() as client:
             stream, self._stream = self._stream, None
             if stream is None and self._read_missed(client, follow=True):
                 stream = _attach(client, self._id, None)

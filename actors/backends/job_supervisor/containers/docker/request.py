@@ -6,6 +6,7 @@ This module does no I/O: the paths of mounts and devices are resolved beforehand
 from __future__ import annotations
 
 import json
+import math
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
@@ -18,6 +19,7 @@ from actors.backends.job_supervisor.containers.program import own_command, progr
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL
 from actors.core.supervisor.published_port import published_port
 from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.limits import SHUTDOWN_GRACE_S
 
 # The engine's own log is read only if a job supervisor or the engine dies: it needs to reach back
 # over that time. It would have secrets in clear.
@@ -52,12 +54,14 @@ def create_request(
     environment = {**variables_of(launch, key, image, proxies), **gpus.environment}
     program = program_of(launch, image)
     own = {COMMAND_LABEL: json.dumps(own_command(launch, image))} if launch.interactive else {}
+    grace_s = min(math.ceil(launch.kill_grace_ms / 1000), SHUTDOWN_GRACE_S)
     return {
         "Image": container.image,
         "Cmd": program.command,
         # An empty list would leave the image's own; one empty word takes it away.
         "Entrypoint": program.entrypoint if program.entrypoint != () else [""],
         "StopSignal": str(program.stop_signal),
+        "StopTimeout": grace_s if launch.checkpoint else None,
         "Env": [f"{name}={value}" for name, value in environment.items()],
         "WorkingDir": directory,
         "User": launch.user,

@@ -1,0 +1,228 @@
+"""Choose when each process of a job with a checkpoint gets the stop signal.
+
+A *handler* is a process that catches the signal, and may therefore save. Runners only list a job's
+processes and carry out the plan. Without a handler there is no plan, and the job stops as usual.
+
+Rules:
+P1  Handlers get the signal first. A handler below another one is paused for a moment. If its parent
+    forwards the signal meanwhile, the kernel merges the two, so it gets one signal either way.
+P2  A wrapper above a handler, such as a shell or `make`, is paused until the handler has exited. It
+    can then neither run its next line nor end its container. If the handler might need the wrapper
+    in order to exit, the pause ends after half of the grace period.
+P3  A launcher waits too, because it would signal its program again, or that program's workers. It
+    isn't paused, because the ranks of `torchrun` use its store while they save.
+P4  Data loaders and filters such as `tee` wait for their program, which would fail without them.
+P5  A handler may need its other children, or wait for them to die, and programs rely on the custom
+    of the place where they run. So a command's process group gets the signal at once, as do the
+    programs of a container's shell line. Other children are left to their handler, for half of the
+    grace period if there is a sign that it won't stop them.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from typing import Final, NamedTuple
+
+LINGER_S: Final = 0.2  # after a program's exit, for a filter to write the last output
+_PAUSING_S: Final = 0.1  # a signal that is sent too soon after SIGSTOP overtakes it
+_FORWARDING_S: Final = 0.5
+_FORWARDING_INT_S: Final = 0.1  # `subprocess.run` kills its child 0.25 s after SIGINT
+_SIGINT: Final = 2
+_SIGVTALRM: Final = 26  # with a trap on EXIT, Bash catches every fatal signal, even this one
+# The kernel keeps 15 characters of a name. PyTorch names its own processes.
+_LOADERS: Final = ("pt_data_worker", "torch_shm_manag")
+_LAUNCHERS: Final = ("pt_elastic", "accelerate", "accelerate-laun", "uv", "timeout")
+_MAKE: Final = ("make", "gmake")
+
+
+class ProcessRow(NamedTuple):
+    """A living process of a job."""
+
+    pid: int
+    parent: int
+    name: str
+    caught: int = 0  # the mask of the signals that it catches
+    group: int = 0
+    is_fork: bool = False  # it still runs its parent's program
+    is_shell: bool = False
+    is_torch_worker: bool = False  # PyTorch or its script has started it with `multiprocessing`
+    awaits_child: bool = False  # one of its threads is blocked in `wait`
+    writers: tuple[int, ...] = ()  # the processes whose output is piped into it
+
+    def catches(self, number: int) -> bool:
+        """Return whether the process catches a signal."""
+        return bool(self.caught >> (number - 1) & 1)
+
+
+class Turn(NamedTuple):
+    """Processes that get the stop signal and SIGCONT, parents first.
+
+    That happens `at_s` after the start of the plan, or sooner if `after` names processes and all of
+    them have been gone for `LINGER_S`.
+    """
+
+    pids: tuple[int, ...]
+    at_s: float
+    after: tuple[int, ...]
+
+
+class StopPlan(NamedTuple):
+    """The processes that get SIGSTOP at the start, and the one turn of every process."""
+
+    paused: tuple[int, ...]
+    turns: tuple[Turn, ...]
+
+
+class StopRequest(NamedTuple):
+    """How a job is to be stopped."""
+
+    number: int  # of the signal
+    grace_s: float
+    first: int  # the job's first process
+    is_container: bool = False  # it ends with that process
+    has_trap: bool = False  # JobD has made the container's shell wait for all other processes
+
+
+def stop_plan(table: Iterable[ProcessRow], request: StopRequest) -> StopPlan | None:
+    """Return the plan for a job's processes, or None if none of them handles the signal."""
+    return _Planner(table, request).plan()
+
+
+class _Wait(NamedTuple):
+    at_s: float = 0.0
+    after: tuple[int, ...] = ()
+    is_paused: bool = False
+
+
+class _Above(NamedTuple):
+    """The effect of a process's ancestors."""
+
+    owner: ProcessRow | None = None  # the handler to which it is left (P5)
+    handlers: int = 0
+    shared: _Wait | None = None  # the wait of a data loader or filter
+
+
+class _Planner:
+    def __init__(self, table: Iterable[ProcessRow], request: StopRequest) -> None:
+        self._request = request
+        self._half_s = request.grace_s / 2
+        self._rows = {row.pid: row for row in table}
+        self._children: dict[int, list[ProcessRow]] = defaultdict(list)
+        for row in self._rows.values():
+            self._children[self._parent(row)].append(row)
+
+    def plan(self) -> StopPlan | None:
+        if not any(map(self._catches, self._rows.values())):
+            return None
+        waits = dict(self._waits())
+        paused = tuple(pid for pid, wait in waits.items() if wait.is_paused)
+        lead_s = min(_PAUSING_S, self._request.grace_s / 20) if paused else 0.0
+        turns: dict[tuple[float, tuple[int, ...]], list[int]] = defaultdict(list)
+        for pid, (at_s, after, _) in waits.items():
+            turns[at_s if after else at_s + lead_s, after].append(pid)
+        return StopPlan(paused, tuple(Turn(tuple(pids), *when) for when, pids in turns.items()))
+
+    def _waits(self) -> Iterator[tuple[int, _Wait]]:
+        todo = [(row, _Above()) for row in self._children[0]]
+        for row, inherited in todo:  # the list grows meanwhile
+            shared = inherited.shared or self._helper(row, inherited.owner)
+            owner = None if self._expects_signal(row) else inherited.owner
+            wait = shared or self._wait(row, owner, inherited.handlers)
+            yield row.pid, wait
+            is_handler = self._catches(row) and not self._wraps(row)
+            above = _Above(
+                row if self._catches(row) else owner, inherited.handlers + is_handler, shared
+            )
+            todo += [(child, above) for child in self._children[row.pid]]
+
+    def _wait(self, row: ProcessRow, owner: ProcessRow | None, handlers_above: int) -> _Wait:
+        if owner is not None and not self._is_blocking(row, owner):
+            return self._left_to(owner, row)
+        if self._wraps(row):
+            return self._wrapper(row)
+        if not self._catches(row) or not handlers_above:
+            return _Wait()
+        step_s = _FORWARDING_INT_S if self._request.number == _SIGINT else _FORWARDING_S
+        return _Wait(handlers_above * min(step_s, self._request.grace_s / 20), is_paused=True)  # P1
+
+    def _wrapper(self, row: ProcessRow) -> _Wait:
+        """Apply P2 and P3."""
+        request = self._request
+        ends_job = request.is_container and row.pid == request.first
+        awaited = [*filter(self._saves, self._children[row.pid]), *self._handlers_below(row)]
+        if ends_job and request.has_trap:  # below an entrypoint, that shell outlasts every turn
+            awaited = [each for each in self._handlers_below(row) if not each.is_shell]
+            if not awaited:
+                return _Wait()
+        is_passive = row.name in _LAUNCHERS + _MAKE or (row.is_shell and not self._catches(row))
+        at_s = request.grace_s if ends_job or is_passive else self._half_s
+        return _Wait(at_s, _pids(awaited), is_paused=row.name not in _LAUNCHERS)
+
+    def _helper(self, row: ProcessRow, owner: ProcessRow | None) -> _Wait | None:
+        """Apply P4."""
+        if owner is not None and row.name in _LOADERS:
+            return _Wait(self._request.grace_s, (owner.pid,))
+        if not row.writers or self._saves(row):
+            return None
+        upstream = {row.pid: row}
+        for reader in (todo := [row]):  # the list grows meanwhile
+            for pid in (self._rows.keys() & reader.writers) - upstream.keys():
+                upstream[pid] = self._rows[pid]
+                todo.append(upstream[pid])
+        if self._request.has_trap:  # that shell waits for the filter
+            upstream.pop(self._request.first, None)
+        programs = _pids(filter(self._catches, upstream.values()))
+        return _Wait(self._request.grace_s, programs) if programs else None
+
+    def _left_to(self, owner: ProcessRow, row: ProcessRow) -> _Wait:
+        """Apply P5 to a child that its handler may need."""
+        may_be_overlooked = (
+            not self._request.is_container
+            or _is_waiting(owner)
+            or (self._catches(row) and not row.is_fork)
+        )
+        has_loaders = any(each.name in _LOADERS for each in self._children[row.pid])
+        is_fork_server = has_loaders and row.is_torch_worker and not self._catches(row)
+        is_early = may_be_overlooked and not is_fork_server
+        return _Wait(self._half_s if is_early else self._request.grace_s, (owner.pid,))
+
+    def _expects_signal(self, row: ProcessRow) -> bool:
+        """Return whether a process would get the signal in a job without a checkpoint (P5)."""
+        if self._request.is_container:
+            parent = self._rows.get(self._parent(row))
+            return self._request.has_trap and parent is not None and parent.is_shell
+        return row.group == self._request.first and (self._catches(row) or not row.is_torch_worker)
+
+    def _is_blocking(self, row: ProcessRow, owner: ProcessRow) -> bool:
+        """Return whether a handler seems to wait for a process that has something to save."""
+        return _is_waiting(owner) and self._saves(row)
+
+    def _catches(self, row: ProcessRow) -> bool:
+        return row.catches(self._request.number) and row.name not in _LOADERS + _LAUNCHERS + _MAKE
+
+    def _saves(self, row: ProcessRow) -> bool:
+        return self._catches(row) or any(self._handlers_below(row))
+
+    def _wraps(self, row: ProcessRow) -> bool:
+        would_die = not self._catches(row) or (row.is_shell and row.catches(_SIGVTALRM))
+        return would_die and any(self._handlers_below(row))
+
+    def _handlers_below(self, row: ProcessRow) -> Iterator[ProcessRow]:
+        for parent in (todo := [row]):  # the list grows meanwhile
+            children = [each for each in self._children[parent.pid] if each.name not in _LOADERS]
+            yield from filter(self._catches, children)
+            todo += children
+
+    def _parent(self, row: ProcessRow) -> int:
+        """Return a process's parent in the job, or 0. The first process adopts the orphans."""
+        candidates = () if row.pid == self._request.first else (row.parent, self._request.first)
+        return next((pid for pid in candidates if pid in self._rows), 0)
+
+
+def _is_waiting(row: ProcessRow) -> bool:
+    return row.is_shell or row.awaits_child
+
+
+def _pids(rows: Iterable[ProcessRow]) -> tuple[int, ...]:
+    return tuple(sorted({row.pid for row in rows}))

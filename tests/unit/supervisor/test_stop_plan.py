@@ -1,0 +1,79 @@
+"""The cases of the stop plan that would take real processes a long time to show."""
+
+import math
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from actors.core.supervisor.stop_plan import ProcessRow, StopRequest, stop_plan
+
+TERM = 1 << 14
+COMMAND = StopRequest(15, 60, first=2)
+CONTAINER = COMMAND._replace(is_container=True)
+PROGRAM = ProcessRow(2, 1, "python", TERM, group=2)
+CHILD = ProcessRow(3, 2, "python", group=2)
+
+
+def seconds(request, *table):
+    """Return the second in which each process gets the signal if no process exits."""
+    turns = stop_plan(table, request).turns
+    return [next(math.floor(t.at_s) for t in turns if row.pid in t.pids) for row in table]
+
+
+@pytest.mark.parametrize(
+    ("child", "as_command", "in_container", "if_awaited"),
+    [
+        ({}, 0, 60, 30),
+        ({"group": 3}, 30, 60, 30),
+        ({"is_torch_worker": True}, 30, 60, 30),
+        ({"caught": TERM}, 0, 30, 0),
+        ({"caught": TERM, "is_fork": True}, 0, 60, 0),
+        ({"caught": TERM, "name": "pt_data_worker"}, 60, 60, 60),
+        ({"writers": (2,)}, 60, 60, 60),
+    ],
+)
+def test_the_child_of_a_handler(child, as_command, in_container, if_awaited):
+    row = CHILD._replace(**child)
+    assert seconds(COMMAND, PROGRAM, row) == [0, as_command]
+    assert seconds(CONTAINER, PROGRAM, row) == [0, in_container]
+    assert seconds(CONTAINER, PROGRAM._replace(awaits_child=True), row) == [0, if_awaited]
+
+
+def test_a_driver_is_released_halfway_unless_its_container_would_end():
+    table = PROGRAM._replace(caught=0), CHILD._replace(caught=TERM)
+    assert seconds(COMMAND, *table) == [30, 0]
+    assert seconds(CONTAINER, *table) == [60, 0]
+
+
+def test_torchrun_keeps_serving_its_ranks():
+    table = PROGRAM._replace(name="pt_elastic"), CHILD._replace(caught=TERM, group=3)
+    assert seconds(COMMAND, *table) == [60, 0]
+    assert not stop_plan(table, COMMAND).paused
+
+
+def test_a_job_without_a_handler_has_no_plan():
+    assert stop_plan([PROGRAM._replace(name="make"), CHILD], COMMAND) is None
+
+
+def rows(pid):
+    return st.builds(
+        ProcessRow,
+        st.just(pid),
+        st.integers(1, pid - 1),
+        st.sampled_from(["python", "uv", "make", "pt_data_worker"]),
+        st.sampled_from([0, TERM, 2**31 - 1]),
+        st.sampled_from([2, 3]),
+        *[st.booleans()] * 4,
+        st.lists(st.integers(1, 7), max_size=1).map(tuple),
+    )
+
+
+@given(
+    st.tuples(*map(rows, range(2, 8))),
+    st.sampled_from([COMMAND, CONTAINER, CONTAINER._replace(has_trap=True)]),
+)
+def test_every_process_has_one_turn_within_the_grace_period(table, stop):
+    if plan := stop_plan(table, stop):
+        assert sorted(pid for turn in plan.turns for pid in turn.pids) == list(range(2, 8))
+        assert all(turn.at_s <= 60 and not {*turn.pids} & {*turn.after} for turn in plan.turns)
