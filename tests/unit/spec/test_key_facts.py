@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 
 import pytest
+from msgspec.structs import replace
 
 from actors.core import dag
 from actors.core.job.cache_key import key_of, parts_of
@@ -15,6 +16,7 @@ from actors.core.spec.registration import RegistrationSpec
 from actors.core.store.state import State
 from actors.errors import InvalidSpec
 from actors.model.codec import encode
+from actors.model.spec import KILL_GRACE_MS
 
 COMMAND = {"type": "command", "cmd": "true"}
 CONTAINER = {"type": "container", "image": "web:1"}
@@ -107,7 +109,12 @@ def test_a_template_in_any_place_raises_no_steps_schema():
     [
         (lambda job: key_of(parts_of(State(), as_job(job))), "d367654fc7d0bebc"),
         (
-            lambda job: _fingerprint(as_job(job), RegistrationSpec("j", "f"), "admin"),
+            # Only JavaScript jobs register, and they have no checkpoint to change their grace.
+            lambda job: _fingerprint(
+                replace(as_job(job), kill_grace_ms=KILL_GRACE_MS),
+                RegistrationSpec("j", "f"),
+                "admin",
+            ),
             "61a9f1c8fd20d4d6",
         ),
         (lambda job: as_step(job)[0], "3060ebb6125e203a"),
