@@ -122,6 +122,6 @@ def _as_server(server: Server, template: JobSpec) -> JobSpec:
     return replace(
         template,
         server=server.definition,
-        expires_ms=server.source.wait_ms,
+        expires_ms=server.source.wait_ms + server.saving_ms,
         concurrency=(*template.concurrency, alone),
     )

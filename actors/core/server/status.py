@@ -11,7 +11,7 @@ from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.job import TERMINAL, Job
-from actors.model.spec import JobSpec
+from actors.model.spec import SAVE_GRACE_MS, JobSpec
 from actors.model.trigger import ServerJob, ServerState, ServeSource, TriggerRecord
 
 # A job that ends for one of these reasons was interrupted, so another job may do better at once.
@@ -35,6 +35,12 @@ class Server(NamedTuple):
     def source(self) -> ServeSource:
         """The settings under `trigger.serve`."""
         return self.definition.source
+
+    @property
+    def saving_ms(self) -> int:
+        """How much longer than the default `wait` a request waits while interrupted jobs save."""
+        is_default = self.source.wait_ms == ServeSource().wait_ms
+        return SAVE_GRACE_MS if is_default and self.template.preempt else 0
 
     @property
     def current(self) -> Work | None:

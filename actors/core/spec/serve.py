@@ -41,7 +41,7 @@ _FIELDS: Final = {
         "wait_ms",
         "how long a request waits for the server, and its job for a node",
         least_ms=1000,
-        default="2m",
+        default="2m, plus up to 1m while interrupted jobs save",
     ),
     **durations(
         "start_timeout",

@@ -39,6 +39,7 @@ class _Request:
     deadline_s: float
     caller: str  # the job that sent it, if any
     place: ExitStack = field(default_factory=ExitStack)  # among the waiting, until it connects
+    saving_s: float = 0.0  # by which saving jobs have moved its deadline
     has_place: bool = False
     awaited: str = ""  # the job for whose start it has waited
     problem: str = ""  # why its last connection failed
@@ -160,10 +161,14 @@ class Servers:
         if not request.has_place:
             request.place.enter_context(self._waiting.taken_by(request.holders))
             request.has_place = True
-        job_id = server_named(self._view, request.name).record.last
-        watched = (keys.trigger(request.name), keys.job(job_id))
-        left_s = request.deadline_s - self._clock.monotonic_s()
-        await self._reads.wait_for_change(watched, min(at_most_s, left_s))
+        server, began_s = server_named(self._view, request.name), self._clock.monotonic_s()
+        watched = (keys.trigger(request.name), keys.job(server.record.last))
+        await self._reads.wait_for_change(watched, min(at_most_s, request.deadline_s - began_s))
+        if server.work is not None and server.work.job.reservation is not None:
+            waited_s = self._clock.monotonic_s() - began_s
+            extra_s = min(waited_s, server.saving_ms / 1000 - request.saving_s)
+            request.saving_s += extra_s
+            request.deadline_s += extra_s
 
     def _error(self, refusal: Refusal, *, tells_details: bool) -> Unavailable:
         message = refusal.message

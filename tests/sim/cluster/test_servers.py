@@ -12,7 +12,8 @@ from actors.core.server.traffic import Traffic
 from actors.errors import Forbidden
 from actors.model import keys
 from actors.model.gpu import GpuRequest
-from actors.model.spec import JobSpec
+from actors.model.spec import Checkpoint, JobSpec
+from actors.model.trigger import ServeSource
 from tests.sim.cluster.events import FAULTS
 from tests.sim.cluster.servers import (
     PC,
@@ -170,6 +171,21 @@ def test_a_drain_ends_with_its_cause_or_at_its_limit():
     assert (ended.state, ended.reason) == ("cancelled", "evicted")
     assert "SERVER_DRAIN_S" in ended.detail
     assert cluster.warm("s") != job_id
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("wait_ms", "result"), [(120_000, "answered"), (121_000, "not ready")])
+def test_a_save_does_not_count_against_the_default_wait(wait_ms, result, monkeypatch):
+    cluster = ServerCluster(1, SharedOrder)
+    monkeypatch.setattr(f"{type(cluster.machines[PC].supervisor).__module__}._KILL_S", 55)
+    monkeypatch.setattr("tests.sim.cluster.servers._PATIENCE_S", 200)
+    cluster.loads_s = 70
+    source = ServeSource(port=80, wait_ms=wait_ms)
+    cluster.define("s", source, gpu=GpuRequest(), priority=100, preempt=True)
+    cluster.train("t", checkpoint=Checkpoint(), kill_grace_ms=60_000)
+    assert cluster.starts("t", 5)
+    cluster.run_for(1)
+    assert result in cluster.finish(cluster.request("s"))[0]
 
 
 def _unchecked(patch):
