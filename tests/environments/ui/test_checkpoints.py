@@ -48,6 +48,14 @@ def test_a_job_resumes_with_a_changed_spec(tab):
     tab.sees("found done")
 
 
+def test_a_successful_job_names_the_files_that_stayed(tab):
+    job = tab.node.submit(shell="echo 42 > best.pt", checkpoint={})
+    tab.log_in(f"/job?id={tab.node.ended(job)['id']}")
+    expect(tab.main.get_by_text("keeps 1 file (3 B)")).to_contain_text("best.pt")
+    tab.sees(f"jobctl job download {job} --folder")
+    expect(tab.main.locator("button.main")).to_have_text("Run again")
+
+
 def test_a_run_resumes_its_steps(tab):
     tab.node.call("PUT", "/pipelines/nightly", {"name": "nightly", "jobs": {"fit": TRAINING}})
     run = tab.node.call("POST", "/pipelines/nightly/trigger", {})["run_id"]

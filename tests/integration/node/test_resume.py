@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -127,3 +128,26 @@ def test_a_running_job_must_be_held_for_a_download(client):
     said = jobctl("job", "files", job.id, "--checkpoint", code=66).stderr
     client.cancel(job)
     assert f"jobctl job hold {job.id}" in said
+
+
+def test_a_fixed_script_continues_and_its_model_comes_back(client, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("model").mkdir()
+    Path("model/best").write_text("an earlier run")
+    script = "echo $LR >>epochs; cp epochs model/best; test ! -e bug"
+    Path("fit.sh").write_text(script)
+    Path("bug").touch()
+    flags = ("--resumable", "--send", ".", "--get", "model/", "-e", "LR=3")
+    assert jobctl("run", *flags, "sh", "fit.sh", code=1).stderr.endswith(" --send .\n")
+    jobctl("run", "--resume", "fit.sh", "-e", "LR=2", code=1)
+    assert Path("model/best").read_text() == "3\n2\n"
+    Path("bug").unlink()
+    Path("epochs").write_text("the laptop's")
+    said = jobctl("run", "--resume", "fit.sh", "--send", ".", "--timeout", "20h").stderr
+    assert Path("model/best").read_text() == "3\n2\n2\n"
+    assert re.search("warning: .*epochs", said), said
+    hint = re.search("keeps 1 file .*: epochs\n  jobctl (.*)", said)
+    assert hint, said
+    jobctl(*hint[1].split(), "--to", "kept")
+    assert Path("kept/epochs").read_text() == "3\n2\n2\n"
+    assert client.wait(jobctl("run", "-d", "--resume", "fit.sh").stdout.strip()).exit_code == 0
