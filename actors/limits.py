@@ -861,6 +861,9 @@ KUBERNETES_SHORT_LOG_BYTES: Final = 8 * 1024 * 1024
 # Free disk space that the gateway leaves on a Ray head. It then drops parts of logs, and fails
 # attempts whose files or results it can't keep.
 RAY_GATEWAY_FREE_BYTES: Final = 1024 * 1024 * 1024
+# The next dataset that a Ray worker receives deletes those that have been unused for this long. It
+# also deletes the least recently used, until `RAY_GATEWAY_FREE_BYTES` stay free on that disk.
+RAY_DATASET_KEEP_S: Final = 30 * 24 * 3600
 # The time after which a gateway on Ray exits, if it has no attempts and no node is connected.
 RAY_GATEWAY_IDLE_S: Final = 600
 # The time after which such a gateway exits even though no node has collected its results.

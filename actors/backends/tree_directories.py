@@ -8,13 +8,11 @@
             users/<attempt>.unchecked    the attempt may have changed it since the last check
         .<random>/                       a tree that is being built or deleted
 
-A tree is synced before it gets its name. The fingerprint covers the change time of every entry,
-which the kernel sets at each write and which no program can set back.
+A tree is synced before it gets its name.
 """
 
 from __future__ import annotations
 
-import hashlib
 import os
 import stat
 from collections.abc import Collection, Iterator, Sequence
@@ -32,6 +30,7 @@ from actors.core.files.tree_port import Tree
 from actors.core.files.work_port import FILES, Check
 from actors.folders.dataset_writing import write_dataset
 from actors.folders.removing import remove_tree
+from actors.folders.sealing import fingerprint, set_modes
 
 _WHAT: Final = "the unpacked dataset"
 _UNCHECKED: Final = ".unchecked"
@@ -85,10 +84,7 @@ class TreeDirectories:
         with self._aside(check) as new:
             (new / "users").mkdir(0o700, parents=True)
             _write(entries, new / FILES, read)
-            for path, status in _entries(new / FILES, check):
-                if not stat.S_ISLNK(status.st_mode):
-                    mode = 0o555 if status.st_mode & stat.S_IXUSR else 0o444
-                    os.chmod(path, mode)  # noqa: PTH101 - a Path for each file is slow
+            set_modes(new / FILES, 0o555, check)
             (new / "seal").write_bytes(msgspec.json.encode(_seal_of(new / FILES, check)))
             new.chmod(PASSABLE & ~stat.S_IWUSR)
             sync_file_system(new)
@@ -180,24 +176,5 @@ def _write(entries: Sequence[FileEntry], top: Path, read: Read) -> None:
     write_dataset(entries, top, read_with_room)
 
 
-def _entries(top: Path, check: Check) -> Iterator[tuple[bytes, os.stat_result]]:
-    """Yield a folder and everything in it, without holding a list of any folder's files."""
-    folders = [bytes(top)]
-    yield folders[0], top.lstat()
-    while folders:
-        with os.scandir(folders.pop()) as children:
-            for child in children:
-                check()
-                status = child.stat(follow_symlinks=False)
-                if stat.S_ISDIR(status.st_mode):
-                    folders.append(child.path)
-                yield child.path, status
-
-
 def _seal_of(top: Path, check: Check) -> _Seal:
-    size_bytes, total, start = 0, 0, len(bytes(top))
-    for path, status in _entries(top, check):
-        facts = b"%d %d %d %s" % (status.st_mode, status.st_size, status.st_ctime_ns, path[start:])
-        total += int.from_bytes(hashlib.blake2b(facts, digest_size=16).digest())  # in any order
-        size_bytes += status.st_blocks * 512
-    return _Seal(size_bytes, f"{total:x}", top.lstat().st_ctime_ns)
+    return _Seal(*fingerprint(top, check), top.lstat().st_ctime_ns)

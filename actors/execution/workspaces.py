@@ -174,7 +174,8 @@ class Workspaces:
         in_use = self._in_use.setdefault(attempt, ExitStack())
         for source in spec.datasets:
             in_use.enter_context(files.using(source.set))
-            await self._trees.enter(attempt, source, may_write=not _runs_apart(spec))
+            if spec.placement.pool is None:  # a pool's workers have their own trees
+                await self._trees.enter(attempt, source, may_write=not _runs_apart(spec))
         if works_in_job_folder(spec):
             await self._send(attempt, spec, in_use, files)
             spec = _of_each_attempt(spec)
@@ -267,9 +268,8 @@ class Workspaces:
     ) -> None:
         read = partial(_read_chunk, parts, files, worker)
         add_datasets = partial(self._add_datasets, spec.datasets, worker)
-        secrets = {
-            each.secret: worker.call(self._secret(each.secret)) for each in spec.secret_files
-        }
+        written = () if spec.placement.pool else spec.secret_files  # a pool's are in its launch
+        secrets = {each.secret: worker.call(self._secret(each.secret)) for each in written}
         work = CONTAINER_WORK if _runs_apart(spec) and _has_volume(spec) else ""
         entries = leaving_room(lay_out(parts, work), spec.datasets, work)
         if not _runs_apart(spec):
@@ -323,7 +323,7 @@ class Workspaces:
 
     async def check_datasets(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
         """Return why an attempt that has exited may have read wrong data, or an empty text."""
-        for source in spec.datasets:
+        for source in spec.datasets if spec.placement.pool is None else ():
             try:
                 if not source.copy and await self._trees.was_changed(attempt, source.set):
                     return (

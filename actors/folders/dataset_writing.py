@@ -1,4 +1,4 @@
-"""Write the files of a dataset into an empty directory, one pack at a time.
+"""Write the files of a dataset into an empty directory or a tar archive, one pack at a time.
 
 Every name is created exclusively, in a folder that was created just before. So nothing is written
 through a link, and two names that the file system treats as the same are an error.
@@ -11,10 +11,13 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from msgspec.structs import asdict
+
 from actors import limits
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.packs import Member, is_packed, read_packs
 from actors.errors import Corrupt
+from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_pieces
 from actors.folders.unpacking import (
     CONTINUE_FLAGS,
     CREATE_FLAGS,
@@ -48,6 +51,20 @@ def write_dataset(entries: Sequence[FileEntry], directory: Path, read: Read) -> 
         write_packs(entries, directory, read, PackPosition())
     else:
         unpack(entries, directory, read)
+
+
+def dataset_archive(entries: Sequence[FileEntry], read: Read) -> Iterator[bytes | memoryview]:
+    """Yield a tar archive of a dataset, given the entries of its set. Raises JobdError."""
+    if not is_packed(entries):
+        yield from tar_pieces(entries, read)
+        return
+    for members, contents in read_packs(entries, read):
+        pack = _PackWriter(map(read, contents.chunks), 0)
+        for member in members:
+            yield tar_header(FileEntry(**asdict(member)))
+            yield from pack.take(member, member.size_bytes)
+            yield tar_padding(member.size_bytes)
+    yield TAR_END
 
 
 def pieces_from(entries: Sequence[FileEntry], start: PackPosition) -> list[tuple[str, int]]:
@@ -100,9 +117,16 @@ class _PackWriter:
         left = member.size_bytes
         if self._offset:
             left -= os.lseek(descriptor, self._offset, os.SEEK_SET)
+        for piece in self.take(member, left):
+            while piece:
+                piece = piece[os.write(descriptor, piece) :]
+
+    def take(self, member: Member, left: int) -> Iterator[memoryview]:
+        """Yield the next bytes of the pack, which belong to a member."""
         while left:
             self._rest = self._rest or memoryview(next(self._chunks, b""))
             if not self._rest:
                 raise Corrupt(f"the pack of {member.path!r} ends too early")
-            written = os.write(descriptor, self._rest[:left])
-            self._rest, left = self._rest[written:], left - written
+            piece, self._rest = self._rest[:left], self._rest[left:]
+            left -= len(piece)
+            yield piece

@@ -23,7 +23,6 @@ from typing import Final, NamedTuple
 
 from actors.errors import ActorUnavailable, ConfigError, InvalidInput, Unauthenticated
 from jobd.discovery.contexts import LOCAL, Context, context_named, read_contexts, saved_contexts
-from jobd.discovery.in_pool import check_has_cluster
 from jobd.discovery.places import base_url, host_and_port, host_of, is_url, port_address, urls_of
 from jobd.discovery.this_machine import (
     LocalNode,
@@ -34,6 +33,7 @@ from jobd.discovery.this_machine import (
     may_go,
     node_in,
 )
+from jobd.system.in_pool import check_has_cluster
 
 GIVEN: Final = "given"
 DEFAULT: Final = "default"

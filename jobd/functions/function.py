@@ -108,7 +108,7 @@ class JobFunction(Generic[P, R, Returned]):
     @property
     def _definition(self) -> Definition:
         loading.stop()
-        from jobd.discovery.in_pool import check_has_cluster
+        from jobd.system.in_pool import check_has_cluster
 
         if self._client is None:  # before imports that a pool's Python may be too old for
             check_has_cluster(os.environ)

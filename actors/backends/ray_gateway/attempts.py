@@ -55,13 +55,19 @@ class Attempts:
         record.launch, record.input = launch, given
         record.has_permit = launch is not None and self._permits.issue(key)
         if launch is not None and launch["files"]:
-            record.archive = self.archives.setdefault(launch["files"], Archive())
+            record.archive = self.archive(launch["files"])
         record.life = asyncio.create_task(
-            self._run(record, demand_of(launch)) if launch else self._lose(record)
+            self._run(record, demand_of(launch), launch["kill_grace_s"])
+            if launch
+            else self._lose(record)
         )
         self._lives.add(record.life)
         record.life.add_done_callback(self._lives.discard)
         return record
+
+    def archive(self, digest: str) -> Archive:
+        """Return an archive, which lasts while an attempt refers to it."""
+        return self.archives.setdefault(digest, Archive(digest))
 
     def claim(self, record: Record, keeper: Channel) -> tuple[Launch, bytes] | None:
         """Return an attempt's launch and input, unless it has been claimed or given up."""
@@ -93,7 +99,7 @@ class Attempts:
         await asyncio.sleep(self._settled_at - time.monotonic())
         record.finish(reason="lost", detail=_UNKNOWN)
 
-    async def _run(self, record: Record, demand: Resources) -> None:
+    async def _run(self, record: Record, demand: Resources, grace_s: float) -> None:
         if error := await self._files_error(record):
             record.finish(reason="spawn", obstacle="files", detail=error)
             return
@@ -105,7 +111,11 @@ class Attempts:
                     break
         finally:
             self._queued.pop(record.key, None)
-        if record.end is None:
+        if record.end is None and record.may_run and end["reason"] == "lost":
+            await record.evict(grace_s)
+        if record.end is None and record.eviction is not None:
+            record.finish(**record.eviction | (end if end["detail"] else {}))
+        elif record.end is None:
             is_unstarted = not record.may_run and end["reason"] != "spawn"
             record.abandon(**(end | _NOT_STARTED if is_unstarted else end))
 

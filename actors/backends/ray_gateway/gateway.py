@@ -24,11 +24,14 @@ from actors.backends.ray_gateway.reporter import Reporter
 from actors.backends.ray_gateway.start_permits import StartPermits
 from actors.backends.ray_gateway.storage import Blob
 from actors.backends.ray_gateway.wire import (
+    ESSENTIAL_KEYS,
     PROTOCOL,
     Channel,
     Failed,
+    Launch,
     Message,
     Watchdog,
+    archives_of,
     cancel,
     in_time,
 )
@@ -127,7 +130,13 @@ class Gateway:
         holder, watchdog = Reporter(channel), Watchdog(channel)
         self._holder, self._epoch = holder, epoch
         keys = list(self.attempts.records)
-        channel.post("welcome", protocol=PROTOCOL, version=self._version, keys=keys)
+        channel.post(
+            "welcome",
+            protocol=PROTOCOL,
+            version=self._version,
+            keys=keys,
+            understands=ESSENTIAL_KEYS,
+        )
         helpers = [asyncio.create_task(holder.run()), asyncio.create_task(watchdog.run())]
         try:
             while True:
@@ -189,22 +198,52 @@ class Gateway:
             return
         launch, given = claimed
         channel.post("launch", given, launch=launch)
-        if record.archive is not None:
-            record.is_receiving_files = True
-            record.wait_for("its files are being sent to its Ray worker")
-            await _send(channel, record.archive.blob)
-            record.is_receiving_files, record.archive = False, None
-        if launch["python"] and launch["python"]["dependencies"]:
-            record.wait_for("its dependencies are being installed on its Ray worker")
-        del launch, given, claimed  # the gateway has no further use for the secrets
-        while record.end is None:
-            record.take(*await channel.receive())
-            await asyncio.sleep(0)
+        try:
+            if archives_of(launch):
+                await self._supply(channel, record, launch)
+            if launch["python"] and launch["python"]["dependencies"]:
+                record.wait_for("its dependencies are being installed on its Ray worker")
+            del launch, given, claimed  # the gateway has no further use for the secrets
+            while record.end is None and record.eviction is None:
+                record.take(*await channel.receive())
+                await asyncio.sleep(0)
+        finally:
+            record.has_keeper_left.set()
+
+    async def _supply(self, channel: Channel, record: Record, launch: Launch) -> None:
+        """Send the archives that a keeper wants, and get those from the holder that are missing."""
+        record.is_receiving_files = True
+        names = {e["digest"]: f"the dataset {e['name']} is" for e in launch.get("datasets", ())}
+        record.wait_for("its Ray worker is preparing its files")
+        while (message := (await channel.receive())[0])["op"] == "want":
+            if message["digest"] not in archives_of(launch):
+                raise ValueError("the archive belongs to another attempt")
+            archive = record.archive = self.attempts.archive(message["digest"])
+            subject = names.get(archive.digest, "its files are")
+            record.wait_for(f"{subject} being sent to its Ray worker")
+            if self._holder is not None:
+                _ask_for_files(self._holder.channel, record)
+            await _either(archive.is_settled, record.has_ended)
+            if archive.error and record.end is None:
+                record.abandon(reason="spawn", obstacle="files", detail=archive.error)
+            await channel.send("size", size_bytes=archive.blob.size)
+            await _send(channel, archive.blob)
+        record.is_receiving_files, record.archive = False, None
+        channel.post("go")
+        record.take(message, b"")  # `ready`, or its end
+
+
+async def _either(*events: asyncio.Event) -> None:
+    waits = [asyncio.create_task(event.wait()) for event in events]
+    try:
+        await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
+    finally:
+        await cancel(*waits)
 
 
 def _ask_for_files(channel: Channel, record: Record) -> None:
-    if record.launch and record.archive and not record.archive.is_settled.is_set():
-        channel.post("want", key=record.key, digest=record.launch["files"])
+    if record.archive and not record.archive.is_settled.is_set():
+        channel.post("want", key=record.key, digest=record.archive.digest)
 
 
 async def _send(channel: Channel, blob: Blob) -> None:

@@ -11,15 +11,18 @@ import asyncio
 import secrets
 import time
 from collections.abc import Callable
+from contextlib import suppress
 
 from actors.backends.ray_gateway.storage import Blob, KeptLog
 from actors.backends.ray_gateway.wire import Channel, Launch, Message
+from actors.limits import RAY_SILENT_S
 
 
 class Archive:
     """The files of attempts, which all attempts with the same files share."""
 
-    def __init__(self) -> None:
+    def __init__(self, digest: str) -> None:
+        self.digest = digest
         self.blob = Blob()
         self.error = ""
         self.is_settled = asyncio.Event()  # it has arrived, or has an error
@@ -34,7 +37,7 @@ class Record:
         self.launch: Launch | None = None  # until it is claimed
         self.has_permit = False  # a file on the head says that it hasn't been claimed
         self.input = b""
-        self.archive: Archive | None = None
+        self.archive: Archive | None = None  # that it waits for, or will need next
         self.waits_for = ""
         self.keeper: Channel | None = None  # from its claim on
         self.is_receiving_files = False
@@ -43,6 +46,10 @@ class Record:
         self.output = Blob()
         self.artifacts = Blob()
         self.end: Message | None = None  # the fields of the port's `End`
+        self.has_ended = asyncio.Event()
+        self.eviction: Message | None = None  # the keeper's end, which waits for Ray's explanation
+        self.has_keeper_left = asyncio.Event()
+        self.reports = 0  # of its keeper
         self.output_bytes = 0
         self.life: asyncio.Task[None] | None = None  # waits for its Ray task
         self._changed = changed
@@ -70,6 +77,7 @@ class Record:
         """Add a report of its keeper."""
         if self.end is not None:
             return
+        self.reports += 1
         match message["op"]:
             case "started":
                 self.started_at = time.monotonic()
@@ -81,7 +89,10 @@ class Record:
                 self.artifacts.append(data)
             case "ended":
                 self.output_bytes = message["output_bytes"]
-                self.finish(**self._with_errors(message["end"]))
+                if (end := self._with_errors(message["end"]))["reason"] == "lost":
+                    self.eviction = end
+                else:
+                    self.finish(**end)
         self._changed(self)
 
     def _with_errors(self, end: Message) -> Message:
@@ -103,6 +114,19 @@ class Record:
         else:
             self.abandon(reason="killed", kill_reason=reason)
 
+    async def evict(self, grace_s: float) -> None:
+        """Let the job stop after the end of its task, for as long as its keeper responds."""
+        assert self.keeper is not None, "it may run"
+        with suppress(OSError):  # the connection may be gone
+            if not self.has_keeper_left.is_set():
+                self.keeper.limit_unacknowledged_time()
+                self.keeper.post("evict")
+        reports = None
+        while reports != self.reports:
+            reports = self.reports
+            with suppress(asyncio.TimeoutError):
+                await asyncio.wait_for(self.has_keeper_left.wait(), grace_s + RAY_SILENT_S)
+
     def abandon(self, **end: object) -> None:
         """End it without a word from its keeper, which kills the job when its connection ends."""
         if self.end is None:
@@ -116,4 +140,5 @@ class Record:
     def finish(self, **end: object) -> None:
         """Record its end."""
         self.end, self.launch, self.input, self.archive = end, None, b"", None
+        self.has_ended.set()
         self._changed(self)

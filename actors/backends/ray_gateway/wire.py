@@ -8,7 +8,10 @@ the message. The first message says what a connection is for:
 | `hold` | the holder | `attach` `kill` `signal` `forget` `wants` `retire` | `welcome`, reports |
 | `put` | the holder | the files of attempts, as `piece`s and `done` | `done` |
 | `get` | the holder | | an output or artifacts, as `piece`s and `done` |
-| `claim` | a keeper | `started` `wrote` `output` `artifacts` `ended` | `launch`, `kill` `signal` |
+| `claim` | a keeper | `started` `wrote` `output` `artifacts` `ended` | `launch`, and orders |
+
+A keeper whose launch has files first gets each archive: it sends `want`, and receives `size`,
+`piece`s and `done`. Then it sends `ready`, and starts nothing before it has received `go`.
 
 A gateway outlives an upgrade of JobD, so messages only gain optional keys. Anything else needs a
 new `PROTOCOL`, and even that must keep `hold`, `welcome`, `refused`, `forget` and `retire`.
@@ -31,6 +34,8 @@ PROTOCOL: Final = 1
 PIECE_BYTES: Final = 256 * 1024
 PING_S: Final = 5.0
 NOT_A_FILE: Final = -1  # the `output_bytes` of an attempt whose $JOBD_OUTPUT is no regular file
+# The additions to a launch that a gateway must not ignore. Its `welcome` lists those that it knows.
+ESSENTIAL_KEYS: Final = ("secret_files", "datasets")
 _LENGTHS: Final = struct.Struct(">II")
 _FRAME_BYTES: Final = 2 * ENVELOPE_BYTES  # a launch grows when it is written as JSON
 
@@ -49,10 +54,21 @@ class Python(TypedDict):
     versions: str
 
 
+class Dataset(TypedDict):
+    """A dataset, as in the job supervisor's protocol."""
+
+    name: str
+    digest: str
+    folder: str
+    is_copied: bool
+
+
 class _Additions(TypedDict, total=False):
     """The keys of a launch that a holder of 0.4.0 doesn't send."""
 
     has_result_files: bool  # a function's large values may travel with its artifacts
+    secret_files: dict[str, str]  # the values, by their paths
+    datasets: list[Dataset]
 
 
 class Launch(_Additions):
@@ -80,6 +96,12 @@ class Launch(_Additions):
     artifacts: list[str]
 
 
+def archives_of(launch: Launch) -> list[str]:
+    """Return the digests of the archives that a keeper may want."""
+    datasets = (each["digest"] for each in launch.get("datasets", ()))
+    return list(filter(None, (launch["files"], *datasets)))
+
+
 class Broken(OSError):
     """A connection has ended, has fallen silent, or carries something that isn't a frame."""
 
@@ -95,7 +117,7 @@ class Channel:
         self._reader = reader
         self._writer = writer
         self._draining = asyncio.Lock()  # Python 3.10 allows only one task to wait for room
-        connection = writer.get_extra_info("socket")
+        connection = self._socket = writer.get_extra_info("socket")
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         for option, value in (
             (socket.TCP_KEEPIDLE, RAY_SILENT_S // 2),
@@ -106,8 +128,7 @@ class Channel:
 
     def limit_unacknowledged_time(self) -> None:
         """Also notice a dead peer while data is under way. The peer must never stop reading."""
-        connection = self._writer.get_extra_info("socket")
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, RAY_SILENT_S * 1000)
+        self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, RAY_SILENT_S * 1000)
 
     def post(self, op: str, data: bytes = b"", **fields: Any) -> None:
         """Send a message without waiting for room. It is dropped if the connection has ended."""

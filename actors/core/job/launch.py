@@ -40,6 +40,7 @@ from actors.core.supervisor.supervisor_protocol import (
     ExitRecord,
     InPool,
     Launch,
+    PoolDataset,
     SecretValues,
     Volume,
 )
@@ -194,6 +195,10 @@ def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: 
         is_adopted=adopts,
         has_other_secrets=adopts and has_newer_secret(view, attempt),
         level=level_of(view),
+        secret_paths=tuple([each.secret_path for each in work.spec.secret_files]),
+        datasets=tuple(
+            [PoolDataset(e.dataset, e.set, e.folder, e.copy) for e in work.spec.datasets]
+        ),
     )
     return replace(launched, pool=pool)
 

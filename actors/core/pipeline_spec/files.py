@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from actors.core.dag.step_files import entries_of
 from actors.core.dag.template import refs_in
-from actors.core.spec.files import ONLY_AS_VARIABLE, takes_files
+from actors.core.spec.files import takes_files
 from actors.core.spec.form import ALSO
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.problems import Path
@@ -43,10 +43,6 @@ def file_problems(
             )
         elif shared and len(shared) + len(own) > FILE_SOURCES:
             yield here, f"with the pipeline's, there are more than {FILE_SOURCES} (FILE_SOURCES)"
-        placement = step.job.get("placement")
-        if isinstance(placement, dict) and placement.get("pool"):
-            for i, _ in entries_of(pipeline, "secret"):
-                yield ("files", i), ONLY_AS_VARIABLE
         for i, name in entries_of(step.job, "step"):
             if "artifacts" not in jobs[name]:
                 yield (*here, i, "step"), f"{name} has no artifacts; list the files that it leaves"

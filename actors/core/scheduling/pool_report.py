@@ -81,6 +81,8 @@ def pool_reasons(view: View, nodes: Collection[NodeRoom], spec: JobSpec) -> list
             reasons.append(reason("pool_problem", text, problem=report.problem))
         else:
             text = f"pool {name} is held by node {holder.capacity.name}: {found.message}"
+            if found.code == "dataset":
+                text += f"; push it with `--node {holder.capacity.name}`"
             reasons.append(reason("pool_problem", text, problem=found.code))
     return reasons
 

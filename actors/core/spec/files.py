@@ -32,9 +32,6 @@ from actors.limits import ARTIFACT_PATTERNS, FILE_SOURCES, TASKS
 from actors.model.ids import ID_RE, NAME_RE
 from actors.model.job_files import KEEP_MS, Artifacts, FileSource, Upload
 
-ONLY_AS_VARIABLE: Final = (
-    "JavaScript jobs and jobs in pools can't get a secret as a file; put it in `environment`"
-)
 _PATH_CHARS: Final = 256
 _NO_PARENT: Final = r"(?!(.*/)?\.\.(/|$))"
 _DIGEST: Final = text(r"[0-9a-f]{64}", "a SHA-256 digest of 64 lower-case hexadecimal digits")
@@ -277,15 +274,13 @@ def _check_datasets_and_secrets(
 ) -> None:
     sources = {i: each for i, each in enumerate(values.get("files", ())) if each is not None}
     folders = {i: PurePosixPath(each.folder) for i, each in sources.items() if each.folder}
-    is_in_pool = getattr(values.get("placement"), "pool", None) is not None
     for i, source in sources.items():
-        if source.secret and (is_in_pool or job_type.files == "modules"):
-            problems.add(("files", i), ONLY_AS_VARIABLE)
+        if source.secret and job_type.files == "modules":
+            problem = "JavaScript jobs can't get a secret as a file; put it in `environment`"
+            problems.add(("files", i), problem)
         if not source.dataset:
             continue
-        if is_in_pool:
-            problem = "a job in a pool can't use a dataset, because datasets stay on their nodes"
-        elif job_type.files == "modules":
+        if job_type.files == "modules":
             problem = f"a job of type {job_type.name} can't read files, so it can't use a dataset"
         elif job_type.files == "container" and source.copy:
             problem = "a container can't use copy; let its command copy the files that it changes"

@@ -100,6 +100,9 @@ def _refused_in_pods(written: Values) -> Iterator[tuple[str, str]]:
         yield "init", "`init: false`: the Pod's own init process is always process 1"
     if not re.fullmatch(r"[0-9]+(:[0-9]+)?", str(written.get("user") or 0)):
         yield "user", 'a user or group by name: give their numbers, such as "1000:1000"'
+    files = written.get("files")
+    if type(files) is list and any(_at(each, "dataset") for each in files):
+        yield "files", "datasets: add a volume with the data to the pool's pod_template"
     if "host-gateway" in str(written.get("extra_hosts")):
         yield "extra_hosts", "host-gateway: a Pod doesn't run on a JobD node, so give an address"
 

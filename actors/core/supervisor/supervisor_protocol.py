@@ -84,7 +84,7 @@ class SecretValues(msgspec.Struct, frozen=True, array_like=True):
     """
 
     by_variable: dict[str, str] = {}
-    in_files: tuple[str, ...] = ()  # only to be masked, because the node writes these files
+    in_files: tuple[str, ...] = ()  # outside a pool, the node writes these files
 
     @property
     def to_mask(self) -> tuple[str, ...]:
@@ -201,6 +201,15 @@ class Wasm(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     is_bare: bool  # the guest gets no directories
 
 
+class PoolDataset(msgspec.Struct, frozen=True, array_like=True):
+    """A dataset in the chunk store of the attempt's `Work`, and the `folder` where it appears."""
+
+    name: str
+    digest: str
+    folder: str
+    is_copied: bool = False
+
+
 class InPool(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """What only an attempt in a pool has. Its CPU and memory are those of the `Launch`."""
 
@@ -210,6 +219,8 @@ class InPool(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     has_other_secrets: bool = False  # it may have started with values that can no longer be masked
     level: int = 0  # the cluster schema version, which any node that adopts it supports
     results: str = ""  # the attempt's directory, if a function's result may have files
+    secret_paths: tuple[str, ...] = ()  # the target of each value in `SecretValues.in_files`
+    datasets: tuple[PoolDataset, ...] = ()
 
 
 _OF_COMMAND: Final = attrgetter(*Command._fields)
@@ -262,6 +273,12 @@ class Launch(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     has_text_output: bool = False  # $JOBD_OUTPUT holds plain text instead of JSON
     folder: str = ""  # on the node: the working directory that the job's attempts share
     notes: tuple[str, ...] = ()  # sentences for the start of the log
+
+    @property
+    def secret_files(self) -> dict[str, str]:
+        """The secrets that a pool has to write, by their targets."""
+        paths = self.pool.secret_paths if self.pool is not None else ()
+        return dict(zip(paths, self.secrets.in_files, strict=False))
 
     @property
     def command(self) -> Command:

@@ -77,9 +77,9 @@ class Ray:
     def on_worker(self) -> dict[str, Any]:
         return {"resources": {"gpu": 1}}
 
-    def lose_worker(self) -> None:
+    def lose_worker(self, number: int = signal.SIGKILL) -> None:
         for pid in self.processes("cmdline", b"raylet/raylet\0", b"GPU,2"):
-            os.kill(pid, signal.SIGKILL)
+            os.kill(pid, number)
         self.script("worker", *_WORKER)
 
     def api(self, path: str, body: Any = None) -> Any:

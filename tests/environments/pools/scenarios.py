@@ -33,6 +33,13 @@ class Jobs:
         else:
             assert sorted(node.written(job).splitlines()) == [b"12", b"key ***", b"oops"]
 
+    def test_a_secret_file_is_masked_and_is_no_artifact(self, node):
+        node.put_secret("key", "swordfish-43")
+        files = [{"secret": "key", "target": "keys/api"}]
+        job = node.run("cat keys/api; wc -c < keys/api > keys/size", files=files, artifacts=["."])
+        assert node.written(succeeded(node, job)).strip() == b"***"
+        assert artifacts(node, job) == {"keys/size": b"12\n"}
+
     def test_each_way_to_end_is_reported(self, node):
         tidy = f"trap 'sleep 1; echo tidy; exit 7' TERM; echo ready; {FOREVER}"
         failing, slow = node.run("exit 3"), node.run(FOREVER, timeout="1s", kill_grace="1s")

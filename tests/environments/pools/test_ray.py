@@ -16,7 +16,7 @@ from tests.environments.pools import ray_app, scenarios, takeover
 from tests.environments.pools.engine import started
 from tests.environments.pools.pool_node import POOL, pool_node
 from tests.environments.pools.ray_engine import SCRIPT, Ray
-from tests.integration.job_files.conftest import succeeded, upload
+from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.node_process import until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # the first test installs Ray
@@ -112,6 +112,25 @@ class TestJobs(scenarios.Jobs):
         assert node.written(succeeded(node, good)) == b"42\n"
         assert (node.ended(bad)["reason"], node.job(bad)["detail"][:9]) == ("install", "uv failed")
 
+    def test_a_worker_keeps_a_dataset_until_a_job_changes_it(self, node, tmp_path):
+        (tmp_path / "part").mkdir()
+        (tmp_path / "part/a").write_text("one\n")
+        (tmp_path / "large").write_bytes(large := os.urandom(5_000_001))
+        (tmp_path / "link").symlink_to("part/a")
+        with node.client() as client:
+            client.datasets.push("texts", tmp_path)
+
+        def run(script, **keys):
+            return node.run(script, files=[{"dataset": "texts", **keys}])
+
+        read = "cat texts/link; sha256sum < texts/large; stat -c %z texts/large"
+        (first,) = {node.written(succeeded(node, job)) for job in [run(read), run(read)]}
+        assert first.startswith(f"one\n{hashlib.sha256(large).hexdigest()}".encode())
+        succeeded(node, run("echo two > texts/part/a", copy=True))
+        assert node.written(succeeded(node, run(read))) == first
+        assert "needs `copy: true`" in node.ended(run("echo two > texts/part/a"))["detail"]
+        assert node.written(succeeded(node, run("cat texts/link"))) == b"one\n"
+
     def test_ray_never_sees_a_secret(self, node, ray):
         node.put_secret("api", "never-in-ray-4711")
         job = node.run("yes $KEY | head -20000", environment={"KEY": {"secret": "api"}})
@@ -147,6 +166,14 @@ class TestApps:
 
 
 class TestFaults(scenarios.Faults):
+    def test_a_job_has_its_grace_period_when_its_raylet_is_stopped(self, node, ray):
+        script = f"trap 'sleep 3; echo saved > model; exit' TERM; echo ready; {scenarios.FOREVER}"
+        job = node.run(script, kill_grace="1m", artifacts=["model"], **ray.on_worker())
+        node.await_line(job, b"ready")
+        ray.lose_worker(signal.SIGTERM)
+        assert node.ended(job)["reason"] == "node_lost"
+        assert artifacts(node, job) == {"model": b"saved\n"}
+
     def test_a_wrong_token_is_reported_and_keeps_running_jobs(self, node, ray):
         job = node.run(f"echo ready; until [ -e {ray.shared}/right ]; do sleep 0.1; done")
         node.await_line(job, b"ready")

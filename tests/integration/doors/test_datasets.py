@@ -156,7 +156,6 @@ def test_a_dataset_does_not_hide_sent_files(node, push):
     [
         ({"files": [{"dataset": "words", "target": "."}]}, "a folder of its own"),
         ({"files": [*WORDS, {"dataset": "b", "target": "words/b"}]}, "which this dataset fills"),
-        ({"files": WORDS, "placement": {"pool": "ray"}}, "in a pool"),
         ({"files": [{"dataset": "Words"}]}, "the name of a dataset"),
     ],
 )

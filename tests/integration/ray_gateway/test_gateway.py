@@ -191,6 +191,9 @@ def test_the_upload_needs_nothing_but_the_oldest_python_of_ray(tmp_path):
         holder = gateway.hold()
         run_python_job(holder)
         run_annotated_function(holder, tmp_path)
+        code = "import jobd\n@jobd.job\ndef f(): f.submit()"
+        parent = Launch(argv=(), python=Python(module="job.py", code=code, function="f"))
+        assert "can't submit jobs" in holder.end_of(holder.attach(parent)).detail
         (tmp_path / ENTRIES).write_bytes(msgspec.msgpack.encode([FileEntry("jobd/work/a", "file")]))
         work = Work(
             directory=str(tmp_path), chunks="", has_volume=True, first_folder="", artifacts=("a",)
@@ -277,6 +280,14 @@ def test_no_process_or_file_outlives_its_attempt(gateway, holder):
     holder.pool.forget(key)
     wait_gone(daemon)
     until(lambda: not list(gateway.directory.glob("jobd-*")))
+
+
+def test_a_keeper_passes_on_sigterm(holder):
+    key = holder.attach(
+        shell("trap 'sleep 0.2; echo saved; exit' TERM; sleep 600 & kill $PPID; wait")
+    )
+    assert holder.end_of(key)[:2] == ("lost", "its Ray worker was stopped")
+    assert holder.logs[key] == b"saved\n"
 
 
 def test_the_task_ends_the_job_of_a_dead_keeper(holder):

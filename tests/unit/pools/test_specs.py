@@ -13,6 +13,7 @@ from actors.core.spec import parse_job
 from actors.core.spec.broadcast import parse_broadcast
 from actors.errors import ConfigError, InvalidSpec
 from actors.model.codec import encode
+from actors.model.spec_needs import capabilities_of_spec
 from jobd.api.jobs.written_job import written_job
 from jobd.config import load
 
@@ -64,6 +65,7 @@ def test_a_key_that_the_pool_cannot_honour_is_rejected_by_name(spec, key):
     ("key", "rejected", "accepted"),
     [
         ("stdin", "input", "null"),
+        ("files", [{"dataset": "texts"}], [{"secret": "key"}]),
         ("init", False, True),
         ("user", "1000:staff", "1000:1000"),
         ("extra_hosts", ["db:host-gateway"], ["db:10.0.0.5"]),
@@ -94,6 +96,12 @@ def test_a_hint_is_accepted_with_a_warning(keys, executor, warned):
     assert sorted(each.path for each in warnings) == warned
     _, ((_, head), *_) = define(parsed({"name": "p", "jobs": {"a": step}}, parse_pipeline).spec)
     assert head[0] == 8
+
+
+@pytest.mark.parametrize("keys", [{"files": [{"secret": "key"}]}, {"files": [{"dataset": "d"}]}])
+def test_an_older_holder_never_gets_files_that_it_would_leave_out(keys):
+    spec = parsed(COMMAND | keys)
+    assert (encode(spec)[0], "pool_files" in capabilities_of_spec(spec)) == (8, True)
 
 
 def test_javascript_and_broadcasts_run_only_on_nodes():

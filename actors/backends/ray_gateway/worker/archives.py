@@ -9,14 +9,16 @@ import asyncio
 import io
 import os
 import tarfile
-from collections.abc import Coroutine, Iterator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 from actors.backends.ray_gateway.wire import PIECE_BYTES, Channel
 from actors.core.files.patterns import Patterns
 
 T = TypeVar("T")
+Unpack = Callable[[tarfile.TarFile, int], None]  # gets an archive and its size
+_READ_BYTES: Final = 16 * 1024  # as much as `tarfile` copies at once
 
 
 class _Stream(io.RawIOBase):
@@ -44,21 +46,30 @@ class _Stream(io.RawIOBase):
         return len(data)
 
 
-async def unpack_files(channel: Channel, top: Path) -> None:
-    """Write the files that the gateway sends. Raises OSError and TarError."""
-    await asyncio.to_thread(_unpack, _Stream(channel), top)
+async def receive_archive(channel: Channel, digest: str, unpack: Unpack) -> None:
+    """Get an archive from the gateway, and unpack it in a thread. Raises OSError and TarError."""
+    channel.post("want", digest=digest)
+    size_bytes, stream = (await channel.receive())[0]["size_bytes"], _Stream(channel)
+
+    def receive() -> None:
+        try:
+            with tarfile.open(fileobj=stream, mode="r|", bufsize=_READ_BYTES) as archive:
+                unpack(archive, size_bytes)
+        finally:
+            while stream.read():  # the gateway listens again only after the whole transfer
+                pass
+
+    await asyncio.to_thread(receive)
 
 
-def _unpack(stream: _Stream, top: Path) -> None:
-    with tarfile.open(fileobj=stream, mode="r|") as archive:
-        # The node has checked that every path and link of a file set stays inside it.
-        archive.extraction_filter = lambda member, _: member
-        for member in archive:
-            archive.extract(member, top, set_attrs=False)
-            if member.isreg():
-                (top / member.name).chmod(member.mode)
-    while stream.read():  # the padding, and the message that ends the transfer
-        pass
+def extract(archive: tarfile.TarFile, top: Path) -> None:
+    """Write a file set. The node has checked that its paths and links stay inside it."""
+    archive.extraction_filter = lambda member, _: member
+    while (member := archive.next()) is not None:
+        archive.extract(member, top, set_attrs=False)
+        if member.isreg():
+            (top / member.name).chmod(member.mode)
+        archive.members.clear()  # type: ignore[attr-defined]  # a dataset may have millions
 
 
 async def pack_artifacts(channel: Channel, wanted: Mapping[Path, Sequence[str]]) -> None:

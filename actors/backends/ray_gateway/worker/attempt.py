@@ -7,6 +7,7 @@ and no cause applies once the job's first process has exited.
 from __future__ import annotations
 
 import asyncio
+import errno
 import json
 import os
 import signal
@@ -33,16 +34,14 @@ from actors.backends.ray_gateway.wire import (
     cancel,
 )
 from actors.backends.ray_gateway.worker import own_packages, python_command
-from actors.backends.ray_gateway.worker.archives import pack_artifacts, unpack_files
+from actors.backends.ray_gateway.worker.home import Home
 from actors.backends.ray_gateway.worker.process import Process
 from actors.backends.ray_gateway.worker.python_environment import (
     NO_UV,
     environment_of,
     lacks_msgspec,
 )
-from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULT_FILES, RESULTS
 from actors.core.supervisor.machine_variables import machine_variables
-from actors.folders.removing import remove_tree
 from actors.folders.uv_program import find_uv
 from actors.limits import PYTHON_INSTALL_S
 
@@ -71,16 +70,13 @@ class Attempt:
     ) -> None:
         self._channel = channel
         self._launch = launch
-        self._home = home
-        self._output = home / "output"
-        self._work = Path(launch["cwd"] or home / "work")
+        self._home = Home(channel, launch, home)
         self._environment = {
             **base_environment(os.environ),
             **machine_variables(os.environ),
             **threads,
             **launch["environment"],
             **devices,
-            "JOBD_OUTPUT": str(self._output),
         }
         self._process: Process | None = None
         self._cause: Message = {}
@@ -94,34 +90,28 @@ class Attempt:
                 await self._prepare(given)
             except _CannotStart as error:
                 self._report_end(_not_started(error))
-                async for _ in self._channel.pieces():  # the gateway reads only after its files
-                    pass
             else:
                 await self._run_while_connected()
             with suppress(Broken):  # the gateway closes the connection once it has the end
                 while True:
                     await self._channel.receive()
         finally:
-            with suppress(OSError):
-                remove_tree(self._home)
+            self._home.remove()
+
+    def evict(self) -> None:
+        """Stop the job with its grace period, because its Ray worker is going away."""
+        self._stop(self._launch["kill_grace_s"], reason="lost", detail="its Ray worker was stopped")
 
     async def _prepare(self, given: bytes) -> None:
         try:
-            self._home.mkdir(0o700)
-            (self._home / "work").mkdir(0o700)
-            if self._launch["has_input"]:
-                self._environment["JOBD_INPUT"] = str(self._home / "input.json")
-                (self._home / "input.json").write_bytes(given)
-            if self._launch["files"]:
-                await unpack_files(self._channel, self._home / "work")
-            with suppress(FileNotFoundError):  # the artifacts must not include a call's arguments
-                moved = (self._home / "work" / ARGUMENT_FILES).rename(self._home / ARGUMENT_FILES)
-                self._environment[ARGUMENTS] = str(moved)
+            await self._home.fill(given)
         except Broken:
             raise
         except (OSError, tarfile.TarError) as error:
-            why = f"its files can't be written on the Ray worker ({error}); free some disk space"
-            raise _CannotStart(why, "files") from None
+            is_full = getattr(error, "errno", 0) in (errno.ENOSPC, errno.EDQUOT)
+            why = f"its files can't be written on the Ray worker: {error}"
+            raise _CannotStart(why + "; free some disk space" * is_full, "files") from None
+        self._environment |= self._home.variables
 
     async def _run_while_connected(self) -> None:
         running, obeying = asyncio.create_task(self._run()), asyncio.create_task(self._obey())
@@ -136,6 +126,8 @@ class Attempt:
             message, _ = await self._channel.receive()
             if message["op"] == "kill":
                 self._stop(message["grace_s"], reason="killed", kill_reason=message["reason"])
+            elif message["op"] == "evict":
+                self.evict()
             elif message["op"] == "signal" and self._process is not None:
                 self._process.signal(message["number"])
 
@@ -161,6 +153,8 @@ class Attempt:
         finally:
             limits.cancel()
         end = self._end_of(process)
+        if not self._cause and (damage := await self._home.dataset_damage()):
+            end |= {"reason": "spawn", "obstacle": "files", "detail": damage}
         output_bytes = await self._send_output()
         self._report_end(end | {"artifacts_error": await self._send_artifacts(end)}, output_bytes)
 
@@ -172,14 +166,15 @@ class Attempt:
     def _spawn(self, argv: list[str], environment: dict[str, str], stdin: str) -> Process:
         if self._cause:
             raise _CannotStart("", "")
+        cwd = str(self._home.cwd)
         try:
-            self._process = Process(argv, environment, str(self._work), stdin, self._launch)
+            self._process = Process(argv, environment, cwd, stdin, self._launch)
         except subprocess.SubprocessError:
             why = "its `limits` can't be set on the Ray worker; lower them, or remove them"
         except (OSError, ValueError) as error:
             cause = getattr(error, "strerror", error)
-            if getattr(error, "filename", None) == str(self._work):
-                why = f"the Ray worker can't enter {self._work} ({cause}); create it or fix `cwd`"
+            if getattr(error, "filename", None) == cwd:
+                why = f"the Ray worker can't enter {cwd} ({cause}); create it or fix `cwd`"
             else:
                 why = (
                     f"{argv[0]!r} can't be executed on the Ray worker ({cause}); "
@@ -193,7 +188,7 @@ class Attempt:
         """Return the command of a Python job, once its environment is installed."""
         try:
             job = [wanted, self._launch["secrets"], str(own_packages.folder())]
-            (self._home / "job.json").write_text(json.dumps(job))
+            (self._home.path / "job.json").write_text(json.dumps(job))
             environment = environment_of(wanted, self._environment)
             is_ready = environment is None or environment.use()
             if environment is not None:
@@ -209,10 +204,8 @@ class Attempt:
             installer = python_command(sys.executable, own_packages.__name__)
             await self._install(installer, os.environ | installer_variables(self._environment))
         self._environment["JOBD_IN_POOL"] = "1"
-        if self._launch.get("has_result_files"):
-            self._environment[RESULTS] = str(self._home / RESULT_FILES)
         interpreter = f"{environment.path}/bin/python" if environment else sys.executable
-        return [*python_command(interpreter, _PYTHON_JOB), str(self._home / "job.json")]
+        return [*python_command(interpreter, _PYTHON_JOB), str(self._home.path / "job.json")]
 
     async def _install(self, installer: list[str], variables: dict[str, str]) -> None:
         process = self._spawn(installer, variables, os.devnull)
@@ -252,7 +245,7 @@ class Attempt:
 
     def _output_bytes(self) -> int:
         try:
-            status = self._output.lstat()
+            status = self._home.output.lstat()
         except OSError:
             return 0
         return status.st_size if stat.S_ISREG(status.st_mode) else NOT_A_FILE
@@ -269,7 +262,7 @@ class Attempt:
         else:
             end |= {"reason": "exit", "code": process.code}
         if process.code > 0 and self._launch["python"]:
-            end["detail"], end["obstacle"] = take_failure(str(self._output), REASONS)
+            end["detail"], end["obstacle"] = take_failure(str(self._home.output), REASONS)
         return end | self._cause
 
     async def _send_output(self) -> int:
@@ -278,7 +271,7 @@ class Attempt:
         if not 0 < size <= self._launch["output_bytes"]:
             return size
         try:
-            file = self._output.open("rb")
+            file = self._home.output.open("rb")
         except OSError:
             return NOT_A_FILE
         with file:
@@ -288,13 +281,9 @@ class Attempt:
 
     async def _send_artifacts(self, end: Message) -> str:
         """Return why the artifacts can't be collected, or an empty text."""
-        top = self._work.resolve() if self._launch["cwd"] else self._work
-        wanted = {top: self._launch["artifacts"]} if self._launch["artifacts"] else {}
-        if (end["reason"], end.get("code")) == ("exit", 0) and (self._home / RESULT_FILES).exists():
-            wanted[self._home] = [RESULT_FILES]
+        has_succeeded = (end["reason"], end.get("code")) == ("exit", 0)
         try:
-            if wanted:
-                await pack_artifacts(self._channel, wanted)
+            await self._home.send_artifacts(has_succeeded=has_succeeded)
         except (OSError, tarfile.TarError, RecursionError) as error:
             return f"its artifacts can't be read on the Ray worker: {error}"
         return ""

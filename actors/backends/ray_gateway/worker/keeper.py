@@ -1,7 +1,8 @@
 """The keeper: a process beside a Ray worker process, which runs that worker's attempts in turn.
 
 Invariants
-1. A job's processes end when the Ray worker process ends, or when the gateway's connection does.
+1. A job is stopped with its grace period when the Ray worker process ends, or when the keeper gets
+   SIGTERM. It is killed at once when the gateway's connection ends, so that no retry overlaps.
 2. The keeper answers its task only when no process and no file of the attempt is left.
 """
 
@@ -12,6 +13,7 @@ import ctypes
 import json
 import os
 import resource
+import signal
 import ssl
 import sys
 from contextlib import suppress
@@ -27,7 +29,7 @@ _PR_SET_CHILD_SUBREAPER: Final = 36
 _PR_SET_NO_NEW_PRIVS: Final = 38
 
 
-async def _run(tls: ssl.SSLContext, request: bytes) -> str:
+async def _run(tls: ssl.SSLContext, request: bytes, leaving: asyncio.Event) -> str:
     """Run one attempt. Return why it was lost, or an empty text."""
     host, port, key, ticket, home, devices, threads = json.loads(request)
     try:
@@ -41,7 +43,12 @@ async def _run(tls: ssl.SSLContext, request: bytes) -> str:
         channel.limit_unacknowledged_time()
         channel.post("claim", key=key, ticket=ticket)
         message, given = await channel.receive()
-        await Attempt(channel, message["launch"], Path(home), devices, threads).run(given)
+        attempt = Attempt(channel, message["launch"], Path(home), devices, threads)
+        evicting = asyncio.create_task(_evict(attempt, leaving))
+        try:
+            await attempt.run(given)
+        finally:
+            evicting.cancel()
     except OSError as error:
         return f"the connection between its Ray worker and the gateway broke ({error})"
     finally:
@@ -49,16 +56,24 @@ async def _run(tls: ssl.SSLContext, request: bytes) -> str:
     return ""
 
 
+async def _evict(attempt: Attempt, leaving: asyncio.Event) -> None:
+    await leaving.wait()
+    attempt.evict()
+
+
 async def _serve() -> None:
+    loop = asyncio.get_running_loop()
     tls = pinning((ROOT / CERTIFICATE).read_text())
     requests = await pipe_reader(sys.stdin.buffer)
     request = await requests.readline()
     while request:
-        running = asyncio.create_task(_run(tls, request))
+        leaving = asyncio.Event()
+        loop.add_signal_handler(signal.SIGTERM, leaving.set)
+        running = asyncio.create_task(_run(tls, request, leaving))
         following = asyncio.create_task(requests.readline())  # before the answer, only its end
         await asyncio.wait((running, following), return_when=asyncio.FIRST_COMPLETED)
-        running.cancel()
-        with suppress(asyncio.CancelledError, BrokenPipeError):
+        leaving.set()
+        with suppress(BrokenPipeError):
             os.write(sys.stdout.fileno(), f"{await running}\n".encode(errors="replace"))
         request = await following
 

@@ -55,11 +55,16 @@ class Keeper:
                 )
                 requests.flush()
                 answer = answers.readline()
-        finally:  # Ray cancels a task by raising KeyboardInterrupt in it
-            if not answer:
-                self.end()
-                with suppress(OSError):
-                    remove_tree(Path(home))
+        except BaseException:  # Ray is ending this process, or cancels the task
+            with suppress(OSError):
+                requests.close()  # the keeper then stops the job, and exits
+            self._process.kill()  # only the shield
+            self._process.wait()
+            raise
+        if not answer:
+            self.end()
+            with suppress(OSError):
+                remove_tree(Path(home))
         return answer.decode().strip() if answer else "its keeper process on the Ray worker died"
 
     @property

@@ -42,7 +42,7 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
 )
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS, SIDECAR, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
-from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars, mount_points
 from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
 from actors.backends.job_supervisor.work_files import entries_of
@@ -341,7 +341,7 @@ class PodAttempt:
             try:
                 if not sidecar.running:
                     raise CopyError("its sidecar was killed")
-                await sidecars.fetch_artifacts(pod, work)
+                await sidecars.fetch_artifacts(pod, work, mount_points(self._launch))
             except (CopyError, OSError) as error:
                 why = getattr(error, "strerror", None) or error
                 artifacts_error = f"its artifacts can't be copied out of its Pod: {why}"

@@ -41,6 +41,8 @@ from actors.model.keys import ATTEMPTS
 Json = dict[str, Any]
 
 _VOLUME: Final = "jobd"
+_FILES_VOLUME: Final = "jobd-secrets"
+_FILE: Final = "file."  # begins the keys of secret files, which no variable can have
 _NOBODY: Final = 65534
 _PULL_POLICIES: Final = {"always": "Always", "missing": "IfNotPresent", "never": "Never"}
 _SIDECAR_RESOURCES: Final = {
@@ -127,6 +129,7 @@ def secret_manifest(pod: Pod, launch: Launch) -> Json | None:
     container = launch.container
     assert container is not None, "a Kubernetes pool runs only containers"
     values = {name: value.encode() for name, value in launch.secrets.by_variable.items()}
+    values |= {f"{_FILE}{i}": each.encode() for i, each in enumerate(launch.secret_files.values())}
     if login := container.login.by_variable:
         auths = {_registry_of(container.image): login}
         values[".dockerconfigjson"] = msgspec.json.encode({"auths": auths})
@@ -151,6 +154,9 @@ def _pod_spec(name: str, launch: Launch, container: Container) -> Json:
         {"name": volume, "emptyDir": {"medium": "Memory", "sizeLimit": str(size)}}
         for volume, _, size in _in_memory(container)
     ]
+    # The files belong to root, and the image may have any user.
+    secret = {"secretName": name, "defaultMode": 0o600 if ids.get("runAsUser") == 0 else 0o644}
+    secrets = [{"name": _FILES_VOLUME, "secret": secret}] if launch.secret_files else []
     return {
         "restartPolicy": "Never",
         "schedulingGates": [{"name": GATE}],
@@ -159,7 +165,7 @@ def _pod_spec(name: str, launch: Launch, container: Container) -> Json:
         "securityContext": ids,  # for all containers, so that the sidecar may signal the job
         "hostAliases": [{"ip": address, "hostnames": [host]} for host, _, address in hosts],
         "imagePullSecrets": [{"name": name}] if container.login.by_variable else [],
-        "volumes": [{"name": _VOLUME, "emptyDir": {}}, *in_memory],
+        "volumes": [{"name": _VOLUME, "emptyDir": {}}, *in_memory, *secrets],
     }
 
 
@@ -196,6 +202,10 @@ def _job(
         for path in ("jobd", *_mounted(entries))
     ]
     mounts += [{"name": volume, "mountPath": path} for volume, path, _ in _in_memory(container)]
+    mounts += [
+        {"name": _FILES_VOLUME, "mountPath": path, "subPath": f"{_FILE}{i}", "readOnly": True}
+        for i, path in enumerate(sidecar.secret_targets(launch))
+    ]
     entrypoint, command = container.entrypoint, container.command
     if entrypoint == ():  # to Kubernetes, an empty list means the image's own
         entrypoint, command = command, None

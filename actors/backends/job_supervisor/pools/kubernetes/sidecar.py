@@ -8,15 +8,16 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import posixpath
 import re
 import signal
 import tarfile
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from importlib.resources import files
 from itertools import chain
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import BinaryIO, Final, Literal
 
 from msgspec.structs import replace
@@ -27,6 +28,7 @@ from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api,
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, SIDECAR, Pod
 from actors.backends.job_supervisor.work_files import archive_of
+from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.supervisor_protocol import Launch, Work
@@ -48,6 +50,7 @@ ROOT: Final = "root/"  # the folder of that volume that stands for the job's `/`
 INPUT: Final = "jobd/input.json"
 PIPE: Final = "/jobd/.log"  # leads from the job to the sidecar
 REDIRECT: Final = "/jobd/.redirect.sh"  # opens that pipe, and then runs its arguments
+_WORK: Final = f"/{CONTAINER_WORK}/"
 _SUMMARY: Final = re.compile(r"log (\d{1,16}) ")
 _FOLLOW_S: Final = 120.0  # twice as long as the script follows a silent log
 _FAILED: Final = 3  # the exit code of a copy that would fail again
@@ -66,6 +69,16 @@ def command(*arguments: object) -> list[str]:
 def stopping(launch: Launch, grace_s: float) -> tuple[int, str]:
     """Return the arguments that tell the script how to stop a job."""
     return signal.Signals[f"SIG{launch.kill_signal}"].value, f"{grace_s:.3f}"
+
+
+def secret_targets(launch: Launch) -> list[str]:
+    """Return the absolute paths of a job's secret files."""
+    return [posixpath.join(_WORK, path) for path in launch.secret_files]
+
+
+def mount_points(launch: Launch) -> list[str]:
+    """Return the empty files that the mounts of secrets leave in the working directory."""
+    return [each.removeprefix(_WORK) for each in secret_targets(launch) if each.startswith(_WORK)]
 
 
 async def read_log(
@@ -128,6 +141,9 @@ class Sidecars:
             header = tar_header(FileEntry(INPUT, "file", size_bytes=len(given)), prefix=ROOT)
             head = header + given + tar_padding(len(given))
         members = [replace(entry, path=ROOT + entry.path) for entry in entries]
+        for path in mount_points(launch):  # or only root could write to their folders
+            above = PurePosixPath(path).parents[-2::-1]
+            members += [FileEntry(f"{ROOT}{CONTAINER_WORK}/{each}", "directory") for each in above]
         members.append(FileEntry("complete", "file"))
         size = len(head) + tar_size(members)
 
@@ -170,9 +186,9 @@ class Sidecars:
             output.mkdir()
         return cause.strip()
 
-    async def fetch_artifacts(self, pod: Pod, work: Work) -> None:
+    async def fetch_artifacts(self, pod: Pod, work: Work, left_out: Sequence[str] = ()) -> None:
         """Copy the artifacts, and no other files, into an archive. Raises CopyError, OSError."""
-        matches = await repeated(partial(self._list, pod, work))
+        matches = await repeated(partial(self._list, pod, work, left_out))
         with incoming_artifacts(work) as archive:
             for names in matches.batches():
                 await repeated(partial(self._pack, pod, names, archive, archive.tell()))
@@ -180,13 +196,13 @@ class Sidecars:
                 archive.write(stand_in(path).tobuf())
             archive.write(TAR_END)
 
-    async def _list(self, pod: Pod, work: Work) -> Matches:
+    async def _list(self, pod: Pod, work: Work, left_out: Sequence[str]) -> Matches:
         matches = Matches(work.artifacts)
 
         async def feed(data: bytes) -> None:
             await asyncio.to_thread(matches.feed, data)  # many patterns on deep paths are slow
 
-        await self._run(pod, ("list",), take=feed, is_long=True)
+        await self._run(pod, ("list", *left_out), take=feed, is_long=True)
         return matches
 
     async def _pack(self, pod: Pod, names: bytes, archive: BinaryIO, start: int) -> None:

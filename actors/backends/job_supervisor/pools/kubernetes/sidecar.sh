@@ -209,8 +209,9 @@ result() { # MOST_BYTES: prints the output, and on stderr its size and the cause
     [ "$size" -le 0 ] || [ "$size" -gt "$1" ] || cat $ROOT/jobd/output || exit 3
 }
 
-list() {
+list() { # MOUNT_POINT...
     cd $ROOT/jobd/work 2>/dev/null || return 0
+    rm -f -- "$@" 2>/dev/null
     chmod -R u+rX . 2>/dev/null # else one unreadable file would fail the whole archive
     find . -mindepth 1 -print0 2>/dev/null || :
 }

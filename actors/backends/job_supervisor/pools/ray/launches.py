@@ -5,17 +5,21 @@ from __future__ import annotations
 import hashlib
 import signal
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Final, cast
 
 import msgspec
 from msgspec.structs import replace
 
+from actors.backends.chunk_store import ChunkReader
 from actors.backends.job_supervisor.environment import JOB_DEFAULTS
 from actors.backends.job_supervisor.work_files import archive_of, entries_of
 from actors.backends.ray_gateway import wire
 from actors.core.files.layout import CONTAINER_WORK
-from actors.core.files.listing import FileEntry
+from actors.core.files.listing import FileEntry, read_listing
 from actors.core.supervisor.supervisor_protocol import InPool, Launch, Work
+from actors.errors import NotFound
+from actors.folders.dataset_writing import dataset_archive
 from actors.limits import LOG_ATTEMPT_BYTES, OUTPUT_BYTES
 
 _WORK: Final = f"{CONTAINER_WORK}/"
@@ -50,22 +54,34 @@ def launch_for_gateway(key: str, launch: Launch) -> wire.Launch:
         "files": hashlib.sha256(msgspec.msgpack.encode(entries)).hexdigest() if entries else "",
         "artifacts": list(launch.work.artifacts) if launch.work is not None else [],
         "has_result_files": bool(pool.results),
+        "secret_files": launch.secret_files,
+        "datasets": [cast("wire.Dataset", msgspec.structs.asdict(each)) for each in pool.datasets],
     }
 
 
-def files_of(work: Work) -> Iterator[bytes]:
-    """Yield the archive of a working directory in pieces of similar size.
+def files_of(launch: Launch, digest: str) -> Iterator[bytes]:
+    """Yield the archive that the gateway asks for, in pieces of similar size.
 
     Raises OSError and JobdError.
     """
     piece = bytearray()
-    for part in archive_of(work, _entries(work)):
+    for part in _archive(launch, digest):
         piece += part
         while len(piece) >= wire.PIECE_BYTES:
             yield bytes(piece[: wire.PIECE_BYTES])
             del piece[: wire.PIECE_BYTES]
     if piece:
         yield bytes(piece)
+
+
+def _archive(launch: Launch, digest: str) -> Iterator[bytes | memoryview]:
+    work, pool = launch.work, launch.pool or InPool()
+    if work is None:
+        raise NotFound("the node that has taken the pool over doesn't have them")
+    if any(each.digest == digest for each in pool.datasets):
+        read = ChunkReader(Path(work.chunks)).read
+        return dataset_archive(read_listing(digest, read), read)
+    return archive_of(work, _entries(work))
 
 
 def _entries(work: Work) -> list[FileEntry]:

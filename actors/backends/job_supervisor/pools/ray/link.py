@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Callable, Collection, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractContextManager
 from functools import partial
 from pathlib import Path
@@ -28,9 +28,9 @@ from actors.backends.job_supervisor.pools.copying import (
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
 from actors.backends.job_supervisor.pools.ray.launches import files_of, launch_for_gateway
 from actors.backends.job_supervisor.spool import PASSABLE
-from actors.backends.ray_gateway.wire import NOT_A_FILE, Channel, Message, Watchdog
+from actors.backends.ray_gateway.wire import ESSENTIAL_KEYS, NOT_A_FILE, Channel, Message, Watchdog
 from actors.core.files.work_port import ARCHIVE
-from actors.core.supervisor.supervisor_protocol import InPool, Work
+from actors.core.supervisor.supervisor_protocol import InPool, Launch
 from actors.errors import JobdError
 from actors.limits import OUTPUT_BYTES
 
@@ -39,6 +39,10 @@ _UPLOAD_AGAIN_S: Final = 0.1
 _MISSING: Final = (
     "its gateway has ended, or never received it; JobD gives the attempt up within a minute, "
     "when none of its processes can be left"
+)
+_OLD_GATEWAY: Final = (
+    "the pool's gateway is from an earlier release, which can't deliver the job's files; JobD "
+    "replaces it once the pool has been empty for two minutes, so try again then"
 )
 
 # Opens a further connection to the same gateway, and sends its first message.
@@ -49,15 +53,16 @@ _OpenFile = Callable[[], AbstractContextManager[BinaryIO]]
 class Link:
     """Carries requests to the gateway, and its reports to `events`.
 
-    `known` are the attempts that the gateway had when the connection was opened.
+    `welcome` is the gateway's first message.
     """
 
     def __init__(
-        self, channel: Channel, instance: str, known: Collection[str], dial: Dial, events: Events
+        self, channel: Channel, instance: str, welcome: Message, dial: Dial, events: Events
     ) -> None:
         self.channel = channel
         self._instance = instance
-        self._known = frozenset(known)
+        self._known = frozenset(welcome["keys"])
+        self._unknown_keys = set(ESSENTIAL_KEYS) - set(welcome.get("understands", ()))
         self._dial = dial
         self._events = events
         self._attached: dict[str, Handover] = {}  # until they are forgotten
@@ -79,6 +84,9 @@ class Link:
             except OSError as error:
                 why = f"its files can't be read: {error.strerror}"
                 self._events.ended(key, End("spawn", why, obstacle="files"))
+                return
+            if any(map(launch.get, self._unknown_keys)):
+                self._events.ended(key, End("spawn", _OLD_GATEWAY))
                 return
         elif key not in self._known:
             self._events.missing(key, _MISSING)
@@ -110,7 +118,7 @@ class Link:
                 task.cancel()
 
     def _report(self, handover: Handover, message: Message, data: bytes) -> None:
-        key, work = handover.key, handover.launch.work
+        key, launch = handover.key, handover.launch
         match message["op"]:
             case "waiting":
                 self._events.waiting(key, message["text"])
@@ -118,8 +126,8 @@ class Link:
                 self._events.started(key, message["ran_ms"])
             case "wrote":
                 self._events.wrote(key, message["position"], message["stream"], data)
-            case "want" if work is not None and message["digest"] not in self._transfers:
-                self._transfer(message["digest"], self._upload(key, message["digest"], work))
+            case "want" if message["digest"] not in self._transfers:
+                self._transfer(message["digest"], self._upload(key, message["digest"], launch))
             case "ended":
                 self._transfer(key, self._collect(handover, message, data))
 
@@ -135,12 +143,12 @@ class Link:
         self._transfers[name] = asyncio.create_task(transfer)
         self._transfers[name].add_done_callback(done)
 
-    async def _upload(self, key: str, digest: str, work: Work) -> None:
+    async def _upload(self, key: str, digest: str, launch: Launch) -> None:
         async with self._uploads:
             channel = await self._dial("put", digest=digest)
             breaks = self._broken_uploads.get(key, [])
             try:
-                await _send_files(channel, work, breaks)
+                await _send_files(channel, files_of(launch, digest), breaks)
                 await channel.receive()
             except OSError as error:  # the gateway also hangs up if it has no room or no more need
                 if key in self._attached:
@@ -209,14 +217,13 @@ class Link:
             await repeated(download)
 
 
-async def _send_files(channel: Channel, work: Work, breaks: list[str]) -> None:
+async def _send_files(channel: Channel, pieces: Iterator[bytes], breaks: list[str]) -> None:
     try:
         if breaks:
             check_tries(len(breaks), breaks[-1])
     except CopyError as error:
         channel.post("failed", detail=f"its files can't be sent to the Ray cluster: {error}")
         return
-    pieces = files_of(work)
     while True:
         try:
             piece = await asyncio.to_thread(next, pieces, b"")

@@ -141,7 +141,7 @@ class RayPool:
     async def _serve(self, found: Found, channel: Channel, welcome: Message) -> None:
         """Use a connection until it ends. Raises Problem."""
         dial = partial(self._dial, found)
-        link = self._link = Link(channel, found.instance, welcome["keys"], dial, self._events)
+        link = self._link = Link(channel, found.instance, welcome, dial, self._events)
         replacing = asyncio.create_task(self._disconnect_when_unused(found, channel))
         try:
             self._events.listed(welcome["keys"])

@@ -1,0 +1,91 @@
+"""The directory of one attempt on a Ray worker.
+
+<home>/
+    work/                 the working directory, unless the job has a `cwd`
+    input.json, output    $JOBD_INPUT and $JOBD_OUTPUT
+    .jobd-*/              the large arguments and results of a Python function
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import ExitStack, suppress
+from pathlib import Path
+
+from actors.backends.ray_gateway.wire import Channel, Launch, archives_of
+from actors.backends.ray_gateway.worker.archives import extract, pack_artifacts, receive_archive
+from actors.backends.ray_gateway.worker.datasets import CachedDataset
+from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULT_FILES, RESULTS
+from actors.folders.removing import remove_tree
+
+
+class Home:
+    """`variables` tell the job where its files are. The coroutines raise OSError and TarError."""
+
+    def __init__(self, channel: Channel, launch: Launch, path: Path) -> None:
+        self.path = path
+        self.output = path / "output"
+        self.cwd = Path(launch["cwd"] or path / "work")
+        self.variables = {"JOBD_OUTPUT": str(self.output)}
+        self._channel = channel
+        self._launch = launch
+        self._work = path / "work"
+        self._datasets = list(map(CachedDataset, launch.get("datasets", ())))
+        self._secrets: list[Path] = []
+        self._in_use = ExitStack()
+
+    async def fill(self, given: bytes) -> None:
+        """Write the job's input and files, and wait until the gateway lets the job start."""
+        channel, launch, work = self._channel, self._launch, self._work
+        self.path.mkdir(0o700)
+        work.mkdir(0o700)
+        if launch["has_input"]:
+            self.variables["JOBD_INPUT"] = str(self.path / "input.json")
+            (self.path / "input.json").write_bytes(given)
+        if launch.get("has_result_files"):
+            self.variables[RESULTS] = str(self.path / RESULT_FILES)
+        if launch["files"]:
+            await receive_archive(channel, launch["files"], lambda files, _: extract(files, work))
+        with suppress(FileNotFoundError):  # the artifacts must not include a call's arguments
+            moved = (work / ARGUMENT_FILES).rename(self.path / ARGUMENT_FILES)
+            self.variables[ARGUMENTS] = str(moved)
+        for dataset in self._datasets:
+            await dataset.place(channel, work, self._in_use)
+        for target, value in launch.get("secret_files", {}).items():
+            self._write_secret(target, value)
+        if archives_of(launch):
+            channel.post("ready")
+            await channel.receive()
+
+    def _write_secret(self, target: str, value: str) -> None:
+        file = (self._work / target).parent.resolve() / Path(target).name
+        if not file.is_relative_to(self._work.resolve()) or file.is_dir():
+            raise OSError(f"other files are in the way of {target}; change the secret's target")
+        file.parent.mkdir(0o700, parents=True, exist_ok=True)
+        file.unlink(missing_ok=True)
+        file.touch(0o600)
+        file.write_bytes(value.encode())
+        self._secrets.append(file)
+
+    async def dataset_damage(self) -> str:
+        """Return why a job that has ended may have read wrong data, or an empty text."""
+        found = [await asyncio.to_thread(each.damage) for each in self._datasets]
+        return next(filter(None, found), "")
+
+    async def send_artifacts(self, *, has_succeeded: bool) -> None:
+        """Send the artifacts and a function's result, but no secret file."""
+        for file in self._secrets:
+            with suppress(FileNotFoundError, IsADirectoryError, NotADirectoryError):
+                file.unlink()
+        top = self.cwd.resolve() if self._launch["cwd"] else self.cwd
+        wanted = {top: self._launch["artifacts"]} if self._launch["artifacts"] else {}
+        if has_succeeded and (self.path / RESULT_FILES).exists():
+            wanted[self.path] = [RESULT_FILES]
+        if wanted:
+            await pack_artifacts(self._channel, wanted)
+
+    def remove(self) -> None:
+        """Delete the directory, and release the datasets."""
+        self._in_use.close()
+        with suppress(OSError):
+            remove_tree(self.path)
