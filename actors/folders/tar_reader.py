@@ -4,7 +4,7 @@
 patch releases of Python need quadratic time for a pax header, during which they hold the GIL.
 
 The formats are v7, ustar, pax and GNU, with GNU's four kinds of sparse files. Only the fields that
-a file set needs are read: the name, type, size, mode and link target.
+JobD needs are read: the name, type, size, mode, time and link target.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ _PIECE_BYTES: Final = 1024 * 1024
 _DIGITS: Final = 20  # of a decimal number
 _OCTAL: Final = re.compile(rb"[0-7]*")
 _RECORD: Final = re.compile(rb"([0-9]{1,20}) ([^=]+)=")
+_SECONDS: Final = re.compile(rb"-?[0-9]{1,12}(\.[0-9]{1,20})?")
 _GNU_MAGIC: Final = b"ustar  \0"
 _LONG_FIELDS: Final = {tarfile.GNUTYPE_LONGNAME: b"path", tarfile.GNUTYPE_LONGLINK: b"linkpath"}
 _EXTENDED: Final = (tarfile.XHDTYPE, tarfile.SOLARIS_XHDTYPE, tarfile.XGLTYPE, *_LONG_FIELDS)
@@ -137,6 +138,7 @@ class TarReader:
         member = TarInfo(_text(name))
         member.linkname = _text(fields.get(b"linkpath") or _until_nul(block[157:257]))
         member.mode = _number(block[100:108])
+        member.mtime = _time(block[136:148], fields.get(b"mtime", b""))
         kind = block[156:157]
         if kind == tarfile.AREGTYPE and name.endswith(b"/"):
             kind = tarfile.DIRTYPE
@@ -232,6 +234,16 @@ def _number(field: bytes) -> int:
     if not _OCTAL.fullmatch(digits):
         raise ReadError("a header is malformed")
     return int(digits or b"0", 8)
+
+
+def _time(field: bytes, extended: bytes) -> float:
+    """Return a member's time, or 0 if it is malformed, because a file set doesn't need it."""
+    if _SECONDS.fullmatch(extended):
+        return float(extended)
+    try:
+        return _number(field)
+    except ReadError:
+        return 0
 
 
 def _decimal(digits: bytes) -> int:
