@@ -24,7 +24,6 @@ otherwise undo the other job's step.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from itertools import starmap
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -37,11 +36,11 @@ from actors.core.job.states import move
 from actors.core.job.work import Work, is_queued, load, put
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.level import level_of
-from actors.core.store.txn import Txn, absent, at
+from actors.core.store.txn import Op, Txn, absent, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.gpu import GpuGrant
-from actors.model.job import QUEUE_SCHEMA, Attempt, Job
+from actors.model.job import QUEUE_SCHEMA, Attempt, Job, Task
 from actors.model.spec import JobSpec
 
 
@@ -105,15 +104,20 @@ def claim(
     owned = tuple([key for key, permit in taken.items() if not permit.per_ms])
     can_set_timeout = can_set_timeout and level_of(view) >= QUEUE_SCHEMA
     held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port, can_set_timeout)
-    records = {work.key: record}
-    if fresh := fresh_start(view, work, node, n):
-        job = record if isinstance(record, Job) else work.job
-        records[keys.job(job_id)] = replace(job, fresh_start=fresh)
-    ops = [*starmap(put, records.items()), put(attempt, held)]
+    ops = [*_with_warning(view, work, record, node), put(attempt, held)]
     checks += map(absent, taken)
     ops += [put(key, permit) for key, permit in taken.items()]
     events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)
     return Txn(tuple(checks), tuple(ops), events, now_ms)
+
+
+def _with_warning(view: View, work: Work, record: Job | Task, node: str) -> tuple[Op, ...]:
+    """Write a claimed record, and note on its job if it starts without its checkpoint."""
+    if (fresh := fresh_start(view, work, node, record.n)) is None:
+        return (put(work.key, record),)
+    if isinstance(record, Job):
+        return (put(work.key, replace(record, fresh_start=fresh)),)
+    return put(work.key, record), put(keys.job(work.job_id), replace(work.job, fresh_start=fresh))
 
 
 def _obstacle(view: View, work: Work, node: str, gpus: tuple[GpuGrant, ...]) -> Wait | None:
