@@ -19,6 +19,8 @@ from actors import limits
 from actors.core import job
 from actors.core.cluster import node_state, session
 from actors.core.cluster.absence import is_waited_for
+from actors.core.files.kept import KeptFolder, job_folder
+from actors.core.job import folders
 from actors.core.job.checkpoint_wait import checkpoint_warning
 from actors.core.job.work import put
 from actors.core.scheduling.waiting import WaitingWork
@@ -133,3 +135,9 @@ class Training(Given):
     def _check(self) -> None:
         told = checkpoint_warning(self.job(self.id)).partition(" started from ")[0]
         need(told == (f"attempt {self.fresh_n}" if self.fresh_n else ""), "warns", told)
+        folder = KeptFolder(
+            job_folder(self.id, 0), 0, is_uncollected=False, seen_ms=0, is_left=True
+        )
+        for node in self.disks.intersection(self.members):
+            is_swept = folders.surplus(self.state, node, [folder], 0, self.now)
+            need(folders.is_needed(self.state, node, folder) and not is_swept, "kept", node)

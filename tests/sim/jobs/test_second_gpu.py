@@ -4,7 +4,9 @@ from importlib import import_module
 
 import pytest
 
+from actors.core.job import folders
 from actors.core.scheduling.waiting import WaitingWork
+from actors.model import keys
 from tests.sim.jobs.second_gpu import Training
 from tests.sim.violation import ViolationError
 from tests.support.nonsense import garble_details
@@ -15,15 +17,21 @@ absence, claim, finish, wait = (
 )
 
 SEEDS = range(200)
-# Each bug is a function that always returns the same value.
+
+
+def _until_it_runs_elsewhere(view, node, *_):
+    return 0 if any(each.noun.node != node for _, each in view.scan(keys.ATTEMPTS)) else None
+
+
 BUGS = {
-    "a lost node isn't waited for": (absence, "checkpoint_patience_ms", 0, "waits"),
-    "a node that has returned is ignored": (wait, "takes_jobs", False, "waits"),
-    "a lost node is waited for twice": (wait, "takes_jobs", True, "moves"),
-    "a removed node is waited for": (wait, "is_member", True, "moves"),
-    "the queue misses a removal": (WaitingWork, "_revisions_of", (), "moves"),
-    "a loss fails the job": (finish, "survives_loss", False, "goes on"),
-    "a start from scratch is silent": (claim, "fresh_start", None, "warns"),
+    "a lost node isn't waited for": (absence, "checkpoint_patience_ms", lambda *_: 0, "waits"),
+    "a node that has returned is ignored": (wait, "takes_jobs", lambda *_: False, "waits"),
+    "a lost node is waited for twice": (wait, "takes_jobs", lambda *_: True, "moves"),
+    "a removed node is waited for": (wait, "is_member", lambda *_: True, "moves"),
+    "the queue misses a removal": (WaitingWork, "_revisions_of", lambda *_: (), "moves"),
+    "a loss fails the job": (finish, "survives_loss", lambda *_: False, "goes on"),
+    "a start from scratch is silent": (claim, "fresh_start", lambda *_: None, "warns"),
+    "the old checkpoint is deleted": (folders, "kept_until", _until_it_runs_elsewhere, "kept"),
 }
 
 
@@ -38,8 +46,8 @@ def test_a_training_leaves_its_checkpoint_only_after_the_wait(monkeypatch):
 
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, monkeypatch):
-    owner, name, value, invariant = BUGS[bug]
-    monkeypatch.setattr(owner, name, lambda *_: value)
+    owner, name, planted, invariant = BUGS[bug]
+    monkeypatch.setattr(owner, name, planted)
     for seed in SEEDS:
         try:
             Training(seed).play()

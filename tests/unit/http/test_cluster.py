@@ -250,12 +250,15 @@ def test_a_node_that_is_up_or_runs_something_is_not_forgotten(three: Facade) -> 
     assert "unfinished attempts: 1" in three.api("DELETE", "/cluster/members/w1").json["detail"]
 
 
-def test_removing_a_node_that_is_away_ends_the_wait_of_its_attempts(three: Facade) -> None:
-    job_id, node = submit(three), three.node
+@pytest.mark.parametrize(
+    ("wait_ms", "spec"), [(86_400_000, {}), (0, {"checkpoint": {"wait": "12h"}})]
+)
+def test_removing_a_node_that_is_away_ends_the_wait_of_its_attempts(three, wait_ms, spec) -> None:
+    job_id, node = submit(three, **spec), three.node
 
     def leave() -> None:
         attempt = node.start(job_id)
-        profile = NodeProfile(1, Resources(), ("command",), wait_ms=86_400_000)
+        profile = NodeProfile(1, Resources(), ("command",), wait_ms=wait_ms)
         records = {
             attempt: replace(node.state.get(attempt).noun, node="w1"),
             keys.node("w1"): NodeRecord("name-w1", profile=profile),
