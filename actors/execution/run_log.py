@@ -75,6 +75,7 @@ class Archived(msgspec.Struct, frozen=True):
     attempt: str
     output: FiledOutput | None
     metrics: tuple[Metric, ...] = ()
+    percent: int = 0
 
 
 class Forget(msgspec.Struct, frozen=True):
@@ -205,12 +206,14 @@ class RunLog(ThreadActor):
             pass  # its spool is gone: a later try would find nothing either
         except JobdError as error:
             return [Fail(context.reply, error)]
-        metrics: tuple[Metric, ...] = ()
+        found = AttemptMetrics()
         if message.may_have_metrics:
             with suppress(JobdError):  # an unreadable log must not hold up its slot
-                metrics = self._findings(ReadMetrics(message.attempt, with_curves=False)).metrics
+                found = self._findings(ReadMetrics(message.attempt, with_curves=False))
         grew = self._queue(message.attempt, output) if message.needs_copy else ()
-        return [*grew, Reply(context.reply, Archived(message.attempt, output, metrics))]
+        percent = found.progress.percent if found.progress else 0
+        archived = Archived(message.attempt, output, found.metrics, percent)
+        return [*grew, Reply(context.reply, archived)]
 
     def _queue(self, attempt: str, output: FiledOutput | None) -> Iterator[Effect]:
         """Put an attempt's log and output into the outbox. A failure must not hold up its slot."""

@@ -471,8 +471,8 @@ class ExecutorSlot(LoopActor):
         now_ms, rand = self.clock.now_ms(), self.rng.random()
         if ending_ is not None:
             ending_ = self._masked(ending_)
-            if self._archived is not None and self._archived.metrics:
-                ending_ = msgspec.structs.replace(ending_, metrics=self._archived.metrics)
+            if (log := self._archived) is not None and (log.metrics or log.percent):
+                ending_ = msgspec.structs.replace(ending_, metrics=log.metrics, percent=log.percent)
             txn = job.finish(self._view, self.attempt, ending_, now_ms=now_ms, rand=rand)
         else:
             txn = job.lost_by_own_node(self._view, self.attempt, now_ms=now_ms, rand=rand)

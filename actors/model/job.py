@@ -39,6 +39,7 @@ class Summary(msgspec.Struct, frozen=True, array_like=True, gc=False):
     cpu_ms: int = 0
     max_rss_bytes: int = 0
     cause: EndCause = ""  # read it with `cause_of`
+    percent: int = 0  # the progress in its log, if it has a `cause`
 
 
 class Reservation(msgspec.Struct, frozen=True, array_like=True, gc=False):

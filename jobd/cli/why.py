@@ -112,6 +112,8 @@ def _link(link: dict[str, Any]) -> str:
 
 def _attempt(item: dict[str, Any]) -> _Branch:
     task = f"task {item['task']} " if item["task"] else ""
+    if item["reason"] == "exit" and item["exit_code"] and item["detail"]:
+        item = item | {"detail": f"exit code {item['exit_code']}; {item['detail']}"}
     text = f"{task}attempt {item['attempt']} {_ended(item | {'state': item['outcome']})}"
     return _Branch(text, _said(item))
 

@@ -28,9 +28,9 @@ _COLUMNS: Final[tuple[tuple[type, tuple[tuple[str, Cell], ...]], ...]] = (
         JobView,
         (
             ("id", lambda job: job.id),
-            ("name", lambda job: job.name),
+            ("name", lambda job: job.display_name or job.name),
             ("state", lambda job: job.state),
-            ("reason", lambda job: job.reason),
+            ("status", lambda job: job.sentence or job.reason),
             ("attempt", lambda job: job.attempt),
             ("node", lambda job: job.node),
             ("for", lambda job: age(job.since)),

@@ -7,6 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from actors import limits
 from actors.core.broadcast.targets import share
+from actors.core.job.failure_text import failure_text
 from actors.core.job.output import output_of, value_of_output
 from actors.core.store.view import View
 from actors.errors import InvalidInput, TooLarge
@@ -57,8 +58,7 @@ def status(view: View, member: Member) -> Status:
         return Status("ok")
     if job.reason == "node_lost":
         return Status("missing", "lost", job.detail)
-    exited = f"exit code {job.last[-1].exit_code}" if job.reason == "exit" else ""
-    return Status("failed", job.reason, job.detail or exited)
+    return Status("failed", job.reason, failure_text(job))
 
 
 def count(view: View, record: Broadcast) -> NodeCounts:

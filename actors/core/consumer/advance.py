@@ -30,6 +30,7 @@ from actors.core.consumer.consumer import Consumer, with_spans
 from actors.core.consumer.dead_letters import Failure
 from actors.core.consumer.window import Seen, Window
 from actors.core.job import accept, within
+from actors.core.job.failure_text import failure_text
 from actors.core.job.work import brief
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
@@ -40,7 +41,7 @@ from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
 from actors.model.event import EventDraft
-from actors.model.job import TERMINAL, Job
+from actors.model.job import TERMINAL
 from actors.model.topic import Batch, Span
 from actors.model.trigger import StreamSource
 
@@ -131,7 +132,7 @@ class _Draft:
             self._put(span, Span(span.offset, span.end, half))
         else:
             cause = within(self._view, span.job)
-            failure = Failure(span.offset, job.reason, _detail(job), span.job, job.n, cause)
+            failure = Failure(span.offset, job.reason, failure_text(job), span.job, job.n, cause)
             if self._give_up(failure):
                 self._put(span)
             elif self._consumer.source is None or self.is_paused or self._is_missing(failure):
@@ -315,9 +316,3 @@ class _Draft:
             checks.append(at(consumer.trigger_key, consumer.trigger.revision))
         ops = (*job.ops, (consumer.key, encode(cursor)))
         return Txn(tuple(checks), ops, tuple(self._events), now_ms=self._now_ms)
-
-
-def _detail(job: Job) -> str:
-    """Return why a job has failed, for a person."""
-    code = job.last[-1].exit_code if job.last else None
-    return job.detail or (f"exit code {code}" if code else "")

@@ -7,6 +7,7 @@ from actors.core.dag.standing import Census
 from actors.core.dag.states import move_step
 from actors.core.dag.step_start import needed_of
 from actors.core.dag.verdict import why_it_ended
+from actors.core.job.failure_text import failure_text
 from actors.core.job.work import brief
 from actors.core.store.view import View
 from actors.core.text.unmatched import unmatched_note
@@ -34,9 +35,7 @@ def _by_job(view: View, step: Step, now_ms: int) -> Step | None:
     if job.state not in TERMINAL:
         return None
     state: StepState = job.state if job.state in ("succeeded", "cancelled") else "failed"
-    detail = job.detail
-    if state == "failed" and job.reason == "exit" and not detail and job.last:
-        detail = f"exit code {job.last[-1].exit_code}"
+    detail = failure_text(job) if state == "failed" else job.detail
     if state == "succeeded" and (job.tasks > 1 or job.reason == CACHED):  # no attempt's detail
         detail = "; ".join(filter(None, (detail, _first_unmatched(view, step.job))))
     return _finish(step, state, now_ms, job.reason, detail)

@@ -11,6 +11,7 @@ from actors.core.dag.definition import plan_of
 from actors.core.dag.standing import standing_of
 from actors.core.dag.verdict import fatal_step
 from actors.core.job.end_causes import released_cause
+from actors.core.job.failure_text import failure_text
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthFinding
@@ -27,8 +28,8 @@ def result_of(view: View, key: str, work: Job | Run) -> HealthFinding:
         detail = f"it took {timedelta(seconds=took_s)}"
     elif state == "cancelled" and (work.stop_cause or released_cause(state, detail)) == "next_run":
         state, detail = "failed", "it was still unfinished when the next run was due"
-    elif isinstance(work, Job) and work.reason == "exit" and not work.detail and work.last:
-        detail = f"exit code {work.last[-1].exit_code}"
+    elif isinstance(work, Job) and state == "failed":
+        detail = failure_text(work) or detail
     return with_log(view, HealthFinding(state, work.since_ms, detail, key))
 
 

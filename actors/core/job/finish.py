@@ -96,6 +96,7 @@ class Ending(msgspec.Struct, frozen=True):
     retry_after_ms: int | None = None  # a function has asked for this delay
     cause: EndCause = ""
     left: Leftovers | None = None
+    percent: int = 0
 
 
 LOST = Ending("lost", "node_lost")
@@ -392,7 +393,8 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
         detail=detail,
         cpu_ms=ending.cpu_ms,
         max_rss_bytes=ending.max_rss_bytes,
-        cause=storable(view, ending.cause),
+        cause=(cause := storable(view, ending.cause)),
+        percent=ending.percent if cause else 0,
     )
 
 

@@ -54,6 +54,11 @@ class Completion(msgspec.Struct, frozen=True, array_like=True):
     remaining_s: float | None = None
     label: str = ""
 
+    @property
+    def percent(self) -> int:
+        """The whole percentage that is done, or 0 without a total."""
+        return int(min(100, max(0, 100 * self.done / self.total))) if self.total else 0
+
 
 class Reading(NamedTuple):
     """The contents of one line, or of one drawing of a bar."""

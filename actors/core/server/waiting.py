@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple
 
 from actors.core.cluster.gpu_pause import paused_until_ms
 from actors.core.cluster.node_names import name_of
+from actors.core.job.failure_text import failure_text
 from actors.core.server.status import Server, node_of, state_of
 from actors.core.server.why import NO_CHANCE
 from actors.core.spec.quantity import duration_text
@@ -47,7 +48,7 @@ def failed_start(server: Server, now_ms: int) -> Refusal:
 
 def ending_of(job: Job) -> str:
     """Return a phrase that says why a server's job has ended."""
-    return job.detail or f"it {_how(job)}"
+    return failure_text(job) if job.detail else f"it {_how(job)}"
 
 
 def _how(job: Job) -> str:

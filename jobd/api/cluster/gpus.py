@@ -14,6 +14,7 @@ from actors import limits
 from actors.core.cluster.gpu_pause import UNTIL_RESUMED, paused
 from actors.core.gpu.admission import CardRoom
 from actors.core.gpu.meter import GpuMeter
+from actors.core.job.display_name import display_name
 from actors.core.placement import NodeCapacity, NodeRoom
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.core.store.view import View
@@ -154,8 +155,16 @@ def _holders(view: View, node: str, uuid: str) -> Iterator[GpuHolder]:
             if grant.uuid == uuid:
                 job_id, task, attempt = keys.attempt_parts(key)
                 job = view.get(keys.job(job_id))
-                name = job.noun.name if job is not None else ""
-                yield GpuHolder(job_id, name, task, attempt, grant.memory_bytes, grant.exclusive)
+                name, shown = (job.noun.name, display_name(job.noun)) if job else ("", "")
+                yield GpuHolder(
+                    job_id,
+                    name,
+                    task,
+                    attempt,
+                    grant.memory_bytes,
+                    grant.exclusive,
+                    display_name=shown,
+                )
 
 
 ROUTES: Final = (

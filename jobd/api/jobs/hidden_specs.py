@@ -16,6 +16,8 @@ def shown_to(reader: Principal, job: _View) -> _View:
     """Return a job as a principal may see it."""
     if not reader.is_narrow:
         return job
+    if job.finished_at is None:  # its sentence may name a key of its spec, or another job
+        job = replace(job, sentence="on hold" if job.held else job.state)
     if isinstance(job, JobDetail):
         return replace(job, command="", spec={}, addresses=[])
     return replace(job, command="")

@@ -21,13 +21,13 @@ from actors.model import keys
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.large_output import in_one_piece, large_output
-from jobd.api.jobs.pools import waits_in
+from jobd.api.jobs.pools import waits_in, with_pool_waits
 from jobd.api.routing.call import Call, File, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
 from jobd.api.routing.file_pieces import pieces_from
 from jobd.api.routing.query import ListQuery, Number, ReadQuery, TaskIndex
 from jobd.api.routing.route import JSON, Route
-from jobd.api.view_builders.jobs import attempts_of, find_job, output_files_of
+from jobd.api.view_builders.jobs import attempts_of, find_job, job_view, output_files_of
 from jobd.api.views.job_views import ArtifactPage, AttemptPage, AttemptView
 
 if TYPE_CHECKING:
@@ -70,19 +70,37 @@ async def list_attempts(call: Call[ListQuery, None]) -> Reply:
 
 
 async def explain_job(call: Call[ReadQuery, None]) -> Reply:
-    """Explain a job's state and what it is waiting for. `home` is the job's owner node."""
+    """Explain a job's state and what it is waiting for. `home` is the job's owner node.
+
+    A node is `irrelevant` if it doesn't meet the job's requirements, and another node does.
+    """
     job_id, gateway = call.path("id"), call.gateway
     view = await view_of(gateway, job_id)
+    job = job_view(view, job_id, find_job(view, job_id))
+    words: dict[str, Any] = {"display_name": job.display_name, "sentence": job.sentence}
     if view is not gateway.view:  # it ended long ago, and waits for nothing
-        return Reply(explain(view, job_id, (), call.clock()))
-    found = gateway.explain(job_id)
+        return Reply(words | (explain(view, job_id, (), call.clock()) or {}))
+    found = words | gateway.explain(job_id)
+    _mark_irrelevant(found.get("nodes", []))
     if found["state"] in _WAITING:
         found["reasons"] = _held_by_the_node(gateway) or found["reasons"]
     found["home"] = gateway.cluster.home_of(keys.job(job_id))
     if found["state"] == "running":
         found["reasons"] += await _waiting_in_pool(gateway, job_id)
         found["reasons"] += await _waiting_for_datasets(gateway, job_id)
+        found["sentence"] = (await with_pool_waits(gateway, [job]))[0].sentence
     return Reply(found)
+
+
+def _mark_irrelevant(nodes: list[dict[str, Any]]) -> None:
+    unfit = [
+        node
+        for node in nodes
+        if any(each["permanent"] and each["code"] != "cordoned" for each in node["reasons"])
+    ]
+    if len(unfit) < len(nodes):
+        for node in unfit:
+            node["irrelevant"] = True
 
 
 async def _waiting_for_datasets(gateway: Gateway, job_id: str) -> list[dict[str, Any]]:

@@ -242,13 +242,13 @@ def _with_local_end(call: Call[Any, Any], job: _Job) -> _Job:
     if not (is_in_doubt and call.gateway.stopping.has_ended_locally(job.id)):
         return job
     detail = "its attempt has ended, and the node will record that when it reaches the voters"
-    return replace(job, reason="ended_locally", detail=detail)
+    return replace(job, reason="ended_locally", detail=detail, sentence=detail)
 
 
 def _with_local_cancel(call: Call[Any, Any], detail: JobDetail) -> JobDetail:
     if not call.gateway.stopping.is_cancelled_locally(detail.id):
         return detail
-    return replace(detail, cancel_requested=True, cancelled_locally=True)
+    return replace(detail, cancel_requested=True, cancelled_locally=True, sentence="stopping")
 
 
 async def retry_job(call: Call[RetryQuery, None]) -> Reply:

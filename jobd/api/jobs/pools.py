@@ -71,7 +71,13 @@ async def with_pool_waits(gateway: Gateway, jobs: Sequence[_Job]) -> list[_Job]:
         waits = await waits_in(gateway, pool, asked[0].id if len(asked) == 1 else "")
         messages |= {(wait.job, wait.attempt): wait.message for wait in waits}
     found = {job.id: messages.get((job.id, job.attempt)) for job in asked}
-    return [replace(job, pool_wait=found[job.id]) if found.get(job.id) else job for job in jobs]
+    return [_waiting(job, wait) if (wait := found.get(job.id)) else job for job in jobs]
+
+
+def _waiting(job: _Job, wait: str) -> _Job:
+    is_stopping = job.cancel_requested or job.held
+    sentence = job.sentence if is_stopping else f"waiting in pool {job.pool}: {wait}"
+    return replace(job, pool_wait=wait, sentence=sentence)
 
 
 async def _waits(gateway: Gateway, report: PoolReport, job_id: str) -> list[PoolWait]:

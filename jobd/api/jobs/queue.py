@@ -16,11 +16,14 @@ from actors.errors import InvalidInput
 from jobd.api.gateway.jobs import Steering
 from jobd.api.history.past_jobs import check_present
 from jobd.api.jobs.job_metrics import with_progress
+from jobd.api.jobs.pools import with_pool_waits
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ChangeQuery, PageSize, ReadQuery
 from jobd.api.routing.route import Route
 from jobd.api.view_builders.jobs import detail_of, find_job, job_view
 from jobd.api.views.job_views import JobDetail, QueuedJob, QueueView
+
+_EXPLAINED: Final = 5  # an explanation looks at every node and every attempt
 
 
 class QueueQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -46,7 +49,11 @@ async def get_queue(call: Call[QueueQuery, None]) -> Reply:
     for job_id, standing in listing.jobs.items():
         job = msgspec.structs.asdict(job_view(state, job_id, find_job(state, job_id)))
         position = next(positions) if standing == "queued" else None
-        items.append(QueuedJob(**job, standing=standing, position=position))
+        is_explained = position is not None and position <= _EXPLAINED
+        reasons = call.gateway.explain(job_id)["reasons"] if is_explained else ()
+        obstacle = reasons[0]["message"] if reasons else None
+        items.append(QueuedJob(**job, standing=standing, position=position, obstacle=obstacle))
+    items = await with_pool_waits(call.gateway, items)
     return Reply(QueueView(await with_progress(call.gateway, items), listing.total))
 
 

@@ -15,8 +15,10 @@ from actors.core.history.past_job import PastJob
 from actors.core.job import whole
 from actors.core.job.checkpoint import resumed_by, saved
 from actors.core.job.checkpoint_wait import checkpoint_warning
+from actors.core.job.display_name import display_name
 from actors.core.job.finish import adoption_note
 from actors.core.job.leftovers import left_files
+from actors.core.job.sentence import sentence_of
 from actors.core.job.work import Work, load
 from actors.core.python.unset_fields import without_marks
 from actors.core.spec.job_types import JOB_TYPES
@@ -226,6 +228,8 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
     return {
         "id": job_id,
         "name": job.name,
+        "display_name": display_name(job),
+        "sentence": sentence_of(view, job_id, job, spec.noun) if spec is not None else job.state,
         "type": job.type,
         "state": job.state,
         "reason": job.reason,

@@ -35,6 +35,7 @@ class GpuHolder(msgspec.Struct, frozen=True):
     memory_bytes: int
     exclusive: bool
     use: GpuUse | None = None
+    display_name: str = ""
 
 
 class ForeignProcess(msgspec.Struct, frozen=True):

@@ -46,6 +46,9 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     timeout, `timeout` has the new value. `warning` says if interruptions have discarded its work.
     `metrics` and, while the job runs, `progress` come from its log. A fan-out has no `metrics`,
     and its `progress` counts the finished tasks, once there are any.
+
+    `display_name` adds the values of a sweep to the name, and `sentence` says how the job stands.
+    Both are for people, so their wording may change.
     """
 
     id: str
@@ -83,16 +86,20 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     warning: str | None = None
     progress: JobProgress | None = None
     metrics: dict[str, MetricView] = {}
+    display_name: str = ""
+    sentence: str = ""
 
 
 class QueuedJob(JobView, frozen=True, kw_only=True):
     """An unfinished job. If it is `queued` for capacity, it has a `position`, counted from 1.
 
     A `waiting` job waits for something else, such as its start time or a concurrency key.
+    The first few queued jobs have an `obstacle`, which is the first reason of their explanation.
     """
 
     standing: Standing
     position: int | None
+    obstacle: str | None = None
 
 
 class QueueView(msgspec.Struct, frozen=True):

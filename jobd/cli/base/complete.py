@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from jobd.cli.base.client import Client
+from jobd.cli.base.job_text import display_name
 from jobd.client.endpoints import Ops
 from jobd.discovery.choice import Given, discover
 
@@ -89,7 +90,7 @@ def _jobs(client: Client, typed: str) -> Iterator[Proposal]:
     for job in items:
         yield job["name"], f"{job['state']} {job['id']}"
     for job in items if typed else ():
-        yield job["id"], f"{job['name']} {job['state']}"
+        yield job["id"], f"{display_name(job)} {job['state']}"
 
 
 def _pipelines(client: Client, typed: str) -> Iterator[Proposal]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import Column
 
 GPU_COLUMNS: Final[tuple[Column, ...]] = (
@@ -39,7 +40,7 @@ def use_text(use: dict[str, Any]) -> str:
 def use_lines(gpus: list[dict[str, Any]]) -> list[str]:
     """Return a line for each measured attempt on these GPUs."""
     return [
-        f"{gpu['node_name']}, GPU {gpu['index']}: {job['name']} reserves "
+        f"{gpu['node_name']}, GPU {gpu['index']}: {display_name(job)} reserves "
         f"{gib(job['memory_bytes'])}; {use_text(job['use'])}"
         for gpu in gpus
         for job in gpu["jobs"]

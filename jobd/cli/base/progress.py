@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from actors.errors import Forbidden, JobdError
 from jobd.cli.base.client import Client
+from jobd.cli.base.job_text import display_name, sentence
 from jobd.cli.base.output import because, note
 from jobd.cli.base.shown import draw, one_line
 from jobd.client.endpoints import Ops
@@ -105,14 +106,15 @@ def telling_why(client: Client, job_id: str) -> Iterator[StatusLine]:
 
 def why_lines(why: dict[str, Any]) -> list[str]:
     """Return how a job stands, what it waits for until when, and what each node lacks for it."""
-    cause = why["detail"] or why["reason"]
-    verb = "has" if why["state"] in ("succeeded", "failed", "expired") else "is"
+    first = sentence(why)
+    subject = ", ".join(filter(None, (why.get("display_name"), f"job/{why['job']}")))
     return [
-        f"job/{why['job']} {verb} {why['state']}" + (f": {cause}" if cause else ""),
-        *(f"  {because(reason)}" for reason in why["reasons"]),
+        f"{first} ({subject})",
+        *(f"  {line}" for line in map(because, why["reasons"]) if line != first),
         *(
             f"  node {node['name']}: {because(reason)}"
             for node in why.get("nodes", ())
+            if not node.get("irrelevant")
             for reason in node["reasons"]
         ),
     ]
@@ -130,12 +132,13 @@ def pull_of(client: Client, job: dict[str, Any]) -> str:
         return ""
     notes = client.call(Ops.read_logs(job["id"], **{"from": -1}, stream="jobd"))["items"]
     text = notes[-1]["text"].removeprefix("[jobd] ").strip() if notes else ""
-    return f"job {job['name']} is {text}" if text.startswith("pulling ") else ""
+    return f"job {display_name(job)} is {text}" if text.startswith("pulling ") else ""
 
 
 def _standing(job: dict[str, Any], why: dict[str, Any]) -> str:
-    text = f"job {job['name']} is {job['state']}"
+    subject, text = f"job {display_name(job)} is", sentence(job)
     if job["task_states"]:
         counts = ", ".join(f"{count} {state}" for state, count in job["task_states"].items())
-        return f"{text}: {counts} of {job['tasks']} tasks"
-    return f"{text}: {why['reasons'][0]['message']}" if why["reasons"] else text
+        return f"{subject} {job['state']}: {counts} of {job['tasks']} tasks"
+    reason = why["reasons"][0]["message"] if why["reasons"] else text
+    return f"{subject} {reason}" if reason.startswith(text) else f"{subject} {text}: {reason}"

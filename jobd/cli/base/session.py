@@ -19,6 +19,7 @@ from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, is_short_id
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
+from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.namesakes import missing_job_remedy, other_kind_remedy, peek
 from jobd.cli.base.output import age, items_of, note
 from jobd.client.endpoints import Ops, endpoint_named
@@ -165,7 +166,10 @@ class Session:
             return self._remember(found[0]) if found else None
         for item in found:
             since = age(item.get("submitted_at") or item["created_at"])
-            note(f"{noun}/{item['id']}  {item['state']}  {since}")
+            how = (
+                f"{display_name(item)}  {short_sentence(item)}" if noun == "job" else item["state"]
+            )
+            note(f"{noun}/{item['id']}  {how}  {since}")
         count = f"{_LISTED} or more" if len(found) >= _LISTED else len(found)
         which = {None: "", False: " that have not finished", True: " that have finished"}[ended]
         raise Failure(

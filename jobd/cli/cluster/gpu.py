@@ -9,6 +9,7 @@ import click
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.gpu_text import GPU_COLUMNS, gib, use_lines
+from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import (
     Column,
     because,
@@ -233,4 +234,4 @@ def _others(item: dict[str, Any]) -> list[dict[str, Any]]:
 
 def _used(user: dict[str, Any]) -> str:
     size = user["memory_bytes"]
-    return f"{user['name']} {gib(size)}" if size else str(user["name"])
+    return f"{display_name(user)} {gib(size)}" if size else display_name(user)

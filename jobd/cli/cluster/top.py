@@ -20,6 +20,7 @@ import click
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.gpu_text import GPU_COLUMNS, use_lines
+from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.output import age, heard, table_lines
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.shown import one_line
@@ -195,17 +196,16 @@ def _running(jobs: list[dict[str, Any]]) -> Table:
         over = sum(count for state, count in states.items() if state not in ("running", *_QUEUED))
         tasks = f"{over} of {job['tasks']}" if job["tasks"] > 1 else ""
         attempt = str(job["attempt"] or "")  # a fan-out's tasks have each their own
-        name, since = one_line(job["name"]), age(job["started_at"])
+        name, since = one_line(display_name(job)), age(job["started_at"])
         table.add_row(name, since, attempt, tasks, job["id"], style="cyan")
     return table
 
 
 def _failed(jobs: list[dict[str, Any]]) -> Table:
-    table = _table("FAILED", "AGO", "REASON", "EXIT", "ID")
+    table = _table("FAILED", "AGO", "ID", "STATUS")
     for job in jobs:
-        code = "" if job["exit_code"] is None else str(job["exit_code"])
-        name, since = one_line(job["name"]), age(job["finished_at"])
-        table.add_row(name, since, job["reason"], code, job["id"], style="red")
+        name, since = one_line(display_name(job)), age(job["finished_at"])
+        table.add_row(name, since, job["id"], one_line(short_sentence(job)), style="red")
     return table
 
 

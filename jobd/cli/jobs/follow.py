@@ -18,6 +18,7 @@ from actors.limits import LOG_TAIL_LINES
 from jobd.cli.base import failure
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import Failure
+from jobd.cli.base.job_text import sentence
 from jobd.cli.base.output import note
 from jobd.cli.base.progress import telling_why
 from jobd.cli.base.stdio import output_is_lost
@@ -201,8 +202,7 @@ def exit_as(*ended: dict[str, Any], was_followed: bool = False) -> None:
             note(f"jobctl: job {job['id']} {job['detail']}; use --no-cache to run it")
         exited = job.get("reason") in (None, "exit")
         if code and not (exited and was_followed):
-            why = job.get("detail") or (f"exit code {code}" if exited else job["reason"])
-            note(f"jobctl: job {job['id']} {job['state']}: {why}")
+            note(f"jobctl: job {job['id']} {sentence(job)}")
             if exited and len(ended) == 1:
                 note(f"  `jobctl job logs {job['id']}` shows its log.")
     raise SystemExit(next(filter(None, codes), 0))

@@ -12,6 +12,7 @@ import click
 
 from jobd.cli.base.complete import JOB, RUN
 from jobd.cli.base.gpu_text import use_text
+from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.namesakes import mention_starter
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
@@ -51,7 +52,7 @@ from jobd.cli.jobs.job_forward import forward
 from jobd.cli.jobs.job_metrics import last_values, metrics, progress_text
 from jobd.cli.jobs.job_retry import retry
 from jobd.cli.jobs.left_files import note_left_files
-from jobd.cli.jobs.queue import hold, next_, reason_of, release, update
+from jobd.cli.jobs.queue import hold, next_, release, update
 from jobd.cli.specs.job_spec import TYPES
 from jobd.client.endpoints import Ops
 
@@ -60,13 +61,13 @@ STATES: Final = click.Choice(
 )
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("ID", lambda job: job["id"]),
-    ("NAME", lambda job: job["name"]),
+    ("NAME", display_name),
     ("TYPE", lambda job: job["type"]),
     ("STATE", state),
-    ("REASON", reason_of),
     ("AGE", lambda job: age(job["submitted_at"])),
 )
 _WIDE: Final[tuple[Column, ...]] = (
+    ("REASON", lambda job: job["reason"]),
     ("ATTEMPT", lambda job: str(job["attempt"])),
     ("EXIT", lambda job: "" if job["exit_code"] is None else str(job["exit_code"])),
     ("PRIORITY", lambda job: str(job["priority"])),
@@ -75,14 +76,13 @@ _WIDE: Final[tuple[Column, ...]] = (
 )
 
 
-def _swept(job: dict[str, Any]) -> str:
-    labels = (f"{name}={value}" for name, value in job["labels"].items())
-    return " ".join(each.removeprefix("sweep.") for each in labels if each.startswith("sweep."))
+def _status(job: dict[str, Any]) -> str:
+    return "" if (text := short_sentence(job)) == job["state"] else text
 
 
 def _optional(page: dict[str, Any]) -> list[Column]:
     """Return the columns that appear only if a job on the page has a value for them."""
-    columns: list[Column] = [("SWEEP", _swept), ("PROGRESS", progress_text)]
+    columns: list[Column] = [("PROGRESS", progress_text), ("STATUS", _status)]
     return [(title, cell) for title, cell in columns if any(map(cell, page["items"]))]
 
 
@@ -105,6 +105,8 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     if kept := job.get("checkpoints"):
         names["checkpoints"] = "on " + ", ".join(session.node_name(each["node"]) for each in kept)
     names |= {"progress": progress_text(job), "metrics": last_values(job)}
+    if display_name(job) == job["name"]:
+        names["display_name"] = ""
     if "gpu" in job.get("spec", ()) and job["node"]:
         uses = session.client.call(Ops.get_usage(job["id"])).get("gpus", ())
         names["gpu"] = "; ".join(map(use_text, uses))

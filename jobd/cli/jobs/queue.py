@@ -7,28 +7,24 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import JOB
+from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.options import limit_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 
 
-def reason_of(job: dict[str, Any]) -> str:
-    """Return the reason for a job's state, as lists show it."""
-    if job.get("held"):
-        return "on hold"
-    if job["reason"] == "exit" and job["exit_code"] is not None:
-        return f"exit {job['exit_code']}"
-    return "waiting in its pool" if job.get("pool_wait") else str(job["reason"])
+def _status(job: dict[str, Any]) -> str:
+    return "; ".join(filter(None, (short_sentence(job), job.get("obstacle"))))
 
 
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("PLACE", lambda job: str(job["position"] or job["standing"])),
     ("ID", lambda job: job["id"]),
-    ("NAME", lambda job: job["name"]),
+    ("NAME", display_name),
     ("PRIORITY", lambda job: str(job["priority"])),
-    ("REASON", reason_of),
     ("AGE", lambda job: age(job["submitted_at"])),
+    ("STATUS", _status),
 )
 _jobs_argument: Final = click.argument(
     "references", metavar="JOB…", type=JOB, nargs=-1, required=True
@@ -43,7 +39,8 @@ def queue(session: Session, limit: int, form: str) -> None:
     """List running and waiting jobs in starting order.
 
     A job can start before its turn if the jobs ahead of it don't fit the free capacity. Jobs that
-    are held, or wait for something other than capacity, come last.
+    are held, or wait for something other than capacity, come last. Jobs that wait for the same
+    concurrency key are listed in their order too.
     """
     body = session.client.call(Ops.get_queue(limit=limit))
     node: Column = ("NODE", lambda job: session.node_name(job["node"]))

@@ -27,7 +27,10 @@ _Number = Annotated[int, Meta(ge=0)]
 _ROWS: Final = 20
 _WAIT_S: Final = 25  # leaves time within MCP_CALL_S to fetch the output
 _RETRY_S: Final = 3  # for a cluster that is busy or restarting
-_JOB_ROW: Final = ("id", "name", "state", "reason", "exit_code", "submitted_at", "run", "step")
+_JOB_ROW: Final = (
+    *("id", "name", "display_name", "state", "sentence"),
+    *("reason", "exit_code", "submitted_at", "run", "step"),
+)
 _NODE_ROW: Final = ("id", "name", "state", "executors", "slots_free", "cordoned", "conditions")
 _SCHEDULE_ROW: Final = ("name", "state", "next_at", "last")
 

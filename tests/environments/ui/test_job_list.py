@@ -144,7 +144,7 @@ def test_a_step_whose_job_has_not_started_does_not_look_as_if_it_ran(memory_tab)
     assert step["state"] == "running"
     tab.log_in(f"/run?id={run}")
     box = tab.main.get_by_label("Graph").locator(".step")
-    expect(box).to_contain_text("○ pending")
+    expect(box).to_contain_text("○ queued")
     served.do(served.node.start, step["job"])
     expect(box).to_contain_text("● running")
 

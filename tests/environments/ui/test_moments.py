@@ -89,7 +89,7 @@ def test_a_job_says_why_it_does_not_start(tab: Tab) -> None:
     holder = node.submit(shell="sleep 600", concurrency=key)
     node.call("GET", f"/jobs/{holder}?wait=60s&until=running")
     tab.page.goto(f"/job?id={node.submit(shell='echo my turn', concurrency=key)}")
-    tab.sees("queued behind database")
+    tab.sees("queued behind the key database")
     expect(why.get_by_role("link")).to_have_attribute("href", f"/job?id={holder}")
     node.call("POST", f"/jobs/{holder}/cancel")
     expect(tab.main.get_by_role("log")).to_contain_text("my turn")

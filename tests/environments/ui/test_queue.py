@@ -41,7 +41,7 @@ def test_a_phone_changes_the_starting_order(memory_tab):
         submit(served, name, priority=priority)
     tab.log_in("/queue")
     sees_order(tab, "busy", "urgent", "middle", "low")
-    expect(entry(tab, "middle")).to_contain_text("queued #2 · priority 50")
+    expect(entry(tab, "middle")).to_contain_text("queued · #2 · priority 50")
     expect(entry(tab, "busy").get_by_role("button")).to_have_text(["Hold", "Update"])
     assert tab.page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
@@ -49,7 +49,7 @@ def test_a_phone_changes_the_starting_order(memory_tab):
     sees_order(tab, "busy", "low", "urgent", "middle")
     # A new timeout must not undo the move.
     steer(tab, "low", "Update", Timeout="20h")
-    expect(entry(tab, "low")).to_contain_text("queued #1 · priority 0 · timeout 20h")
+    expect(entry(tab, "low")).to_contain_text("queued · #1 · priority 0 · timeout 20h")
     steer(tab, "low", "Update", Priority="0")
     sees_order(tab, "busy", "urgent", "middle", "low")
 
@@ -83,6 +83,21 @@ def test_the_gpus_page_and_the_page_of_a_job_steer_too(memory_tab):
     tab.act("Hold")
     expect(tab.main.locator("header")).to_contain_text("on hold")
     expect(tab.button("Run next")).to_have_count(0)
+
+
+def test_every_list_tells_the_jobs_of_a_sweep_apart(memory_tab):
+    tab, served = memory_tab, memory_tab.node
+    key = {"concurrency": {"key": "card", "max": 1}}
+    first, _ = (submit(served, "train", labels={"sweep.lr": lr}, **key) for lr in ("1e-5", "2e-5"))
+    served.do(served.node.start, first)
+    tab.page.set_viewport_size(PHONE["viewport"])
+    tab.log_in("/queue")
+    sees_order(tab, "train lr=1e-5", "train lr=2e-5")
+    expect(entry(tab, "train lr=2e-5")).to_contain_text("queued behind the key card")
+    tab.link("train lr=2e-5").click()
+    expect(tab.main.locator("header").get_by_text("queued behind the key card")).to_be_in_viewport()
+    tab.page.goto("/")
+    expect(tab.main.locator(".now")).to_contain_text("train lr=2e-5○ queued behind the key card")
 
 
 def test_a_long_queue_counts_the_jobs_that_it_leaves_out(memory_tab):

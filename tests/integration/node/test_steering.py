@@ -23,14 +23,25 @@ def client(node, monkeypatch):
 
 
 def test_a_held_job_saves_and_continues_after_its_release(node, client):
-    job_id = node.submit(shell=TRAINING, checkpoint={})
-    until(lambda: node.logs(job_id))
+    job_id = node.submit(
+        shell=f"echo ' 20%|##  | 2/10 [00:02<00:08, 1.00it/s]'; {TRAINING}", checkpoint={}
+    )
+    until(lambda: any("up" in line["text"] for line in node.logs(job_id)))
     assert client.hold(job_id).held
     until(lambda: (job_id, "held") in [(job.id, job.standing) for job in client.queue().items])
+    assert node.job(job_id)["sentence"] == "on hold at 20%"
     client.release(job_id)
     ended = node.ended(job_id)
     assert (ended["state"], ended["attempt"]) == ("succeeded", 2)
     until(lambda: node.call("GET", "/audit?operation=hold_job")["items"])
+
+
+@pytest.mark.slow
+def test_leftover_processes_do_not_hide_the_exit_code(client):
+    command = [sys.executable, "-m", "jobd.cli", "run", "--wait", "--", "sh", "-c"]
+    ran = subprocess.run([*command, "sleep 99 & exit 3"], capture_output=True, check=False)
+    assert ran.returncode == 3
+    assert b"failed: exit code 3; the job left processes running" in ran.stderr
 
 
 @pytest.mark.slow

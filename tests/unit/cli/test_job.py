@@ -323,14 +323,14 @@ def test_why_says_what_it_waits_for(served: Facade, jobctl: Jobctl) -> None:
     assert "2031-02-0" in jobctl("job", "why", "later").out.decode()
     jobctl("job", "create", "ended", "--", "true")
     jobctl("job", "cancel", "ended", "--reason", "no need")
-    assert b"is cancelled: no need\n" in jobctl("job", "why", "ended").out
+    assert b"cancelled: no need (ended, " in jobctl("job", "why", "ended").out
 
 
 def test_cancel_retry_why_delete(served: Facade, jobctl: Jobctl) -> None:
     job_id = jobctl("job", "create", "j", "--", "true").out.decode().strip()
     assert jobctl("job", "retry", job_id).code == 76
     assert jobctl("job", "delete", job_id).code == 76
-    assert "pending" in jobctl("job", "why", job_id).out.decode()
+    assert "queued" in jobctl("job", "why", job_id).out.decode()
     ran = jobctl("job", "cancel", job_id, "--reason", "no need")
     assert (ran.code, ran.out, "cancelled" in ran.err) == (0, b"", True)
     again = jobctl("job", "retry", job_id).out.decode().strip()

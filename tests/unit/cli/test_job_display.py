@@ -96,8 +96,7 @@ def test_servers_have_a_list(served, jobctl, tmp_path):
 def test_ps_shows_the_exit_code_node_and_duration(served, jobctl):
     job_id = jobctl("run", "-d", "train", "--lr", "1").out.decode().strip()
     served.do(lambda: served.node.run(job_id, code=3))
-    reason, code, _, node, duration = jobctl("ps").out.decode().split()[-5:]
-    assert (reason, code, node, duration) == ("exit", "3", "n1", "0:00:00")
+    assert b" ".join(jobctl("ps").out.split()).endswith(b"n1 0:00:00 failed: exit code 3")
     assert jobctl("ps", "-o", "wide").out.endswith(b"train --lr 1\n")
 
 

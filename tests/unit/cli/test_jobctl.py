@@ -365,7 +365,7 @@ def test_that_no_node_can_run_a_job_is_said_without_a_terminal(
     said = [ctl.stderr.readline().decode() for _ in range(3)]
     job_id = served.api("GET", "/jobs").json["items"][0]["id"]
     assert said[:2] == [
-        f"jobctl: job/{job_id} is pending\n",
+        f"jobctl: queued ({'j' if 'j' in command else 'true'}, job/{job_id})\n",
         "  no node meets the job's requirements\n",
     ]
     assert "needs 1000 cpu" in said[2]

@@ -71,7 +71,7 @@ def test_a_job_that_waits_in_its_pool_says_why_until_it_starts(served, jobctl):
     job_id = jobctl("job", "create", "j", "--pool", "big", "--", "true").out.decode().strip()
     served.node.pool_waits[served.do(served.node.start, job_id)] = "no machine has a GPU"
     assert b"waiting in pool big: no machine has a GPU" in jobctl("job", "why", "j").out
-    assert b"waiting in its pool" in jobctl("job", "list").out
+    assert b"waiting in pool big" in jobctl("job", "list").out
     assert b"no machine has a GPU" in jobctl("pool", "get", "big").out
     shown = served.ask("GET", f"/api/v1/jobs/{job_id}").json
     assert (shown["pool"], shown["pool_wait"]) == ("big", "no machine has a GPU")

@@ -1,6 +1,13 @@
 """`jobctl queue` and the commands that steer jobs."""
 
+import re
+from pathlib import Path
+
 import pytest
+
+from jobd.api.jobs.job_details import _mark_irrelevant
+from jobd.cli.base.job_text import display_name, sentence
+from jobd.cli.base.progress import why_lines
 
 
 def _rows(jobctl):
@@ -31,3 +38,43 @@ def test_a_bad_timeout_changes_nothing(served, jobctl, timeout):
     ran = jobctl("job", "update", "train", "--priority=1", f"--timeout={timeout}")
     assert "not a valid timeout" in ran.err
     assert _rows(jobctl) == [("1", "train", "50")]
+
+
+def test_lists_tell_a_sweep_apart_and_say_why_it_waits(served, jobctl):
+    jobctl("job", "create", "train", "--sweep", "lr=1,2", "--node", "pc", "--", "./train", "{lr}")
+    ambiguous = jobctl("job", "next", "train").err
+    for text in (jobctl("queue").out.decode(), jobctl("ps").out.decode(), ambiguous):
+        (row,) = [line for line in text.splitlines() if "train lr=2" in line]
+        assert "queued for node pc" in row
+    assert b"; no node meets the job's requirements" in jobctl("queue").out
+    assert jobctl("job", "why", "train").out.startswith(b"queued for node pc (train lr=2, job/")
+
+
+def test_the_guides_filter_finds_the_jobs_behind_a_key(served, jobctl):
+    create = "job", "create", "train", "--concurrency", "card=1", "--", "true"
+    served.do(served.node.start, jobctl(*create).out.decode().strip())
+    waiting = jobctl(*create).out
+    guide = (Path(__file__).parents[3] / "docs/guides/jobs.md").read_text()
+    (listing,) = re.findall(r"jobctl (.*) \| xargs -r jobctl job cancel", guide)
+    assert jobctl(*listing.split()).out == b"job/" + waiting
+
+
+def test_a_job_from_an_older_node_has_a_name_and_a_sentence():
+    job = {"name": "j", "state": "failed", "reason": "exit", "exit_code": 3, "detail": "a note"}
+    assert (display_name(job), sentence(job)) == ("j", "failed: exit code 3; a note")
+    why = {"job": "01", "state": "pending", "reason": "", "detail": "", "reasons": []}
+    assert why_lines(why) == ["pending (job/01)"]
+
+
+def test_why_leaves_out_a_node_that_could_never_run_the_job():
+    small, busy, cordoned = (
+        {"name": code, "reasons": [{"code": code, "message": "no", "permanent": code != "slots"}]}
+        for code in ("gpu", "slots", "cordoned")
+    )
+
+    def shown(*nodes):
+        _mark_irrelevant(list(nodes))
+        return why_lines({"job": "1", "sentence": "queued", "reasons": [], "nodes": nodes})[1:]
+
+    assert shown(small) == ["  node gpu: no"]
+    assert shown(small, busy, cordoned) == ["  node slots: no", "  node cordoned: no"]

@@ -39,7 +39,7 @@ def test_each_combination_is_one_job_even_if_the_command_is_repeated(served, swe
 def test_the_job_list_tells_the_runs_apart(jobctl, sweep):
     sweep("--sweep lr=1e-5,2e-5 -- train {lr}")
     rows = jobctl("ps").out.decode().splitlines()
-    assert sorted(row.split()[-1] for row in rows) == ["SWEEP", "lr=1e-5", "lr=2e-5"]
+    assert sorted(row.split()[2] for row in rows[1:]) == ["lr=1e-5", "lr=2e-5"]
 
 
 def test_other_braces_and_quoted_commas_are_kept(sweep):

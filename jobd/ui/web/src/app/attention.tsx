@@ -10,7 +10,7 @@ import { failsItsRun, Results, RunState, State } from "@/components/state";
 import { prose, Time } from "@/components/text";
 import { pageOf } from "@/lib/address";
 import { hasRecovered, SINCE, type Attention, type Breakage } from "@/lib/attention";
-import { count, ending, shortId } from "@/lib/format";
+import { count, displayName, ending, shortId } from "@/lib/format";
 import { linesOf, type Line } from "@/lib/log";
 import { useApi } from "@/lib/queries";
 import type { JobView, RunView } from "@/lib/schema";
@@ -118,7 +118,9 @@ function Broken(breakage: Breakage) {
         };
   return (
     <li aria-label={name}>
-      <Link href={pageOf(kind, failed.id)}>{name}</Link>
+      <Link href={pageOf(kind, failed.id)}>
+        {"pipeline" in failed ? name : displayName(failed)}
+      </Link>
       <span>
         <State state={failed.state} /> <Time at={failed.finished_at} />
         {how && `, ${how}`}

@@ -5,15 +5,20 @@ import { Ansi } from "@/components/job/ansi";
 import { StateWithProgress } from "@/components/job/progress";
 import { Link } from "@/components/link";
 import { Section } from "@/components/page";
-import { State } from "@/components/state";
 import { pageOf } from "@/lib/address";
-import { count } from "@/lib/format";
+import { count, displayName } from "@/lib/format";
 import { linesOf } from "@/lib/log";
 import { useApi, useRead } from "@/lib/queries";
+import type { QueuedJob } from "@/lib/schema";
 import { AGEING, readQueue } from "@/lib/waiting";
 
 const RUNNING = 5;
 const WAITING = 3;
+
+/** Whether a job waits for capacity or for a concurrency key. */
+const isInLine = ({ standing, state, reason }: QueuedJob) =>
+  standing === "queued" ||
+  (standing === "waiting" && state !== "scheduled" && reason !== "suspended");
 
 function LastLine({ id }: { id: string }) {
   const { data } = useApi("/jobs/{id}/logs", { id, tail: 1 }, { live: false, everyMs: 5000 });
@@ -33,7 +38,7 @@ export function Now() {
   const paused = new Map(gpus.filter((gpu) => gpu.paused).map((gpu) => [gpu.node, gpu]));
   const shown = [
     ...jobs.filter(({ standing }) => standing === "running").slice(0, RUNNING),
-    ...jobs.filter(({ position }) => position).slice(0, WAITING),
+    ...jobs.filter(isInLine).slice(0, WAITING),
     ...jobs.filter(({ standing }) => standing === "held").slice(0, WAITING),
   ];
   if (!shown.length && !paused.size) return null;
@@ -54,13 +59,10 @@ export function Now() {
         ))}
         {shown.map((job) => (
           <div key={job.id}>
-            <Link href={pageOf("job", job.id)}>{job.name}</Link>
+            <Link href={pageOf("job", job.id)}>{displayName(job)}</Link>
             <div>
-              {job.position ? (
-                <State state="pending">queued #{job.position}</State>
-              ) : (
-                <StateWithProgress job={job} />
-              )}
+              <StateWithProgress job={job} />
+              {job.position && <span className="mute"> · #{job.position}</span>}
             </div>
             {job.standing === "running" && job.tasks === 1 && <LastLine id={job.id} />}
           </div>

@@ -5,7 +5,6 @@ import { pageOf } from "@/lib/address";
 import { json, jsonText, url } from "@/lib/api";
 import { conditional, submitJob } from "@/lib/command";
 import { useDraft } from "@/lib/draft";
-import { ending } from "@/lib/format";
 import { withTypedField } from "@/lib/json";
 import { useApi } from "@/lib/queries";
 import type { Accepted, ModuleCode } from "@/lib/schema";
@@ -30,8 +29,7 @@ function Result({ id }: { id: string }) {
       {(job) => (
         <>
           <p>
-            <Subject of={`job/${id}`} /> <JobState job={job} />{" "}
-            {job.state === "failed" && ending(job)}
+            <Subject of={`job/${id}`} /> <JobState job={job} />
           </p>
           {output !== undefined && <Json value={output} />}
           <Log job={job} />

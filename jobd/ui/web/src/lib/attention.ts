@@ -6,7 +6,6 @@ import { get } from "./api";
 import { mapOf } from "./maps";
 import { cache, useRead, type Source } from "./queries";
 import type { CauseView, JobGroup, JobView, RunView } from "./schema";
-import { sweptValues } from "./sweep";
 import { readWarnings, type Warning } from "./warnings";
 
 export const SINCE = "24h";
@@ -43,7 +42,7 @@ function isAutomatic(execution: Execution, others: Execution[]): boolean {
 /** Jobs with the same name do different work if their commands or their swept values differ. */
 function workOf(execution: Execution) {
   if ("pipeline" in execution) return execution.pipeline;
-  return JSON.stringify([execution.command, sweptValues(execution)]);
+  return JSON.stringify([execution.command, execution.display_name]);
 }
 
 /** Return the newest failure that is the last result of its work. */

@@ -110,6 +110,10 @@ export const pairs = (values: Record<string, unknown>) =>
     .map(([name, value]) => `${name}=${typeof value === "string" ? value : JSON.stringify(value)}`)
     .join(" ");
 
+/** Return the name under which the node shows a job, such as `train lr=1e-5`. */
+export const displayName = (job: { name: string; display_name?: string }) =>
+  job.display_name || job.name;
+
 /** Return how a job or an attempt ended, if its state doesn't say it all. */
 export function ending({
   exit_code,

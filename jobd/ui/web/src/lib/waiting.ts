@@ -23,7 +23,8 @@ export type Reason = {
   code?: string;
   message: string;
   due_ms?: number;
-  key?: string;
+  job?: string;
+  holders?: string[];
   tasks?: Record<string, number>;
 };
 

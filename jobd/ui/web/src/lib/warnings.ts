@@ -4,7 +4,7 @@
 import { pageOf } from "./address";
 import { get } from "./api";
 import { openDeadLetters } from "./dead-letters";
-import { count, sentence } from "./format";
+import { count, displayName, sentence } from "./format";
 import { latestMaps, stateOfMap } from "./maps";
 import { troubleOf } from "./pools";
 import { cache, readAll } from "./queries";
@@ -143,7 +143,7 @@ async function misses(sinceMs: number): Promise<Warning[]> {
 
 async function queue(): Promise<Warning[]> {
   return (await unplaceableJobs()).map(({ job, reason }) => ({
-    name: job.name,
+    name: displayName(job),
     href: pageOf("job", job.id),
     state: "degraded",
     text: "cannot start",
@@ -153,10 +153,10 @@ async function queue(): Promise<Warning[]> {
 
 async function interruptions(): Promise<Warning[]> {
   const { jobs } = await readQueue();
-  return jobs.flatMap(({ id, name, warning }) =>
+  return jobs.flatMap(({ id, warning, ...job }) =>
     warning
       ? {
-          name,
+          name: displayName(job),
           href: pageOf("job", id),
           state: "degraded",
           text: "keeps losing its progress",

@@ -17,7 +17,7 @@ import { pageOf } from "@/lib/address";
 import { send, yaml } from "@/lib/api";
 import { option } from "@/lib/command";
 import { useDebounced } from "@/lib/debounce";
-import { bytes, celsius, count, gib, percent, sentence, UNKNOWN } from "@/lib/format";
+import { bytes, celsius, count, displayName, gib, percent, sentence, UNKNOWN } from "@/lib/format";
 import { useApi, useRead } from "@/lib/queries";
 import type { GpuView, Plan } from "@/lib/schema";
 import { AGEING, readGpuQueue } from "@/lib/waiting";
@@ -77,11 +77,11 @@ function WouldItFit() {
 
 function Holders({ jobs, foreign }: GpuView) {
   const rows = [
-    ...jobs.map(({ job, task, name, exclusive, memory_bytes, use }) => ({
+    ...jobs.map(({ job, task, exclusive, memory_bytes, use, ...names }) => ({
       key: `${job}/${task}`,
       who: (
         <Link href={pageOf("job", job)}>
-          <Cut text={name} />
+          <Cut text={displayName(names)} />
         </Link>
       ),
       how: exclusive ? "exclusive" : "shared",

@@ -17,7 +17,7 @@ import { RecordsLink } from "@/components/topic/consumer";
 import { Trend } from "@/components/trend";
 import { pageOf, pageOfComparison, pageOfGroup, useParams } from "@/lib/address";
 import { verb } from "@/lib/command";
-import { bytes, duration, ending, pairs, tally } from "@/lib/format";
+import { bytes, displayName, duration, pairs, tally } from "@/lib/format";
 import { mapOf } from "@/lib/maps";
 import { useApi } from "@/lib/queries";
 import type { JobDetail } from "@/lib/schema";
@@ -138,24 +138,24 @@ export default function Job() {
     <ObjectPage noun="Job" source={source}>
       {(job) => (
         <Page
-          title={job.name}
+          title={displayName(job)}
           description={job.spec.description}
           actions={<Actions job={job} />}
           summary={
             <>
-              <JobState job={job} />{" "}
+              <JobState job={job} />
               {job.finished_at && (
                 <>
-                  <Time at={job.finished_at} />
-                  {ending(job) && `, ${ending(job)}`}
+                  {" "}
+                  · <Time at={job.finished_at} />
                 </>
               )}
             </>
           }
         >
+          {!job.finished_at && <WhyItWaits job={job} />}
           <Training job={job} />
           <JobFacts job={job} />
-          {!job.finished_at && <WhyItWaits job={job} />}
           <LeftFiles job={job} />
           <Tabs
             tabs={{

@@ -14,7 +14,7 @@ import { pageOf, pageOfComparison, useParams } from "@/lib/address";
 import type { Params } from "@/lib/api";
 import { remove, verb } from "@/lib/command";
 import { useFeed } from "@/lib/feed";
-import { count, shortId } from "@/lib/format";
+import { count, displayName, shortId } from "@/lib/format";
 import { IDLE_MS, mapOf, mapsWithFailures } from "@/lib/maps";
 import { useApi, useRead } from "@/lib/queries";
 import type { JobView, MapView } from "@/lib/schema";
@@ -144,7 +144,7 @@ export default function Jobs() {
       !foldedMap(job) && (
         <input
           type="checkbox"
-          aria-label={`Select ${job.name}`}
+          aria-label={`Select ${displayName(job)}`}
           checked={ids.has(job.id)}
           onChange={() => toggle(job.id)}
         />

@@ -10,7 +10,7 @@ import { Cut, prose } from "@/components/text";
 import { pageOf } from "@/lib/address";
 import { json } from "@/lib/api";
 import { verb } from "@/lib/command";
-import { bytes, count, gib, sentence, shortId, UNKNOWN } from "@/lib/format";
+import { bytes, count, displayName, gib, sentence, shortId, UNKNOWN } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { DiskItemView, DiskReport } from "@/lib/schema";
 import { useMissingScope } from "@/lib/session";
@@ -23,7 +23,7 @@ function useItemName({ kind, name }: DiskItemView) {
   const enabled = NAMED_AFTER_JOBS.includes(kind);
   const found = useApi("/jobs", { id_prefix: name, limit: 1 }, { enabled, live: false });
   const job = found.data?.items[0];
-  return { job, text: job ? `${job.name} ${shortId(job.id)}` : name };
+  return { job, text: job ? `${displayName(job)} ${shortId(job.id)}` : name };
 }
 
 function ItemName({ item }: { item: DiskItemView }) {

@@ -7,7 +7,7 @@ import { Facts, Page, Section } from "@/components/page";
 import { State } from "@/components/state";
 import { Id, prose } from "@/components/text";
 import { pageOf } from "@/lib/address";
-import { count, gib, number } from "@/lib/format";
+import { count, displayName, gib, number } from "@/lib/format";
 import { kindOf, troubleOf } from "@/lib/pools";
 import { POLLED, useApi } from "@/lib/queries";
 import type { PoolLargest, PoolView, PoolWait } from "@/lib/schema";
@@ -28,7 +28,7 @@ function Wait({ job: id, task, message }: PoolWait) {
   return (
     <li aria-label={job?.name}>
       <Link href={pageOf("job", id)}>
-        {job?.name ?? "job"}
+        {job ? displayName(job) : "job"}
         {job && job.tasks > 1 && `, task ${task}`}
       </Link>
       <span>{prose(message)}</span>

@@ -4,7 +4,7 @@ import { useState, type KeyboardEvent, type ReactNode } from "react";
 import { hasPage, pageOf } from "@/lib/address";
 import { get, url } from "@/lib/api";
 import { useDebounced } from "@/lib/debounce";
-import { shortId } from "@/lib/format";
+import { displayName, shortId } from "@/lib/format";
 import { useApi, useRead, useWholeList } from "@/lib/queries";
 import { useMissingScope } from "@/lib/session";
 import { Dialog } from "../dialog";
@@ -112,7 +112,7 @@ function useMatches(text: string): { label: string; href: string; hint: ReactNod
   return [
     ...closest(named, text).slice(0, SHOWN - Math.min(jobs.length, SHOWN / 2)),
     ...(q === text ? jobs : []).map((job) => ({
-      label: job.name,
+      label: displayName(job),
       href: pageOf("job", job.id),
       hint: (
         <>

@@ -1,9 +1,8 @@
 import type { ReactNode } from "react";
 import { pageOf } from "@/lib/address";
-import { UNKNOWN } from "@/lib/format";
+import { displayName, UNKNOWN } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { JobView } from "@/lib/schema";
-import { sweptValues } from "@/lib/sweep";
 import { Empty } from "../feedback";
 import { Link } from "../link";
 import { jobCount, MapDuration, MapState, OfMap } from "./map";
@@ -53,11 +52,7 @@ export function useJobColumns(mapOf?: MapOf): Column<JobView>[] {
   const nodeName = useNodeName();
   const columns: Column<JobView>[] = [
     {
-      ...linkColumn<JobView>(
-        "Name",
-        (job) => [job.name, ...sweptValues(job)].join(" "),
-        (job) => pageOf("job", job.id),
-      ),
+      ...linkColumn<JobView>("Name", displayName, (job) => pageOf("job", job.id)),
       apiSort: "name",
     },
     { title: "State", cell: (job) => <StateWithProgress job={job} /> },

@@ -3,7 +3,7 @@
 import { useEffect } from "react";
 import { pageOf } from "@/lib/address";
 import { isNotFound } from "@/lib/api";
-import { ending } from "@/lib/format";
+import { displayName, ending } from "@/lib/format";
 import { parseJson } from "@/lib/json";
 import { useApi } from "@/lib/queries";
 import { store, stored, useStored } from "@/lib/storage";
@@ -50,10 +50,11 @@ function Announcement({ id, stage }: { id: string; stage: Stage }) {
     if (!job?.finished_at || !following) return;
     setStage(id, "announced");
     try {
-      new Notification(`${job.name} ${job.state}`, { body: ending(job), tag: id }).onclick = () => {
-        focus();
-        go(pageOf("job", id));
-      };
+      new Notification(`${displayName(job)} ${job.state}`, { body: ending(job), tag: id }).onclick =
+        () => {
+          focus();
+          go(pageOf("job", id));
+        };
     } catch {
       // Phones don't let a page notify. The line below says the same.
     }
@@ -63,7 +64,7 @@ function Announcement({ id, stage }: { id: string; stage: Stage }) {
   return (
     <div className={`notice row spread ${lookOf(job.state).tone}`} role="status">
       <p>
-        <Link href={pageOf("job", id)}>{job.name}</Link> <JobState job={job} />{" "}
+        <Link href={pageOf("job", id)}>{displayName(job)}</Link> <JobState job={job} />{" "}
         <Time at={job.finished_at} />
       </p>
       <button onClick={() => setStage(id)}>Dismiss</button>

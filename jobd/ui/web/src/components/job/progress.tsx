@@ -3,7 +3,7 @@ import { METRICS_MS, progressText } from "@/lib/metrics";
 import { useApi } from "@/lib/queries";
 import type { JobProgress, JobView } from "@/lib/schema";
 import { State } from "../state";
-import { JobState } from "./state";
+import { JobState, runsUndisturbed } from "./state";
 
 export const ProgressBar = ({ done, total }: JobProgress) =>
   total ? <progress aria-label="Progress" value={done} max={total} /> : null;
@@ -26,8 +26,10 @@ function RunningState({ job }: { job: JobView }) {
             {number(progress.done)} of {number(job.tasks)} finished
           </span>
         </>
-      ) : (
+      ) : job.pool || runsUndisturbed(job) ? (
         <State state="running">{progressText(progress)}</State>
+      ) : (
+        <JobState job={job} />
       )}
       <ProgressBar {...progress} />
     </>

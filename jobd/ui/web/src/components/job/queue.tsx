@@ -1,12 +1,11 @@
 import type { ReactNode } from "react";
 import { pageOf } from "@/lib/address";
-import { count, sentence } from "@/lib/format";
+import { count, displayName, sentence } from "@/lib/format";
 import type { Source } from "@/lib/queries";
 import type { QueuedJob } from "@/lib/schema";
 import type { Queue } from "@/lib/waiting";
 import { Loaded } from "../feedback";
 import { Link } from "../link";
-import { State } from "../state";
 import { prose, Time } from "../text";
 import { WaitingReasons } from "./reasons";
 import { StateWithProgress } from "./progress";
@@ -19,16 +18,14 @@ const needsExplaining = ({ standing, tasks }: QueuedJob) =>
   standing === "running" ? tasks > 1 : standing !== "held";
 
 function Entry({ job, isExplained }: { job: QueuedJob; isExplained: boolean }) {
-  const { id, name, position, priority, timeout, warning } = job;
+  const { id, position, priority, timeout, warning } = job;
+  const name = displayName(job);
   return (
     <li aria-label={name}>
       <Link href={pageOf("job", id)}>{name}</Link>
       <div>
-        {position ? (
-          <State state="pending">queued #{position}</State>
-        ) : (
-          <StateWithProgress job={job} />
-        )}
+        <StateWithProgress job={job} />
+        {position && ` · #${position}`}
         {` · priority ${priority}`}
         {timeout && ` · timeout ${timeout}`}
         {" · submitted "}
@@ -64,7 +61,7 @@ export function QueueList({ source, empty }: { source: Source<Queue>; empty: Rea
             {omitted > 0 && (
               <p className="mute">
                 This list leaves out {count(omitted, "job")} at the end of the queue.{" "}
-                <Link href="/jobs?state=pending">Show all pending jobs</Link>
+                <Link href="/jobs">Show all jobs</Link>
               </p>
             )}
           </>

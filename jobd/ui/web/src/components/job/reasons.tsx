@@ -12,13 +12,14 @@ import { Time } from "../text";
 /** The OpenAPI document leaves this shape open; actors/core/scheduling/explain.py defines it. */
 type Explanation = {
   reasons?: Reason[];
-  nodes?: { node: string; name: string; reasons: Reason[] }[];
+  nodes?: { node: string; name: string; reasons: Reason[]; irrelevant?: boolean }[];
 };
 
-function Message({ message, due_ms }: Reason) {
+function Message({ message, due_ms, job, holders = [] }: Reason) {
+  const named = (job ? [job] : holders.slice(0, 3)).filter((id) => !message.includes(id));
   return (
     <>
-      <Linked text={message} kind="job" />
+      <Linked text={[message, ...new Set(named)].join(" · ")} kind="job" />
       {due_ms ? (
         <>
           {" "}
@@ -37,13 +38,15 @@ function Reasons({ reasons = [], nodes = [] }: Explanation) {
           <Message {...reason} message={sentence(reason.message)} />
         </p>
       ))}
-      {nodes.flatMap(({ node, name, reasons }) =>
-        reasons.map((reason, index) => (
-          <p key={node + index}>
-            <strong>{name}</strong>: <Message {...reason} />
-          </p>
-        )),
-      )}
+      {nodes
+        .filter((each) => !each.irrelevant)
+        .flatMap(({ node, name, reasons }) =>
+          reasons.map((reason, index) => (
+            <p key={node + index}>
+              <strong>{name}</strong>: <Message {...reason} />
+            </p>
+          )),
+        )}
     </>
   );
 }

@@ -6,15 +6,7 @@ import { useApi } from "@/lib/queries";
 import type { JobView } from "@/lib/schema";
 import type { Reason } from "@/lib/waiting";
 import { Running, State } from "../state";
-import { Time } from "../text";
-
-const useReasons = (id: string, options?: { live?: boolean; enabled?: boolean }) =>
-  useApi("/jobs/{id}/explain", { id }, options).data?.reasons as Reason[] | undefined;
-
-function Queued({ id }: { id: string }) {
-  const key = useReasons(id, { live: false })?.[0]?.key;
-  return <State state="waiting">queued{key && ` behind ${key}`}</State>;
-}
+import { Elapsed, Time } from "../text";
 
 interface PoolProps {
   name: string;
@@ -38,48 +30,62 @@ export function IfStartedInPool({ name, job, task, attempts, children }: PoolPro
   return listsAllWaits ? children : <State state="pending">handed to pool</State>;
 }
 
-function Started({ job }: { job: JobView }) {
-  const { id, pool, tasks } = job;
-  const byState = useReasons(id, { enabled: tasks > 1 })?.find((each) => each.tasks)?.tasks;
-  const attempts = byState ? (byState.running ?? 0) : 1;
-  if (!attempts) return <State state="pending">tasks waiting</State>;
-  const running = <Running since={job.since} />;
-  return pool ? (
-    <IfStartedInPool name={pool} job={id} attempts={attempts}>
-      {running}
-    </IfStartedInPool>
-  ) : (
-    running
+function Sentence({ job, state, children }: { job: JobView; state: string; children?: ReactNode }) {
+  return (
+    <span className="sentence" title={job.sentence}>
+      <State state={state}>
+        {job.sentence || job.state}
+        {children}
+      </State>
+    </span>
   );
 }
 
+/** A pool starts an attempt without a write to the store, so no change notification tells of it. */
+function Started({ job }: { job: JobView }) {
+  const { id, pool, tasks } = job;
+  const { data } = useApi("/jobs/{id}/explain", { id }, { enabled: tasks > 1 });
+  const byState = (data?.reasons as Reason[] | undefined)?.find((each) => each.tasks)?.tasks;
+  const attempts = byState ? (byState.running ?? 0) : 1;
+  if (!attempts) return <Sentence job={job} state="pending" />;
+  return pool ? (
+    <IfStartedInPool name={pool} job={id} attempts={attempts}>
+      <Running since={job.since} />
+    </IfStartedInPool>
+  ) : (
+    <Sentence job={job} state="running">
+      {runsUndisturbed(job) && (
+        <>
+          {" "}
+          <Elapsed from={job.since} />
+        </>
+      )}
+    </Sentence>
+  );
+}
+
+/** Whether the node has nothing to add to the state `running`. */
+export const runsUndisturbed = ({ state, sentence }: JobView) =>
+  state === "running" && sentence === state;
+
+/** The node's sentence about a job, with the times that keep changing. */
 export function JobState({ job }: { job: JobView }) {
-  const { state } = job;
-  if (job.held && !job.cancel_requested) {
-    // A fan-out stays `running` after its tasks have stopped.
-    const isStopping = state === "running" && job.tasks === 1;
-    return isStopping ? (
-      <Running since={job.since} stopping />
-    ) : (
-      <State state="paused">on hold</State>
-    );
-  }
-  if (state === "running")
-    return job.cancel_requested ? <Running since={job.since} stopping /> : <Started job={job} />;
-  if (job.reason === "suspended")
-    return <State state={state}>{state === "waiting" ? "waiting for a child" : "sleeping"}</State>;
-  if (state === "waiting") return <Queued id={job.id} />;
-  if (state === "scheduled" && job.attempt)
-    return (
-      <State state={state}>
-        retries <Time at={job.due_at} />
-      </State>
-    );
+  const { state, held, cancel_requested, due_at } = job;
+  if (held && !cancel_requested) return <Sentence job={job} state="paused" />;
+  if (state === "running" && !cancel_requested) return <Started job={job} />;
   if (state === "succeeded" && job.labels.map && job.detail.includes(" failed"))
     return (
       <State state={state}>
         succeeded <span className="ask">with failed items</span>
       </State>
     );
-  return <State state={state} />;
+  return (
+    <Sentence job={job} state={state}>
+      {due_at && (
+        <>
+          , due <Time at={due_at} />
+        </>
+      )}
+    </Sentence>
+  );
 }

@@ -2,6 +2,7 @@
 
 import { json } from "@/lib/api";
 import { option, verb } from "@/lib/command";
+import { displayName } from "@/lib/format";
 import type { JobView } from "@/lib/schema";
 import { Action } from "../action";
 
@@ -11,11 +12,11 @@ function mayBeQueued({ state, reason, tasks, held }: JobView) {
   return state === "running" ? tasks > 1 : state === "pending" || reason !== "suspended";
 }
 
-function RunNext({ id, name }: JobView) {
+function RunNext({ id, ...job }: JobView) {
   return (
     <Action
       label="Run next"
-      title={`Run ${name} next`}
+      title={`Run ${displayName(job)} next`}
       note="This moves the job to the front of the queue, and interrupts no running job. To undo the move, update the job's priority."
       scopes={["run"]}
       command={() => verb("job", "next", id)}
@@ -23,7 +24,7 @@ function RunNext({ id, name }: JobView) {
   );
 }
 
-function Hold({ id, name, state }: JobView) {
+function Hold({ id, state, ...job }: JobView) {
   const note =
     state === "running"
       ? "You can hold a running job only if it has a checkpoint. The job gets time to save, and is then stopped until you release it."
@@ -31,7 +32,7 @@ function Hold({ id, name, state }: JobView) {
   return (
     <Action
       label="Hold"
-      title={`Hold ${name}`}
+      title={`Hold ${displayName(job)}`}
       note={note}
       scopes={["run"]}
       command={() => verb("job", "hold", id)}
@@ -39,11 +40,11 @@ function Hold({ id, name, state }: JobView) {
   );
 }
 
-function Release({ id, name }: JobView) {
+function Release({ id, ...job }: JobView) {
   return (
     <Action
       label="Release"
-      title={`Release ${name}`}
+      title={`Release ${displayName(job)}`}
       note="The job returns to its place in the queue."
       scopes={["run"]}
       command={() => verb("job", "release", id)}
@@ -56,7 +57,7 @@ function Update(job: JobView) {
   return (
     <Action
       label="Update"
-      title={`Update ${job.name}`}
+      title={`Update ${displayName(job)}`}
       note="Leave a field empty to keep its value."
       scopes={["run"]}
       fields={{

@@ -1,0 +1,105 @@
+"""The one sentence with which lists and explanations say how a job stands.
+
+Every row of a list has a sentence, so it may take only a few look-ups in the store. The reasons
+that depend on the nodes' free capacity are in `actors/core/scheduling/explain.py`.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from actors.core.cluster.node_names import name_of
+from actors.core.job.display_name import named
+from actors.core.job.end_causes import cause_of
+from actors.core.job.failure_text import failure_text
+from actors.core.job.permits import in_use
+from actors.core.job.poll import is_unmet_check
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.end_cause import EndCause
+from actors.model.job import TERMINAL, Job
+from actors.model.spec import JobSpec
+
+_INTERRUPTED: Final[dict[EndCause, str]] = {
+    "preemption": "for another job",
+    "gpu_pause": "by a GPU pause",
+    "gpu_reclaimed": "for another program on its GPU",
+    "gpu_lost": "by the loss of its GPU",
+    "shutdown": "by a shutdown of its machine",
+    "drain": "by a drain of its node",
+    "vanished": "by a restart on its node",
+    "node_lost": "by the loss of its node",
+    "isolation": "because its node was cut off",
+    "restore": "by a restore of the cluster",
+}
+
+
+def sentence_of(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
+    """Return a sentence without its subject, such as `interrupted at 20% for the server llm`."""
+    if job.state in TERMINAL:
+        return _finished(job)
+    if job.cancel_ms or job.stop:
+        return "stopping"
+    if job.is_held:
+        is_running = view.count(keys.attempts_of(job_id))
+        return "stopping for a hold" if is_running else f"on hold{_how_far(job)}"
+    if job.state == "running":
+        return _running(view, job_id, job, spec)
+    if job.awaits:
+        call = view.get(keys.call(job_id, job.awaits))
+        return f"waiting for {named(view, call.noun.job)}" if call and call.noun.job else "sleeping"
+    if job.state == "scheduled":
+        return _scheduled(job, spec)
+    return _interrupted(view, job) or f"queued{_for_what(view, spec)}"
+
+
+def _finished(job: Job) -> str:
+    why = job.detail
+    if job.state == "failed":
+        why = failure_text(job) or job.reason.replace("_", " ")
+    return f"{job.state}: {' '.join(why.split())}" if why and why != job.state else job.state
+
+
+def _running(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
+    if job.displaced_by:
+        return f"stopping for {named(view, job.displaced_by)}"
+    if job.tasks > 1 and not view.count(keys.attempts_of(job_id)):
+        return f"tasks waiting{_for_what(view, spec)}"
+    if spec.placement.pool is not None:
+        return f"handed to pool {spec.placement.pool}"
+    if job.tasks == 1 and (attempt := view.get(keys.attempt(job_id, 0, job.n))):
+        session = view.get(keys.session(attempt.noun.node))
+        if session is not None and session.noun.state != "up":
+            return f"last seen running on node {name_of(view, attempt.noun.node)}, which is away"
+    return "running"
+
+
+def _scheduled(job: Job, spec: JobSpec) -> str:
+    if job.last and is_unmet_check(spec, job.reason, job.last[-1].exit_code):
+        return f"waiting for check {job.n + 1}"
+    return "waiting to retry" if job.n or job.fails else "scheduled"
+
+
+def _interrupted(view: View, job: Job) -> str:
+    """Return "" unless the job was requeued. A retry clears the job's reason."""
+    cause = cause_of(job.last[-1]) if job.last and job.reason == job.last[-1].reason else ""
+    why = _INTERRUPTED.get(cause)
+    if cause == "preemption" and view.get(keys.job(job.displaced_by)) is not None:
+        why = f"for {named(view, job.displaced_by)}"
+    return f"interrupted{_how_far(job)} {why}" if why else ""
+
+
+def _how_far(job: Job) -> str:
+    percent = job.last[-1].percent if job.last else 0
+    return f" at {percent}%" if percent else ""
+
+
+def _for_what(view: View, spec: JobSpec) -> str:
+    for limit in spec.concurrency:
+        if in_use(view, limit) >= limit.max:
+            return f" behind the {'rate limit' if limit.per_ms else 'key'} {limit.key}"
+    if spec.placement.pool is not None:
+        return f" for pool {spec.placement.pool}"
+    if spec.gpu is not None:
+        return " for a GPU"
+    return f" for node {name_of(view, spec.placement.node)}" if spec.placement.node else ""
