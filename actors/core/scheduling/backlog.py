@@ -8,6 +8,8 @@ B3  The first job of a shape that needs GPUs is yielded even if it doesn't fit, 
     reserve capacity (P5 in `placement`).
 B4  Jobs that need GPUs take hours, so among themselves they age at `GPU_PACE`. Beside other jobs,
     each still has its turn by B2. In that turn, the GPU jobs that are ahead of it go first.
+B5  GPU shapes that differ only in their sizes form a family. While not even the smallest size of
+    any family fits, B3 yields only each family's first job. So a busy GPU's queue slows no job.
 """
 
 from __future__ import annotations
@@ -19,8 +21,12 @@ from functools import partial
 from itertools import islice
 from typing import NamedTuple
 
+from msgspec.structs import replace
+from sortedcontainers import SortedList
+
 from actors.core.placement import Shape, shape_of
 from actors.core.scheduling.pending import GPU_PACE, Pending, PendingQueue, order_at
+from actors.model.resources import Resources
 from actors.model.spec import JobSpec
 
 
@@ -30,6 +36,24 @@ class _Alike(NamedTuple):
     spec: JobSpec
     queue: PendingQueue
     for_gpus: PendingQueue | None
+
+
+class _Family(NamedTuple):
+    """The entries of a family (B5), and the GPU memory that each of them requests."""
+
+    spec: JobSpec
+    queue: PendingQueue
+    sizes: SortedList
+
+
+def _sized(spec: JobSpec, gpu_bytes: int) -> JobSpec:
+    """Return a spec that requests this much of each GPU, and neither CPU nor memory."""
+    assert spec.gpu is not None, "it is of a family"
+    return replace(spec, resources=Resources(), gpu=replace(spec.gpu, memory_bytes=gpu_bytes))
+
+
+def _family_of(spec: JobSpec, gpu_bytes: int) -> Shape:
+    return shape_of(_sized(spec, min(gpu_bytes, 1)))  # 0 is a whole GPU, and not the smallest size
 
 
 class Backlog:
@@ -42,6 +66,8 @@ class Backlog:
     def __init__(self) -> None:
         self.executors = Counter[str]()
         self._queues: dict[Shape, _Alike] = {}
+        self._without_gpus: dict[Shape, _Alike] = {}
+        self._families: dict[Shape, _Family] = {}
         self._places: dict[tuple[str, int], _Alike] = {}
         self._now_ms = 0
 
@@ -63,9 +89,16 @@ class Backlog:
             for_gpus = PendingQueue(GPU_PACE) if spec.local_gpu else None
             place = self._queues[shape] = _Alike(spec, PendingQueue(), for_gpus)
             self.executors[spec.executor] += 1
+            if for_gpus is None:
+                self._without_gpus[shape] = place
         place.queue.add(entry)
         if place.for_gpus is not None:
             place.for_gpus.add(entry)
+        if (gpu := spec.local_gpu) is not None:
+            if (name := _family_of(spec, gpu.memory_bytes)) not in self._families:
+                self._families[name] = _Family(spec, PendingQueue(GPU_PACE), SortedList())
+            self._families[name].queue.add(entry)
+            self._families[name].sizes.add(gpu.memory_bytes)
         self._places[entry.job_id, entry.task_index] = place
 
     def discard(self, job_id: str, task_index: int) -> None:
@@ -75,9 +108,16 @@ class Backlog:
             spec, queue, for_gpus = place
             if for_gpus is not None:
                 for_gpus.discard(job_id, task_index)
+            if (gpu := spec.local_gpu) is not None:
+                family = self._families[name := _family_of(spec, gpu.memory_bytes)]
+                family.queue.discard(job_id, task_index)
+                family.sizes.remove(gpu.memory_bytes)
+                if not family.sizes:
+                    del self._families[name]
             queue.discard(job_id, task_index)
             if not len(queue):
-                del self._queues[shape_of(spec)]
+                del self._queues[shape := shape_of(spec)]
+                self._without_gpus.pop(shape, None)
                 self.executors[spec.executor] -= 1
                 if not self.executors[spec.executor]:
                     del self.executors[spec.executor]
@@ -87,11 +127,17 @@ class Backlog:
     ) -> Iterator[Pending]:
         """Yield the entries whose shape fits, best first, until it is `hopeless`.
 
-        The backlog must not change meanwhile.
+        If a request `fits`, so must every smaller request. The backlog must not change meanwhile.
         """
         now_ms = self._now_ms = max(self._now_ms, now_ms)
-        turns, gpu_lines = [], []
-        for shape, (spec, queue, for_gpus) in self._queues.items():
+        turns: list[Iterator[Pending]] = []
+        gpu_lines: list[Iterator[Pending]] = []
+        shapes, families = self._queues, self._families.values()
+        if families and not any(fits(_sized(each.spec, each.sizes[0])) for each in families):
+            shapes = self._without_gpus
+            for lines in (turns, gpu_lines):
+                lines.extend(islice(each.queue.best_first(now_ms), 1) for each in families)
+        for shape, (spec, queue, for_gpus) in shapes.items():
             if fits(spec):
                 turns.append(_until(hopeless, shape, queue.best_first(now_ms)))
                 if for_gpus is not None:
@@ -119,6 +165,11 @@ class Backlog:
                 yield first
                 first = next(line, None)
 
+    @property
+    def gpu_shapes(self) -> int:
+        """The number of shapes that need GPUs."""
+        return len(self._queues) - len(self._without_gpus)
+
     def shapes(self) -> Iterator[tuple[JobSpec, int]]:
         """Yield a spec of each shape, with the number of its entries."""
         return ((spec, len(queue)) for spec, queue, _ in self._queues.values())
@@ -131,8 +182,7 @@ class Backlog:
     def before_new(self, entry: Pending, now_ms: int) -> int:
         """Return how many entries that wait for GPUs would be ahead of a new entry."""
         now_ms = self._now_ms = max(self._now_ms, now_ms)
-        queues = [each.for_gpus for each in self._queues.values() if each.for_gpus]
-        return sum([queue.better_than(entry, now_ms) for queue in queues])
+        return sum([each.queue.better_than(entry, now_ms) for each in self._families.values()])
 
     def ahead_of(self, job_id: str, task_index: int, now_ms: int) -> int | None:
         """Return how many better entries wait for the same pool, or for nodes; None if absent."""
