@@ -58,6 +58,7 @@ class NodeReport(NamedTuple):
     pools: dict[str, PoolRoom] = {}
     details: dict[str, str] = {}
     busy_servers: dict[str, str] = {}
+    warm_servers: tuple[str, ...] = ()
     devices: NodeDevices = NodeDevices()
 
 
@@ -184,6 +185,7 @@ class Detector(StoreActor):
             conditions=(*self._peers.conditions(self._node), *report.conditions, *report.details),
             details=report.details,
             busy_servers=report.busy_servers,
+            warm_servers=report.warm_servers,
             addresses=report.addresses,
             version=report.version,
             zone_data=ZONE_DATA,

@@ -16,7 +16,7 @@ unless a waiting job could start (C7).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Final
 
@@ -25,9 +25,8 @@ import msgspec
 from actors import addresses
 from actors.core import job
 from actors.core.cluster.disk_conditions import disk_conditions
-from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
-from actors.core.gpu.admission import beside, choose
+from actors.core.gpu.admission import choose
 from actors.core.job.local_stops import LocalStops
 from actors.core.job.permits import hash_of, in_use
 from actors.core.placement import (
@@ -41,9 +40,11 @@ from actors.core.placement import (
     place,
 )
 from actors.core.scheduling.pending import Pending
-from actors.core.scheduling.preemption import Reserved, next_preemption, reserved_on, unreserved
-from actors.core.scheduling.room import Taken, cordoned, room_beside
+from actors.core.scheduling.plan_actions import next_reservation, servers_to_stop
+from actors.core.scheduling.planner import Plan
+from actors.core.scheduling.room import cordoned
 from actors.core.scheduling.slot_table import SlotTable
+from actors.core.scheduling.tenancy import Booking, ServerUse, Tenancy, Tenant
 from actors.core.scheduling.waiting import record_of, spec_of, work_of
 from actors.core.storage.disk_users import Disks
 from actors.core.store.extension import ViewAfter
@@ -51,8 +52,10 @@ from actors.core.store.state import State
 from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import View
 from actors.execution.agent import CardsWithheld, ClaimsAllowed, ClaimsForbidden
+from actors.execution.room_keeper import RoomKeeper
+from actors.execution.servers import MakeRoom, ServersLooked
 from actors.execution.slot import Look
-from actors.execution.slot_keeper import SlotKeeper, taken_by
+from actors.execution.slot_keeper import taken_by
 from actors.execution.supervisor_link import Unreached, Wake
 from actors.model import keys
 from actors.model.devices import NodeDevices
@@ -63,7 +66,6 @@ from actors.model.spec import Concurrency, JobSpec
 from actors.runtime import After, Answered, Context, Effect, Effects, PassOn, Tell, handles
 from actors.store.replica_messages import ExtendTxn, SubmitTxn
 
-_SERVERS_S: Final = 1.0
 _WORK: Final[tuple[Key[Job | Task], ...]] = (keys.JOBS, keys.TASKS)
 _PREEMPTION: Final = "preemption"  # the entity of every change to a reservation
 
@@ -88,11 +90,11 @@ class _Turn(msgspec.Struct, frozen=True):
     """A timer: other nodes' turn to claim has passed, or a job's reservation has ended."""
 
 
-class Scheduler(SlotKeeper):
+class Scheduler(RoomKeeper):
     """One per node. The node has `total`, and the slots that executors offer beside it.
 
-    There are `slots` slot actors, and `add_slot` starts another with the given number. `cards`
-    returns the node's cards as they were measured last. `free_port` finds a port for a server.
+    There are `slots` slot actors, and `add_slot` starts another with the given number.
+    `free_port` finds a port for a server.
     """
 
     mailbox_limit = 100_000  # more than the doors let wait: what a slot tells must not be dropped
@@ -111,81 +113,22 @@ class Scheduler(SlotKeeper):
         offers: Mapping[str, Offer] = {},
         cards: Callable[[], Iterable[Card]] = tuple,
         free_port: Callable[[], int] = int,
-        idle_servers: Callable[[], Collection[str]] = tuple,
+        server_uses: Callable[[], Mapping[str, ServerUse]] = dict,
         local_stops: Callable[[], LocalStops] = LocalStops,
     ) -> None:
+        held = SlotTable(slots, total.slots_total, offers, add_slot)
         super().__init__(
-            state, peers, total.node, SlotTable(slots, total.slots_total, offers, add_slot)
+            state, peers, total, held, cards=cards, server_uses=server_uses, local_stops=local_stops
         )
-        self._total = total
-        self._cards = cards
         self._free_port = free_port
-        self._idle_servers = idle_servers
-        self._local_stops = local_stops
-        self._are_cards_withheld = False
-        self._claim_as: dict[str, ClaimsAllowed] = {}  # by executor
-        self._conditions: dict[str, str] = {}  # by executor: why it can start nothing
-        self._disk_conditions: dict[str, str] = {}
-        self._devices = NodeDevices()
-        self._about_to_reserve: Mapping[str, Reserved] = {}
-
-    # -- capacity
-
-    @property
-    def room(self) -> NodeRoom:
-        """The node's total and free capacity."""
-        return self._room_beside(self._held.taken.values())
+        self._about_to_reserve: Mapping[str, Booking] = {}
 
     @property
     def _open_room(self) -> NodeRoom:
-        """The free capacity that no job has reserved."""
-        if not self._waiting.may_reserve:
-            return self.room
-        reserved = reserved_on(self.view, self._waiting, self._node, self.clock.now_ms())
+        """The free capacity that is neither reserved nor lent."""
         if self.undecided(_PREEMPTION):
-            reserved |= self._about_to_reserve
-        return unreserved(self.room, reserved.values())
-
-    def room_without(self, attempts: Collection[str]) -> NodeRoom:
-        """Return the node's capacity as it would be if these attempts were gone."""
-        held = self._held.taken.items()
-        return self._room_beside([taken for key, taken in held if key not in attempts])
-
-    def _room_beside(self, taken: Collection[Taken]) -> NodeRoom:
-        total = self._total._replace(
-            executors=frozenset(self._claim_as) or self._total.executors,
-            cordoned=cordoned(self.view, self._node),
-            ready=self._may_claim,
-        )
-        held, lacked = self._held, LackedSets(self.view, self._node)
-        room = room_beside(
-            total, self._cards(), taken, held.offers, held.pools, self._disk_conditions, lacked
-        )
-        if self._devices.listed:
-            room = room._replace(devices=self._devices)
-        if not self._are_cards_withheld:
-            return room
-        whole = [GpuGrant(each.card.uuid, 0, exclusive=True) for each in room.cards]
-        return room._replace(cards=beside(room.cards, whole))
-
-    def may_claim_for(self, executor: str) -> bool:
-        """Return whether the claims of an executor are allowed."""
-        return executor in self._claim_as
-
-    @property
-    def conditions(self) -> tuple[str, ...]:
-        """The reasons why some jobs can't be claimed, for the node's heartbeats."""
-        return tuple(self._conditions.values())
-
-    @property
-    def _may_claim(self) -> bool:
-        must_wait = self._is_cut_off or self._machine_stops or self._local_stops().cancels
-        return bool(self._claim_as) and not must_wait
-
-    @property
-    def rooms(self) -> list[NodeRoom]:
-        """The total and free capacity of this node and of all other live nodes."""
-        return [self.room, *self._room.others()]
+            return self._tenancy().open_room(list(self._about_to_reserve.values()))
+        return self._tenancy().open_room() if self._waiting.has_booked_room else self.room
 
     # -- claiming
 
@@ -235,47 +178,69 @@ class Scheduler(SlotKeeper):
         self._are_cards_withheld = message.are_withheld
         return self.decide()
 
-    def decide(self) -> Iterator[Effect]:
-        """Claim the next work of this node for each free slot."""
-        if self.next_is(Answered):
+    @handles(ServersLooked)
+    def servers_looked(self, message: ServersLooked, context: Context) -> Iterator[Effect]:
+        """Plan for the whole queue, which is too expensive to do after every change."""
+        yield from self.read_feed()
+        yield from self.decide(with_queue=True)
+
+    def decide(self, *, with_queue: bool = False) -> Iterator[Effect]:
+        """Carry out the planner's plans, and claim the next work for each free slot."""
+        if self.next_is(Answered) and not with_queue:
             return  # a commit answers many claims at once, and the last response decides for all
         if (bound_ms := self._waiting.unbind()) is not None:
             yield After(bound_ms / 1000, _Turn(), key="bound")
         backlog = self._waiting.backlog
-        if not self._may_claim or not len(backlog) or cordoned(self.view, self._node):
+        is_booked = self._waiting.has_booked_room
+        if (
+            not self._may_claim
+            or not (len(backlog) or is_booked)
+            or cordoned(self.view, self._node)
+        ):
+            if with_queue:
+                yield from self._name_servers([])
             return
-        if self._waiting.may_reserve:
-            yield from self._preempt()
+        plans: list[Plan] = []
+        if with_queue or is_booked or len(self._waiting.preemptors):
+            node, others = self._tenancy(), self._open_rooms(self._room.takers())
+            answers = self._plans(node, others, with_queue=with_queue)
+            plans = [each for each in answers if isinstance(each, Plan)]
+            yield from self._carry_out(node, plans)
         if self._held.waiting:
             yield from self._lend()
         if free := self._held.free_for(backlog.executors):
             yield from self._fill(free)
         for entry in list(self._waiting.awaited.values()):
             if self._waiting.can_start(entry, self._open_room):
-                yield from self._claim(entry, ())
+                yield from self._claim(entry.job_id, entry.task_index)
+        for each in plans:
+            if each.step == "pass" and fits(each.asker.spec, self._open_room):
+                yield from self._start(each)
 
-    def _preempt(self) -> Iterator[Effect]:
-        """Claim the work whose reserved room has become free, and make room for more."""
-        for work, entry in self._waiting.reserving(self._node):
-            if work.record.reservation is not None and self._waiting.can_start(entry, self.room):
-                yield from self._claim(entry, work.record.reservation.gpus)
-        if self.undecided(_PREEMPTION):
-            return
-        if idle_servers := self._idle_servers():  # a request may keep them from making room
-            yield After(_SERVERS_S, _Turn(), key="servers")
-        found = next_preemption(
-            self.view,
-            self._waiting,
-            node=self._node,
-            holders=self._held.taken,
-            idle_servers=idle_servers,
-            room_without=self.room_without,
-            others=self._room.takers(),
-            now_ms=self.clock.now_ms(),
-        )
-        if found is not None:
-            self._about_to_reserve = found.reserved
-            yield from self.submit(_PREEMPTION, found.txn)
+    def _carry_out(self, node: Tenancy, plans: list[Plan]) -> Iterator[Effect]:
+        """Claim the work whose room is free, and make room for the rest."""
+        for each in plans:
+            if each.step == "start":
+                yield from self._start(each)
+        yield from self._name_servers(servers_to_stop(node, plans))
+        if not self.undecided(_PREEMPTION) and (
+            change := next_reservation(node, plans, self.clock.now_ms())
+        ):
+            self._about_to_reserve = change.booked
+            yield from self.submit(_PREEMPTION, change.txn)
+
+    def _start(self, planned: Plan) -> Iterator[Effect]:
+        work, spec, gpus = planned.booking
+        if work.key not in self._held and not self.undecided(work.key) and fits(spec, self.room):
+            yield from self._claim(work.job_id, work.task_index, gpus)
+
+    def _name_servers(self, victims: list[Tenant]) -> Iterator[Effect]:
+        """Tell the servers which of them make room, unless exactly those are draining already."""
+        idle = frozenset(each.key for each in victims if each.is_idle)
+        drain = frozenset(each.key for each in victims) - idle
+        draining = {key for key, use in self._server_uses().items() if use.state == "draining"}
+        if idle or drain != draining:
+            yield Tell(addresses.SERVERS, MakeRoom(idle, drain))
 
     def _fill(self, free: int) -> Iterator[Effect]:
         """Claim the work that is placed on this node's `free` slots."""
@@ -301,7 +266,7 @@ class Scheduler(SlotKeeper):
             for work in mine:
                 # What was taken over may have the room that was meant for one behind it.
                 if not others or fits(self._waiting.wanted(*work), self._open_room):
-                    yield from self._claim(looked[work], gpus.get(work, ()))
+                    yield from self._claim(*work, gpus.get(work, ()))
             keeping = list(filter(None, map(self._waiting.keeps_for_ms, looked.values())))
             free = self._held.free_for(backlog.executors)
         if next_ms is not None:
@@ -326,7 +291,7 @@ class Scheduler(SlotKeeper):
             if (spec := self._waiting.wanted(*work)).type in lenders:
                 with_loan = self._open_room._replace(own_slots={spec.type: Slots(1, 1)})
                 if fits(spec, with_loan):
-                    yield from self._claim(entry, ())
+                    yield from self._claim(*work)
 
     @handles(_Turn)
     def turn(self, message: _Turn, context: Context) -> Effects:
@@ -366,13 +331,15 @@ class Scheduler(SlotKeeper):
             if work in self._waiting.backlog:
                 yield from self._spec(work[0]).concurrency
 
-    def _claim(self, entry: Pending, placed: tuple[GpuGrant, ...]) -> Iterator[Effect]:
+    def _claim(
+        self, job_id: str, index: int, placed: tuple[GpuGrant, ...] = ()
+    ) -> Iterator[Effect]:
         """Reserve a slot and submit the claim, or move the entry to the queue where it must wait.
 
         The claim takes the GPUs in `placed`. Work that was placed on another node takes any that
         fit.
         """
-        spec = self._waiting.wanted(entry.job_id, entry.task_index)
+        spec = self._waiting.wanted(job_id, index)
         if not self._claim_as[spec.executor].supervisor:
             yield Tell(addresses.supervisor(spec.executor), Wake())
             return  # it keeps its place until claims for the new supervisor are allowed
@@ -383,15 +350,16 @@ class Scheduler(SlotKeeper):
             gpus = choose(asked, cards if on else self._open_room.cards)
         if gpus is None:
             return  # what this node took over has them
-        txn = self._claim_in(self.view, entry.job_id, entry.task_index, spec, gpus)
-        self._waiting.backlog.discard(entry.job_id, entry.task_index)
+        txn = self._claim_in(self.view, job_id, index, spec, gpus)
+        self._waiting.backlog.discard(job_id, index)
+        self._waiting.blocked.discard(job_id, index)
+        record = record_of(self.view, job_id, index)
         if isinstance(txn, job.Wait):
             if txn.reason == "concurrency":
-                self._waiting.set_aside(entry)
+                self._waiting.update(record)
             else:
-                self._waiting.withdraw(entry.job_id, entry.task_index)
+                self._waiting.withdraw(job_id, index)
             return  # anything else never starts again from this state: its end is asked for
-        record = record_of(self.view, entry.job_id, entry.task_index)
         self._held.take(self._held.next_slot, record, taken_by(spec, gpus))
         yield from self.submit(record, txn)
 
@@ -446,7 +414,7 @@ class Scheduler(SlotKeeper):
         if not self._held.free_for([spec.type]):
             return None
         room = self._open_room
-        if not fits(spec, room) or (len(self._waiting.backlog) and self._has_work_that_fits(room)):
+        if not fits(spec, room) or (len(self._waiting.backlog) and self._has_rival(spec, room)):
             return None
         if not self._claim_as[spec.executor].supervisor:
             return None
@@ -457,10 +425,11 @@ class Scheduler(SlotKeeper):
         self._held.take(self._held.next_slot, record, taken_by(spec, ()))
         return self.submit_shared(record, both)
 
-    def _has_work_that_fits(self, room: NodeRoom) -> bool:
-        """Return whether something that waits could start here now, or may keep room."""
+    def _has_rival(self, new: JobSpec, room: NodeRoom) -> bool:
+        """Return whether waiting work could start here now, or may keep room that a job needs."""
         fitting = self._waiting.backlog.fitting(partial(fits, room=room), self.clock.now_ms())
-        return next(fitting, None) is not None
+        specs = (self._waiting.wanted(each.job_id, each.task_index) for each in fitting)
+        return any(new.resources.kinds or fits(spec, room) for spec in specs)
 
     # -- results of claims
 

@@ -1,29 +1,29 @@
 """The actor that watches the servers on this node: it probes them, and stops the idle ones.
 
-`actors/core/server` has the decisions. The scheduler announces each attempt of a server. Tunnels
-count their bytes directly in the shared table `served`, because a message for each piece would cost
-more than copying it. The table also outlives this actor, so a restart forgets no busy connection.
+`actors/core/server` has the decisions. The scheduler announces each attempt of a server, and names
+the servers that must make room. Tunnels count their bytes directly in the shared table `served`,
+because a message for each piece would cost more than copying it. The table also outlives this
+actor, so a restart forgets no busy connection.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
-from typing import ClassVar, Final, Protocol
+from collections.abc import Callable, Iterable, Iterator
+from typing import ClassVar, Final
 
 import msgspec
 
+from actors import addresses
 from actors.core.gpu.load import GpuLoad
-from actors.core.job.work import Work, load_job
-from actors.core.placement import NodeRoom
-from actors.core.server.sharing import must_make_room, tenants_of
+from actors.core.job.work import is_queued, load_job
+from actors.core.scheduling.tenancy import ServerUse
 from actors.core.server.stopping import Served
 from actors.core.store.view import Change, View
 from actors.model import keys
 from actors.model.gpu import Card
 from actors.model.job import Attempt
 from actors.model.keys import Key
-from actors.model.spec import JobSpec
-from actors.runtime import After, Context, Effect, Effects, handles
+from actors.runtime import After, Context, Effect, Effects, Tell, handles
 from actors.store.store_actor import StoreActor
 
 _LOOK_S: Final = 1.0
@@ -55,18 +55,15 @@ class _Look(msgspec.Struct, frozen=True):
     pass
 
 
-class Capacity(Protocol):
-    """What the node's scheduler knows about waiting work and free room."""
+class MakeRoom(msgspec.Struct, frozen=True):
+    """The attempts that stop if they are still `idle`, and all attempts that must `drain`."""
 
-    def waiting_for_room(self) -> list[tuple[Work, JobSpec]]:
-        """Return a job or task of each shape that lacks only room, in starting order."""
+    idle: frozenset[str]
+    drain: frozenset[str]
 
-    @property
-    def rooms(self) -> list[NodeRoom]:
-        """The capacity of this node, and then of the other live nodes."""
 
-    def room_without(self, attempts: Collection[str]) -> NodeRoom:
-        """Return the node's capacity as it would be if these attempts were gone."""
+class ServersLooked(msgspec.Struct, frozen=True):
+    """Tells the scheduler that the servers' `uses` may have changed."""
 
 
 class Servers(StoreActor):
@@ -81,7 +78,6 @@ class Servers(StoreActor):
         served: dict[str, Served],
         *,
         probe: Callable[[Served], None],
-        capacity: Callable[[], Capacity],
         cards: Callable[[], Iterable[Card]],
         gpu_load: Callable[[str], GpuLoad],
     ) -> None:
@@ -89,20 +85,23 @@ class Servers(StoreActor):
         self._node = node
         self._served = served
         self._probe = probe
-        self._capacity = capacity
         self._cards = cards
         self._gpu_load = gpu_load
 
     @property
-    def busy(self) -> dict[str, str]:
-        """What each server that doesn't yield is doing, by its attempt."""
-        now_ms = self._monotonic_ms()
-        return {key: doing for key, each in self._served.items() if (doing := each.doing(now_ms))}
+    def uses(self) -> dict[str, ServerUse]:
+        """The activity of each server, by its attempt."""
+        return {key: each.use(self._monotonic_ms()) for key, each in self._served.items()}
 
     @property
-    def idle(self) -> set[str]:
-        """The attempts of the other servers, which would yield or are already stopping."""
-        return self._served.keys() - self.busy.keys()
+    def busy(self) -> dict[str, str]:
+        """What each server that doesn't yield is doing, for the heartbeats."""
+        return {key: use.doing for key, use in self.uses.items() if use.doing}
+
+    @property
+    def warm(self) -> tuple[str, ...]:
+        """The attempts of the warm servers, for the heartbeats."""
+        return tuple(key for key, use in self.uses.items() if use.state == "warm")
 
     def needed(self) -> tuple[str, ...]:
         """Follow jobs only while this node has a server."""
@@ -122,7 +121,7 @@ class Servers(StoreActor):
 
     def _hurries(self, key: str) -> bool:
         work = load_job(self.view, keys.last(key))
-        if work is None or work.job.state != "pending":
+        if work is None or not is_queued(work.job):
             return False
         return work.spec.preempt or work.spec.server is not None
 
@@ -175,36 +174,26 @@ class Servers(StoreActor):
                 del self._served[attempt]
             else:
                 served.look(self._cards(), self._gpu_load(attempt), now_ms)
-        self._make_room(now_ms)
+                if served.drains_since_ms is not None:
+                    served.make_room(now_ms)
         yield from self.subscribe_again()
         yield from self.decide()
         if self._served:
+            yield Tell(addresses.SCHEDULER, ServersLooked())
             drains = any(each.drains_since_ms is not None for each in self._served.values())
             yield After(_LOOK_AT_DRAIN_S if drains else _LOOK_S, _Look(), key="look")
 
-    def _make_room(self, now_ms: int) -> None:
-        staying = sorted(
-            (each for each in self._served.values() if not each.is_stopping),
-            key=lambda each: (each.drains_since_ms is not None, each.idle_ms(now_ms)),
-        )
-        handover = None
-        if staying and (waiting := self._capacity().waiting_for_room()):
-            capacity = self._capacity()
-            handover = must_make_room(
-                waiting,
-                tenants_of(self.view, self._node),
-                idle=[each.attempt for each in staying if each.may_yield(now_ms)],
-                busy=[each.attempt for each in staying if not each.may_yield(now_ms)],
-                stopping=[key for key, each in self._served.items() if each.is_stopping],
-                room_without=capacity.room_without,
-                others=capacity.rooms[1:],
-            )
-        for served in staying:
-            if handover is not None and served.attempt in handover.servers:
-                served.handover = handover
+    @handles(MakeRoom)
+    def make_room(self, message: MakeRoom, context: Context) -> Iterator[Effect]:
+        """Carry out a plan. An idle server refuses if a request has arrived in the meantime."""
+        now_ms = self._monotonic_ms()
+        for attempt, served in self._served.items():
+            if attempt in message.drain or (attempt in message.idle and served.may_yield(now_ms)):
                 served.make_room(now_ms)
             else:
                 served.keep_room()
+        yield from self.decide()
+        yield After(_LOOK_AT_DRAIN_S, _Look(), key="look")
 
     def decide(self) -> Iterator[Effect]:
         """Record in the store which servers are ready, and which must stop."""

@@ -12,11 +12,9 @@ from typing import ClassVar, Final
 from actors import addresses
 from actors.core.cluster.peers import Peers
 from actors.core.cluster.pool_lease import attempts_in
-from actors.core.job.work import Work
 from actors.core.placement import (
     takes_slot,
 )
-from actors.core.scheduling.listing import QueueListing, list_queue
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.room import ClaimTurns, Room, Taken
 from actors.core.scheduling.slot_table import SlotTable
@@ -91,14 +89,6 @@ class SlotKeeper(StoreActor):
     def ahead_of(self, job_id: str, task_index: int) -> int | None:
         """Return how many entries are ahead of this one, or None if it isn't in the backlog."""
         return self._waiting.backlog.ahead_of(job_id, task_index, self.clock.now_ms())
-
-    def waiting_for_room(self) -> list[tuple[Work, JobSpec]]:
-        """Return a job or task of each shape that lacks only room, in starting order."""
-        return self._waiting.first_of_each_shape()
-
-    def list_queue(self, limit: int) -> QueueListing:
-        """Return the first unfinished jobs, in starting order."""
-        return list_queue(self._state, self._waiting, self.clock.now_ms(), limit)
 
     def before_new(self, spec: JobSpec) -> int:
         """Return how many would wait for GPUs before a job that is submitted now."""

@@ -115,7 +115,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     HookRecord: lambda hook: HEALTH_SCHEMA if hook.alert else 1,
     Job: lambda job: (
         8
-        if job.stop_cause or job.fresh_start or _has_shared_fields_of_8(job)
+        if job.stop_cause or job.fresh_start or job.callers or _has_shared_fields_of_8(job)
         else 7
         if any(_JOB_FIELDS_OF_7(job))
         else 6

@@ -22,6 +22,8 @@ Standing = Literal["running", "queued", "waiting", "held"]  # of an unfinished j
 TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 QUEUE_SCHEMA: Final = 7  # of the fields that change how a job waits
 FRESH_START_SCHEMA: Final = 8
+CALLERS_SCHEMA: Final = 8
+CALLERS: Final = 16
 
 
 class Summary(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -127,6 +129,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     stop_cause: EndCause = ""  # of its cancel
     fresh_start: FreshStart | None = None  # the latest, of any task
     left: Leftovers | None = None  # the files that exist only on its nodes
+    callers: tuple[str, ...] = ()  # the first `CALLERS` jobs for which a server's job `is_awaited`
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -7,13 +7,15 @@ trigger of a consumer group.
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Any, Final, Literal
 
 import msgspec
 
 from actors.model.event import Place, Where
 from actors.model.target import Target
 from actors.model.topic import Start
+
+KEEP_SCHEMA: Final = 8
 
 
 class EventSource(msgspec.Struct, frozen=True, array_like=True):
@@ -59,10 +61,20 @@ class ServeSource(msgspec.Struct, frozen=True, array_like=True):
     wait_ms: int = 120_000
     start_timeout_ms: int = 1_800_000
     yield_after_ms: int = 10_000
+    # How long it keeps its room from a job that it interrupted. It is 0 if the spec has a
+    # `yield_after`, and None if the server was applied before `KEEP_SCHEMA`.
+    keep_ms: int | None = None
+
+    @property
+    def warm_ms(self) -> int:
+        """The time without work after which the server gives way to a job that it interrupted."""
+        return max(self.yield_after_ms, min(self.keep_ms or 0, self.idle_ms))
 
     @property
     def schema(self) -> int:
         """The schema version that these settings need."""
+        if self.keep_ms is not None:
+            return KEEP_SCHEMA
         return 6 if self.yield_after_ms == ServeSource().yield_after_ms else 7
 
 

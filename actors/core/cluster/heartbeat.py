@@ -33,7 +33,8 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     Release 0.1.0 sends and reads only `script_slots`, the offer of the executor `js`.
     `linked` lists the nodes to which the sender can forward requests, and `pools` the pools that it
     holds. `details` has the messages of those `conditions` whose text varies. `busy_servers`
-    says what its servers are doing, by attempt.
+    says what its servers are doing, by attempt. `warm_servers` are idle, but keep their room from
+    the jobs that they interrupted.
     """
 
     node: str
@@ -57,6 +58,7 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     details: dict[str, str] = {}
     busy_servers: dict[str, str] = {}
     devices: NodeDevices = NodeDevices()
+    warm_servers: tuple[str, ...] = ()
 
     @property
     def all_offers(self) -> dict[str, Offer]:

@@ -1,6 +1,6 @@
 """The transactions with which a job takes room from running jobs.
 
-`actors/core/scheduling/preemption.py` chooses them.
+`actors/core/scheduling/planner.py` chooses them.
 
 Rules:
 N1  One transaction marks the jobs to interrupt, and gives the asking job a reservation on their

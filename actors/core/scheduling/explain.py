@@ -6,7 +6,7 @@ the due index and the slots would decide now. `forecast` does the same for an un
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Any, Final
 
@@ -24,6 +24,8 @@ from actors.core.job import permits, rates
 from actors.core.job.accept import first_due_ms, first_state
 from actors.core.job.calls import awaited_child
 from actors.core.job.checkpoint_wait import bound_to, unsaved_warning
+from actors.core.job.displace import MACHINE_OWNER
+from actors.core.job.display_name import named
 from actors.core.job.due import due_at
 from actors.core.job.files import holders_for, lacking_bytes
 from actors.core.job.finish import loss_due_at
@@ -33,6 +35,7 @@ from actors.core.job.work import Work, load, load_job
 from actors.core.placement import DISK_FULL, NodeRoom
 from actors.core.recurrence.times import next_ms
 from actors.core.scheduling.pool_report import pool_reasons
+from actors.core.scheduling.precedence import lends_on
 from actors.core.scheduling.waiting import as_placed
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.quantity import duration_text
@@ -41,6 +44,8 @@ from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.model import keys
 from actors.model.job import TERMINAL, Job, Progress, Task
 from actors.model.spec import Concurrency, JobSpec, Retry
+
+Planned = Callable[[Work], list[dict[str, Any]]]
 
 _TASKS_TOLD: Final = 5  # of those that failed
 _SILENCES: Final = {
@@ -57,25 +62,19 @@ def explain(
     now_ms: int,
     *,
     ahead: int | None = None,
+    planned: Planned = lambda _: [],
 ) -> dict[str, Any] | None:
     """Return why a job is not running, or what it does; None when it is not in the view.
 
     The `reasons` are in the order in which a person would look at them, and `nodes` lists what each
     node lacks. `ahead` is the number of better entries in the queue. Times are Unix milliseconds.
+    `planned` returns the planner's reasons for a waiting job or task.
     """
     work = load_job(view, job_id)
     if work is None:
         return None
     job = work.job
-    answer: dict[str, Any] = {
-        "job": job_id,
-        "state": job.state,
-        "reason": job.reason,
-        "detail": job.detail,
-        "since_ms": job.since_ms,
-    }
-    if job.cause is not None:
-        answer["cause"] = msgspec.structs.asdict(job.cause)
+    answer = _facts(job_id, job)
     if job.cancel_ms and job.state not in TERMINAL:
         text = cancel_text(job.cancel_reason)
         asked = f"the job was asked to stop ({text}); waiting for its processes to exit"
@@ -89,13 +88,13 @@ def explain(
             reasons = [_suspended(view, work)]
         case "scheduled":
             reasons = [_until(work, job.due_ms)]
-        case "waiting":
+        case "waiting" if permits.first_full(view, work.spec):
             reasons = list(_concurrency(view, work.spec))
-        case "pending" if not work.spec.fanned_out:
-            reasons, answer["nodes"] = _eligible(view, work, nodes, ahead, now_ms)
+        case "pending" | "waiting" if not work.spec.fanned_out:
+            reasons, answer["nodes"] = _eligible(view, work, nodes, ahead, planned, now_ms)
             answer |= {"reason": "", "detail": ""}  # these describe the last attempt
         case "running" if work.spec.fanned_out:
-            reasons, answer["nodes"] = _fan_out(view, work, nodes, ahead, now_ms)
+            reasons, answer["nodes"] = _fan_out(view, work, nodes, ahead, planned, now_ms)
             reasons += [*islice(_lost(view, work), 1), *_no_more_sets(view, work.spec)]
         case "pending":
             reasons = [_reason("fan_out", "its first tasks are about to be created")]
@@ -109,6 +108,12 @@ def explain(
     if timer is not None:
         answer["next_due_ms"] = max(timer, now_ms)
     return answer | {"reasons": [*reasons, *_cache(work.spec)]}
+
+
+def _facts(job_id: str, job: Job) -> dict[str, Any]:
+    cause = {"cause": msgspec.structs.asdict(job.cause)} if job.cause is not None else {}
+    state = {"state": job.state, "reason": job.reason, "detail": job.detail}
+    return {"job": job_id, **state, "since_ms": job.since_ms, **cause}
 
 
 def forecast(
@@ -160,7 +165,7 @@ def _cache(spec: JobSpec) -> Iterable[dict[str, Any]]:
 def _running(view: View, work: Work, nodes: Sequence[NodeRoom]) -> list[dict[str, Any]]:
     reasons = [*_lost(view, work), *_unseen(view, work, nodes), *_fetching(view, work)]
     if asker := work.job.displaced_by:
-        text = f"the job is exiting to make room for job {asker}"
+        text = f"the job is exiting to make room for {named(view, asker)}"
         reasons.append(_reason("displaced", text, job=asker))
     return [*reasons, *_no_more_sets(view, work.spec), *_unsaved(work.job)]
 
@@ -172,7 +177,9 @@ def _unsaved(record: Job | Task) -> Iterable[dict[str, Any]]:
 
 def _suspended(view: View, work: Work) -> dict[str, Any]:
     if child := awaited_child(view, work):
-        return _reason("child", f"the function continues when job {child} has finished", job=child)
+        return _reason(
+            "child", f"the function continues when {named(view, child)} has finished", job=child
+        )
     return _reason("sleep", "the function continues when its sleep ends", due_ms=work.job.due_ms)
 
 
@@ -198,7 +205,9 @@ def _full(view: View, full: Concurrency) -> dict[str, Any]:
     held = [keys.attempt_parts(permit.attempt)[0] for permit in permits.holders(view, full)]
     facts = {"key": full.key, "max": full.max, "holders": held}
     if not full.per_ms:
-        text = f"concurrency key {full.key}: {len(held)} of {full.max} in use by {_names(held)}"
+        text = (
+            f"concurrency key {full.key}: {len(held)} of {full.max} in use by {_names(view, held)}"
+        )
         return _reason("concurrency", text, **facts)
     used = f"{len(held)} of {full.max} starts used in the last {duration_text(full.per_ms)}"
     if due_ms := rates.next_start_ms(view, full):
@@ -237,10 +246,16 @@ def _no_more_sets(view: View, spec: JobSpec) -> Iterable[dict[str, Any]]:
 
 
 def _eligible(
-    view: View, work: Work, nodes: Sequence[NodeRoom], ahead: int | None, now_ms: int
+    view: View,
+    work: Work,
+    nodes: Sequence[NodeRoom],
+    ahead: int | None,
+    planned: Planned,
+    now_ms: int,
 ) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
     """Why a job or a task doesn't start, which may wait for the node that has its checkpoint."""
     bound = bound_to(view, work.job, work.task_index, work.record, work.spec)
+    ahead = None if lends_on(view, work) else ahead
     reasons, lacking = _pending(view, as_placed(view, work, now_ms), nodes, ahead)
     if bound is not None and bound.holds(now_ms) and reasons[0]["code"] != "starting":
         session = view.get(keys.session(bound.node))
@@ -256,16 +271,18 @@ def _eligible(
         is_heard = any(node.node == bound.node and not node.capacity.cordoned for node in nodes)
         is_cause = not is_heard or any(placement.fits(work.spec, node) for node in nodes)
         reasons.insert(0 if is_cause else len(reasons), waits)
-    if (record := work.record).reason:
+    record = work.record
+    if record.reason and record.displaced_by in ("", MACHINE_OWNER):  # else its sentence says so
         text = f"attempt {record.n} was interrupted ({record.detail or record.reason})"
         reasons.append(_reason("interrupted", text))
     reasons += _unsaved(record)
-    if record.reservation is not None:
-        text = f"other jobs are exiting to make room on node {record.reservation.node}"
-        reasons.insert(0, _reason("preempting", with_node_names(view, text)))
-    elif work.spec.preempt and reasons[0]["code"] == "no_room":
-        text = "interrupting the jobs with a lower priority and a checkpoint wouldn't free enough"
-        reasons.insert(1, _reason("no_preemption", text))
+    if of_planner := planned(work):
+        hidden = (
+            ("starting", "no_room", "queue")
+            if of_planner[0]["code"] == "preempting"
+            else ("starting",)
+        )
+        reasons = [*of_planner, *(each for each in reasons if each["code"] not in hidden)]
     return reasons, lacking
 
 
@@ -352,7 +369,12 @@ def _awaited(view: View, nodes: Sequence[dict[str, Any]]) -> dict[str, Any]:
 
 
 def _fan_out(
-    view: View, work: Work, nodes: Sequence[NodeRoom], ahead: int | None, now_ms: int
+    view: View,
+    work: Work,
+    nodes: Sequence[NodeRoom],
+    ahead: int | None,
+    planned: Planned,
+    now_ms: int,
 ) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
     """What its tasks do, and why the first one that waits for a slot does."""
     members = census(view, work.job_id)
@@ -364,7 +386,7 @@ def _fan_out(
         if entry.noun.state == "pending":
             task = load(view, work.job_id, int(keys.last(key)))
             assert task is not None, "a task in the view has its job"
-            more, lacking = _eligible(view, task, nodes, ahead, now_ms)
+            more, lacking = _eligible(view, task, nodes, ahead, planned, now_ms)
             return reasons + more, lacking
     return reasons, []
 
@@ -458,7 +480,7 @@ def _node(view: View, spec: JobSpec, node: NodeRoom) -> dict[str, Any]:
             message += f": it {node.conditions[NOT_READY]}"
         elif reason.code in ("slots", *spec.resources.kinds) and not reason.permanent:
             holders = _holders(view, node.node, reason.code)
-            message += f" (held by {_names(holders)})" if holders else ""
+            message += f" (held by {_names(view, holders)})" if holders else ""
         reasons.append(_reason(reason.code, message, **data))
     return {"node": node.node, "name": node.capacity.name, "reasons": reasons}
 
@@ -471,7 +493,7 @@ def _until_gpus(view: View, spec: JobSpec, node: NodeRoom) -> tuple[str, dict[st
         return "", {}
     data = {"due_ms": found.by_ms} if found.by_ms is not None else {}
     verb = "finishes" if len(found.jobs) == 1 else "finish"
-    return f"; enough is freed when {_names(found.jobs)} {verb}", data
+    return f"; enough is freed when {_names(view, found.jobs)} {verb}", data
 
 
 def gpu_holders(view: View, node: str) -> Iterator[Holder]:
@@ -499,7 +521,8 @@ def _holders(view: View, node: str, what: str) -> list[str]:
     return holders
 
 
-def _names(jobs: Sequence[str]) -> str:
-    """Name the first three jobs and count the rest."""
-    shown = ", ".join(f"job {job_id}" for job_id in jobs[:3]) or "none"
-    return shown if len(jobs) <= 3 else f"{shown} and {len(jobs) - 3} more"
+def _names(view: View, jobs: Sequence[str]) -> str:
+    """Name the first three jobs, and count their namesakes and the rest."""
+    names = dict.fromkeys(named(view, job_id) for job_id in jobs[:3])
+    shown, rest = ", ".join(names) or "none", len(jobs) - len(names)
+    return f"{shown} and {rest} more" if rest else shown

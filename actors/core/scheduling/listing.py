@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Final, NamedTuple
 
@@ -22,13 +22,16 @@ class QueueListing(NamedTuple):
     total: int
 
 
-def list_queue(state: State, waiting: WaitingWork, now_ms: int, limit: int) -> QueueListing:
+def list_queue(
+    state: State, waiting: WaitingWork, first: Iterable[str], now_ms: int, limit: int
+) -> QueueListing:
     """List the running jobs, the backlog, the keys' queues, and then all other unfinished jobs.
 
+    The planner lets the jobs in `first` go before the rest of the backlog.
     The tasks of fan-outs can make the backlog very long, so the list may end before `limit`.
     """
     jobs: dict[str, Standing] = {}
-    for job_id, standing in _with_repeats(state, waiting, now_ms):
+    for job_id, standing in _with_repeats(state, waiting, first, now_ms):
         if len(jobs) == limit:
             break
         entry = None if job_id in jobs else state.get(keys.job(job_id))
@@ -39,10 +42,12 @@ def list_queue(state: State, waiting: WaitingWork, now_ms: int, limit: int) -> Q
 
 
 def _with_repeats(
-    state: State, waiting: WaitingWork, now_ms: int
+    state: State, waiting: WaitingWork, first: Iterable[str], now_ms: int
 ) -> Iterator[tuple[str, Standing]]:
     for key, _ in sorted(state.scan(keys.ATTEMPTS), key=lambda each: each[1].noun.started_ms):
         yield keys.attempt_parts(key)[0], "running"
+    for job_id in first:
+        yield job_id, "queued"
     for entry in islice(waiting.backlog.fitting(lambda _: True, now_ms), _ENTRIES):
         yield entry.job_id, "queued"
     if len(waiting.backlog) <= _ENTRIES:

@@ -90,6 +90,30 @@ def _settled_card(room: CardRoom) -> CardRoom:
     return room._replace(card=card, free_bytes=room.free_bytes + freed_bytes)
 
 
+def overlap(room: NodeRoom, other: NodeRoom) -> NodeRoom:
+    """Return the room that is free in both of two states of one node."""
+    a, b = room.capacity, other.capacity
+    free = Resources(min(a.cpu_milli_free, b.cpu_milli_free), min(a.memory_free, b.memory_free))
+    return room._replace(
+        capacity=a.with_free(min(a.slots_free, b.slots_free), free),
+        cards=tuple(map(_card_overlap, room.cards, other.cards)),
+        own_slots={
+            name: Slots(slots.total, min(slots.free, other.own_slots[name].free))
+            for name, slots in room.own_slots.items()
+        },
+    )
+
+
+def _card_overlap(room: CardRoom, other: CardRoom) -> CardRoom:
+    return CardRoom(
+        room.card,
+        min(room.free_bytes, other.free_bytes),
+        max(room.granted_bytes, other.granted_bytes),
+        max(room.holders, other.holders),
+        room.is_exclusive or other.is_exclusive,
+    )
+
+
 class Room:
     """The attempts of other nodes, kept from the feed, and what is free beside them (M1)."""
 
@@ -119,7 +143,7 @@ class Room:
     def others(self) -> list[NodeRoom]:
         """Return the other nodes that are alive and have a session, with what they have free."""
         return [
-            self._of(node, capacity)
+            self.without(capacity, ())
             for node, capacity in self._peers.capacities().items()
             if node != self._peers.node and self._is_up(node)
         ]
@@ -134,10 +158,16 @@ class Room:
         entry = self._view.get(keys.session(node))
         return entry is not None and entry.noun.state == "up"
 
-    def _of(self, node: str, said: NodeCapacity) -> NodeRoom:
+    def attempts_on(self, node: str) -> Iterable[str]:
+        """Return the attempts that hold room on another node."""
+        return self._held.get(node, ())
+
+    def without(self, said: NodeCapacity, attempts: Container[str]) -> NodeRoom:
+        """Return another node's room as it would be if these attempts were gone."""
+        node = said.node
         heartbeat = self._peers.heartbeat(node)
         assert heartbeat is not None, "it brought the capacity"
-        held = self._held.get(node, {}).values()
+        held = [taken for key, taken in self._held.get(node, {}).items() if key not in attempts]
         total = said._replace(cordoned=cordoned(self._view, node))
         return room_beside(
             total,

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -29,6 +29,7 @@ from actors.core.placement import (
 )
 from actors.core.scheduling.backlog import Backlog
 from actors.core.scheduling.blocked import Blocked, Contenders, Line
+from actors.core.scheduling.dependents import Dependents
 from actors.core.scheduling.lending import is_child
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.unfetchable import Unfetchable
@@ -42,6 +43,13 @@ from actors.model.spec import JobSpec
 _WINDOW: Final = 256  # entries looked at in one pass
 _ANYWHERE: Final = Holders()
 _Revisions = tuple[int, ...]
+
+
+class Asker(NamedTuple):
+    """Work that lacks only room, with its spec as it is placed."""
+
+    work: Work
+    spec: JobSpec
 
 
 class WaitingWork:
@@ -64,6 +72,8 @@ class WaitingWork:
         self.preemptors = Backlog()  # the work with `preempt`, by its declared priority
         self._reserving: dict[str, Pending] = {}
         self._contenders = Contenders()
+        self._displaced: dict[str, None] = {}  # including the work that is still exiting
+        self._dependents = Dependents()
         self._view = view
         self._now_ms = now_ms
         self._claiming = claiming
@@ -77,9 +87,9 @@ class WaitingWork:
         return len(self.backlog) + len(self.blocked) + len(self._unfetchable)
 
     @property
-    def may_reserve(self) -> bool:
-        """Whether any work has a reservation, or may ask for one."""
-        return bool(self.preemptors.executors or self._reserving)
+    def has_booked_room(self) -> bool:
+        """Whether any work may have reserved or lent room."""
+        return bool(self._reserving or self._displaced)
 
     # -- changes
 
@@ -89,6 +99,8 @@ class WaitingWork:
             if job.tasks > 1:
                 for task, _ in state.scan(keys.tasks_of(keys.last(key))):
                     self.update(task)
+            elif job.displaced_by:
+                self.update(key)
             elif is_queued(job) and not job.is_held and key not in self._claiming:
                 self._add(key, job, job, peek_spec(state, key))
 
@@ -114,7 +126,11 @@ class WaitingWork:
         self.awaited.pop(key, None)
         self.preemptors.discard(job_id, index)
         self._reserving.pop(key, None)
+        self._displaced.pop(key, None)
+        self._dependents.discard(job_id, index)
         entry, job = self._view.get(key), None
+        if entry and entry.noun.displaced_by and entry.noun.state in ("pending", "running"):
+            self._displaced[key] = None
         if entry is not None and is_queued(entry.noun) and key not in self._claiming:
             job = self._view.get(keys.job(job_id))
         if entry is None or job is None or job.noun.is_held:
@@ -142,6 +158,7 @@ class WaitingWork:
             self.preemptors.add(Pending(*work_of(key), URGENT + job.priority, 0, tie), spec)
         if record.reservation is not None:
             self._reserving[key] = waits
+        self._dependents.add(self._view, waits, job, spec)
         if is_child(job) and spec.executor in self._lending:
             self._children[key] = waits
 
@@ -186,13 +203,40 @@ class WaitingWork:
 
     def can_start(self, entry: Pending, room: NodeRoom) -> bool:
         """Return whether an entry fits a node, and waits for nothing else."""
-        work = self._lacking_only_room(entry)
-        return work is not None and fits(as_placed(self._view, work, self._now_ms()), room)
+        asker = self._lacking_only_room(entry)
+        return asker is not None and fits(asker.spec, room)
 
-    def preempting(self, hopeless: Container[Shape]) -> Iterator[Work]:
-        """Yield the work with `preempt` that lacks only room, the highest priority first."""
-        entries = self.preemptors.fitting(lambda _: True, self._now_ms(), hopeless)
-        return filter(None, map(self._lacking_only_room, islice(entries, _WINDOW)))
+    def asker(self, work: Work) -> Asker | None:
+        """Return work for the planner, or None unless it is queued and lacks only room."""
+        if not is_queued(work.record) or work.stopping or work.job.is_held:
+            return None  # the view may be ahead of the backlog
+        if work.key in self._claiming or first_full(self._view, work.spec):
+            return None
+        if holders_for(self._view, work.spec).away:
+            return None
+        return Asker(work, as_placed(self._view, work, self._now_ms()))
+
+    def displaced(self) -> Iterator[Asker]:
+        """Yield the interrupted work that is still exiting, or lacks only room."""
+        for work in filter(None, (load(self._view, *work_of(key)) for key in self._displaced)):
+            if work.record.state == "running":
+                yield Asker(work, work.spec)
+            elif asker := self.asker(work):
+                yield asker
+
+    def top_preemptor(self) -> Work | None:
+        """Return the work with `preempt` that has the highest priority."""
+        entries = self.preemptors.fitting(lambda spec: spec.local_gpu is None, self._now_ms())
+        return next(filter(None, (load(self._view, e.job_id, e.task_index) for e in entries)), None)
+
+    def dependents(
+        self, is_wanted: Callable[[Work], bool], may_fit: Callable[[JobSpec], bool]
+    ) -> Iterator[Asker]:
+        """Yield the first of each wanted group of the work that another job may await."""
+        for spec, entries in self._dependents.groups():
+            askers = filter(None, map(self._lacking_only_room, islice(entries, _WINDOW)))
+            if may_fit(spec) and (first := next(askers, None)) and is_wanted(first.work):
+                yield first
 
     def reserving(self, node: str) -> Iterator[tuple[Work, Pending]]:
         """Yield the work that has reserved room on a node."""
@@ -203,24 +247,23 @@ class WaitingWork:
             if work.record.reservation is not None and work.record.reservation.node == node:
                 yield work, entry
 
-    def first_of_each_shape(self) -> list[tuple[Work, JobSpec]]:
-        """Return the work that lacks only room, in starting order, with its spec as placed."""
-        now_ms = self._now_ms()
-        heads = sorted(
-            islice(self.backlog.heads(), _WINDOW),
-            key=lambda entry: self.backlog.ahead_of(entry.job_id, entry.task_index, now_ms) or 0,
-        )
-        found = filter(None, map(self._lacking_only_room, heads))
-        return [(work, as_placed(self._view, work, now_ms)) for work in found]
+    def first_of_each_shape(
+        self, queue: Backlog, may_fit: Callable[[JobSpec], bool]
+    ) -> Iterator[Asker]:
+        """Yield the first work without a reservation of each shape that may fit, in order."""
+        seen = set[Shape]()
+        entries = islice(queue.fitting(may_fit, self._now_ms(), seen), _WINDOW + queue.gpu_shapes)
+        for asker in filter(None, map(self._lacking_only_room, entries)):
+            if asker.work.record.reservation is None:
+                seen.add(shape_of(asker.spec))
+            if may_fit(asker.spec):
+                yield asker
 
-    def _lacking_only_room(self, entry: Pending) -> Work | None:
-        work = load(self._view, entry.job_id, entry.task_index)
-        if work is None or (entry.job_id, entry.task_index) not in self.backlog:
+    def _lacking_only_room(self, entry: Pending) -> Asker | None:
+        if (entry.job_id, entry.task_index) not in self.backlog:
             return None
-        if not is_queued(work.record) or work.stopping or work.job.is_held:
-            return None  # the view is ahead of the backlog
-        is_blocked = first_full(self._view, work.spec) or holders_for(self._view, work.spec).away
-        return None if is_blocked else work
+        work = load(self._view, entry.job_id, entry.task_index)
+        return self.asker(work) if work is not None else None
 
     def samples(self) -> Iterator[tuple[str, JobSpec]]:
         """Yield the id and the spec of a job of each shape, and of jobs that wait for files."""
@@ -249,7 +292,7 @@ class WaitingWork:
         fitting = self.backlog.fitting(
             lambda spec: any(fits(spec, node) for node in nodes), self._now_ms(), hopeless
         )
-        for entry in islice(fitting, _WINDOW):
+        for entry in islice(fitting, _WINDOW + self.backlog.gpu_shapes):
             spec = self.wanted(entry.job_id, entry.task_index)
             if first_full(self._view, spec) is not None:
                 full.append(entry)
@@ -348,6 +391,6 @@ def record_of(view: View, job_id: str, index: int) -> Key[Job | Task]:
 
 
 def work_of(key: str) -> tuple[str, int]:
-    """Return (job id, task index) of a job's or a task's key."""
+    """Return (job id, task index) of the key of a job, a task or an attempt."""
     parts = key.split("/")
-    return parts[1], int(parts[2]) if parts[0] == "task" else 0
+    return parts[1], int(parts[2]) if parts[0] != "job" else 0

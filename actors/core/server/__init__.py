@@ -6,8 +6,7 @@ waiting       why a request can't be served
 conversation  where the requests and responses on a connection begin and end
 traffic       whether a running server is busy, on the job's node
 stopping      when the job's node stops a server
-sharing       which servers make room for waiting work
-why           what `job why` says about servers
+chance        whether the server's job can get room before a request gives up
 
 Nothing here depends on the job's type. `docs/internals/servers.md` describes how the parts work
 together.

@@ -9,7 +9,8 @@ V3  After a failed start, no job is accepted until the backoff of the spec's `re
 V4  A request fails with the start for which it has waited, instead of causing start after start.
 V5  A server's job holds a concurrency key, so it can't overlap with the job of a deleted trigger
     of the same name, which may listen on the same port.
-V6  A request from a running job marks the server's pending job, which then takes no slot.
+V6  A request from a running job marks the server's pending job, which then takes no slot, and may
+    use the room that its caller has borrowed.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from actors.core.job import cancel
-from actors.core.job.work import Work, put
+from actors.core.job.work import Work, is_queued, put
 from actors.core.server.status import Server, attempt_of, has_given_up, state_of
 from actors.core.server.waiting import Refusal, failed_start
 from actors.core.store.level import level_of
@@ -30,7 +31,7 @@ from actors.core.store.view import View
 from actors.core.trigger.start import Refused, start
 from actors.model import keys
 from actors.model.cause import Cause
-from actors.model.job import QUEUE_SCHEMA, TERMINAL
+from actors.model.job import CALLERS, CALLERS_SCHEMA, QUEUE_SCHEMA, TERMINAL
 from actors.model.spec import Concurrency, JobSpec
 
 
@@ -78,11 +79,15 @@ def next_step(
 
 
 def _mark_awaited(view: View, work: Work, caller: str, now_ms: int) -> Txn | None:
-    if work.job.state != "pending" or work.job.is_awaited or level_of(view) < QUEUE_SCHEMA:
+    job, level = work.job, level_of(view)
+    if not is_queued(job) or level < QUEUE_SCHEMA:
         return None
     if not caller or not view.count(keys.attempts_of(caller)):
         return None
-    return Txn(work.checks(), (put(work.key, replace(work.job, is_awaited=True)),), now_ms=now_ms)
+    marked = replace(job, is_awaited=True)
+    if level >= CALLERS_SCHEMA and caller not in job.callers:
+        marked = replace(marked, callers=(*job.callers, caller)[:CALLERS])
+    return None if marked == job else Txn(work.checks(), (put(work.key, marked),), now_ms=now_ms)
 
 
 def _start(view: View, server: Server, job_id: str, now_ms: int) -> Txn | Refusal:

@@ -4,8 +4,8 @@ Times are monotonic, except in transactions. Rules:
 W1  The node first closes a server to new connections, and then asks for its stop in the store, like
     a cancel. So a rejected connection has sent nothing, and can wait for the next job. The stop
     outlives a restart of the node.
-W2  A server that is ready stops after `idle`. It stops after `yield_after` without work if waiting
-    work needs its room, or if the owner of the machine uses its GPU.
+W2  A server that is ready stops after `idle`. It stops after `yield_after` without work if the
+    planner names it, or if the owner of the machine uses its GPU.
 W3  A server whose trigger was changed or paused stops as soon as it has neither a connection nor
     load, or after `yield_after` without work. After a deletion, only connections delay the stop.
 W4  A server that isn't ready after `start_timeout` fails.
@@ -25,10 +25,9 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.gpu.load import GpuLoad
 from actors.core.job.cancel import request_stop
-from actors.core.job.displace import reserve
 from actors.core.job.stop_reasons import EVICTED, SERVER_IDLE, SERVER_NOT_READY
-from actors.core.job.work import load, load_job, put
-from actors.core.server.sharing import Handover
+from actors.core.job.work import load_job, put
+from actors.core.scheduling.tenancy import STARTING, ServerUse
 from actors.core.server.status import find_server
 from actors.core.server.traffic import Connection, Traffic
 from actors.core.spec.quantity import duration_text
@@ -61,7 +60,6 @@ class Served:
         self.problem = "it has not been asked yet"  # why the last probe found it not ready
         self.stop_reason = ""
         self.drains_since_ms: int | None = None
-        self.handover: Handover | None = None  # for which it makes room
         self._view = view
         server = find_server(view, spec.name)
         if server is not None and server.record.last == self.job_id and server.record.is_ready:
@@ -90,17 +88,24 @@ class Served:
             return False
         return self.traffic.quiet_ms(now_ms) >= self.source.yield_after_ms
 
-    def doing(self, now_ms: int) -> str:
-        """Return a phrase that says why the server doesn't yield, or ""."""
-        if self.is_stopping or self.may_yield(now_ms):
-            return ""
-        if self.traffic is None:
-            return "is still starting"
-        if work := self.traffic.work(now_ms):
+    def use(self, now_ms: int) -> ServerUse:
+        """Return the server's activity, for the planner."""
+        if self.is_stopping:
+            return ServerUse("stopping")
+        if (traffic := self.traffic) is None:
+            return STARTING
+        if self.may_yield(now_ms):
+            is_warm = traffic.quiet_ms(now_ms) < self.source.warm_ms
+            return ServerUse("warm" if is_warm else "idle", idle_ms=traffic.idle_ms(now_ms))
+        if work := traffic.work(now_ms):
             limit = f"; it stops within {limits.SERVER_DRAIN_S}s for a job with `preempt`"
-            return f"is busy with {work}{limit if self.traffic.is_draining else ''}"
-        after = duration_text(self.source.yield_after_ms)
-        return f"was busy with {self.traffic.last_work} less than {after} ago (`yield_after`)"
+            doing = f"is busy with {work}{limit if traffic.is_draining else ''}"
+        else:
+            after = duration_text(self.source.yield_after_ms)
+            doing = f"was busy with {traffic.last_work} less than {after} ago (`yield_after`)"
+        return ServerUse(
+            "draining" if traffic.is_draining else "busy", doing, traffic.idle_ms(now_ms)
+        )
 
     def admit(self, hang_up: Callable[[], object], now_ms: int, *, is_request: bool) -> Connection:
         """Add a connection. Raises Unavailable if it has to wait for the next job (W1)."""
@@ -170,8 +175,7 @@ class Served:
     def decision(self, now_ms: int) -> Txn | None:
         """Return the transaction that records the stop (W1) or the readiness (W5), or None."""
         if self.stop_reason:
-            stop = request_stop(self._view, self.job_id, self.stop_reason, now_ms)
-            return stop and self._with_reservation(stop)
+            return request_stop(self._view, self.job_id, self.stop_reason, now_ms)
         server = find_server(self._view, self.spec.name)
         if self.traffic is None or server is None or server.record.last != self.job_id:
             return None
@@ -182,16 +186,6 @@ class Served:
             replace(server.record, is_ready=True, failed_starts=0),
         )
         return Txn((at(key, server.revision),), (put(key, ready),), now_ms=now_ms)
-
-    def _with_reservation(self, stop: Txn) -> Txn:
-        """Reserve the room in the transaction that frees it (X4 in `sharing.py`)."""
-        if (handover := self.handover) is None or handover.reservation is None:
-            return stop
-        asker = load(self._view, handover.job_id, handover.task_index)
-        if asker is None or asker.record.state != "pending":
-            return stop
-        reserved = reserve(asker, handover.reservation, (), stop.now_ms)
-        return replace(stop, checks=stop.checks + reserved.checks, ops=stop.ops + reserved.ops)
 
     def _stop_if_outdated(self, now_ms: int) -> None:
         traffic, server = self.traffic, find_server(self._view, self.spec.name)

@@ -34,7 +34,7 @@ _FIELDS: Final = {
         "yield_after_ms",
         "after this long without work, the server gives way to a waiting job, a game or a new spec",
         least_ms=0,
-        default="10s",
+        default="10s, but 5m for a job that the server has interrupted",
     ),
     **durations(
         "wait",
@@ -51,7 +51,14 @@ _FIELDS: Final = {
         default="30m",
     ),
 }
-SERVE: Final = record(_FIELDS, ServeSource)
+_KEEP_MS: Final = 300_000  # longer than the pauses in a chat
+
+
+def _source(**values: Any) -> ServeSource:
+    return ServeSource(**values, keep_ms=0 if "yield_after_ms" in values else _KEEP_MS)
+
+
+SERVE: Final = record(_FIELDS, _source)
 
 _ON_DEMAND: Final = "the next request starts the server again"
 _REFUSED: Final = {

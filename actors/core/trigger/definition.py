@@ -17,13 +17,14 @@ from actors import limits
 from actors.core.job import cancel
 from actors.core.job.files import remove_template
 from actors.core.job.work import load_job
+from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import View
 from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import LAST_K, EventDraft
-from actors.model.trigger import TriggerRecord
+from actors.model.trigger import KEEP_SCHEMA, TriggerRecord
 
 
 class Change(NamedTuple):
@@ -71,6 +72,9 @@ def define_trigger(view: View, name: str, record: TriggerRecord, *, resumes: boo
             paused=before.paused and record.can_pause,
             is_ready=before.is_ready and record.serve is not None,
         )
+    if record.serve is not None and level_of(view) < KEEP_SCHEMA:
+        serve = msgspec.structs.replace(record.serve, keep_ms=None)  # older nodes can't store it
+        record = msgspec.structs.replace(record, serve=serve)
     if record.events is not None:
         resumed = resumes and before is not None and before.events is not None
         after = before.after if resumed and before is not None else next_place(view)

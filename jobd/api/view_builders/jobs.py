@@ -35,6 +35,7 @@ from actors.model.job_files import Artifacts
 from actors.model.leftovers import LeftFiles
 from actors.model.spec import JobSpec
 from actors.model.topic import Batch
+from actors.model.trigger import ServeSource
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.view_builders.metrics import metric_views
 from jobd.api.views.job_views import (
@@ -358,6 +359,8 @@ def normal_form(struct: msgspec.Struct) -> dict[str, Any]:
         shown.pop("cache_lookup", None)  # the explanation of the job shows it
     elif isinstance(struct, Artifacts) and shown.pop("keeps_a_week", False):
         shown["keep_ms"] = struct.keep_ms
+    elif isinstance(struct, ServeSource) and not shown.pop("keep_ms", 0):
+        shown["yield_after_ms"] = struct.yield_after_ms
     return shown
 
 

@@ -25,17 +25,18 @@ from actors.core.cluster.peers import Peers
 from actors.core.gpu.measurement import GpuProbe
 from actors.core.placement import NodeCapacity, Offer
 from actors.core.security.sealing import Vault
+from actors.core.server.stopping import Served
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.state import State
 from actors.core.supervisor.machine_variables import named_variables
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.execution.agent import NodeAgent
+from actors.execution.assembly import Assembly, assemble
 from actors.execution.attempt_folders import AttemptFolders
 from actors.execution.device_watch import DeviceWatch
 from actors.execution.keep_awake import KeepAwake
 from actors.execution.parent import Execution
 from actors.execution.pool_link import PoolLink
-from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, Reach, SupervisorLink
 from actors.execution.trees import Trees
@@ -69,23 +70,21 @@ def start_execution(
     capacity: NodeCapacity,
     ports: Mapping[str, ReconnectingPort],
     settings: ExecutionSection,
-    own: NodeSection,
     vault: Vault,
-    describe: Callable[[], NodeRecord],
     probe: GpuProbe,
     folders: AttemptFolders,
     trees: Trees,
     cluster: Callable[[], str],
-) -> None:
+    served: dict[str, Served],
+    probe_server: Callable[[Served], None],
+) -> Assembly:
     """Spawn the actors that run attempts, under one parent. `ports` are by executor."""
-    parent, node, data = addresses.EXECUTION, directory.node_id, directory.path
+    node, data = directory.node_id, directory.path
     start_local_stops(actors, state, node, data)
-    start_gpus(actors, state, node, probe, settings.gpu)
+    gpus = start_gpus(actors, state, node, probe, settings.gpu)
     pool_link = partial(PoolLink, view=state, cluster=cluster, open_secret=vault.open)
     _start_links(actors, data, ports, settings.pools, pool_link)
-    job_types, cores = _configured(settings, data), machine_size.cores()
-    offers = {t.name: Offer(t.slots or cores) for t in job_types.values() if t.slots is not None}
-    cards = partial(_cards, actors)
+    job_types = _configured(settings, data)
     slot = partial(
         ExecutorSlot,
         state,
@@ -93,14 +92,42 @@ def start_execution(
         name=capacity.name,
         open_secret=vault.open,
         job_types=job_types,
-        cards=cards,
         is_worker=peers.is_worker,
-        local_stops=partial(local_stops, actors),
         check_volumes=with_checked_volumes,
         workspaces=start_workspaces(actors, state, peers, data, settings, vault, folders, trees),
     )
-    scheduler = partial(Scheduler, state, peers, total=capacity, offers=offers, cards=cards)
-    actors.spawn(addresses.SCHEDULER, partial(_new_scheduler, actors, scheduler, slot), parent)
+    return assemble(
+        actors.spawn,
+        state,
+        peers,
+        total=capacity,
+        offers=_offers(job_types),
+        gpus=gpus,
+        local_stops=partial(local_stops, actors),
+        new_slot=slot,
+        served=served,
+        probe=probe_server,
+        free_port=free_port,
+    )
+
+
+def start_agent(
+    actors: PinnedActors,
+    state: State,
+    directory: NodeDirectory,
+    peers: Peers,
+    *,
+    capacity: NodeCapacity,
+    settings: ExecutionSection,
+    own: NodeSection,
+    vault: Vault,
+    describe: Callable[[], NodeRecord],
+    cards: Callable[[], Iterable[Card]],
+    executors: Iterable[str],
+) -> None:
+    """Spawn the actors that offer the node to jobs, after those that run attempts."""
+    job_types = _configured(settings, directory.path)
+    offers = _offers(job_types)
     if devices := settings.container.devices:
         actors.spawn(addresses.DEVICES, lambda: DeviceWatch(partial(find_devices, devices)))
     wait_ms = own.away_wait_ms
@@ -116,26 +143,14 @@ def start_execution(
             pools=settings.pools,
             profile=lambda types: profile_of(capacity, offers, cards(), types, wait_ms, devices),
         ),
-        parent,
+        addresses.EXECUTION,
     )
-    _keep_awake(actors, ports, LogindLock() if own.keep_awake else None)
+    _keep_awake(actors, executors, LogindLock() if own.keep_awake else None)
 
 
-def _new_scheduler(
-    actors: PinnedActors, scheduler: Callable[..., Scheduler], slot: Callable[..., ExecutorSlot]
-) -> Scheduler:
-    return scheduler(
-        add_slot=partial(_add_slot, actors, slot),
-        free_port=free_port,
-        local_stops=partial(local_stops, actors),
-        idle_servers=lambda: actors[addresses.SERVERS].idle,
-    )
-
-
-def _add_slot(actors: PinnedActors, slot: Callable[..., ExecutorSlot], index: int) -> None:
-    """Spawn a slot actor, unless an earlier instance of the scheduler has asked for it."""
-    if (address := addresses.slot(index)) not in actors.present:
-        actors.spawn(address, partial(slot, index=index), addresses.EXECUTION)
+def _offers(job_types: Mapping[str, JobType[Any, Any]]) -> dict[str, Offer]:
+    cores = machine_size.cores()
+    return {t.name: Offer(t.slots or cores) for t in job_types.values() if t.slots is not None}
 
 
 def _start_links(
@@ -160,10 +175,6 @@ def _is_unused(data: Path, job_type: JobType[Any, Any]) -> bool:
     if not job_type.starts_on_demand or may_hold_attempts(data / job_type.directory):
         return False
     return job_type.extra is None or find_spec(job_type.extra.package) is not None
-
-
-def _cards(actors: PinnedActors) -> Iterable[Card]:
-    return actors[addresses.GPUS].cards  # type: ignore[no-any-return]
 
 
 def _keep_awake(actors: PinnedActors, executors: Iterable[str], lock: LogindLock | None) -> None:

@@ -11,6 +11,7 @@ from actors.core.gpu.foreign import Thresholds
 from actors.core.gpu.measurement import GpuProbe
 from actors.core.spec.quantity import duration_ms
 from actors.core.store.view import View
+from actors.execution.assembly import Live
 from actors.execution.gpus import Gpus
 from actors.runtime import LoopHost
 from jobd.config import GpuSection
@@ -25,7 +26,7 @@ def gpu_probe(host: LoopHost) -> Probe:
 
 def start_gpus(
     actors: PinnedActors, view: View, node: str, probe: GpuProbe, settings: GpuSection
-) -> None:
+) -> Live[Gpus]:
     """Spawn the actor, before those that ask it."""
 
     def cards() -> Cards:
@@ -41,4 +42,6 @@ def start_gpus(
         )
 
     stops, has_ended = partial(local_stops, actors), partial(has_ended_unrecorded, actors, view)
-    actors.spawn(addresses.GPUS, lambda: Gpus(view, node, probe, cards(), stops, has_ended))
+    return Live(
+        actors.spawn, addresses.GPUS, lambda: Gpus(view, node, probe, cards(), stops, has_ended)
+    )

@@ -11,11 +11,9 @@ from actors.core.cluster.peers import Peers
 from actors.core.cluster.pool_lease import attempts_in
 from actors.core.consensus.group import GroupStatus
 from actors.core.recurrence.zone_data import ZONE_DATA
-from actors.core.scheduling.explain import explain, forecast
 from actors.core.scheduling.listing import QueueListing
 from actors.core.scheduling.load import Load, load_of
 from actors.core.scheduling.pool_report import PoolReport, report_pools
-from actors.core.server.why import server_reasons
 from actors.core.storage.ports import StateStore
 from actors.core.store.state import State
 from actors.execution.agent import NodeAgent
@@ -157,20 +155,7 @@ class NodeInspector:
 
     def explain(self, job_id: str) -> dict[str, Any]:
         """Explain a job's state."""
-        rooms, now_ms = self.scheduler.rooms, self._clock.now_ms()
-        found = explain(
-            self._state,
-            job_id,
-            rooms,
-            now_ms,
-            ahead=self.scheduler.ahead_of(job_id, 0),
-        )
-        assert found is not None, "the caller has seen the job in this turn"
-        busy = self._actors[addresses.SERVERS].busy
-        for heartbeat in filter(None, (self._peers.heartbeat(each.node) for each in rooms[1:])):
-            busy |= heartbeat.busy_servers
-        found["reasons"] += server_reasons(self._state, job_id, rooms, busy, now_ms)
-        return found
+        return self.scheduler.explain(job_id)
 
     def list_queue(self, limit: int) -> QueueListing:
         """Return the first unfinished jobs, in starting order."""
@@ -178,6 +163,4 @@ class NodeInspector:
 
     def forecast(self, spec: JobSpec) -> dict[str, Any]:
         """Return what would happen to a job with this spec."""
-        scheduler, now_ms = self.scheduler, self._clock.now_ms()
-        ahead = scheduler.before_new(spec)
-        return forecast(self._state, spec, scheduler.rooms, now_ms, ahead=ahead)
+        return self.scheduler.forecast(spec)

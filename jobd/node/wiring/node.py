@@ -36,6 +36,7 @@ from actors.core.security.sealing import Vault
 from actors.core.server.stopping import Served
 from actors.core.storage.disk_users import DiskUser
 from actors.core.store.level import level_of
+from actors.core.store.state import State
 from actors.core.timing.ageing import Ageing
 from actors.core.timing.cluster_clock import ClusterClock
 from actors.errors import DataDirectory, JobdError, StorageFailed
@@ -101,7 +102,7 @@ from jobd.node.wiring.cluster_switch import ClusterSwitch
 from jobd.node.wiring.diagnostics import NodeDiagnostics
 from jobd.node.wiring.disk import open_disk
 from jobd.node.wiring.disk_space import DiskSpace, set_floor
-from jobd.node.wiring.execution import start_execution, supervisor_ports
+from jobd.node.wiring.execution import start_agent, start_execution, supervisor_ports
 from jobd.node.wiring.files import open_chunks, start_files, start_trees
 from jobd.node.wiring.gpus import gpu_probe
 from jobd.node.wiring.groups import start_groups
@@ -116,7 +117,7 @@ from jobd.node.wiring.pipelines import start_pipelines
 from jobd.node.wiring.pools import start_pool_leases
 from jobd.node.wiring.port_keys import join_keys, open_keys
 from jobd.node.wiring.seal_box import open_seal_box
-from jobd.node.wiring.servers import start_servers
+from jobd.node.wiring.servers import server_probe
 from jobd.node.wiring.tls import NodeTls
 from jobd.node.wiring.topics import open_topic_log, start_topics
 from jobd.node.wiring.tunnels import open_tunnels
@@ -280,8 +281,15 @@ class Node:
         actors.spawn(addresses.TUNNELS, lambda: TunnelDoor(self.gateway.tunnels))
         actors.spawn(addresses.CERTIFICATES, self._certificates)
         actors.spawn(addresses.JOB_CALLS, lambda: JobCalls(state, self.host.clock.monotonic_s))
-        start_servers(actors, self.host, state, self.peers.node, self._served)
-        start_execution(
+        self._start_execution(actors, state)
+        start_pool_leases(actors, state, self.peers.node, self._config.execution.pools)
+        start_broadcasts(actors, self.host, state, self.peers, self._history)
+        self._expose()
+        self._follow_upgrades()
+        self.gateway.changes.follow()
+
+    def _start_execution(self, actors: PinnedActors, state: State) -> None:
+        self._execution = start_execution(
             actors,
             state,
             self._directory,
@@ -289,19 +297,27 @@ class Node:
             capacity=self._capacity,
             ports=self._ports,
             settings=self._config.execution,
-            own=self._config.node,
             vault=self._vault,
-            describe=self._describe,
             probe=self._probe,
             folders=self._open_folders(),
             trees=self._start_trees(),
             cluster=lambda: self._group.epoch.cluster,
+            served=self._served,
+            probe_server=server_probe(actors, self.host, state),
         )
-        start_pool_leases(actors, state, self.peers.node, self._config.execution.pools)
-        start_broadcasts(actors, self.host, state, self.peers, self._history)
-        self._expose()
-        self._follow_upgrades()
-        self.gateway.changes.follow()
+        start_agent(
+            actors,
+            state,
+            self._directory,
+            self.peers,
+            capacity=self._capacity,
+            settings=self._config.execution,
+            own=self._config.node,
+            vault=self._vault,
+            describe=self._describe,
+            cards=self._execution.cards,
+            executors=self._ports,
+        )
 
     def _open_folders(self) -> AttemptFolders:
         data, member = self._directory.path, membership_of(self.host, self.state, self._directory)
@@ -405,7 +421,8 @@ class Node:
             devices=room.devices,
             pools=dict(room.pools),
             details=self._inspector.details(),
-            busy_servers=self._actors[addresses.SERVERS].busy,
+            busy_servers=self._execution.servers().busy,
+            warm_servers=self._execution.servers().warm,
         )
 
     def _describe(self) -> NodeRecord:

@@ -1,23 +1,22 @@
-"""Start the actor that watches this node's servers, and run its readiness probes."""
+"""Run the readiness probes of this node's servers."""
 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 
 from actors import addresses
 from actors.core.server.stopping import Served
 from actors.core.store.view import View
-from actors.execution.servers import Probed, Servers
+from actors.execution.servers import Probed
 from actors.runtime import LoopHost
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.tunnels import job_ports
 from jobd.tunnel.server_ports import probe
 
 
-def start_servers(
-    actors: PinnedActors, host: LoopHost, view: View, node: str, served: dict[str, Served]
-) -> None:
-    """Spawn the actor. The node's tunnels share the table `served` with it."""
+def server_probe(actors: PinnedActors, host: LoopHost, view: View) -> Callable[[Served], None]:
+    """Return the function that starts a probe, whose result goes to the servers' actor."""
     ports = job_ports(actors, view)
     probes: dict[str, asyncio.Task[None]] = {}
 
@@ -32,15 +31,4 @@ def start_servers(
         if server.attempt not in probes:
             probes[server.attempt] = asyncio.create_task(ask(server))
 
-    actors.spawn(
-        addresses.SERVERS,
-        lambda: Servers(
-            view,
-            node,
-            served,
-            probe=start_probe,
-            capacity=lambda: actors[addresses.SCHEDULER],
-            cards=lambda: actors[addresses.GPUS].cards,
-            gpu_load=lambda attempt: actors[addresses.GPUS].load_of(attempt),
-        ),
-    )
+    return start_probe

@@ -62,7 +62,10 @@ def test_queue(node: NodeProcess) -> None:
     assert (job["state"], job["reason"]) == ("waiting", "concurrency")
     reason = reasons(node, later[0])["concurrency"]
     key = concurrency[0]["key"]
-    assert reason["message"] == f"concurrency key {key}: 1 of 1 in use by job {first}"
+    assert (
+        reason["message"]
+        == f"concurrency key {key}: 1 of 1 in use by job {node.job(first)['name']}"
+    )
     release(node, first)
     ended = [node.ended(job_id) for job_id in later]
     assert {job["state"] for job in ended} == {"succeeded"}
@@ -130,7 +133,7 @@ def test_priority_then_submission(node: NodeProcess) -> None:
         (here,) = node.call("GET", f"/jobs/{low}/explain")["nodes"]
         (slots,) = here["reasons"]
         assert slots["message"].startswith(f"all {SLOTS} slots are in use (held by job ")
-        assert slots["message"].endswith("and 1 more)")
+        assert slots["message"].endswith("job test and 3 more)")
         release(node, held.pop())
         order = [*jobs[90], *jobs[10], low]
         started = [node.ended(job_id)["started_at"] for job_id in order]
@@ -147,7 +150,7 @@ def test_one_without_room_holds_up_nobody(node: NodeProcess) -> None:
     assert here["reasons"] == [
         {
             "code": "cpu",
-            "message": f"needs 0.5 cpu, 0 free (held by job {whole})",
+            "message": f"needs 0.5 cpu, 0 free (held by job {node.job(whole)['name']})",
             "permanent": False,
         }
     ]

@@ -312,7 +312,7 @@ def test_a_narrow_token_is_not_told_which_job_holds_a_concurrency_key(server, no
     hidden, told = narrow(server)[0].refusal(), server.refusal()
     node.call("POST", f"/jobs/{holder}/cancel")
     assert hidden.endswith("1s: it is waiting for another job to finish, or for a rate limit")
-    assert f"concurrency key payroll: 1 of 1 in use by job {holder}" in told
+    assert f"concurrency key payroll: 1 of 1 in use by job {node.job(holder)['name']}" in told
 
 
 @slow

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable
+from functools import partial
 from typing import Any, cast
 
 from actors import addresses
@@ -26,11 +27,10 @@ from actors.core.store.state import State
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.timing.cluster_clock import ClusterClock
 from actors.execution.agent import NodeAgent
+from actors.execution.assembly import assemble
 from actors.execution.local_stop_keeper import LocalStopKeeper
 from actors.execution.parent import Execution
 from actors.execution.run_log import RunLog
-from actors.execution.scheduler import Scheduler
-from actors.execution.servers import Servers
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History
@@ -62,6 +62,7 @@ from tests.sim.node.history import SimHistory, SimHistoryPort
 from tests.sim.node.job_files import SimJobLogs, SimOutputs
 from tests.sim.node.receiver import SimReceiver
 from tests.sim.node.supervisor import SimPort, SimSupervisor
+from tests.support.gpu_readings import Readings
 
 SLOTS = 2
 INTERVAL_MS = 1_000
@@ -294,13 +295,10 @@ class Process:
     def _start_execution(self) -> None:
         state, parent = self.state, addresses.EXECUTION
         self._spawn(addresses.LOCAL_STOPS, self._local_stop_keeper)
-        self._spawn(addresses.SERVERS, self._servers)
         self._spawn(parent, Execution)
         self._spawn(
             addresses.supervisor("command"), lambda: SupervisorLink(self._port, "command"), parent
         )
-        for index in range(2 * SLOTS):
-            self._spawn(addresses.slot(index), self._slot(index), parent)
         total = NodeCapacity(
             self.name,
             SLOTS,
@@ -313,18 +311,18 @@ class Process:
             {"node": self.name},
             self.name,
         )
-        self._spawn(
-            addresses.SCHEDULER,
-            lambda: Scheduler(
-                state,
-                self.peers,
-                total=total,
-                slots=2 * SLOTS,
-                local_stops=self.local_stops,
-                cards=self._cards,
-                idle_servers=lambda: self.actor(addresses.SERVERS).idle,
-            ),
-            parent,
+        self._execution = assemble(
+            self._spawn,
+            state,
+            self.peers,
+            total=total,
+            offers={},
+            gpus=lambda: Readings(self._cards(), self.machine.gpu_load),
+            local_stops=self.local_stops,
+            new_slot=partial(ExecutorSlot, state, node=self.name, name=self.name, open_secret=str),
+            served=self.served,
+            probe=lambda served: self.machine.probe(self, served),
+            free_port=int,
         )
         self._spawn(addresses.DETECTOR, self._detector)
         self._spawn(
@@ -353,28 +351,6 @@ class Process:
     def local_stops(self) -> LocalStops:
         keeper: LocalStopKeeper = self.actor(addresses.LOCAL_STOPS)
         return keeper.stops
-
-    def _servers(self) -> Servers:
-        return Servers(
-            self.state,
-            self.name,
-            self.served,
-            probe=lambda served: self.machine.probe(self, served),
-            capacity=lambda: self.actor(addresses.SCHEDULER),
-            cards=self._cards,
-            gpu_load=lambda _: self.machine.gpu_load,
-        )
-
-    def _slot(self, index: int) -> Callable[[], ExecutorSlot]:
-        return lambda: ExecutorSlot(
-            self.state,
-            index=index,
-            node=self.name,
-            name=self.name,
-            open_secret=str,
-            cards=self._cards,
-            local_stops=self.local_stops,
-        )
 
     def _cards(self) -> tuple[Card, ...]:
         """The machine's fixed cards, unless a test has spawned the actor that measures them."""
@@ -405,7 +381,8 @@ class Process:
             {},
             "0",
             gpus=self._cards(),
-            busy_servers=self.actor(addresses.SERVERS).busy,
+            busy_servers=self._execution.servers().busy,
+            warm_servers=self._execution.servers().warm,
         )
 
     def _sample(self, now_ms: int) -> NodeSample:

@@ -306,6 +306,8 @@ def races_with_idle_stops(cluster: ServerCluster, races: int = 12) -> Counter[st
             del aimed[name]
             firsts["sent"] += 1
             cluster.host.call_later(cluster.rng.uniform(0.97, 1.01), send, name, served.job_id)
+        elif served.is_stopping and name in aimed and aimed[name].result and firsts["sent"] < races:
+            aimed[name] = cluster.request(name)  # no look has seen it idle before its stop
 
     racers: list[tuple[Request, str]] = []
     real_look, Served.look = Served.look, look  # type: ignore[method-assign, assignment]

@@ -5,7 +5,8 @@ from importlib import import_module
 import msgspec
 import pytest
 
-from actors.core.server import sharing, starting
+from actors.core.scheduling import plan_actions, plan_inputs, planner, precedence
+from actors.core.server import starting
 from actors.core.server.status import Server
 from actors.core.server.stopping import Served
 from actors.core.server.traffic import Traffic
@@ -215,17 +216,12 @@ def _never_busy(patch):
 
 
 def _no_sharing(patch):
-    patch.setattr("actors.execution.servers.must_make_room", lambda *_, **__: None)
+    patch.setattr("actors.execution.scheduler.servers_to_stop", lambda *_: [])
 
 
 def _all_make_room(patch):
     """Every idle server stops, although one would do."""
-
-    def every(*work, idle, **more):
-        handover = sharing.must_make_room(*work, idle=idle, **more)
-        return handover and handover._replace(servers=idle)
-
-    patch.setattr("actors.execution.servers.must_make_room", every)
+    patch.setattr(planner, "fewest", lambda tenants, _: tenants)
 
 
 def _blind_to_games(patch):
@@ -250,16 +246,17 @@ def _blind_to_load(patch):
 
 
 def _never_urgent(patch):
-    patch.setattr(sharing, "keeps_room", lambda *_: False)
+    patch.setattr(planner, "keeps_room", lambda *_: False)
 
 
 def _blind_to_the_queue(patch):
     """A server makes room for a job, although a job ahead of it takes the room."""
-    patch.setattr(Served, "_with_reservation", lambda _, stop: stop)
+    patch.setattr(plan_actions, "QUEUE_SCHEMA", 99)
 
 
 def _drains_for_equals(patch):
-    patch.setattr(sharing, "_outranks", lambda asker, _: asker.spec.preempt)
+    for module in (planner, plan_inputs, precedence):
+        patch.setattr(module, "outranks", lambda asker, _: asker.spec.preempt)
 
 
 def _no_time_to_drain(patch):
@@ -267,7 +264,7 @@ def _no_time_to_drain(patch):
 
 
 def _always_hopeful(patch):
-    patch.setattr("actors.core.server.why._stays", lambda *_: False)
+    patch.setattr("actors.core.server.chance._stays", lambda *_: False)
 
 
 def _no_backoff(patch):

@@ -24,7 +24,10 @@ from actors.core.job.permits import first_full
 from actors.core.job.stop_reasons import EVICTED
 from actors.core.job.work import load_job
 from actors.core.placement import NodeCapacity, NodeRoom
-from actors.core.scheduling.preemption import next_preemption
+from actors.core.scheduling.plan_actions import next_reservation
+from actors.core.scheduling.plan_inputs import askers_on, tenancy_of
+from actors.core.scheduling.planner import Plan, plan
+from actors.core.scheduling.tenancy import STARTING
 from actors.core.scheduling.waiting import WaitingWork
 from actors.core.store.txn import Txn
 from actors.core.store.view import Entry, View
@@ -92,17 +95,18 @@ class _Node(Node):
         waiting = WaitingWork(view, lambda: now_ms, claiming=(), lending=())
         for key in (*view.of["job"], *view.of["task"]):
             waiting.update(key)
-        found = next_preemption(
+        node = tenancy_of(
             view,
             waiting,
-            node=self.name,
+            self.name,
             holders=sorted(self._used()),
             room_without=self._room_without,
-            others=(),
-            now_ms=now_ms,
+            use_of=lambda _: STARTING,
         )
+        answers = plan(askers_on(node, waiting, with_queue=False), node, ())
+        found = next_reservation(node, [each for each in answers if isinstance(each, Plan)], now_ms)
         if found is not None:
-            seen = {key: view.entries[key].noun for key in found.reserved}
+            seen = {key: view.entries[key].noun for key in found.booked}
             self.submit("reserve", seen, found.txn, "preemption")
 
     def _room_without(self, attempts: Collection[str]) -> NodeRoom:

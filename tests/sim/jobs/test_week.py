@@ -4,10 +4,7 @@ from importlib import import_module
 
 import pytest
 
-from actors.core.scheduling import preemption
-from actors.core.scheduling.waiting import WaitingWork
-from actors.core.server import sharing
-from actors.core.server.stopping import Served
+from actors.core.scheduling import planner
 from actors.core.server.traffic import Traffic
 from actors.execution.scheduler import Scheduler
 from tests.sim.jobs.week import Week
@@ -24,22 +21,14 @@ def test_requests_are_served_and_trainings_finish_in_order(seed):
     assert week.requests > 80 and week.interruptions > 60
 
 
-def _room_without_leaving_jobs(scheduler):
-    jobs = scheduler.view.scan("job/")
-    leaving = [key for key, entry in jobs if entry.noun.displaced_by]
-    return scheduler.room_without(list(scheduler._held) if leaving else ())
-
-
 @pytest.mark.parametrize(
     ("where", "name", "bug", "letter"),
     [
-        (preemption, "may_interrupt", lambda *_: False, "W-a"),
-        (WaitingWork, "reserving", lambda *_: iter(()), "W-f"),
+        (planner, "may_interrupt", lambda *_: False, "W-a"),
         (import_module("actors.core.job.finish"), "QUEUE_SCHEMA", 99, "W-b"),
-        (Scheduler, "room", property(_room_without_leaving_jobs), "W-d"),
-        (sharing, "may_interrupt", lambda *_: False, "W-c"),
+        (Scheduler, "room_without", lambda scheduler, _: scheduler.room, "W-a"),
+        (planner, "keeps_room", lambda *_: True, "W-c"),
         (Traffic, "measured", lambda *_: None, "W-e"),
-        (Served, "_with_reservation", lambda _, stop: stop, "W-f"),
     ],
 )
 def test_a_planted_bug_is_detected(where, name, bug, letter, monkeypatch):

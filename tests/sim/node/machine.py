@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable
+from functools import partial
 from typing import Any, cast
 
 from actors import addresses
@@ -15,6 +16,7 @@ from actors.backends.event_segments import EventSegments
 from actors.backends.segment_log import SegmentLog
 from actors.core.cluster.peers import Peers
 from actors.core.history.history import NodeSample
+from actors.core.job.local_stops import LocalStops
 from actors.core.ownership.homes import Homes
 from actors.core.placement import NodeCapacity
 from actors.core.security.fetch_port import Outgoing
@@ -22,9 +24,9 @@ from actors.core.security.sealing import SealBox, Vault
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import JobdError, SealingKeyLost, StorageFailed
 from actors.execution.agent import NodeAgent
+from actors.execution.assembly import assemble
 from actors.execution.parent import Execution
 from actors.execution.run_log import RunLog
-from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History
@@ -57,6 +59,7 @@ from tests.sim.node.job_files import SimJobLogs, SimOutputs
 from tests.sim.node.loop import SimLoop
 from tests.sim.node.receiver import SimReceiver
 from tests.sim.node.supervisor import SimPort, SimSupervisor
+from tests.support.gpu_readings import Readings
 
 NODE = "n"
 SLOTS = 2
@@ -211,13 +214,20 @@ class NodeSim:
         self._spawn(
             addresses.supervisor("command"), lambda: SupervisorLink(self._port, "command"), parent
         )
-        for index in range(2 * SLOTS):
-            self._spawn(addresses.slot(index), self._slot(index), parent)
         total = NodeCapacity(NODE, SLOTS, SLOTS, 0, 0, 0, 0, frozenset({"command"}))
-        self._spawn(
-            addresses.SCHEDULER,
-            lambda: Scheduler(state, self.peers, total=total, slots=2 * SLOTS),
-            parent,
+        slot = partial(ExecutorSlot, state, node=NODE, name=NODE, open_secret=self._vault.open)
+        assemble(
+            self._spawn,
+            state,
+            self.peers,
+            total=total,
+            offers={},
+            gpus=Readings,
+            local_stops=LocalStops,
+            new_slot=slot,
+            served={},
+            probe=lambda _: None,
+            free_port=int,
         )
         self._spawn(
             addresses.AGENT,
@@ -229,11 +239,6 @@ class NodeSim:
                 next_incarnation=machine.next_incarnation,
             ),
             parent,
-        )
-
-    def _slot(self, index: int) -> Callable[[], ExecutorSlot]:
-        return lambda: ExecutorSlot(
-            self.state, index=index, node=NODE, name=NODE, open_secret=self._vault.open
         )
 
     def _spawn(self, address: str, factory: Callable[[], Any], parent: str | None = None) -> None:

@@ -95,7 +95,7 @@ def test_simulate_says_what_a_job_would_wait_for(
     )
     later = jobctl("gpu", "simulate", "--gpu-memory", "6GiB").out.decode()
     wanted = (
-        f"needs a GPU with 6 GiB: GPU 0 has 5 GiB free; enough is freed when job {job} finishes ("
+        "needs a GPU with 6 GiB: GPU 0 has 5 GiB free; enough is freed when job ollama finishes ("
     )
     assert later.startswith(f"it doesn't fit now\n  node n1: {wanted}20")
     never = jobctl("gpu", "simulate", "--model", "A100").out.decode()
@@ -112,7 +112,7 @@ def test_why_names_the_holder_and_the_end_of_its_time(
     jobctl("job", "create", "waits", "--gpu-memory", "8GiB", "--", "train")
     told = jobctl("job", "why", "waits").out.decode()
     assert "no node has enough free capacity right now" in told
-    assert f"GPU 0 has 5 GiB free; enough is freed when job {job} finishes (20" in told
+    assert "GPU 0 has 5 GiB free; enough is freed when job ollama finishes (20" in told
     jobctl("job", "create", "never", "--gpu-memory", "80GiB", "--", "train")
     told = jobctl("job", "why", "never").out.decode()
     assert "no node meets the job's requirements" in told

@@ -23,6 +23,7 @@ from tests.unit.jobs.given import NODE, Given
 
 GIB = 2**30
 SLOTS = 8
+TOTAL = NodeCapacity(NODE, SLOTS, SLOTS, 8000, 8000, 8 * GIB, 8 * GIB, frozenset())
 
 
 def card(index: int, gib: int, **more: Any) -> Card:
@@ -54,13 +55,15 @@ class GpuNode:
         self.given.set_level(SCHEMA)
         self.cards = {card.uuid: card for card in cards}
         self.host.spawn(lambda: CommittingReplica(self.given), addresses.REPLICA)
-        self.host.spawn(self._scheduler, addresses.SCHEDULER)
+        self._start()
         self._allow()
 
+    def _start(self) -> None:
+        self.host.spawn(self._scheduler, addresses.SCHEDULER)
+
     def _scheduler(self) -> Scheduler:
-        total = NodeCapacity(NODE, SLOTS, SLOTS, 8000, 8000, 8 * GIB, 8 * GIB, frozenset())
         self.scheduler = Scheduler(
-            self.given.state, Peers(NODE), total=total, slots=2 * SLOTS, cards=self.cards.values
+            self.given.state, Peers(NODE), total=TOTAL, slots=2 * SLOTS, cards=self.cards.values
         )
         return self.scheduler
 
@@ -72,7 +75,7 @@ class GpuNode:
     def restart(self) -> None:
         """Put a new scheduler in the place of this one."""
         self.host.crash(addresses.SCHEDULER)
-        self.host.spawn(self._scheduler, addresses.SCHEDULER)
+        self._start()
         self._allow()
 
     def settle(self, seconds: float = 0.01) -> None:
@@ -108,6 +111,10 @@ class GpuNode:
         self.cards[uuid] = msgspec.structs.replace(self.cards[uuid], **changes)
         self.host.tell(addresses.SCHEDULER, CardsChanged())
         self.settle()
+
+    def why(self, job_id: str) -> dict[str, str]:
+        """Return the messages of a job's reasons, by their codes."""
+        return {each["code"]: each["message"] for each in self.scheduler.explain(job_id)["reasons"]}
 
     def spec(self, job_id: str) -> JobSpec:
         entry = self.given.state.get(keys.spec(job_id))

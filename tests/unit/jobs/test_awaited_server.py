@@ -1,10 +1,8 @@
 """A server for which a running job waits takes no slot, but needs everything else."""
 
-from actors.core.server.sharing import must_make_room, tenants_of
-from actors.model import keys
 from actors.model.gpu import GpuRequest
 from actors.model.trigger import ServerJob, ServeSource
-from tests.unit.jobs.given import NODE
+from tests.sim.jobs.serving_node import ServingNode
 from tests.unit.jobs.gpu_node import SLOTS, GpuNode, card
 
 
@@ -27,19 +25,14 @@ def test_it_starts_on_a_full_node_and_leaves_all_slots_to_its_callers():
 
 
 def test_it_waits_for_its_gpu_and_an_idle_server_makes_room():
-    node = GpuNode(card(0, 24))
+    node = ServingNode()
+    for name in "ab":
+        node.define(name, ServeSource(port=80), gpu=GpuRequest())
     for _ in range(SLOTS):
-        node.submit()
-    idle, second = _awaited_server(node), _awaited_server(node)
+        caller = node.submit()
+    idle, second = (node.start(name) and node.start(name, caller) for name in "ab")
     assert node.pending() == {second}
-    assert must_make_room(
-        node.scheduler.waiting_for_room(),
-        tenants_of(node.given.state, NODE),
-        idle=[keys.attempt(idle, 0, 1)],
-        busy=(),
-        stopping=(),
-        room_without=node.scheduler.room_without,
-        others=(),
-    )
-    node.end(idle)
+    node.settle(12)
+    assert "made room" in node.given.job(idle).cancel_reason
+    node.obey(idle)
     assert not node.pending()

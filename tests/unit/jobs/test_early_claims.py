@@ -63,8 +63,7 @@ def test_a_whole_node_starts_a_job_while_the_actors_of_all_its_slots_hold_one() 
     slots = sim.node.actor(addresses.SCHEDULER).room.capacity.slots_total
     for _ in range(slots + 1):
         submit(sim, with_(argv=("2000:0",)))
-    spare = sim.node.actor(addresses.slot(slots))
-    assert sim.run_until(lambda: bool(spare.attempt), 10.0)
+    assert sim.run_until(lambda: addresses.slot(slots) in sim.machine.host.cells, 10.0)
 
 
 @pytest.mark.parametrize(

@@ -59,9 +59,7 @@ def test_waiting_names_who_holds_the_key() -> None:
         given.claim(holder)
     told = _explain(given, given.accept(concurrency=key))
     assert told["state"] == "waiting"
-    assert _messages(told) == [
-        f"concurrency key db: 2 of 2 in use by job {holders[0]}, job {holders[1]}"
-    ]
+    assert _messages(told) == ["concurrency key db: 2 of 2 in use by job work and 1 more"]
     assert told["reasons"][0]["holders"] == holders
 
 
@@ -76,7 +74,7 @@ def test_pending_for_each_reason() -> None:
         "queued behind 12 jobs by priority or age",
     ]
     assert [r["message"] for r in told["nodes"][0]["reasons"]] == [
-        f"needs 4 cpu, 2 free (held by job {holder})"
+        "needs 4 cpu, 2 free (held by job work)"
     ]
     elsewhere = given.accept(placement=Placement(node="other"))
     assert _messages(_explain(given, elsewhere)) == ["no node meets the job's requirements"]

@@ -8,7 +8,8 @@ from actors.core.job import steering
 from actors.core.job.checkpoint_wait import unsaved_warning
 from actors.core.job.work import load_job
 from actors.core.scheduling.explain import explain
-from actors.core.scheduling.preemption import next_preemption
+from actors.core.scheduling.plan_inputs import askers_on, tenancy_of
+from actors.core.scheduling.planner import plan
 from actors.core.scheduling.waiting import WaitingWork, as_placed
 from actors.model import keys
 from actors.model.cause import Cause
@@ -40,8 +41,7 @@ def _displaced(node):
 
 
 def _why(node, job_id):
-    why = explain(node.given.state, job_id, node.scheduler.rooms, node.given.now)
-    return [reason["code"] for reason in why["reasons"]]
+    return list(node.why(job_id))
 
 
 @pytest.mark.parametrize(
@@ -95,9 +95,17 @@ def test_nothing_is_interrupted_while_another_node_has_room(node):
     given.accept(gpu=WHOLE, **ASKS)
     waiting = WaitingWork(given.state, lambda: given.now, claiming=(), lending=())
     waiting.fill(given.state)
-    here = {"node": NODE, "holders": [attempt], "room_without": node.scheduler.room_without}
-    assert next_preemption(given.state, waiting, others=[], now_ms=given.now, **here)
-    assert not next_preemption(given.state, waiting, others=[empty], now_ms=given.now, **here)
+    here = tenancy_of(
+        given.state,
+        waiting,
+        NODE,
+        holders=[attempt],
+        room_without=node.scheduler.room_without,
+        use_of=None,
+    )
+    askers = list(askers_on(here, waiting, with_queue=False))
+    assert next(plan(askers, here, [])).victims
+    assert next(plan(askers, here, [empty])).cause == "elsewhere"
 
 
 @pytest.mark.parametrize(("gib", "chosen"), [(6, [1]), (12, [2]), (18, [1, 2])])
@@ -175,7 +183,7 @@ def test_no_clock_runs_while_a_job_is_displaced(node):
     holder, given = node.submit(gpu=WHOLE, schedule_timeout_ms=5_000, **SAVES), node.given
     asker = node.submit(gpu=WHOLE, **ASKS)
     node.end(holder, "preempted")
-    node.submit(gpu=WHOLE, priority=95)
+    node.submit(gpu=WHOLE, priority=95, preempt=True)
     node.end(asker)
     node.settle(3600)
     assert job.due_at(given.state, keys.job(holder)) is None

@@ -89,7 +89,7 @@ def test_a_job_that_has_failed_goes_to_the_back():
 def test_the_explanation_of_an_interrupted_job_leads_with_the_present():
     node = GpuNode(card(0, 24))
     job_id = node.submit(gpu=WHOLE, checkpoint=Checkpoint())
-    node.submit(gpu=WHOLE, priority=90)
+    node.measure("GPU-0", state="yielding")
     node.end(job_id, "preempted", reason="evicted", detail="a game is using it")
     why = explain(node.given.state, job_id, node.scheduler.rooms, node.given.now)
     assert (why["reason"], why["detail"]) == ("", "")

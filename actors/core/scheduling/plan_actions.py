@@ -1,0 +1,57 @@
+"""The steps by which a scheduler frees the room of a plan.
+
+The job first reserves the room. Then the plan's servers stop, and only then are its jobs
+interrupted. A server may refuse because a request has just arrived, and no job should have been
+interrupted in vain if it does.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from actors.core.job.displace import reserve
+from actors.core.scheduling.planner import Plan
+from actors.core.scheduling.tenancy import Booking, Tenancy, Tenant
+from actors.core.store.level import level_of
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.job import QUEUE_SCHEMA, Reservation
+
+
+class ReservationChange(NamedTuple):
+    """A transaction, and the room to keep free until its result is known, by the job's record."""
+
+    txn: Txn
+    booked: Mapping[str, Booking] = {}
+
+
+def next_reservation(node: Tenancy, plans: Sequence[Plan], now_ms: int) -> ReservationChange | None:
+    """Return the next change to a reservation, which may also interrupt jobs."""
+    if level_of(node.view) < QUEUE_SCHEMA:
+        return None
+    planned = {each.asker.work.key for each in plans}
+    for work, *_ in node.reserved:
+        if work.key not in planned:
+            return ReservationChange(reserve(work, None, (), now_ms))
+    for each in plans:
+        are_jobs = all(use is None and keys.kind(key) == "attempt" for key, _, use in each.victims)
+        jobs = [victim.work for victim in each.victims] if are_jobs else []
+        if each.step == "reserve" and (jobs or not _is_reserved(node, each)):
+            work, _, gpus = each.booking
+            txn = reserve(work, Reservation(node.room.node, gpus), jobs, now_ms)
+            return ReservationChange(txn, {work.key: each.booking})
+    return None
+
+
+def servers_to_stop(node: Tenancy, plans: Sequence[Plan]) -> list[Tenant]:
+    """Return the servers that must make room now. Before `QUEUE_SCHEMA`, no job can reserve."""
+    ready = (e for e in plans if _is_reserved(node, e) or level_of(node.view) < QUEUE_SCHEMA)
+    return [victim for each in ready for victim in each.victims if victim.use is not None]
+
+
+def _is_reserved(node: Tenancy, plan: Plan) -> bool:
+    held = plan.asker.work.record.reservation
+    if held is None or held.node != node.room.node:
+        return False
+    return {each.uuid for each in held.gpus} == {each.uuid for each in plan.booking.gpus}

@@ -1,0 +1,194 @@
+"""Decide who runs on a node, and who gives way. `precedence.py` says who may take whose room.
+
+The scheduler acts on the answers of `plan`. `job why`, the queue and a server's early 503
+report the same answers.
+
+Rules:
+E1  Tenants give way only if the job fits no node now, and fits this node without them.
+E2  Idle servers go first, then jobs, and then busy servers. No victim could be spared. Among
+    equals, the longest idle time goes first, or the lowest priority and then the latest start.
+E3  Each plan builds on the plans before it, so two jobs never count on the same room or permit.
+E4  A job reserves the room that is being freed for it. It is planned again until it starts, and
+    loses a reservation that it can no longer use, for example during a game.
+E5  A warm server keeps its room from the job that it interrupted. And an interrupted job never
+    stops a server that keeps its room from the interrupter.
+E6  A server that refuses a job which a user has moved to the front also refuses the jobs behind it,
+    unless they can displace other work.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import chain, combinations, islice
+from typing import Final, Literal, NamedTuple
+
+from actors.core.job.permits import hash_of, in_use
+from actors.core.job.work import Work
+from actors.core.placement import NodeRoom, fits
+from actors.core.scheduling.precedence import keeps_room, may_displace, may_interrupt, outranks
+from actors.core.scheduling.room import overlap
+from actors.core.scheduling.tenancy import Booking, Tenancy, Tenant
+from actors.core.scheduling.waiting import Asker
+from actors.model import keys
+
+_TRIED_SETS: Final = 128  # of tenants, in the search for a smaller set
+_IDLE, _JOB, _BUSY = range(3)  # the order in which tenants give way (E2)
+
+Step = Literal["start", "reserve", "pass", "queue"]
+Refusal = Literal["job", "urgent", "busy", "warm", "front", "interrupter"]
+
+
+class Plan(NamedTuple):
+    """A job gets the `booking` once the `victims` and the leaving tenants are gone.
+
+    With the step `start`, the room is free for this job alone. With `reserve`, the room is being
+    freed for it. With `queue`, the room goes by the order of the queue. So it does with `pass`, but
+    the job then takes free room that a job ahead only keeps, since it could displace work for it.
+    """
+
+    asker: Asker
+    step: Step
+    booking: Booking
+    victims: Sequence[Tenant] = ()
+
+
+class NoPlan(NamedTuple):
+    """Why nobody gives way: the job fits `elsewhere`, or lacks a `permit` or `room`.
+
+    `refusals` has the tenants that stay, and `booked` the room of the plans before this answer.
+    """
+
+    asker: Asker
+    cause: Literal["elsewhere", "permit", "room"]
+    refusals: Mapping[str, Refusal] = {}
+    booked: Sequence[Booking] = ()
+
+
+def plan(
+    askers: Iterable[Asker], node: Tenancy, others: Sequence[NodeRoom]
+) -> Iterator[Plan | NoPlan]:
+    """Yield the answer for each waiting job, in order. `others` is the other nodes' open room."""
+    planned = _Round(node, others)
+    for asker in askers:
+        answer = planned.answer(asker)
+        planned.add(answer)
+        yield answer
+
+
+def fewest(tenants: Sequence[str], suffice: Callable[[Sequence[str]], bool]) -> Sequence[str]:
+    """Return the fewest tenants that suffice, preferring the first. All of them must suffice."""
+    needed = tenants
+    for spared in reversed(tenants):
+        if suffice(rest := [each for each in needed if each != spared]):
+            needed = rest
+    smaller = chain.from_iterable(combinations(tenants, size) for size in range(1, len(needed)))
+    return next((some for some in islice(smaller, _TRIED_SETS) if suffice(some)), needed)
+
+
+class _Round:
+    """A node as the plans so far would leave it (E3)."""
+
+    def __init__(self, node: Tenancy, others: Sequence[NodeRoom]) -> None:
+        self._node = node
+        self._others = others
+        self._gone = set(node.leaving)
+        self._booked: list[Booking] = []
+        self._kept: set[str] = set()  # E6
+        claims = (each.work for each in node.tenants.values() if keys.kind(each.key) != "attempt")
+        self._permits = Counter(hash_of(key) for work in claims for key in work.spec.concurrency)
+
+    def add(self, answer: Plan | NoPlan) -> None:
+        asker = answer.asker
+        if isinstance(answer, Plan):
+            self._gone.update(each.key for each in answer.victims)
+            self._booked.append(answer.booking)
+            self._permits.update(map(hash_of, asker.spec.concurrency))
+        elif asker.work.job.front_ms:
+            urgent = [key for key, refusal in answer.refusals.items() if refusal == "urgent"]
+            idle = [each.key for each in self._node.tenants.values() if each.is_idle]
+            if urgent and fits(asker.spec, self._room(asker, idle)):
+                self._kept.update(urgent)
+
+    def answer(self, asker: Asker) -> Plan | NoPlan:
+        node, spec = self._node, asker.spec
+        if any(in_use(node.view, e) + self._permits[hash_of(e)] >= e.max for e in spec.concurrency):
+            return NoPlan(asker, "permit", booked=tuple(self._booked))
+        if not self._has_reserved(asker) and any(fits(spec, room) for room in self._others):
+            return NoPlan(asker, "elsewhere")
+        if fits(spec, room := self._room(asker)):
+            return self._without_victims(asker, room)
+        staying = [each for each in node.tenants.values() if each.key not in self._gone]
+        refusals = {e.key: refusal for e in staying if (refusal := self._refusal(e, asker.work))}
+        willing = sorted((each for each in staying if each.key not in refusals), key=_cost)
+
+        def suffice(victims: Sequence[str]) -> bool:
+            return fits(spec, self._room(asker, victims))
+
+        for tier in sorted(set(map(_tier, willing))):
+            if suffice(candidates := [each.key for each in willing if _tier(each) <= tier]):
+                victims = fewest(candidates, suffice)
+                booking = Booking.of(asker, self._room(asker, victims))
+                return Plan(asker, "reserve", booking, [node.tenants[key] for key in victims])
+        return NoPlan(asker, "room", refusals, tuple(self._booked))
+
+    def _room(self, asker: Asker, victims: Iterable[str] = ()) -> NodeRoom:
+        return self._node.room_for(asker.work, {*self._gone, *victims}, self._booked)
+
+    def _has_reserved(self, asker: Asker) -> bool:
+        return any(each.work.key == asker.work.key for each in self._node.reserved)
+
+    def _could_displace(self, asker: Work) -> bool:
+        return any(may_displace(asker, each.work) for each in self._node.tenants.values())
+
+    def _without_victims(self, asker: Asker, room: NodeRoom) -> Plan:
+        node, work, spec = self._node, asker.work, asker.spec
+        if fits(spec, free := overlap(node.room, room)):
+            is_open = not self._has_reserved(asker) and fits(spec, node.open_room())
+            is_lender = any(loan.lender.key == work.key for loan in node.loans)
+            step: Step = "start"
+            if is_open and not is_lender:
+                step = "pass" if self._could_displace(work) else "queue"
+            return Plan(asker, step, Booking.of(asker, free))
+        leaving = (each.work for each in node.tenants.values() if each.key in self._gone)
+        reserves = self._has_reserved(asker) or any(may_displace(work, each) for each in leaving)
+        return Plan(asker, "reserve" if reserves else "queue", Booking.of(asker, room))
+
+    def _refusal(self, tenant: Tenant, asker: Work) -> Refusal | None:
+        """Return why a tenant doesn't give way to a job, or None if it does."""
+        if tenant.use is None:
+            return None if may_interrupt(asker, tenant.work) else "job"
+        if keeps_room(tenant.work, asker):
+            return "urgent"
+        if outranks(asker, tenant.work):
+            return None
+        if not tenant.is_idle:
+            return "busy"
+        if tenant.key in self._kept and not self._could_displace(asker):
+            return "front"
+        return self._refusal_to_interrupted(tenant, asker) if asker.record.displaced_by else None
+
+    def _refusal_to_interrupted(self, server: Tenant, asker: Work) -> Refusal | None:
+        """E5."""
+        node, interrupter = self._node, asker.record.displaced_by
+        loans = (loan for loan in node.loans if loan.lender.key == asker.key)
+        if server.work.job_id == interrupter or any(server.key in e.borrowers for e in loans):
+            is_warm = server.use is not None and server.use.state == "warm"
+            return "warm" if is_warm and may_interrupt(server.work, asker) else None
+        present = [each.work for each in node.tenants.values()] + [e.work for e in self._booked]
+        keeps = any(e.job_id == interrupter and keeps_room(server.work, e) for e in present)
+        return "interrupter" if keeps else None
+
+
+def _tier(tenant: Tenant) -> int:
+    if tenant.use is None:
+        return _JOB
+    return _IDLE if tenant.is_idle else _BUSY
+
+
+def _cost(tenant: Tenant) -> tuple[int, int, int, str]:
+    """Return the sort key of E2. A drain that has begun goes before a new drain."""
+    key, work, use = tenant
+    if use is None:
+        return _JOB, work.job.priority, -work.record.since_ms, key
+    return _tier(tenant), use.state != "draining", -use.idle_ms, key

@@ -1,0 +1,95 @@
+"""Which work may take the room of which other work.
+
+Rules:
+X1  A job with `preempt` may interrupt a job with a checkpoint and a lower declared priority.
+    Waiting changes neither priority, so two jobs never interrupt each other.
+X2  An urgent server keeps its room from work that isn't urgent, unless it could interrupt that
+    work.
+X3  A busy server makes room only for work with `preempt` and a higher priority.
+X4  An interrupted job only lends its room: to work that could have interrupted it, and to the jobs
+    and servers that such work awaits. A hold ends the loan.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from actors.core.job.priority import URGENT
+from actors.core.job.work import Work, load_job
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.job import CALLERS, TERMINAL, Job
+
+_WAITERS: Final = 64  # jobs, in the search for an interrupter that awaits some work
+
+
+def outranks(asker: Work, holder: Work) -> bool:
+    """Return whether a waiting job has `preempt`, and a higher priority than other work (X3)."""
+    return asker.spec.preempt and holder.job.priority < asker.job.priority
+
+
+def may_interrupt(asker: Work, holder: Work) -> bool:
+    """Return whether a waiting job may interrupt a running job (X1).
+
+    A job spares the job that submitted it, which would only submit it again.
+    """
+    cause = asker.job.cause
+    return (
+        outranks(asker, holder)
+        and holder.spec.checkpoint is not None
+        and holder.spec.server is None
+        and (cause is None or cause.id != holder.job_id)
+    )
+
+
+def may_displace(asker: Work, holder: Work) -> bool:
+    """Return whether a waiting job may interrupt a job, or drain a server."""
+    return outranks(asker, holder) if holder.spec.server else may_interrupt(asker, holder)
+
+
+def keeps_room(server: Work, asker: Work) -> bool:
+    """Return whether a server keeps its room from a job even while it is idle (X2)."""
+    return server.job.priority >= URGENT > asker.job.priority and not may_interrupt(server, asker)
+
+
+def lends_on(view: View, work: Work) -> str:
+    """Return the node on which a job has lent its room, or "". It may still be exiting (X4)."""
+    record = work.record
+    if not record.displaced_by or work.stopping or work.job.is_held:
+        return ""
+    if attempt := view.get(keys.attempt(work.job_id, work.task_index, record.n)):
+        node, started_ms = attempt.noun.node, attempt.noun.started_ms
+    elif record.state == "pending" and record.last:
+        node, started_ms = record.last[-1].node, record.last[-1].started_ms
+    else:
+        return ""
+    return node if work.job.released_ms <= started_ms else ""
+
+
+def may_borrow(view: View, work: Work, lender: Work, *, has_started: bool = False) -> bool:
+    """Return whether work may use the room of an interrupted job (X4).
+
+    Work that `has_started` remains a borrower when the job that awaited it finishes.
+    """
+    chain = [work]
+    for each in chain:
+        if each.job_id == lender.record.displaced_by or may_interrupt(each, lender):
+            return True
+        if each.job.is_awaited and len(each.job.callers) in (0, CALLERS):
+            return True  # its callers aren't all known
+        for job_id in waiters_of(view, each.job)[: _WAITERS - len(chain)]:
+            waiter = load_job(view, job_id)
+            if waiter is not None and (has_started or waiter.job.state not in TERMINAL):
+                chain.append(waiter)
+    return False
+
+
+def waiters_of(view: View, job: Job) -> tuple[str, ...]:
+    """Return the jobs that have called a server, or submitted a job, its run or its broadcast."""
+    cause = job.cause
+    while cause is not None and cause.kind == "run" and (run := view.get(keys.run(cause.id))):
+        cause = run.noun.cause
+    if cause is not None and cause.kind == "broadcast":
+        broadcast = view.get(keys.broadcast(cause.id))
+        cause = broadcast.noun.cause if broadcast is not None else None
+    return (cause.id,) if cause is not None and cause.kind == "job" else job.callers

@@ -1,0 +1,197 @@
+"""The part of the scheduler that knows the room of all nodes, and consults the planner about it.
+
+It submits no transaction: `scheduler.py` acts on the plans that this part also explains.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from functools import partial
+from typing import Any
+
+from actors.core.cluster.lacked_sets import LackedSets
+from actors.core.cluster.peers import Peers
+from actors.core.gpu.admission import beside
+from actors.core.job.local_stops import LocalStops
+from actors.core.job.work import Work, load_job
+from actors.core.placement import (
+    NodeCapacity,
+    NodeRoom,
+    feasible,
+)
+from actors.core.scheduling.explain import explain, forecast
+from actors.core.scheduling.listing import QueueListing, list_queue
+from actors.core.scheduling.plan_inputs import askers_on, tenancy_of
+from actors.core.scheduling.plan_reasons import Prospect, plan_reasons
+from actors.core.scheduling.planner import NoPlan, Plan, plan
+from actors.core.scheduling.precedence import lends_on
+from actors.core.scheduling.room import Taken, cordoned, room_beside
+from actors.core.scheduling.slot_table import SlotTable
+from actors.core.scheduling.tenancy import STARTING, ServerUse, Tenancy, return_order
+from actors.core.scheduling.waiting import Asker
+from actors.core.server.chance import no_chance
+from actors.core.server.status import attempt_of, node_of
+from actors.core.store.state import State
+from actors.execution.agent import ClaimsAllowed
+from actors.execution.slot_keeper import SlotKeeper
+from actors.model.devices import NodeDevices
+from actors.model.gpu import Card, GpuGrant
+from actors.model.spec import JobSpec
+
+
+class RoomKeeper(SlotKeeper):
+    """`cards` returns the node's GPUs as last measured, and `server_uses` its servers' activity."""
+
+    def __init__(
+        self,
+        state: State,
+        peers: Peers,
+        total: NodeCapacity,
+        held: SlotTable,
+        *,
+        cards: Callable[[], Iterable[Card]],
+        server_uses: Callable[[], Mapping[str, ServerUse]],
+        local_stops: Callable[[], LocalStops],
+    ) -> None:
+        super().__init__(state, peers, total.node, held)
+        self._peers = peers
+        self._total = total
+        self._cards = cards
+        self._server_uses = server_uses
+        self._local_stops = local_stops
+        self._are_cards_withheld = False
+        self._claim_as: dict[str, ClaimsAllowed] = {}  # by executor
+        self._conditions: dict[str, str] = {}  # by executor: why it can start nothing
+        self._disk_conditions: dict[str, str] = {}
+        self._devices = NodeDevices()
+
+    # -- capacity
+
+    @property
+    def room(self) -> NodeRoom:
+        """The node's total and free capacity."""
+        return self._room_beside(self._held.taken.values())
+
+    def room_without(self, attempts: Collection[str]) -> NodeRoom:
+        """Return the node's capacity as it would be if these attempts were gone."""
+        held = self._held.taken.items()
+        return self._room_beside([taken for key, taken in held if key not in attempts])
+
+    def _room_beside(self, taken: Collection[Taken]) -> NodeRoom:
+        total = self._total._replace(
+            executors=frozenset(self._claim_as) or self._total.executors,
+            cordoned=cordoned(self.view, self._node),
+            ready=self._may_claim,
+        )
+        held, lacked = self._held, LackedSets(self.view, self._node)
+        room = room_beside(
+            total, self._cards(), taken, held.offers, held.pools, self._disk_conditions, lacked
+        )
+        if self._devices.listed:
+            room = room._replace(devices=self._devices)
+        if not self._are_cards_withheld:
+            return room
+        whole = [GpuGrant(each.card.uuid, 0, exclusive=True) for each in room.cards]
+        return room._replace(cards=beside(room.cards, whole))
+
+    def may_claim_for(self, executor: str) -> bool:
+        """Return whether the claims of an executor are allowed."""
+        return executor in self._claim_as
+
+    @property
+    def conditions(self) -> tuple[str, ...]:
+        """The reasons why some jobs can't be claimed, for the node's heartbeats."""
+        return tuple(self._conditions.values())
+
+    @property
+    def _may_claim(self) -> bool:
+        must_wait = self._is_cut_off or self._machine_stops or self._local_stops().cancels
+        return bool(self._claim_as) and not must_wait
+
+    @property
+    def rooms(self) -> list[NodeRoom]:
+        """The total and free capacity of this node and of all other live nodes."""
+        return [self.room, *self._room.others()]
+
+    # -- the planner
+
+    def _tenancy(self, other: NodeRoom | None = None) -> Tenancy:
+        """Return a snapshot of this node, or of another node."""
+        if other is None or other.node == self._node:
+            uses = self._server_uses()
+            return tenancy_of(
+                self.view,
+                self._waiting,
+                self._node,
+                holders=self._held.taken,
+                room_without=self.room_without,
+                use_of=lambda key: uses.get(key, STARTING),
+            )
+        return tenancy_of(
+            self.view,
+            self._waiting,
+            other.node,
+            holders=self._room.attempts_on(other.node),
+            room_without=partial(self._room.without, other.capacity),
+            use_of=partial(self._reported_use, other.node),
+        )
+
+    def _reported_use(self, node: str, attempt: str) -> ServerUse:
+        heartbeat = self._peers.heartbeat(node)
+        assert heartbeat is not None, "it brought the node's capacity"
+        if doing := heartbeat.busy_servers.get(attempt):
+            return ServerUse("busy", doing)
+        return ServerUse("warm" if attempt in heartbeat.warm_servers else "idle")
+
+    def _open_rooms(self, rooms: list[NodeRoom]) -> list[NodeRoom]:
+        """Return the parts of some nodes' free room that are neither reserved nor lent."""
+        if not self._waiting.has_booked_room:
+            return rooms
+        return [self._tenancy(each).open_room() for each in rooms]
+
+    def _plans(
+        self, node: Tenancy, rooms: list[NodeRoom], *, with_queue: bool, last: Iterable[Asker] = ()
+    ) -> Iterator[Plan | NoPlan]:
+        askers = askers_on(node, self._waiting, with_queue=with_queue, last=last)
+        return plan(askers, node, [each for each in rooms if each.node != node.room.node])
+
+    # -- explanations
+
+    def explain(self, job_id: str) -> dict[str, Any]:
+        """Explain the state of a job that is in the view."""
+        rooms, now_ms, ahead = self.rooms, self.clock.now_ms(), self.ahead_of(job_id, 0)
+        found = explain(self.view, job_id, rooms, now_ms, ahead=ahead, planned=self._reasons)
+        work = load_job(self.view, job_id)
+        assert found is not None and work is not None, "the caller has seen the job in this turn"
+        if work.spec.server is not None and not work.stopping:
+            nodes = (self._tenancy(e) for e in rooms if e.node == node_of(self.view, work))
+            for tenant in (node.tenants.get(attempt_of(work)) for node in nodes):
+                if tenant and tenant.use and tenant.use.doing:
+                    text = f"the server {tenant.use.doing}"
+                    found["reasons"].append({"code": "server", "message": text, "job": job_id})
+        return found
+
+    def forecast(self, spec: JobSpec) -> dict[str, Any]:
+        """Return what would happen to a job with this spec."""
+        rooms = self.rooms if spec.preempt else self._open_rooms(self.rooms)
+        return forecast(self.view, spec, rooms, self.clock.now_ms(), ahead=self.before_new(spec))
+
+    def _reasons(self, work: Work) -> list[dict[str, Any]]:
+        if (asker := self._waiting.asker(work)) is None:
+            return []
+        rooms = [e for e in self.rooms if not any(why.permanent for why in feasible(asker.spec, e))]
+        prospects, open_rooms = list[Prospect](), self._open_rooms(self.rooms)
+        for node in map(self._tenancy, rooms):
+            answers = self._plans(node, open_rooms, with_queue=True, last=[asker])
+            if answer := next((e for e in answers if e.asker.work.key == work.key), None):
+                prospects.append(Prospect(node, answer))
+        refusal = no_chance(prospects, self.clock.now_ms()) if work.spec.server else []
+        return [*plan_reasons(prospects), *refusal]
+
+    def list_queue(self, limit: int) -> QueueListing:
+        """Return the first unfinished jobs, in starting order."""
+        nodes = list(map(self._tenancy, self.rooms)) if self._waiting.has_booked_room else []
+        first = [each.work.job_id for node in nodes for each in node.reserved]
+        lenders = (each for each in self._waiting.displaced() if lends_on(self.view, each.work))
+        first += [each.work.job_id for each in sorted(lenders, key=return_order)]
+        return list_queue(self._state, self._waiting, first, self.clock.now_ms(), limit)

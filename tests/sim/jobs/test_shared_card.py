@@ -1,0 +1,32 @@
+"""A few seeds of the shared GPU, and the planted bugs that it detects."""
+
+import pytest
+
+from actors.core.scheduling import plan_inputs, planner
+from actors.core.scheduling.tenancy import Tenancy
+from actors.execution import room_keeper
+from actors.model.trigger import ServeSource
+from tests.sim.jobs.shared_card import SharedCard
+from tests.sim.outcome import broken_by
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_jobs_and_servers_share_a_gpu(seed):
+    SharedCard(seed).run()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("where", "name", "bug", "letter"),
+    [
+        (planner, "may_interrupt", lambda *_: False, "S-a"),
+        (planner, "fewest", lambda tenants, _: tenants, "S-b"),
+        (plan_inputs, "lends_on", lambda *_: "", "S-c"),
+        (Tenancy, "loans_against", lambda node, work: node.loans * (not work.spec.preempt), "S-d"),
+        (room_keeper, "plan_reasons", lambda _: [], "S-e"),
+        (ServeSource, "warm_ms", 0, "S-f"),
+    ],
+)
+def test_a_planted_bug_is_detected(where, name, bug, letter, monkeypatch):
+    monkeypatch.setattr(where, name, bug)
+    assert any(broken_by(SharedCard(seed).run)[0] == letter for seed in range(60))
