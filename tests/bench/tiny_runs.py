@@ -16,6 +16,7 @@ TINY_RUNS = {
     "events": "10",
     "files": "--gib 0.02 --files 20 --dataset-files 20",
     "gpu": "",
+    "gpu_queue": "--queued 5 --jobs 10",
     "headline": "start --rounds 1",
     "inputs": "20",
     "jobs": "latency queued --rounds 1 --queued 500",
