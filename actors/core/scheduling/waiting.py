@@ -360,7 +360,7 @@ class WaitingWork:
 
     def _line_for(self, job: Job, spec: JobSpec) -> Line | None:
         full = first_full(self._view, spec)
-        return full and Line(hash_of(full), full.max, (shape_of(spec), is_child(job)))
+        return Line(hash_of(full), full.max, (shape_of(spec), is_child(job))) if full else None
 
     def _enter(self, entry: Pending, spec: JobSpec, line: Line | None) -> None:
         if line is not None:
