@@ -35,7 +35,7 @@ _UNSAVED_TOLD: Final = 3
 
 
 class Bound(NamedTuple):
-    """The node that a pending job or task waits for, and until when (None: without a limit)."""
+    """The node that a pending job or task waits for, and until when (None: always; 0: not now)."""
 
     node: str
     until_ms: int | None

@@ -204,4 +204,8 @@ class Worker:
             work = load(new.state, *each)
             if work.record.state == "pending":
                 bound = bound_to(new.state, work.job, each[1], work.record, work.spec)
-                need(bound is not None and bound.node == NODE, "waits", str(each))
+                need(
+                    bound is not None and bound.node == NODE and bound.until_ms != 0,
+                    "waits",
+                    str(each),
+                )
