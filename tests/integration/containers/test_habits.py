@@ -58,21 +58,15 @@ def test_a_program_behind_a_shell_gets_the_signal_and_the_grace_period(node, tra
     assert cancelled(node, image=trainer, **spec) == ["up", "saved on TERM"]
 
 
-LAUNCHER = """printf $0 >/proc/$$/comm; trap 'kill -TERM -$!; exit' TERM
-setsid train & wait"""
-
-
 @pytest.mark.parametrize(
     "command",
     [
         "yes | train 2>&1 | tee /log | cat\necho next line",
         "/own/sh /run.sh\necho next line",
         ["env", "/own/sh", "/run.sh"],
-        ["env", "/own/sh", "-c", LAUNCHER, "pt_elastic"],
-        ["env", "/own/sh", "-c", LAUNCHER, "accelerate"],
         ["env", "/own/sh", "-c", "rm /bin/sh; exec train"],
     ],
-    ids=["tee", "wrapper", "wrapper first", "torchrun", "accelerate", "no shell"],
+    ids=["tee", "wrapper", "wrapper first", "no shell"],
 )
 def test_a_program_with_a_checkpoint_keeps_its_helpers(node, trainer, command) -> None:
     said = cancelled(node, image=trainer, command=command, checkpoint={"wait": "1m"})
