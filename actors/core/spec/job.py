@@ -105,7 +105,7 @@ def parse_job(
     if warnings is not None:
         holes = unfilled_in_job(document.value) if may_have_templates(source) else ()
         events = trigger_warnings(document.value.get("trigger"), ("trigger",))
-        is_costly = spec.trigger.defines or spec.checkpoint  # a success deletes the checkpoint
+        is_costly = spec.trigger.defines or spec.checkpoint  # its files go a day after a success
         hidden = hidden_failures(document.value) if is_costly else ()
         found = chain(job_warnings(document.value), events, holes, hidden)
         warnings += placed_warnings(found, reading.place)

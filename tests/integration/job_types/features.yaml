@@ -39,7 +39,7 @@ features:
     refused:
       js: a job of type js has no working directory, so no artifacts
   kept_folder:
-    title: "[A kept folder](../guides/files.md#look-into-a-failed-job) after a failure or an unmatched pattern"
+    title: "[A kept folder](../guides/files.md#get-files-that-stayed-on-the-node) after a failure or an unmatched pattern"
     refused:
       js: a job of type js has no working directory, so no artifacts
   cache:
