@@ -17,7 +17,7 @@ from actors import limits
 from actors.core.consumer.definition import stream_warnings
 from actors.core.history.list_order import Order
 from actors.core.job.output import output_of
-from actors.core.job.resume import with_old_inputs
+from actors.core.job.resume import with_old_files
 from actors.core.records.source_text import with_source
 from actors.core.spec import job_schema, parse_job
 from actors.core.store.view import View
@@ -115,10 +115,9 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
         return await _define(call, spec, warnings)
     if resumes := call.query.resume or "":
         await check_present(call.gateway, resumes)
-        spec = with_old_inputs(call.gateway.view, resumes, spec)
         body_hash = hashlib.sha256(resumes.encode() + call.body).hexdigest()
     made = await call.gateway.jobs.submit(
-        spec,
+        with_old_files(call.gateway.view, resumes, spec) if resumes else spec,
         principal=call.principal.token_id,
         idempotency_key=call.idempotency_key,
         body_hash=body_hash,
@@ -126,7 +125,7 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
         cause=await submitter_of(call),
     )
     if resumes:
-        warnings += resume_warnings(call.gateway.view, resumes, made.job_id)
+        warnings += resume_warnings(call.gateway.view, resumes, made.job_id, spec)
     return _accepted(made, warnings, base)
 
 

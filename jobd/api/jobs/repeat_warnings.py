@@ -34,11 +34,14 @@ def retry_warnings(view: View, old_id: str, *, resume: bool) -> Iterator[Place]:
         yield Place("$.files", 0, 0, text)
 
 
-def resume_warnings(view: View, old_id: str, new_id: str) -> Iterator[Place]:
+def resume_warnings(view: View, old_id: str, new_id: str, given: JobSpec) -> Iterator[Place]:
     """Yield the differences between a resumed job and its successor that are easy to overlook."""
     old, new = resumed_spec(view, old_id), resumed_spec(view, new_id)
     if old is None or new is None:
         return
+    if new.is_resumable and not given.is_resumable:
+        text = "the new job is resumable too, because its progress is in the working directory"
+        yield Place("$.checkpoint.folder", 0, 0, text)
     if dropped := sorted(_keys_of(old) - _keys_of(new) - _NOT_MISSED):
         yield Place("$", 0, 0, f"the new job drops these keys of the old job: {', '.join(dropped)}")
     before = {each.dataset: each.set for each in old.datasets}

@@ -130,6 +130,7 @@ def test_a_running_job_must_be_held_for_a_download(client):
     assert f"jobctl job hold {job.id}" in said
 
 
+@pytest.mark.slow
 def test_a_fixed_script_continues_and_its_model_comes_back(client, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("model").mkdir()
@@ -151,3 +152,20 @@ def test_a_fixed_script_continues_and_its_model_comes_back(client, tmp_path, mon
     jobctl(*hint[1].split(), "--to", "kept")
     assert Path("kept/epochs").read_text() == "3\n2\n2\n"
     assert client.wait(jobctl("run", "-d", "--resume", "fit.sh").stdout.strip()).exit_code == 0
+
+
+@pytest.mark.slow
+def test_a_step_resumes_with_the_artifacts_that_it_got(client):
+    steps = {
+        "prepare": {"type": "command", "shell": "touch data", "artifacts": ["data"]},
+        "fit": {
+            "type": "command",
+            "shell": "touch $JOBD_CHECKPOINT/c; test -e $DATA/data",
+            "checkpoint": {},
+            "files": [{"step": "prepare"}],
+            "environment": {"DATA": "typo"},
+        },
+    }
+    client.pipelines.put("weekly", {"name": "weekly", "jobs": steps})
+    assert client.runs.wait(client.pipelines.trigger("weekly")).state == "failed"
+    assert "warning: $:" not in jobctl("run", "--resume", "weekly/fit", "-e", "DATA=.").stderr

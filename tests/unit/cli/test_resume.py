@@ -89,6 +89,13 @@ def test_a_whole_spec_names_the_keys_that_it_drops(run, whole):
     assert "artifacts" not in spec
 
 
+def test_a_file_can_t_make_a_resumable_job_start_from_scratch(run):
+    Path("job.yaml").write_text("{name: j, type: command, cmd: du}")
+    run("--resumable ls")
+    spec, said = run("--resume ls -f job.yaml")
+    assert (spec["checkpoint"], "resumable too" in said) == ({"folder": True}, True)
+
+
 def test_old_files_never_run_in_silence(run):
     run("--resumable --send . ls")
     assert "runs the old files" in run("ls --resume", "job retry")[1]
