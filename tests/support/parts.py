@@ -22,6 +22,7 @@ PARTS = frozenset(
     | {"faketime"}  # for the accelerated year
     | {"django"}  # PostgreSQL, and a Python for Django 6
     | {"pebble"}  # an ACME authority
+    | {"programs"}  # Debian's packages in the table of that stage
     | {"ray"}  # of scripts/ray
     | {"zensical"}  # the generator of the website
 )

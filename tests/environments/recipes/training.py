@@ -1,4 +1,4 @@
-"""The fine-tuning recipe as a command, because the tests have neither a GPU nor the image."""
+"""The fine-tuning recipe as a command, for tests that start its script in their own way."""
 
 from __future__ import annotations
 
@@ -11,10 +11,13 @@ import yaml
 
 from tests.bench.environments import interpreter
 from tests.docs.pages import ROOT, files
-from tests.integration.gpu.downloads import REACH
 from tests.support.parts import need
 
-PACKAGES = ("torch==2.13.0", "transformers", "datasets", "accelerate")
+# The stage `programs` shares this environment, so that PyTorch is installed only once.
+PACKAGES = (
+    *("torch==2.13.0", "transformers", "datasets", "accelerate"),
+    *("trl", "lightning", "jsonargparse[signatures]", "keras", "jupyterlab"),
+)
 
 
 def training_python() -> str:
@@ -34,6 +37,6 @@ def set_up_recipe(folder: Path, text: str) -> dict[str, Any]:
     page = (ROOT / "docs" / "recipes" / "fine-tune.md").read_text("utf-8")
     recipe = yaml.safe_load(files(page)["train.yaml"])
     assert recipe["volumes"] == ["cache:/root/.cache"], "HF_HOME stands in for it"
-    spec = {key: recipe[key] for key in ("name", "files", "artifacts", "checkpoint", "kill_grace")}
-    environment = REACH | {"HF_HOME": str(folder.parent / "models")}
+    spec = {key: recipe[key] for key in ("name", "files", "artifacts", "checkpoint")}
+    environment = {"HF_HOME": str(folder.parent / "models")}
     return spec | {"type": "command", "environment": environment}

@@ -1,0 +1,126 @@
+"""Compare the files that a program leaves as a job with those that it leaves in a shell.
+
+The same files must exist. A file must have the same contents if the shell's runs agree on them,
+and the row's `load` command must print the same. All programs run in the container engine's
+network, which has no route, so their telemetry and update checks reach nobody.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import re
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+from fnmatch import fnmatch
+from functools import cached_property
+from pathlib import Path
+from typing import NamedTuple
+
+from tests.environments.programs.table import PROGRAMS, Program
+from tests.environments.programs.ways import Jobs, Shell, env_flags
+from tests.integration.containers.engines import Docker
+from tests.integration.containers.local_images import import_image
+from tests.integration.containers.offline_node import offline_node
+from tests.integration.node_process import NodeProcess
+from tests.support.parts import need
+
+_PROJECTS = Path(__file__).with_name("projects")
+_SETTINGS = {
+    "LC_ALL": "C.UTF-8",
+    "PYTHONUNBUFFERED": "1",  # as on a terminal
+    "OMP_NUM_THREADS": "1",  # for repeatable sums
+    "KERAS_BACKEND": "torch",
+    "HF_HUB_OFFLINE": "1",
+    "DO_NOT_TRACK": "1",
+}
+
+
+class Result(NamedTuple):
+    files: dict[str, str]  # a description of the contents, by path
+    loaded: str
+
+
+class Judge:
+    """Runs one program. Each run gets its own copy of the project."""
+
+    def __init__(
+        self, program: Program, folder: Path, node: NodeProcess, image: str, path: str
+    ) -> None:
+        self._program, self._folder = program, folder
+        (folder / "home").mkdir()
+        environment = _SETTINGS | {"PATH": path, "HOME": str(folder / "home")}
+        self._shell = Shell(environment)
+        self._jobs = {
+            "command": Jobs(node, *env_flags(environment)),
+            "container": Jobs(node, "--image", image),
+        }
+
+    def check(self, job_type: str, *, interrupted: bool) -> None:
+        references = [*self._undisturbed, *([self._interrupted] if interrupted else [])]
+        expected = references[-1]
+        actual = self._run(self._jobs[job_type], job_type, interrupted=interrupted)
+        unmatched = actual.files.keys() ^ expected.files.keys()
+        assert not unmatched, f"only the shell or only the job has {sorted(unmatched)}"
+        agreed = set.intersection(*(set(each.files.items()) for each in references))
+        different = sorted(path for path, contents in agreed if actual.files[path] != contents)
+        assert not different, f"the job has other contents in {different}"
+        assert actual.loaded == expected.loaded, (actual.loaded, expected.loaded)
+        results = {path for path, _ in agreed} - {*self._files(self._project), "passed-halfway"}
+        assert self._program.load or results - {*self._program.varying}, "the row needs `load`"
+
+    @cached_property
+    def _project(self) -> Path:
+        project, source = self._folder / "project", _PROJECTS / self._program.name
+        project.mkdir()
+        if source.exists():
+            shutil.copytree(source, project, dirs_exist_ok=True)
+        shutil.copy(_PROJECTS / "halfway", project)
+        self._shell.call(self._program.prepare, project)
+        return project
+
+    @cached_property
+    def _undisturbed(self) -> list[Result]:
+        return [self._run(self._shell, name, interrupted=False) for name in ("shell", "shell-2")]
+
+    @cached_property
+    def _interrupted(self) -> Result:
+        return self._run(self._shell, "shell", interrupted=True)
+
+    def _run(self, way: Shell | Jobs, name: str, *, interrupted: bool) -> Result:
+        folder = self._folder / (f"{name}-interrupted" if interrupted else name)
+        shutil.copytree(self._project, folder)
+        output = (way.run_interrupted if interrupted else way.run)(self._program, folder)
+        folder.with_suffix(".log").write_text(output)
+        assert bool(re.search(self._program.proof, output)) == interrupted, f"{name}:\n{output}"
+        return Result(self._files(folder), self._shell.call(self._program.load, folder))
+
+    def _files(self, folder: Path) -> dict[str, str]:
+        """Describe a folder's files. A pattern of `varying` stands for all of its matches."""
+        found = {}
+        for file in folder.rglob("*"):
+            path = str(file.relative_to(folder))
+            if patterns := [each for each in self._program.varying if fnmatch(path, each)]:
+                found[patterns[0]] = ""
+            elif file.is_file():
+                digest = hashlib.sha256(file.read_bytes()).hexdigest()
+                found[path] = f"{digest} {file.is_symlink()} {os.access(file, os.X_OK)}"
+        return found
+
+
+@contextmanager
+def judging(program: Program, engine: Docker, folder: Path) -> Iterator[Judge]:
+    """Install a program, put it into an image, and start a node with default settings."""
+    # A large image takes long to import, so the rows of one Python share it.
+    sharing = [each for each in PROGRAMS if each.python and each.python is program.python]
+    debian = sorted({name for each in (program, *sharing) for name in each.debian})
+    tools = [Path("/usr/bin", name) for name in debian]
+    need("programs", all(map(Path.exists, tools)), f"apt install {' '.join(debian)}")
+    python = Path(program.python()) if program.python else None
+    path = f"{python.parent}:{os.defpath}" if python else os.defpath
+    image = "-".join([python.parents[1].name if python else "debian", *debian]) + ":test"
+    if image not in engine.images():
+        import_image(engine, image, tools, python=python, environment=_SETTINGS)
+    with offline_node(engine, folder / "data") as node:
+        yield Judge(program, folder, node, image, path)

@@ -1,0 +1,2 @@
+train:
+	python main.py fit --config config.yaml --ckpt_path last && touch trained

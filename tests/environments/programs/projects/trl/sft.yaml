@@ -1,0 +1,9 @@
+model_name_or_path: base
+dataset_name: texts
+output_dir: model
+max_steps: 200
+save_steps: 100
+per_device_train_batch_size: 32
+use_cpu: true
+bf16: false
+report_to: none

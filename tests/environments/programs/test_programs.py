@@ -1,0 +1,34 @@
+"""Each program of the table runs as a command and in a container, also with an interruption."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.environments.programs.judge import judging
+from tests.environments.programs.table import PROGRAMS
+from tests.integration.containers.engines import running_engine
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with running_engine("docker") as started:
+        yield started
+
+
+def _case(program):
+    failure = program.known_failure
+    mark = pytest.mark.xfail(bool(failure), reason=failure, raises=AssertionError)
+    return pytest.param(program, id=program.name, marks=mark)
+
+
+@pytest.fixture(scope="module", params=[_case(each) for each in PROGRAMS])
+def judge(request, engine, tmp_path_factory):
+    with judging(request.param, engine, tmp_path_factory.mktemp(request.param.name)) as ready:
+        yield ready
+
+
+@pytest.mark.parametrize("interrupted", [False, True], ids=["undisturbed", "interrupted"])
+@pytest.mark.parametrize("job_type", ["command", "container"])
+@pytest.mark.timeout(1800)
+def test_a_job_ends_with_the_files_that_the_shell_has(judge, job_type, interrupted):
+    judge.check(job_type, interrupted=interrupted)

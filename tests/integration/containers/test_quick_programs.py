@@ -1,0 +1,17 @@
+"""The quick rows of the stage `programs`."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.environments.programs.judge import judging
+from tests.environments.programs.table import QUICK
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize("program", QUICK, ids=lambda program: program.name)
+def test_an_interrupted_job_ends_with_the_files_that_the_shell_has(program, engine, tmp_path):
+    with judging(program, engine, tmp_path) as judge:
+        for job_type in ("command", "container"):
+            judge.check(job_type, interrupted=True)
