@@ -27,14 +27,15 @@ def conda_python(version, *options):
     return conda_package("python", version, *options)
 
 
-def conda_package(name, version, *options):
+def conda_package(name, version, *options, build=""):
     """Return the cached folder of a package from conda-forge."""
     need("conda", bool(shutil.which("micromamba")), f"micromamba installs {name}")
     folder = _CACHE / "-".join((name, version, *options[1:]))
     if not (folder / "complete").exists():
         shutil.rmtree(folder, ignore_errors=True)
+        package = "=".join(filter(None, (name, version, build)))
         command = ["micromamba", "create", "--quiet", "--yes", "--prefix", folder, *options]
-        command += ["--override-channels", "--channel", "conda-forge", f"{name}={version}"]
+        command += ["--override-channels", "--channel", "conda-forge", package]
         subprocess.run(command, check=True)
         (folder / "complete").touch()
     return folder

@@ -19,7 +19,7 @@ def client_python() -> Path:
 
 def llama_command() -> str:
     """Return the shell command with which a job serves the model."""
-    return f'exec {_server()} --model {_model()} --threads 1 -c 512 --port "$JOBD_PORT"'
+    return f'exec {_server()} --model {model_file()} --threads 1 -c 512 --port "$JOBD_PORT"'
 
 
 def _server() -> Path:
@@ -32,7 +32,8 @@ def _server() -> Path:
     return prefix / "bin" / "llama-server"
 
 
-def _model() -> Path:
+def model_file() -> Path:
+    """Return the model in the GGUF format."""
     python = client_python()
     file = python.parents[1] / "smol.gguf"
     if not file.exists():
