@@ -15,7 +15,7 @@ from transformers import (
     TrainingArguments,
 )
 
-MODEL, CHECKPOINTS = "distilbert/distilgpt2", Path(os.environ["JOBD_CHECKPOINT"])
+MODEL, CHECKPOINTS = "distilbert/distilgpt2", Path("checkpoints")
 LEARNING_RATE = float(os.environ.get("LR", "5e-5"))
 
 
