@@ -143,7 +143,8 @@ class _Round:
 
     def _without_victims(self, asker: Asker, room: NodeRoom) -> Plan:
         node, work, spec = self._node, asker.work, asker.spec
-        if fits(spec, free := overlap(node.room, room)):
+        now = node.beside(node.room, node.loans_against(work), (), ())  # victims may yet refuse
+        if fits(spec, free := overlap(now, room)):
             is_open = not self._has_reserved(asker) and fits(spec, node.open_room())
             is_lender = any(loan.lender.key == work.key for loan in node.loans)
             step: Step = "start"

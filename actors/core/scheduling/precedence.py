@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from actors.core.job.end_causes import cause_of
 from actors.core.job.priority import URGENT
 from actors.core.job.work import Work, load_job
 from actors.core.store.view import View
@@ -58,12 +59,11 @@ def lends_on(view: View, work: Work) -> str:
     if not record.displaced_by or work.stopping or work.job.is_held:
         return ""
     if attempt := view.get(keys.attempt(work.job_id, work.task_index, record.n)):
-        node, started_ms = attempt.noun.node, attempt.noun.started_ms
-    elif record.state == "pending" and record.last:
-        node, started_ms = record.last[-1].node, record.last[-1].started_ms
-    else:
+        return attempt.noun.node
+    if record.state != "pending" or not record.last:
         return ""
-    return node if work.job.released_ms <= started_ms else ""
+    last = record.last[-1]
+    return "" if cause_of(last) == "hold" or work.job.released_ms > last.ended_ms else last.node
 
 
 def may_borrow(view: View, work: Work, lender: Work, *, has_started: bool = False) -> bool:

@@ -192,10 +192,10 @@ class SharedCard:
             old = before.get(work.job_id, work).job
             if work.job.n > old.n:
                 self._check_start(work)
-            elif work.job.displaced_by and not old.displaced_by:
-                victims += [work] * (work.job.state == "running")
-                if work.job.released_ms <= work.job.started_ms or work.job.state == "running":
-                    self._lenders.add(work.job_id)
+            elif work.job.displaced_by and old.state == "running":
+                self._lenders.add(work.job_id)
+                if work.job.state == "running" and not old.displaced_by:
+                    victims.append(work)
             elif "made room" in work.job.cancel_reason and not old.cancel_ms:
                 victims.append(work)
             if work.job.n > old.n or work.job.is_held or work.job.state in TERMINAL:

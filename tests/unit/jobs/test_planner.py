@@ -135,6 +135,14 @@ def test_lent_room_is_kept_from_other_work_until_a_hold(node):
     assert node.submit(gpu=_part(8)) in node.running()
 
 
+def test_a_hold_that_was_released_before_the_interruption_ends_no_loan(node):
+    train = node.submit(gpu=WHOLE, **SAVES)
+    node.steer(train, steering.hold)
+    node.steer(train, steering.release)
+    _idle_server(node, "llm", gpu=_part(8), **URGENT)
+    assert node.submit(gpu=_part(8)) in node.pending()
+
+
 def test_room_that_the_lender_does_not_need_stays_open(node):
     train = node.submit(gpu=_part(20), **SAVES)
     _idle_server(node, "llm", gpu=_part(8), **URGENT)
