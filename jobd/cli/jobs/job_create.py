@@ -187,7 +187,8 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
     the dependencies in the script's PEP 723 block are installed first.
 
     Use --send to give the job your files, and --get to download its artifacts when it ends, even
-    if it failed. Without --name, the job is named after its script, make target or program.
+    if it failed. Without --name, the job is named after its script or program, and a --resumable
+    job after its make target.
 
     jobctl exits with the job's exit code. Press Ctrl-C to cancel the job. Press it again to exit
     without waiting for the job to stop.
@@ -308,7 +309,8 @@ def _spec_to_run(
     guessed = None
     if name is None:
         source = options["image"] or options["module"] or ""
-        name = guessed = name_of(words or argv or [source.rpartition("/")[2].partition(":")[0]])
+        command = words or argv or [source.rpartition("/")[2].partition(":")[0]]
+        name = guessed = name_of(command, is_resumable=options["resumable"])
     spec = _spec_of(name, words, argv, request, options)
     # A guessed name, such as `python`, could replace an unrelated schedule.
     if (noun := _noun_of(spec)) != "job" and spec["name"] == guessed:

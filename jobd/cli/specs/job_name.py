@@ -14,13 +14,16 @@ _SCRIPT: Final = r"(?:[^=]*/)?([\w.-]+\.(?:py|sh|[cm]?[jt]s|rb|pl|jl|R))"
 _TAKES_VALUE: Final = r"-[A-Za-z]*[CfIoW]|--(directory|(make|just)?file|include-dir)"
 
 
-def name_of(words: Sequence[str]) -> str:
-    """Return a name for a command without one: its script's, its target's or its program's."""
+def name_of(words: Sequence[str], *, is_resumable: bool = False) -> str:
+    """Return a name for a command without one: its script's or its program's.
+
+    A resumable job takes the name of its make target. Released scripts find other jobs as `make`.
+    """
     first, *rest = " ".join(words).split() or [""]
     program = first.rpartition("/")[2]
     if re.fullmatch(_INTERPRETER, program):
         program = _script_in(rest) or program
-    elif program in ("make", "gmake", "just"):
+    elif is_resumable and program in ("make", "gmake", "just"):
         program = _target_in(rest) or program
     name = re.sub(r"[^a-z0-9._-]+", "-", program.lower()).strip("-._")
     return name[:63] or "run"

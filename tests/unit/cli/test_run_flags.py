@@ -182,13 +182,23 @@ def test_conflicting_flags_create_nothing(served, jobctl, line, cause):
         ("torchrun --nproc-per-node 2 train.py", "train.py"),
         ("bash -lc cat a.sh", "bash"),
         ("cat train.py", "cat"),
+        ("make train", "make"),
+    ],
+)
+def test_a_job_is_named_after_its_script(command, name):
+    assert name_of(command.split()) == name_of([command]) == name
+
+
+@pytest.mark.parametrize(
+    ("command", "name"),
+    [
         ("make train", "train"),
         ("make -C src -j 4 LR=3 out/model.pt test", "model.pt"),
         ("make -j && ./train", "make"),
     ],
 )
-def test_a_job_is_named_after_its_script(command, name):
-    assert name_of(command.split()) == name_of([command]) == name
+def test_a_resumable_job_is_named_after_its_target(command, name):
+    assert name_of([command], is_resumable=True) == name
 
 
 @pytest.mark.parametrize("program", ["--name j ls", "-f job.yaml"])
