@@ -208,7 +208,7 @@ class MemoryNode:
     def _list_queue(self, limit: int) -> QueueListing:
         waiting = WaitingWork(self.state, self.host.clock.now_ms, claiming=(), lending=())
         waiting.fill(self.state)
-        return list_queue(self.state, waiting, self.host.clock.now_ms(), limit)
+        return list_queue(self.state, waiting, (), self.host.clock.now_ms(), limit)
 
     def _make_gateway(self) -> Gateway:
         return Gateway(
