@@ -849,6 +849,9 @@ POOL_TEXT_CHARS: Final = 1_000
 KUBERNETES_REQUESTS: Final = 16
 # Copies into or out of a pool's Pods that run at once. Further copies wait.
 KUBERNETES_TRANSFERS: Final = 16
+# After `kill_grace`, an evicted Pod waits this long for JobD to fetch the job's checkpoint. Then
+# the job continues from an earlier copy.
+KUBERNETES_RESCUE_S: Final = 300
 # How often in a row a copy between a node and a pool may break midway. Then the attempt fails.
 POOL_COPY_TRIES: Final = 5
 # Logs of a pool's Pods that are followed at once. Further logs are polled.

@@ -208,7 +208,8 @@ class AttemptFiles:
             detail = "; ".join(filter(None, (self._changed, ending.detail)))
             ending = replace(ending, outcome="failed", reason="files", detail=detail, output=None)
         if exit_.artifacts_error:
-            remedy = f"; {how_to_fetch(self._attempt)}" if has_own_folder(self._spec) else ""
+            is_here = has_own_folder(self._spec) and self._spec.placement.pool is None
+            remedy = f"; {how_to_fetch(self._attempt)}" if is_here else ""
             return with_artifacts(ending, Collected(problem=exit_.artifacts_error + remedy))
         return ending if self._collected is None else with_artifacts(ending, self._collected)
 

@@ -192,7 +192,7 @@ class Workspaces:
     async def _send(self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles) -> None:
         """Bring a resumable job's files into its job folder, unless an earlier attempt has."""
         job_id, folder = keys.attempt_parts(attempt)[0], self.folders.job_folder_of(attempt)
-        store, is_mounted = self.folders.store, _runs_apart(spec)
+        store, is_apart = self.folders.store, _runs_apart(spec)
         if await files.threads.run(store.has_received, folder, sources_of(job_id, spec)):
             return
         once = replace(spec, files=tuple(filter(is_sent_once, spec.files)))
@@ -202,8 +202,10 @@ class Workspaces:
             laid_out = lay_out(parts, CONTAINER_WORK)
             entries = inside_work(leaving_room(laid_out, spec.datasets, CONTAINER_WORK))
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
-            add = partial(self._add_datasets, () if is_mounted else spec.datasets, worker)
-            sending = Sending(job_id, spec, entries, is_mounted=is_mounted)
+            add = partial(self._add_datasets, () if is_apart else spec.datasets, worker)
+            sending = Sending(
+                job_id, spec, entries, is_mounted=is_apart and not spec.placement.pool
+            )
             store.send(
                 folder, sending, partial(_read_chunk, parts, files, worker), add, worker.check
             )
@@ -318,7 +320,7 @@ class Workspaces:
         if not _runs_apart(spec):
             return replace(launch, cwd=launch.cwd or top, folder=launch.cwd or top)
         launch = with_own_volume(launch, Volume(top, f"/{CONTAINER_WORK}", is_own=True))
-        start = f"/{CONTAINER_WORK}" if _starts_in_work(spec) else None
+        start = f"/{CONTAINER_WORK}" if launch.container and _starts_in_work(spec) else None
         return replace(launch, cwd=launch.cwd or start, folder=top)
 
     async def check_datasets(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
@@ -415,6 +417,8 @@ class Workspaces:
         if works_in_job_folder(spec):
             self.folders.store.admit(folder, {}, None, check)  # which deletes its secret files
             packed = self.folders.contents.pack(Selection(folder, paths), None, store, check)
+            if self.store.has_archive(attempt):  # the result of a function in a pool
+                return packed.overlaid(self.store.pack_archive(attempt, store, check))
             result = self.store.pack_directory(attempt, None, Patterns(()), store, check)
             return packed.overlaid(result)
         if _runs_apart(spec):
@@ -498,7 +502,7 @@ def _of_each_attempt(spec: JobSpec) -> JobSpec:
 
 
 def _has_volume(spec: JobSpec) -> bool:
-    return _starts_in_work(spec) and not spec.is_resumable
+    return spec.placement.pool is not None if spec.is_resumable else _starts_in_work(spec)
 
 
 def _starts_in_work(spec: JobSpec) -> bool:

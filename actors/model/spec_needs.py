@@ -85,7 +85,7 @@ def capabilities_of_spec(spec: JobSpec) -> list[str]:
 
 def _needs(spec: JobSpec) -> Iterator[Requires]:
     yield from _of_record(_with_needs(JobSpec), spec, spec.type)
-    if spec.placement.pool and (spec.secret_files or spec.datasets):
+    if spec.placement.pool and (spec.secret_files or spec.datasets or spec.checkpoint):
         yield POOL_FILES
     for name, key in _with_needs(TYPE_KEYS.get(spec.type)).items():
         if name in spec.backend:

@@ -291,6 +291,8 @@ class Attempt:
     def _has_saved(self) -> bool | None:
         if self.cause != "killed" or not self.launch.checkpoint or not self._started_ms:
             return None
+        if self.launch.pool is not None:  # each copy from the pool is new on this disk
+            return None
         places = filter(None, (self.launch.checkpoint, self.launch.folder))
         changes = {has_changed(place, self._started_ms) for place in places}
         return True in changes or (None if None in changes else False)

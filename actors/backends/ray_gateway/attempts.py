@@ -126,6 +126,8 @@ class Attempts:
         if not archive.is_settled.is_set():
             record.wait_for("its files are being sent to the Ray cluster")
             await archive.is_settled.wait()
+        if record.launch and record.launch.get("state") and not archive.error:
+            record.keep_state(archive.blob)  # for a holder that adopts it before its first save
         return archive.error
 
     async def explain_waits(self) -> None:

@@ -120,7 +120,8 @@ class Gateway:
             await self._receive_files(channel, first["digest"])
         elif first["op"] == "get":
             record = self.attempts.records[first["key"]]
-            await _send(channel, record.output if first["part"] == "output" else record.artifacts)
+            parts = {"output": record.output, "artifacts": record.artifacts, "state": record.state}
+            await _send(channel, parts[first["part"]])
 
     # -- the holder
 

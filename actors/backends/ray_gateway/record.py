@@ -45,6 +45,10 @@ class Record:
         self.log = KeptLog(log_bytes)
         self.output = Blob()
         self.artifacts = Blob()
+        self.state = Blob()  # the latest copy of its saved state
+        self.copies = 0
+        self.note = ""  # the latest sentence for its log
+        self._draft = Blob()
         self.end: Message | None = None  # the fields of the port's `End`
         self.has_ended = asyncio.Event()
         self.eviction: Message | None = None  # the keeper's end, which waits for Ray's explanation
@@ -87,6 +91,16 @@ class Record:
                 self.output.append(data)
             case "artifacts":
                 self.artifacts.append(data)
+            case "draft":
+                self._draft = Blob()
+            case "state":
+                self._draft.append(data)
+            case "keep" if self._draft.error:
+                self.note = f"the checkpoint can't be copied out of the pool: {self._draft.error}"
+            case "keep":
+                self.keep_state(self._draft)
+            case "note":
+                self.note = message["text"]
             case "ended":
                 self.output_bytes = message["output_bytes"]
                 if (end := self._with_errors(message["end"]))["reason"] == "lost":
@@ -95,7 +109,14 @@ class Record:
                     self.finish(**end)
         self._changed(self)
 
+    def keep_state(self, copy: Blob) -> None:
+        """Replace the copy of its saved state. The first copy is that with which it starts."""
+        self.state, self.copies = copy, self.copies + 1
+        self._changed(self)
+
     def _with_errors(self, end: Message) -> Message:
+        if self._draft.error:
+            end["state_error"] = self._draft.error
         if self.artifacts.error:
             end["artifacts_error"] = f"its artifacts can't be kept: {self.artifacts.error}"
         if end.get("artifacts_error"):

@@ -20,6 +20,8 @@ class _Reported:
     position: int
     waits_for: str = ""
     has_started: bool = False
+    copies: int = 0
+    note: str = ""
 
 
 class Reporter:
@@ -64,6 +66,12 @@ class Reporter:
         if not reported.has_started and record.waits_for != reported.waits_for:
             reported.waits_for = record.waits_for
             post("waiting", key=key, text=record.waits_for)
+        if reported.copies != record.copies:
+            reported.copies = record.copies
+            post("copied", key=key, is_initial=record.copies == 1)
+        if reported.note != record.note:
+            reported.note = record.note
+            post("noted", key=key, text=record.note)
         if reported.position < record.log.end:
             for position, stream, data in record.log.read(reported.position):
                 post("wrote", data, key=key, position=position, stream=stream)

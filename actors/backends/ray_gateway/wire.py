@@ -7,11 +7,12 @@ the message. The first message says what a connection is for:
 |---|---|---|---|
 | `hold` | the holder | `attach` `kill` `signal` `forget` `wants` `retire` | `welcome`, reports |
 | `put` | the holder | the files of attempts, as `piece`s and `done` | `done` |
-| `get` | the holder | | an output or artifacts, as `piece`s and `done` |
+| `get` | the holder | | an attempt's files, as `piece`s and `done` |
 | `claim` | a keeper | `started` `wrote` `output` `artifacts` `ended` | `launch`, and orders |
 
 A keeper whose launch has files first gets each archive: it sends `want`, and receives `size`,
-`piece`s and `done`. Then it sends `ready`, and starts nothing before it has received `go`.
+`piece`s and `done`. Then it sends `ready`, and starts nothing before it has received `go`. It sends
+a copy of the job's saved state as `draft`, pieces of `state`, and `keep`.
 
 A gateway outlives an upgrade of JobD, so messages only gain optional keys. Anything else needs a
 new `PROTOCOL`, and even that must keep `hold`, `welcome`, `refused`, `forget` and `retire`.
@@ -24,7 +25,7 @@ import json
 import socket
 import ssl
 import struct
-from collections.abc import AsyncIterator, Awaitable
+from collections.abc import AsyncIterator, Awaitable, Iterable, Iterator
 from contextlib import suppress
 from typing import Any, Final, TypedDict, TypeVar
 
@@ -35,7 +36,7 @@ PIECE_BYTES: Final = 256 * 1024
 PING_S: Final = 5.0
 NOT_A_FILE: Final = -1  # the `output_bytes` of an attempt whose $JOBD_OUTPUT is no regular file
 # The additions to a launch that a gateway must not ignore. Its `welcome` lists those that it knows.
-ESSENTIAL_KEYS: Final = ("secret_files", "datasets")
+ESSENTIAL_KEYS: Final = ("secret_files", "datasets", "state")
 _LENGTHS: Final = struct.Struct(">II")
 _FRAME_BYTES: Final = 2 * ENVELOPE_BYTES  # a launch grows when it is written as JSON
 
@@ -63,12 +64,21 @@ class Dataset(TypedDict):
     is_copied: bool
 
 
+class State(TypedDict):
+    """A job's saved state. It is part of `files`, which then has the form of a state archive."""
+
+    folders: list[str]
+    left_out: list[str]
+    copy_every_s: float
+
+
 class _Additions(TypedDict, total=False):
     """The keys of a launch that a holder of 0.4.0 doesn't send."""
 
     has_result_files: bool  # a function's large values may travel with its artifacts
     secret_files: dict[str, str]  # the values, by their paths
     datasets: list[Dataset]
+    state: State | None
 
 
 class Launch(_Additions):
@@ -94,6 +104,18 @@ class Launch(_Additions):
     output_bytes: int
     files: str  # the digest of its files, if it has any
     artifacts: list[str]
+
+
+def in_pieces(parts: Iterable[bytes | memoryview]) -> Iterator[bytes]:
+    """Yield the same bytes in pieces of `PIECE_BYTES`."""
+    piece = bytearray()
+    for part in parts:
+        piece += part
+        while len(piece) >= PIECE_BYTES:
+            yield bytes(piece[:PIECE_BYTES])
+            del piece[:PIECE_BYTES]
+    if piece:
+        yield bytes(piece)
 
 
 def archives_of(launch: Launch) -> list[str]:

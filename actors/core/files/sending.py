@@ -25,7 +25,7 @@ def sources_of(job_id: str, spec: JobSpec) -> str:
     """Return a digest that differs if a resume may bring other files than its predecessor."""
     sources = tuple(filter(is_sent_once, spec.files))
     may_move = any(each.follows_ref or (each.url and not each.sha256) for each in sources)
-    parts = spec.type, without_origins(sources), job_id if may_move else ""
+    parts = spec.executor, without_origins(sources), job_id if may_move else ""
     return digest_of(msgspec.msgpack.encode(parts))
 
 

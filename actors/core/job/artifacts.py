@@ -122,9 +122,8 @@ def first_skipped(skipped: Sequence[tuple[str, str]]) -> tuple[str, ...]:
 def has_own_folder(spec: JobSpec) -> bool:
     """Return whether a job works in a folder that its node would delete."""
     files = JOB_TYPES[spec.type].files
-    return spec.placement.pool is None and (
-        files == "container" or (files == "directory" and not spec.cwd)
-    )
+    is_kept = spec.placement.pool is None or spec.checkpoint is not None  # by the pool's holder
+    return is_kept and (files == "container" or (files == "directory" and not spec.cwd))
 
 
 def works_in_job_folder(spec: JobSpec) -> bool:

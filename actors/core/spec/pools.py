@@ -20,7 +20,6 @@ _CHOOSES_MACHINE: Final = "the pool chooses the machine"
 _NO_CONNECTION: Final = "JobD can't connect to a job in a pool"
 # Each key, as a path with dots, and the reason why it can't work.
 _IN_ANY_POOL: Final = {
-    "checkpoint": "the next attempt may run on another machine",
     "expires": "use schedule_timeout, which includes the wait in the pool",
     "interactive": _NO_CONNECTION,
     "placement.labels": _CHOOSES_MACHINE,
@@ -71,6 +70,8 @@ def pool_warnings(written: Values) -> Iterator[tuple[Path, str]]:
 def take_pool(written: Values, values: Values, type_: str, problems: Problems) -> None:
     """Add a problem for each key of a spec that can't work in the pool that the spec names."""
     if _at(written, "placement.pool") is None:
+        if getattr(values.get("checkpoint"), "copy_every_ms", 0):
+            problems.add(("checkpoint",), "only a job in a pool can have copy_every")
         return
     if values.get("durable"):
         if values.get("placement") is not None:
@@ -87,6 +88,8 @@ def take_pool(written: Values, values: Values, type_: str, problems: Problems) -
     for key, why in (_IN_ANY_POOL | _REFUSED[kind]).items():
         if _at(written, key) is not None and _at(written, key) is not False:
             problems.add(tuple(key.split(".")), f"{refusal} {key}: {why}")
+    if kind == "ray" and _at(written, "checkpoint.folder") and written.get("cwd"):
+        problems.add(("cwd",), f"{refusal} cwd with checkpoint.folder: JobD can't move that folder")
     if kind == "kubernetes":
         for key, text in _refused_in_pods(written):
             problems.add((key,), f"{refusal} {text}")

@@ -221,6 +221,8 @@ class InPool(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     results: str = ""  # the attempt's directory, if a function's result may have files
     secret_paths: tuple[str, ...] = ()  # the target of each value in `SecretValues.in_files`
     datasets: tuple[PoolDataset, ...] = ()
+    copy_every_ms: int = 0  # how often its checkpoint returns to the holder; 0: only at its end
+    continues: bool = False  # an earlier attempt may have saved something
 
 
 _OF_COMMAND: Final = attrgetter(*Command._fields)

@@ -222,7 +222,9 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
     elif JOB_TYPES[spec.type].files == "container" and not (spec.files or spec.artifacts):
         remedy = "A container has a folder only if it has `files` or `artifacts` (--send or --get)."
     elif not has_own_folder(spec):
-        remedy = "JavaScript jobs, jobs in pools and commands with a `cwd` leave no folder."
+        remedy = "JavaScript jobs and commands with a `cwd` leave no folder."
+        if spec.placement.pool is not None:
+            remedy = "A job in a pool leaves its folder only if it is resumable (--resumable)."
     elif find_job(view, job_id).noun.state not in TERMINAL:
         remedy = "Wait for the job to end, or look inside with `jobctl job exec`."
     else:

@@ -45,6 +45,12 @@ class Engine(Protocol):
     def lose_worker(self) -> None:
         """Destroy the worker or the Pods of the running jobs, and get ready for further jobs."""
 
+    def evict(self) -> None:
+        """End the same worker in an orderly way, as an autoscaler does."""
+
+    def vanish(self) -> None:
+        """End the running jobs without any chance to save."""
+
     def leftovers(self, node: NodeProcess) -> list[str]:
         """Describe all that attempts have left. Call it last: the node may lose the pool by it."""
 

@@ -88,6 +88,17 @@ class Kubernetes:
     def lose_worker(self):
         self.kubectl("delete", "pods", "--all", "--grace-period=1", "--wait=false")
 
+    def evict(self):
+        for pod in self.items("pods"):
+            name = pod["metadata"]["name"]
+            made = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
+            if "deletionTimestamp" not in pod["metadata"]:
+                path = f"/api/v1/namespaces/jobd/pods/{name}/eviction"
+                self.kubectl("create", "--raw", path, "-f", "-", given=made)
+
+    def vanish(self):
+        self.kubectl("delete", "pods", "--all", "--force", "--grace-period=0")
+
     def leftovers(self, node=None):
         """Kubernetes needs a moment to remove a deleted Pod, and then its Secret."""
         deadline = time.monotonic() + 90

@@ -82,6 +82,14 @@ class Ray:
             os.kill(pid, number)
         self.script("worker", *_WORKER)
 
+    def evict(self) -> None:
+        self.lose_worker(signal.SIGTERM)
+
+    def vanish(self) -> None:
+        for pid in self.processes("cmdline", b"ray_gateway.worker.keeper"):
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+
     def api(self, path: str, body: Any = None) -> Any:
         """Call Ray's dashboard."""
         headers = {"Authorization": f"Bearer {self.secrets()['ray']}"}

@@ -9,6 +9,16 @@ from tests.integration.job_files.conftest import artifacts, fetch, succeeded, up
 from tests.integration.node_process import until
 
 FOREVER = "while :; do sleep 0.1; done 2>/dev/null"  # a shell reports the death of its `sleep`
+# It saves slowly on its stop signal, and its third attempt reports what it has found.
+TRAIN = f"""#!/bin/sh
+trap 'sleep 1; echo $JOBD_ATTEMPT | tee -a out/saves >> "$JOBD_CHECKPOINT/saves"; exit' USR1
+if mkdir out; then
+    mkdir old; echo > old/run; chmod +x old/run
+    touch -d @1500000000 old/run old; ln -s old/run best
+fi
+[ "$JOBD_ATTEMPT" = 3 ] || {{ echo "ready $JOBD_ATTEMPT"; {FOREVER}; }}
+./best && stat -L -c %Y best old | cat - "$JOBD_CHECKPOINT/saves" > out/found
+""".encode()
 
 
 def numbers(first, last):
@@ -39,6 +49,17 @@ class Jobs:
         job = node.run("cat keys/api; wc -c < keys/api > keys/size", files=files, artifacts=["."])
         assert node.written(succeeded(node, job)).strip() == b"***"
         assert artifacts(node, job) == {"keys/size": b"12\n"}
+
+    def test_the_artifacts_of_a_held_attempt_are_kept(self, node):
+        script = (
+            'mkdir out; touch out/$JOBD_ATTEMPT; mkdir "$JOBD_CHECKPOINT/one" || exit 0; '
+            f"echo ready; {FOREVER}"
+        )
+        node.await_line(job := node.run(script, checkpoint={}, artifacts=["out"]), b"ready")
+        node.call("POST", f"/jobs/{job}/hold", {})
+        until(lambda: node.job(job)["state"] == "pending")
+        node.call("POST", f"/jobs/{job}/release", {})
+        assert artifacts(node, succeeded(node, job)).keys() == {"out/1", "out/2"}
 
     def test_each_way_to_end_is_reported(self, node):
         tidy = f"trap 'sleep 1; echo tidy; exit 7' TERM; echo ready; {FOREVER}"
@@ -122,6 +143,45 @@ class Faults:
         succeeded(node, job)
         assert node.written(job) == numbers(1, node.call("GET", f"/jobs/{job}/output"))
         assert node.starts().count((job, 1)) == len(node.attempts(job)) == 1
+
+    def test_a_resumable_job_saves_at_a_hold_and_an_eviction_and_continues(self, node):
+        node.put_secret("key", "swordfish-44")
+        job = node.run(
+            "./train.sh; echo finished",
+            files=[upload(node, {"train.sh": TRAIN}), {"secret": "key"}],
+            artifacts=["out"],
+            checkpoint={"folder": True},
+            kill_signal="USR1",
+            **node.engine.on_worker(),
+        )
+        node.await_line(job, b"ready 1")
+        node.call("POST", f"/jobs/{job}/hold", {})
+        until(lambda: node.job(job)["state"] == "pending")
+        assert (node.checkpoint(job) / "saves").read_text() == "1\n"
+        node.call("POST", f"/jobs/{job}/release", {})
+        node.await_line(job, b"ready 2")
+        node.engine.evict()
+        found = b"1500000000\n1500000000\n1\n2\n"
+        assert artifacts(node, succeeded(node, job)) == {"out/saves": b"1\n2\n", "out/found": found}
+        written = {path for each in node.job(job)["left_files"] for path in each["paths"]}
+        assert written == {"saves", "best", "old/run"}
+        assert not list(node.data.glob("work/**/key"))
+
+    def test_a_job_whose_machine_vanishes_continues_from_a_whole_copy(self, node):
+        script = (
+            '[ "$JOBD_ATTEMPT" = 1 ] || exec cat model; echo whole > model; '
+            f"until [ -e {node.engine.shared}/save ]; do echo step >> train.log; sleep 0.1; done; "
+            "echo saving; while :; do echo half >> model; sleep 0.1; done"
+        )
+        checkpoint = {"folder": True, "copy_every": "3s"}
+        job = node.run(
+            script, checkpoint=checkpoint, artifacts=["model"], **node.engine.on_worker()
+        )
+        until(lambda: list(node.data.glob(f"work/{job}*/files/model")), 180)
+        (node.engine.shared / "save").touch()
+        node.await_line(job, b"saving")
+        node.engine.vanish()
+        assert artifacts(node, succeeded(node, job)) == {"model": b"whole\n"}
 
     def test_a_lost_worker_is_a_lost_node(self, node):
         job = node.run(f"echo ready; {FOREVER}", node_lost="fail", **node.engine.on_worker())

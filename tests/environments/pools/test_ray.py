@@ -16,7 +16,7 @@ from tests.environments.pools import ray_app, scenarios, takeover
 from tests.environments.pools.engine import started
 from tests.environments.pools.pool_node import POOL, pool_node
 from tests.environments.pools.ray_engine import SCRIPT, Ray
-from tests.integration.job_files.conftest import artifacts, succeeded, upload
+from tests.integration.job_files.conftest import succeeded, upload
 from tests.integration.node_process import until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # the first test installs Ray
@@ -166,14 +166,6 @@ class TestApps:
 
 
 class TestFaults(scenarios.Faults):
-    def test_a_job_has_its_grace_period_when_its_raylet_is_stopped(self, node, ray):
-        script = f"trap 'sleep 3; echo saved > model; exit' TERM; echo ready; {scenarios.FOREVER}"
-        job = node.run(script, kill_grace="1m", artifacts=["model"], **ray.on_worker())
-        node.await_line(job, b"ready")
-        ray.lose_worker(signal.SIGTERM)
-        assert node.ended(job)["reason"] == "node_lost"
-        assert artifacts(node, job) == {"model": b"saved\n"}
-
     def test_a_wrong_token_is_reported_and_keeps_running_jobs(self, node, ray):
         job = node.run(f"echo ready; until [ -e {ray.shared}/right ]; do sleep 0.1; done")
         node.await_line(job, b"ready")

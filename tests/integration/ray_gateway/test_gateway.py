@@ -282,6 +282,20 @@ def test_no_process_or_file_outlives_its_attempt(gateway, holder):
     until(lambda: not list(gateway.directory.glob("jobd-*")))
 
 
+def test_a_new_holder_gets_the_checkpoint_of_an_attempt_that_has_not_saved_yet(gateway, tmp_path):
+    (tmp_path / "old").mkdir()
+    (tmp_path / "old/model").write_text("step 7\n")
+    old = gateway.hold()
+    script = "trap 'kill -9 $PPID' USR1; cat $JOBD_CHECKPOINT/model; sleep 600 & wait"
+    key = old.attach(shell(script, checkpoint=f"{tmp_path}/old"))
+    assert old.line_of(key) == b"step 7"
+    new, adopted = gateway.hold(), InPool(is_adopted=True, continues=True)
+    new.attach(shell(script, checkpoint=f"{tmp_path}/new", pool=adopted), key, may_start=False)
+    new.pool.signal(key, signal.SIGUSR1)
+    assert new.end_of(key).reason == "lost"
+    assert (tmp_path / "new/model").read_text() == "step 7\n"
+
+
 def test_a_keeper_passes_on_sigterm(holder):
     key = holder.attach(
         shell("trap 'sleep 0.2; echo saved; exit' TERM; sleep 600 & kill $PPID; wait")

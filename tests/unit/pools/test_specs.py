@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import json
 from functools import partial
+from itertools import chain
 
 import pytest
 
 from actors.core.dag.definition import define
 from actors.core.pipeline_spec import parse_pipeline
-from actors.core.spec import parse_job
+from actors.core.spec import parse_job, pools
 from actors.core.spec.broadcast import parse_broadcast
 from actors.errors import ConfigError, InvalidSpec
 from actors.model.codec import encode
 from actors.model.spec_needs import capabilities_of_spec
 from jobd.api.jobs.written_job import written_job
 from jobd.config import load
+from tests.docs.pages import ROOT
 
 COMMAND = {"name": "j", "type": "command", "cmd": "true", "placement": {"pool": "big"}}
 CONTAINER = {"name": "j", "type": "container", "image": "busybox", "placement": {"pool": "big"}}
@@ -45,7 +47,6 @@ def test_a_pipeline_with_a_step_in_a_pool_needs_the_newest_schema(placement, sch
         (COMMAND | {"placement": {"pool": "big", "node": "n"}}, "placement.node"),
         (COMMAND | {"placement": {"pool": "big", "labels": {"a": "b"}}}, "placement.labels"),
         (COMMAND | {"interactive": True}, "interactive"),
-        (COMMAND | {"checkpoint": {}}, "checkpoint"),
         (COMMAND | {"expires": "1h"}, "expires"),
         (COMMAND | {"user": "ada"}, "user"),
         (CONTAINER | {"volumes": ["/a:/b"]}, "volumes"),
@@ -98,10 +99,25 @@ def test_a_hint_is_accepted_with_a_warning(keys, executor, warned):
     assert head[0] == 8
 
 
-@pytest.mark.parametrize("keys", [{"files": [{"secret": "key"}]}, {"files": [{"dataset": "d"}]}])
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {"files": [{"secret": "key"}]},
+        {"files": [{"dataset": "d"}]},
+        {"checkpoint": {}},
+        {"checkpoint": {"copy_every": "1m"}},
+    ],
+)
 def test_an_older_holder_never_gets_files_that_it_would_leave_out(keys):
     spec = parsed(COMMAND | keys)
+    assert parsed(written_job(spec)) == spec
     assert (encode(spec)[0], "pool_files" in capabilities_of_spec(spec)) == (8, True)
+
+
+def test_the_manual_lists_every_key_that_a_pool_refuses_or_does_not_follow():
+    table = (ROOT / "docs/reference/pools.md").read_text().split("\n## ")[1]
+    keys = chain(pools._IN_ANY_POOL, pools._HINTS, *pools._REFUSED.values())
+    assert [key for key in keys if f"{key.rpartition('.')[2]}`" not in table] == []
 
 
 def test_javascript_and_broadcasts_run_only_on_nodes():

@@ -55,6 +55,13 @@ class End(NamedTuple):
     image: str = ""
     artifacts_error: str = ""
 
+    def without_state(self, launch: Launch, cause: object) -> End:
+        """Add that the last save is missing. A resumable job's artifacts are part of it."""
+        why = f"its latest checkpoint can't be copied out of the pool: {cause}"
+        if launch.folder:
+            return self._replace(artifacts_error=why)
+        return self._replace(detail="; ".join(filter(None, (self.detail, why))))
+
 
 class Events(Protocol):
     """Receives a pool's reports, in order. Call it from any thread but the supervisor's own."""
@@ -97,7 +104,7 @@ class Events(Protocol):
         """Add a sentence of JobD's own to an attempt's log."""
 
     def ended(self, key: str, end: End) -> None:
-        """An attempt has ended. Its log has been reported, and its output and artifacts written."""
+        """An attempt has ended. Its log has been reported, and all of its files written."""
 
 
 class Pool(Protocol):

@@ -62,14 +62,20 @@ async def receive_archive(channel: Channel, digest: str, unpack: Unpack) -> None
     await asyncio.to_thread(receive)
 
 
-def extract(archive: tarfile.TarFile, top: Path) -> None:
-    """Write a file set. The node has checked that its paths and links stay inside it."""
+def extract(archive: tarfile.TarFile, top: Path, *, is_state: bool = False) -> None:
+    """Write an archive of the node, in which nothing lies below a link. State keeps its times."""
     archive.extraction_filter = lambda member, _: member
+    stamped = []
     while (member := archive.next()) is not None:
         archive.extract(member, top, set_attrs=False)
         if member.isreg():
             (top / member.name).chmod(member.mode)
+        stamped += [member] * is_state
         archive.members.clear()  # type: ignore[attr-defined]  # a dataset may have millions
+    for member in stamped:
+        os.utime(top / member.name, (member.mtime, member.mtime), follow_symlinks=False)
+        if member.isdir():
+            (top / member.name).chmod(member.mode | 0o700)
 
 
 async def pack_artifacts(channel: Channel, wanted: Mapping[Path, Sequence[str]]) -> None:

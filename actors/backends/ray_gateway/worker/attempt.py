@@ -41,6 +41,7 @@ from actors.backends.ray_gateway.worker.python_environment import (
     environment_of,
     lacks_msgspec,
 )
+from actors.backends.regular_copies import copy_regularly
 from actors.core.supervisor.machine_variables import machine_variables
 from actors.folders.uv_program import find_uv
 from actors.limits import PYTHON_INSTALL_S
@@ -147,12 +148,15 @@ class Attempt:
             self._report_end(self._cause or _not_started(error))
             return
         self._channel.post("started")
-        limits = asyncio.create_task(self._enforce_limits())
+        helpers = [asyncio.create_task(self._enforce_limits())]
+        if (state := self._home.state) is not None and state.every_s:
+            helpers.append(asyncio.create_task(copy_regularly(state, state.every_s)))
         try:
             await process.wait(self._wrote)
         finally:
-            limits.cancel()
+            await cancel(*helpers)
         end = self._end_of(process)
+        end["state_error"] = await self._send_state()
         if not self._cause and (damage := await self._home.dataset_damage()):
             end |= {"reason": "spawn", "obstacle": "files", "detail": damage}
         output_bytes = await self._send_output()
@@ -278,6 +282,16 @@ class Attempt:
             while piece := file.read(PIECE_BYTES):
                 await self._channel.send("output", piece)
         return size
+
+    async def _send_state(self) -> str:
+        """Return why the saved state can't be sent, or an empty text."""
+        try:
+            if self._home.state is not None:
+                await self._home.state.draft()
+                await self._home.state.keep()
+        except OSError as error:
+            return str(error)
+        return ""
 
     async def _send_artifacts(self, end: Message) -> str:
         """Return why the artifacts can't be collected, or an empty text."""

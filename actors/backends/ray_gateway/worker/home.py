@@ -2,6 +2,7 @@
 
 <home>/
     work/                 the working directory, unless the job has a `cwd`
+    checkpoint/           $JOBD_CHECKPOINT
     input.json, output    $JOBD_INPUT and $JOBD_OUTPUT
     .jobd-*/              the large arguments and results of a Python function
 """
@@ -9,14 +10,17 @@
 from __future__ import annotations
 
 import asyncio
+import tarfile
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from actors.backends.ray_gateway.wire import Channel, Launch, archives_of
 from actors.backends.ray_gateway.worker.archives import extract, pack_artifacts, receive_archive
 from actors.backends.ray_gateway.worker.datasets import CachedDataset
+from actors.backends.ray_gateway.worker.saved_state import SavedState
 from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULT_FILES, RESULTS
 from actors.folders.removing import remove_tree
+from actors.folders.state_archive import CHECKPOINT, WORK
 
 
 class Home:
@@ -25,11 +29,13 @@ class Home:
     def __init__(self, channel: Channel, launch: Launch, path: Path) -> None:
         self.path = path
         self.output = path / "output"
-        self.cwd = Path(launch["cwd"] or path / "work")
+        self.cwd = Path(launch["cwd"] or path / WORK)
         self.variables = {"JOBD_OUTPUT": str(self.output)}
+        state = launch.get("state")
+        self.state = SavedState(channel, state, path) if state else None
         self._channel = channel
         self._launch = launch
-        self._work = path / "work"
+        self._work = path / WORK
         self._datasets = list(map(CachedDataset, launch.get("datasets", ())))
         self._secrets: list[Path] = []
         self._in_use = ExitStack()
@@ -37,15 +43,18 @@ class Home:
     async def fill(self, given: bytes) -> None:
         """Write the job's input and files, and wait until the gateway lets the job start."""
         channel, launch, work = self._channel, self._launch, self._work
-        self.path.mkdir(0o700)
+        self.path.mkdir(0o700, exist_ok=True)
         work.mkdir(0o700)
         if launch["has_input"]:
             self.variables["JOBD_INPUT"] = str(self.path / "input.json")
             (self.path / "input.json").write_bytes(given)
         if launch.get("has_result_files"):
             self.variables[RESULTS] = str(self.path / RESULT_FILES)
+        if self.state is not None:
+            (self.path / CHECKPOINT).mkdir(0o700)
+            self.variables["JOBD_CHECKPOINT"] = str(self.path / CHECKPOINT)
         if launch["files"]:
-            await receive_archive(channel, launch["files"], lambda files, _: extract(files, work))
+            await receive_archive(channel, launch["files"], self._unpack)
         with suppress(FileNotFoundError):  # the artifacts must not include a call's arguments
             moved = (work / ARGUMENT_FILES).rename(self.path / ARGUMENT_FILES)
             self.variables[ARGUMENTS] = str(moved)
@@ -57,6 +66,9 @@ class Home:
             channel.post("ready")
             await channel.receive()
 
+    def _unpack(self, archive: tarfile.TarFile, _size_bytes: int) -> None:
+        extract(archive, self.path if self.state else self._work, is_state=self.state is not None)
+
     def _write_secret(self, target: str, value: str) -> None:
         file = (self._work / target).parent.resolve() / Path(target).name
         if not file.is_relative_to(self._work.resolve()) or file.is_dir():
@@ -66,6 +78,8 @@ class Home:
         file.touch(0o600)
         file.write_bytes(value.encode())
         self._secrets.append(file)
+        if self.state is not None:  # a link may have led the file elsewhere
+            self.state.left_out.add(str(file.relative_to(self.path.resolve())))
 
     async def dataset_damage(self) -> str:
         """Return why a job that has ended may have read wrong data, or an empty text."""

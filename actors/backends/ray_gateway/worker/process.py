@@ -11,13 +11,15 @@ import resource
 import signal
 import subprocess
 import time
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import IO, Final
 
+from actors.backends.job_supervisor.commands.saving import Saving, plan_for
 from actors.backends.ray_gateway.wire import PIECE_BYTES, Launch, cancel
 from actors.backends.ray_gateway.worker.family import signal_family
+from actors.core.supervisor.stop_plan import StopRequest
 
 _KILL_AGAIN_S: Final = 0.05
 _STREAMS: Final = (1, 2)
@@ -60,6 +62,7 @@ class Process:
         self.max_rss_bytes = 0
         self._launch = launch
         self._kill_at: float | None = None
+        self._saving: Saving | None = None
         self._changed = asyncio.Event()
         asyncio.get_running_loop().add_signal_handler(signal.SIGCHLD, self._changed.set)
         with open(stdin, "rb") as source:  # noqa: PTH123
@@ -88,8 +91,12 @@ class Process:
         """Send the job's kill signal to all its processes, and SIGKILL after the grace period."""
         kill_at = time.monotonic() + grace_s
         if self._kill_at is None and grace_s > 0:
-            _signal_all(self._launch["kill_signal"])
-            _signal_all(signal.SIGCONT)  # a stopped process couldn't act on it
+            request = StopRequest(self._launch["kill_signal"], grace_s, self._leader.pid)
+            if self._launch.get("state") and self.code is None and (plan := plan_for(request)):
+                self._saving = Saving(request, plan, time.monotonic())
+            # SIGCONT follows, because a stopped process couldn't act on the signal.
+            for number in (request.number, signal.SIGCONT):
+                _signal_all(number, self._saving.waiting if self._saving else ())
         self._kill_at = min(kill_at, self._kill_at or kill_at)
         self._changed.set()
 
@@ -113,9 +120,19 @@ class Process:
             if wait_s is not None and wait_s <= 0:
                 _signal_all(signal.SIGKILL)
                 wait_s = _KILL_AGAIN_S
+            elif wait_s is not None and self._saving is not None:
+                wait_s = min(wait_s, self._take_turns(self._saving))
             self._changed.clear()
             with suppress(asyncio.TimeoutError):
                 await asyncio.wait_for(self._changed.wait(), wait_s)
+
+    def _take_turns(self, saving: Saving) -> float:
+        """Signal the processes whose turn has come, and return the time until the next look."""
+        for pid in saving.take_due(now := time.monotonic()):
+            with suppress(OSError):
+                os.kill(pid, self._launch["kill_signal"])
+                os.kill(pid, signal.SIGCONT)
+        return saving.due - now
 
     def _reap(self) -> bool:
         """Collect the processes that have ended, and return whether any is left."""
@@ -134,9 +151,9 @@ class Process:
                     self.max_rss_bytes = usage.ru_maxrss * 1024
 
 
-def _signal_all(number: int) -> None:
+def _signal_all(number: int, spared: Collection[int] = ()) -> None:
     session = os.getsid(0)
-    signal_family(session, number, spared=(os.getpid(), session))
+    signal_family(session, number, spared=(os.getpid(), session, *spared))
 
 
 async def _copy(stream: int, pipe: IO[bytes] | None, wrote: Wrote) -> None:

@@ -43,7 +43,7 @@ class Keeper:
         requests, answers = self._process.stdin, self._process.stdout
         assert requests is not None, "it is a pipe"
         assert answers is not None, "it is a pipe"
-        home = f"{tempfile.gettempdir()}/jobd-{os.urandom(8).hex()}"
+        home = _new_home(key)
         # Ray sets variables such as CUDA_VISIBLE_DEVICES and OMP_NUM_THREADS for each task.
         devices = {name: value for name, value in os.environ.items() if "_VISIBLE_" in name}
         threads = {name: value for name, value in os.environ.items() if "_NUM_THREADS" in name}
@@ -63,6 +63,7 @@ class Keeper:
             raise
         if not answer:
             self.end()
+        if answer != b"\n":
             with suppress(OSError):
                 remove_tree(Path(home))
         return answer.decode().strip() if answer else "its keeper process on the Ray worker died"
@@ -77,6 +78,16 @@ class Keeper:
         while signal_family(self._process.pid, signal.SIGKILL):
             time.sleep(0.01)
         self._process.communicate()
+
+
+def _new_home(key: str) -> str:
+    """Give all attempts of a task the same path if it is free, because checkpoints record paths."""
+    home = Path(tempfile.gettempdir(), "-".join(["jobd", *key.split("/")[1:-1]]))
+    try:
+        home.mkdir(0o700)
+    except OSError:
+        return f"{home}-{os.urandom(8).hex()}"
+    return str(home)
 
 
 _keeper: Final = cache(Keeper)

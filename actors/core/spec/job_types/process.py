@@ -43,6 +43,13 @@ CHECKPOINT: Final = {
         "how long the next attempt waits for the node that has the checkpoint",
         default="10m",
     ),
+    **durations(
+        "copy_every",
+        "copy_every_ms",
+        "how often the checkpoint of a running job is copied off its machine",
+        least_ms=1000,
+        default="15m in a pool",
+    ),
 }
 USER: Final = r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,31}\$?"
 PROCESS: Final[dict[str, Field]] = {

@@ -8,6 +8,7 @@ The task looks at the Pod and takes the next step, so any holder can continue at
     waiting                  report why, and copy the files in; delete it if it can never start
     running                  follow its log, and pass on a kill
     its job has ended        read the rest of the log, fetch output and artifacts, report the result
+    being evicted            fetch its saved state, once its job has stopped
     deleted, evicted, gone   the attempt is lost; `witness.py` says whether its job never ran
 
 Invariants
@@ -41,6 +42,7 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     secret_manifest,
 )
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS, SIDECAR, Pod
+from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState, state_for_pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars, mount_points
 from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
@@ -55,6 +57,7 @@ _SECRETS: Final = "/api/v1/namespaces/{}/secrets"
 _FIRST_PAUSE_S: Final = 0.5  # after a failed request; it doubles up to `_LOOK_S`
 _LOOK_S: Final = 10.0  # between two looks at something of which the watch says nothing
 _PATIENCE_S: Final = 30.0  # with failing requests, and with a sidecar that should have ended a job
+_RESCUE_S: Final = 1.0
 _LAST_LINES_S: Final = 3.0
 
 
@@ -98,6 +101,7 @@ class PodAttempt:
         self._failing_since = NEVER
         self._has_complained = False
         self._log: PodLog | None = None
+        self._state: PodState | None = None
 
     def see(self, pod: Pod, change: str) -> None:
         """Note a version of its Pod. The task itself looks only at the latest version."""
@@ -128,10 +132,12 @@ class PodAttempt:
                 if isinstance(step, End):
                     if self._log is not None:
                         self._log.mark_end()
-                    return step
+                    return step if self._state is None else self._state.completed(step)
                 with suppress(TimeoutError):
                     await asyncio.wait_for(self.changed.wait(), None if step == NEVER else step)
         finally:
+            if self._state is not None:
+                await self._state.close()
             if self._log is not None:
                 await self._log.close()
 
@@ -164,6 +170,9 @@ class PodAttempt:
             self._started(pod, since.started_at.timestamp())
         if outcome.has_result(pod):
             return await self._collect(pod)
+        if self._state is not None and outcome.is_leaving(pod, self._cluster.api.now()):
+            await self._state.rescue()
+            return _RESCUE_S
         if outcome.awaits_cause(pod) and self._stop is None:
             return _LOOK_S
         if pod.is_over or job.terminated or outcome.is_overdue(pod, self._cluster.api.now()):
@@ -251,9 +260,11 @@ class PodAttempt:
     async def _copy_in(self, pod: Pod) -> End | float:
         try:
             entries = self._entries()
-            if entries or self._launch.input_json is not None:
+            has_state = bool(self._launch.checkpoint)
+            if entries or has_state or self._launch.input_json is not None:
                 self._wait_for("its input and files are being copied into its Pod")
-                copying = self._cluster.sidecars.copy_in(pod, self._launch, entries)
+                state = await asyncio.to_thread(state_for_pod, self._handover) if has_state else ()
+                copying = self._cluster.sidecars.copy_in(pod, self._launch, entries, state)
                 if not await self._unless_stopped(asyncio.ensure_future(copying)):
                     return 0
         except (CopyError, JobdError, OSError) as error:
@@ -296,6 +307,8 @@ class PodAttempt:
         self._log = PodLog(
             cluster.api, cluster.logs, cluster.events, self._handover, pod, started_at
         )
+        if self._launch.checkpoint:
+            self._state = PodState(cluster.sidecars, cluster.events, self._handover, pod)
         if pod.container(JOB).state.running:
             self._log.follow(cluster.usable)
 
@@ -330,6 +343,8 @@ class PodAttempt:
         if not sidecar.running and not sidecar.terminated:
             return outcome.obstacle(pod) or NEVER
         cause = artifacts_error = ""
+        if sidecar.running and self._state is not None:
+            await self._state.fetch_last()
         if sidecar.running:
             output = Path(self._handover.directory, "output")
             try:

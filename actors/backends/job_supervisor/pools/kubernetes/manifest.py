@@ -36,6 +36,7 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.folders.state_archive import CHECKPOINT
 from actors.model.keys import ATTEMPTS
 
 Json = dict[str, Any]
@@ -95,11 +96,12 @@ def pod_manifest(
     spec = _merged(template["spec"], _pod_spec(name, launch, container))
     job, helper = _confined(spec["securityContext"])
     job = _merged(job, given.get(JOB, {}), _job(name, key, launch, container, entries))
+    job.setdefault("lifecycle", {}).setdefault("preStop", _holding_back(launch))
     signpost = f"[jobd] the output continues in `kubectl logs {name} -c {SIDECAR}`"
     may_redirect = launch.pool is not None and launch.pool.level >= _REDIRECT_LEVEL
     redirected, script = _redirected(job, signpost) if may_redirect else ({}, "")
     helper = _merged(helper, _helper(settings), given.get(SIDECAR, {}))
-    waits = "yes" if entries or launch.input_json is not None else ""
+    waits = "yes" if entries or launch.checkpoint or launch.input_json is not None else ""
     init = helper | {"name": INIT, "command": _literal(sidecar.command("prepare", waits, script))}
     guard = helper | {
         "name": SIDECAR,
@@ -154,6 +156,7 @@ def _pod_spec(name: str, launch: Launch, container: Container) -> Json:
         {"name": volume, "emptyDir": {"medium": "Memory", "sizeLimit": str(size)}}
         for volume, _, size in _in_memory(container)
     ]
+    rescue_s = limits.KUBERNETES_RESCUE_S if launch.checkpoint else 0
     # The files belong to root, and the image may have any user.
     secret = {"secretName": name, "defaultMode": 0o600 if ids.get("runAsUser") == 0 else 0o644}
     secrets = [{"name": _FILES_VOLUME, "secret": secret}] if launch.secret_files else []
@@ -161,7 +164,7 @@ def _pod_spec(name: str, launch: Launch, container: Container) -> Json:
         "restartPolicy": "Never",
         "schedulingGates": [{"name": GATE}],
         "shareProcessNamespace": True,
-        "terminationGracePeriodSeconds": math.ceil(launch.kill_grace_ms / 1000),
+        "terminationGracePeriodSeconds": math.ceil(launch.kill_grace_ms / 1000) + rescue_s,
         "securityContext": ids,  # for all containers, so that the sidecar may signal the job
         "hostAliases": [{"ip": address, "hostnames": [host]} for host, _, address in hosts],
         "imagePullSecrets": [{"name": name}] if container.login.by_variable else [],
@@ -197,7 +200,7 @@ def _job(
         "nvidia.com/gpu": launch.pool and launch.pool.gpus,
     }
     amounts = {resource: str(amount) for resource, amount in wanted.items() if amount}
-    mounts = [
+    mounts: list[Json] = [
         {"name": _VOLUME, "mountPath": f"/{path}", "subPath": sidecar.ROOT + path}
         for path in ("jobd", *_mounted(entries))
     ]
@@ -206,10 +209,13 @@ def _job(
         {"name": _FILES_VOLUME, "mountPath": path, "subPath": f"{_FILE}{i}", "readOnly": True}
         for i, path in enumerate(sidecar.secret_targets(launch))
     ]
+    if launch.checkpoint:
+        source, path = f"{sidecar.ROOT}jobd/{CHECKPOINT}", launch.environment["JOBD_CHECKPOINT"]
+        mounts.append({"name": _VOLUME, "mountPath": path, "subPath": source})
     entrypoint, command = container.entrypoint, container.command
     if entrypoint == ():  # to Kubernetes, an empty list means the image's own
         entrypoint, command = command, None
-    has_work = launch.work is not None and launch.work.has_volume
+    has_work = launch.work is not None and launch.work.has_volume and not launch.folder
     job = {
         "name": JOB,
         "image": container.image,
@@ -222,6 +228,17 @@ def _job(
         "volumeMounts": mounts,
     }
     return {field: value for field, value in job.items() if value}
+
+
+def _holding_back(launch: Launch) -> Json:
+    """Return the hook that lets the sidecar stop an evicted job, if it takes the request in time.
+
+    The kubelet would signal only the first process, and the death of a shell ends its container.
+    The hook ends with that container. In an image without a shell, it fails at once.
+    """
+    grace_s = math.ceil(launch.kill_grace_ms / 1000)
+    script = f": >/jobd/.stopping; sleep 2; [ -e /jobd/.stopping ] || sleep {grace_s}"
+    return {"exec": {"command": ["sh", "-c", script]}}
 
 
 def _redirected(job: Json, signpost: str) -> tuple[Json, str]:
@@ -296,11 +313,11 @@ def _helper(settings: KubernetesSettings) -> Json:
 
 
 def _guard(launch: Launch, *, records: bool) -> list[str]:
-    has_artifacts = "yes" if launch.work is not None and launch.work.artifacts else ""
+    has_files = "yes" if launch.checkpoint or (launch.work and launch.work.artifacts) else ""
     timeout = f"{launch.timeout_ms / 1000:.3f}" if launch.timeout_ms else ""
     stopping = sidecar.stopping(launch, launch.kill_grace_ms / 1000)
     sizes = (limits.KUBERNETES_LOG_BYTES, limits.KUBERNETES_SHORT_LOG_BYTES) if records else ()
-    return sidecar.command("guard", has_artifacts, timeout, *stopping, *sizes)
+    return sidecar.command("guard", has_files, timeout, *stopping, *sizes)
 
 
 def _literal(texts: Sequence[str]) -> list[str]:

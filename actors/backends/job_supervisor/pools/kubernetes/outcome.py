@@ -109,6 +109,12 @@ def is_overdue(pod: Pod, now: float) -> bool:
     return deadline is not None and now > deadline.timestamp() + _UNREPORTED_S
 
 
+def is_leaving(pod: Pod, now: float) -> bool:
+    """Return whether a Pod is being deleted, but its sidecar may still respond."""
+    is_deleted = pod.metadata.deletion_timestamp is not None and not is_overdue(pod, now)
+    return is_deleted and not pod.is_over and pod.container(SIDECAR).state.running is not None
+
+
 def awaits_cause(pod: Pod) -> bool:
     """Return whether a kubelet has stopped a Pod, but has yet to report its phase and the cause."""
     containers = pod.status.container_statuses  # a webhook may add a container that never ends

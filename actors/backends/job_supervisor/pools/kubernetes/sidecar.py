@@ -31,9 +31,11 @@ from actors.backends.job_supervisor.work_files import archive_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
+from actors.core.files.settling import Stamps
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_size
 from actors.folders.collecting import stand_in
+from actors.folders.state_archive import StateFile, state_pieces
 from actors.folders.tar_reader import TarReader
 from actors.limits import (
     FILE_SET_ENTRIES,
@@ -52,6 +54,8 @@ PIPE: Final = "/jobd/.log"  # leads from the job to the sidecar
 REDIRECT: Final = "/jobd/.redirect.sh"  # opens that pipe, and then runs its arguments
 _WORK: Final = f"/{CONTAINER_WORK}/"
 _SUMMARY: Final = re.compile(r"log (\d{1,16}) ")
+_STAMP: Final = re.compile(r"(?m)^(\d{1,20}) (-?\d{1,20}) (.*)$")
+_LISTING_BYTES: Final = 64 * 1024 * 1024
 _FOLLOW_S: Final = 120.0  # twice as long as the script follows a silent log
 _FAILED: Final = 3  # the exit code of a copy that would fail again
 _PIECE_BYTES: Final = 256 * 1024
@@ -133,7 +137,9 @@ class Sidecars:
         self._short = asyncio.Semaphore(KUBERNETES_REQUESTS)
         self._long = asyncio.Semaphore(KUBERNETES_TRANSFERS)
 
-    async def copy_in(self, pod: Pod, launch: Launch, entries: list[FileEntry]) -> None:
+    async def copy_in(
+        self, pod: Pod, launch: Launch, entries: list[FileEntry], state: Sequence[StateFile] = ()
+    ) -> None:
         """Deliver the input and the files, so that the job starts. Raises CopyError, JobdError."""
         given = launch.input_json
         head = b""
@@ -144,12 +150,14 @@ class Sidecars:
         for path in mount_points(launch):  # or only root could write to their folders
             above = PurePosixPath(path).parents[-2::-1]
             members += [FileEntry(f"{ROOT}{CONTAINER_WORK}/{each}", "directory") for each in above]
+        members += [FileEntry("unsaved", "file")] if launch.checkpoint else []
         members.append(FileEntry("complete", "file"))
-        size = len(head) + tar_size(members)
+        size = len(head) + tar_size(members) + sum(each.archived_bytes for each in state)
 
         def unpack() -> Awaitable[str]:
             archive = archive_of(launch.work or _NO_WORK, members, world_writable=True)
-            return self._run(pod, ("unpack", size), stdin=chain([head], archive), is_long=True)
+            stdin = chain([head], state_pieces(state), archive)
+            return self._run(pod, ("unpack", size), stdin=stdin, is_long=True)
 
         await repeated(unpack)
 
@@ -195,6 +203,35 @@ class Sidecars:
             for path in matches.unpackable:
                 archive.write(stand_in(path).tobuf())
             archive.write(TAR_END)
+
+    async def look(self, pod: Pod, folders: Iterable[str]) -> Stamps:
+        """Return the size and the time of each saved file. Raises CopyError, BrokenCopyError."""
+        listing = bytearray()
+
+        async def take(data: bytes) -> None:
+            listing.extend(data)
+            if len(listing) > _LISTING_BYTES:
+                raise CopyError("it has too many files")
+
+        await self._run(pod, ("look", *folders), take=take, is_long=True)
+        if not listing.endswith(b"end\n"):
+            raise BrokenCopyError("the list of its files has arrived incomplete")
+        rows = _STAMP.findall(listing.decode(errors="replace"))
+        return {path: (int(size), int(time)) for size, time, path in rows}
+
+    async def fetch_state(self, pod: Pod, folders: Iterable[str], archive: BinaryIO) -> None:
+        """Copy the saved state into an archive. Raises CopyError, BrokenCopyError, OSError."""
+        await self._run(pod, ("save", *folders), take=_into(archive), is_long=True)
+        await asyncio.to_thread(_cut_off_end, archive, 0)
+        archive.write(TAR_END)
+
+    async def has_stopped(self, pod: Pod) -> bool:
+        """Return whether the job of an evicted Pod has ended. The kubelet says so too late."""
+        return "yes" in await self._run(pod, ("has_stopped",))
+
+    async def dismiss(self, pod: Pod) -> None:
+        """Let the sidecar of an evicted Pod exit."""
+        await self._run(pod, ("saved",))
 
     async def _list(self, pod: Pod, work: Work, left_out: Sequence[str]) -> Matches:
         matches = Matches(work.artifacts)
@@ -295,7 +332,7 @@ def _cut_off_end(file: BinaryIO, start: int) -> None:
         if file.tell() == start + archive.end_offset + len(TAR_END):
             file.truncate(file.seek(start + archive.end_offset))
             return
-    raise BrokenCopyError("the artifacts have arrived incomplete")
+    raise BrokenCopyError("the files have arrived incomplete")
 
 
 def _in_pieces(pieces: Iterable[bytes]) -> Iterator[bytes]:

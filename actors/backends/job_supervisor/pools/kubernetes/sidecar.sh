@@ -68,6 +68,10 @@ signal_tree() { # PID SIGNAL
 stop() { # CAUSE SIGNAL GRACE_S
     is_undisturbed || return
     job=$(first_process) || return 0
+    stop_job "$@"
+}
+
+stop_job() { # CAUSE SIGNAL GRACE_S: for the process $job
     kill -0 "$job" || return
     { sleep "$3"; kill -KILL "$job"; } </dev/null >/dev/null 2>&1 &
     (set -C && printf '%s\n' "$1" >$TOP/cause) 2>/dev/null || return 0
@@ -157,10 +161,10 @@ leave_log() { # SHORT_BYTES
 # -- the sidecar
 
 # Exit code 0 says that there is nothing to fetch, and frees the Pod's resources without JobD.
-guard() { # HAS_ARTIFACTS TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
+guard() { # HAS_FILES TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
+    trap "outlast_job $3 $4 $6" TERM
     if [ "$5" ]; then
         exec 2>/dev/null
-        trap "outlast_job $6" TERM
         { trap '' TERM; record "$5" <$TOP/pipe; } &
     fi
     until job=$(first_process); do pause 1; done
@@ -177,14 +181,23 @@ pause() { # SECONDS: unlike a plain `sleep`, it lets a trap run
     wait $!
 }
 
-# A job that Kubernetes stops still writes during its grace period, and JobD needs a moment to read.
-outlast_job() { # SHORT_BYTES
+# Kubernetes is stopping the Pod. If the job's hook holds the kubelet back, the job is stopped as by
+# JobD. JobD then needs a moment to read the log, and more to fetch the job's saved state.
+outlast_job() { # SIGNAL GRACE_S [SHORT_BYTES]
     true >$TOP/disturbed
-    [ -s $TOP/ended ] || {
-        job=$(first_process) && while runs "$job"; do sleep 0.2; done
-        sleep 2
-    }
-    leave_log "$1"
+    if [ "$job" ] && runs "$job"; then
+        { sleep "$2"; kill -KILL "$job"; } &
+        while runs "$job"; do
+            if [ -e $ROOT/jobd/.stopping ] && stop_job evicted "$1" "$2"; then
+                rm $ROOT/jobd/.stopping
+            fi
+            sleep 0.2
+        done
+        [ -z "$3" ] || sleep 2
+    fi
+    true >$TOP/stopped
+    while [ -e $TOP/unsaved ]; do sleep 0.2; done
+    [ -z "$3" ] || leave_log "$3"
     exit 143
 }
 
@@ -219,6 +232,25 @@ list() { # MOUNT_POINT...
 pack() { # BYTES: of the names on stdin, one a line
     IFS=$(printf '\n.') && IFS=${IFS%.} && set -f
     cd $ROOT/jobd/work && tar -c $(head -c "$1") || exit 3
+}
+
+# -- the job's saved state. The file `unsaved` arrives with it.
+
+look() { # FOLDER...
+    cd $ROOT/jobd && find "$@" ! -type d -exec stat -c '%s %Y %n' {} + 2>/dev/null
+    echo end
+}
+
+save() { # FOLDER...
+    cd $ROOT/jobd && tar -c "$@" || exit 3
+}
+
+has_stopped() {
+    [ ! -e $TOP/stopped ] || echo yes >&2
+}
+
+saved() {
+    rm -f $TOP/unsaved
 }
 
 "$@"

@@ -13,22 +13,28 @@ from msgspec.structs import replace
 
 from actors.backends.chunk_store import ChunkReader
 from actors.backends.job_supervisor.environment import JOB_DEFAULTS
+from actors.backends.job_supervisor.pools.held_state import HeldState
+from actors.backends.job_supervisor.pools.port import Handover
 from actors.backends.job_supervisor.work_files import archive_of, entries_of
 from actors.backends.ray_gateway import wire
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, read_listing
-from actors.core.supervisor.supervisor_protocol import InPool, Launch, Work
+from actors.core.supervisor.supervisor_protocol import InPool, Work
 from actors.errors import NotFound
+from actors.folders.archives import TAR_END
 from actors.folders.dataset_writing import dataset_archive
+from actors.folders.state_archive import WORK, state_pieces
 from actors.limits import LOG_ATTEMPT_BYTES, OUTPUT_BYTES
 
 _WORK: Final = f"{CONTAINER_WORK}/"
 
 
-def launch_for_gateway(key: str, launch: Launch) -> wire.Launch:
+def launch_for_gateway(handover: Handover) -> wire.Launch:
     """Return what the attempt's task is to run. Raises OSError if its files can't be listed."""
+    key, launch = handover.key, handover.launch
     rlimits = {"NOFILE": launch.nofile, "FSIZE": launch.fsize_bytes, "NPROC": launch.nproc}
     entries = _entries(launch.work) if launch.work is not None else []
+    digest = hashlib.sha256(msgspec.msgpack.encode(entries)).hexdigest() if entries else ""
     pool = launch.pool or InPool()
     secrets = launch.secrets.by_variable
     python = msgspec.structs.asdict(launch.python) if launch.python is not None else None
@@ -51,37 +57,39 @@ def launch_for_gateway(key: str, launch: Launch) -> wire.Launch:
         "memory_bytes": launch.memory_bytes,
         "log_bytes": launch.log_bytes or LOG_ATTEMPT_BYTES,
         "output_bytes": launch.output_bytes or OUTPUT_BYTES,
-        "files": hashlib.sha256(msgspec.msgpack.encode(entries)).hexdigest() if entries else "",
+        "files": f"state of {key}" if launch.checkpoint else digest,
         "artifacts": list(launch.work.artifacts) if launch.work is not None else [],
         "has_result_files": bool(pool.results),
         "secret_files": launch.secret_files,
         "datasets": [cast("wire.Dataset", msgspec.structs.asdict(each)) for each in pool.datasets],
+        "state": _state(handover, pool) if launch.checkpoint else None,
     }
 
 
-def files_of(launch: Launch, digest: str) -> Iterator[bytes]:
-    """Yield the archive that the gateway asks for, in pieces of similar size.
-
-    Raises OSError and JobdError.
-    """
-    piece = bytearray()
-    for part in _archive(launch, digest):
-        piece += part
-        while len(piece) >= wire.PIECE_BYTES:
-            yield bytes(piece[: wire.PIECE_BYTES])
-            del piece[: wire.PIECE_BYTES]
-    if piece:
-        yield bytes(piece)
+def _state(handover: Handover, pool: InPool) -> wire.State:
+    state = HeldState(handover)
+    return {
+        "folders": list(state.folders),
+        "left_out": state.left_out,
+        "copy_every_s": pool.copy_every_ms / 1000,
+    }
 
 
-def _archive(launch: Launch, digest: str) -> Iterator[bytes | memoryview]:
+def files_of(handover: Handover, digest: str) -> Iterator[bytes | memoryview]:
+    """Yield the archive that the gateway asks for. Raises OSError and JobdError."""
+    launch = handover.launch
     work, pool = launch.work, launch.pool or InPool()
-    if work is None:
-        raise NotFound("the node that has taken the pool over doesn't have them")
-    if any(each.digest == digest for each in pool.datasets):
+    if work is not None and any(each.digest == digest for each in pool.datasets):
         read = ChunkReader(Path(work.chunks)).read
-        return dataset_archive(read_listing(digest, read), read)
-    return archive_of(work, _entries(work))
+        yield from dataset_archive(read_listing(digest, read), read)
+    elif launch.checkpoint:
+        yield from state_pieces(HeldState(handover).files())
+        entries = [replace(e, path=f"{WORK}/{e.path}") for e in _entries(work)] if work else []
+        yield from archive_of(work, entries) if work else [TAR_END]
+    elif work is not None:
+        yield from archive_of(work, _entries(work))
+    else:
+        raise NotFound("the node that has taken the pool over doesn't have them")
 
 
 def _entries(work: Work) -> list[FileEntry]:

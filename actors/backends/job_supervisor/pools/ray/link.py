@@ -25,12 +25,21 @@ from actors.backends.job_supervisor.pools.copying import (
     check_tries,
     repeated,
 )
+from actors.backends.job_supervisor.pools.held_state import HeldState
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
 from actors.backends.job_supervisor.pools.ray.launches import files_of, launch_for_gateway
 from actors.backends.job_supervisor.spool import PASSABLE
-from actors.backends.ray_gateway.wire import ESSENTIAL_KEYS, NOT_A_FILE, Channel, Message, Watchdog
+from actors.backends.ray_gateway.wire import (
+    ESSENTIAL_KEYS,
+    NOT_A_FILE,
+    Channel,
+    Message,
+    Watchdog,
+    cancel,
+    in_pieces,
+)
 from actors.core.files.work_port import ARCHIVE
-from actors.core.supervisor.supervisor_protocol import InPool, Launch
+from actors.core.supervisor.supervisor_protocol import InPool
 from actors.errors import JobdError
 from actors.limits import OUTPUT_BYTES
 
@@ -70,6 +79,7 @@ class Link:
         self._uploads = asyncio.Semaphore(_TRANSFERS)
         self._downloads = asyncio.Semaphore(_TRANSFERS)
         self._broken_uploads: dict[str, list[str]] = {}  # the causes, by attempt
+        self._newer_states: set[str] = set()  # the attempts whose latest copy isn't here yet
         self._failure: BaseException | None = None  # of the transfer that has ended the link
 
     def attach(self, handover: Handover) -> None:
@@ -79,7 +89,7 @@ class Link:
             return
         if handover.may_start and handover.instance == self._instance:
             try:
-                launch = launch_for_gateway(key, handover.launch)
+                launch = launch_for_gateway(handover)
                 given = handover.launch.input_json or b""
             except OSError as error:
                 why = f"its files can't be read: {error.strerror}"
@@ -97,6 +107,7 @@ class Link:
         """Ask the gateway to remove an attempt."""
         self._attached.pop(key, None)
         self._broken_uploads.pop(key, None)
+        self._newer_states.discard(key)
         self.channel.post("forget", key=key)
 
     async def run(self) -> None:
@@ -118,7 +129,7 @@ class Link:
                 task.cancel()
 
     def _report(self, handover: Handover, message: Message, data: bytes) -> None:
-        key, launch = handover.key, handover.launch
+        key = handover.key
         match message["op"]:
             case "waiting":
                 self._events.waiting(key, message["text"])
@@ -127,9 +138,16 @@ class Link:
             case "wrote":
                 self._events.wrote(key, message["position"], message["stream"], data)
             case "want" if message["digest"] not in self._transfers:
-                self._transfer(message["digest"], self._upload(key, message["digest"], launch))
+                self._transfer(message["digest"], self._upload(handover, message["digest"]))
+            case "noted":
+                self._events.noted(key, message["text"])
+            case "copied" if not message["is_initial"] or HeldState(handover).is_elsewhere:
+                self._newer_states.add(key)
+                if key not in self._transfers or self._transfers[key].done():
+                    self._transfer(key, self._follow_state(handover))
             case "ended":
-                self._transfer(key, self._collect(handover, message, data))
+                copying = self._transfers.get(key)
+                self._transfer(key, self._collect(handover, message, data, copying))
 
     def _transfer(self, name: str, transfer: Coroutine[Any, Any, None]) -> None:
         def done(task: asyncio.Task[None]) -> None:
@@ -143,12 +161,13 @@ class Link:
         self._transfers[name] = asyncio.create_task(transfer)
         self._transfers[name].add_done_callback(done)
 
-    async def _upload(self, key: str, digest: str, launch: Launch) -> None:
+    async def _upload(self, handover: Handover, digest: str) -> None:
+        key = handover.key
         async with self._uploads:
             channel = await self._dial("put", digest=digest)
             breaks = self._broken_uploads.get(key, [])
             try:
-                await _send_files(channel, files_of(launch, digest), breaks)
+                await _send_files(channel, in_pieces(files_of(handover, digest)), breaks)
                 await channel.receive()
             except OSError as error:  # the gateway also hangs up if it has no room or no more need
                 if key in self._attached:
@@ -158,8 +177,34 @@ class Link:
         await asyncio.sleep(_UPLOAD_AGAIN_S)
         self.channel.post("wants")  # it answers if an attempt still lacks its files
 
-    async def _collect(self, handover: Handover, message: Message, inline: bytes) -> None:
-        """Store an ended attempt's output and artifacts, and then report its end."""
+    async def _follow_state(self, handover: Handover) -> None:
+        try:
+            await self._store_state(handover)
+        except CopyError as error:
+            self._events.noted(handover.key, f"the node can't store the checkpoint: {error}")
+
+    async def _store_state(self, handover: Handover) -> None:
+        """Fetch the latest copy of an attempt's saved state. Raises as `_download` does."""
+        key, state = handover.key, HeldState(handover)
+        while key in self._newer_states and state.folders:
+            self._newer_states.remove(key)
+            try:
+                await self._download(key, "state", state.receiving)
+                await state.replace()
+            except BaseException:
+                self._newer_states.add(key)
+                raise
+
+    async def _collect(
+        self,
+        handover: Handover,
+        message: Message,
+        inline: bytes,
+        copying: asyncio.Task[None] | None,
+    ) -> None:
+        """Store all files of an ended attempt, and then report its end."""
+        if copying is not None:
+            await cancel(copying)
         known = {name: message["end"][name] for name in End._fields if name in message["end"]}
         end, work, pool = End(**known), handover.launch.work, handover.launch.pool or InPool()
         try:
@@ -176,6 +221,12 @@ class Link:
             except CopyError as error:
                 why = f"its artifacts can't be stored on the node: {error}"
                 end = end._replace(artifacts_error=why)
+        state_error = message["end"].get("state_error")
+        try:
+            await self._store_state(handover)
+        except CopyError as error:
+            state_error = error
+        end = end.without_state(handover.launch, state_error) if state_error else end
         self._events.ended(handover.key, msgspec.convert(end, End))
 
     async def _store_output(self, handover: Handover, size: int, inline: bytes) -> None:

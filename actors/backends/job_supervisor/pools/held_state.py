@@ -1,0 +1,163 @@
+"""The holder's copy of the saved state of an attempt in a pool.
+
+It lives in the job's ordinary folders, so the rest of the node treats it as any other checkpoint.
+
+Invariants
+1. A folder is replaced in one step, and only by a copy that is complete and synced.
+2. Nothing is written outside the new copy, whatever the archive says.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import ctypes
+import os
+import posixpath
+import tarfile
+import tempfile
+from contextlib import AbstractContextManager, suppress
+from fractions import Fraction
+from pathlib import Path
+from typing import BinaryIO, Final
+
+from actors.backends.disk import check_room, sync_path
+from actors.backends.job_supervisor.incoming import incoming
+from actors.backends.job_supervisor.pools.copying import CopyError
+from actors.backends.job_supervisor.pools.port import Handover
+from actors.backends.syncfs import sync_file_system
+from actors.core.files.layout import CONTAINER_WORK
+from actors.core.python.variables import ARGUMENT_FILES
+from actors.core.supervisor.supervisor_protocol import InPool, Launch
+from actors.folders.removing import remove_tree
+from actors.folders.state_archive import CHECKPOINT, WORK, StateFile, list_state
+from actors.folders.tar_reader import TarReader
+
+_DRAFT: Final = ".from-pool."
+_AT_FDCWD: Final = -100
+_RENAME_EXCHANGE: Final = 2
+
+
+def _left_out(launch: Launch) -> list[str]:
+    """Return the paths in the archive that every attempt gets anew."""
+    pool = launch.pool or InPool()
+    targets = (*pool.secret_paths, *(each.folder for each in pool.datasets), ARGUMENT_FILES)
+    inside = (each.removeprefix(f"/{CONTAINER_WORK}/") for each in targets)
+    return [posixpath.normpath(posixpath.join(WORK, each)) for each in inside]
+
+
+class HeldState:
+    """`folders` are its places on this disk, by their names in the archive."""
+
+    def __init__(self, handover: Handover) -> None:
+        launch = handover.launch
+        places = {CHECKPOINT: launch.checkpoint, WORK: launch.folder}
+        self.folders = {name: Path(place) for name, place in places.items() if place}
+        self.left_out = _left_out(launch)
+        pool = launch.pool or InPool()
+        self.is_elsewhere = pool.is_adopted and pool.continues
+        self._archive = Path(handover.directory, "state.tar")
+
+    def files(self) -> list[StateFile]:
+        """List the state with which the attempt starts. It blocks, and raises OSError."""
+        if self.is_elsewhere:
+            raise OSError("its checkpoint is on the node that held the pool before")
+        return list_state(self.folders, self.left_out)
+
+    def receiving(self) -> AbstractContextManager[BinaryIO]:
+        """Open the file for an archive from the pool."""
+        return incoming(self._archive, keeps_reserve=True)
+
+    async def replace(self) -> None:
+        """Replace the folders with the received archive, unless cancelled. Raises CopyError."""
+        try:
+            draft = await asyncio.to_thread(self._unpack)
+            for name, folder in self.folders.items():
+                _exchange(draft / name, folder)
+                sync_path(folder.parent)
+        except (tarfile.TarError, OverflowError, ValueError) as error:
+            raise CopyError(f"the copy is damaged: {error}") from None
+        except OSError as error:
+            raise CopyError(error.strerror) from None
+        finally:
+            self._archive.unlink(missing_ok=True)
+            await asyncio.to_thread(_remove, list(self._beside.glob(f"{self._prefix}*")))
+
+    @property
+    def _beside(self) -> Path:
+        return self.folders[CHECKPOINT].parent
+
+    @property
+    def _prefix(self) -> str:
+        return f"{_DRAFT}{self.folders[CHECKPOINT].name}."
+
+    def _unpack(self) -> Path:
+        self._beside.mkdir(parents=True, exist_ok=True)
+        draft = Path(tempfile.mkdtemp(prefix=self._prefix, dir=self._beside))
+        made: dict[str, tarfile.TarInfo | None] = dict.fromkeys(self.folders)  # its directories
+        for name in made:
+            (draft / name).mkdir(0o700)
+        skipped = tuple(f"{each}/" for each in (self.left_out if WORK in made else [WORK]))
+        with self._archive.open("rb") as file:
+            for member in (archive := TarReader(file)):
+                name = member.name = member.name.rstrip("/")
+                if f"{name}/".startswith(skipped) or (name in made and member.isdir()):
+                    continue
+                paths = (name, member.linkname) if member.islnk() else (name,)
+                if any(posixpath.dirname(path) not in made for path in paths):
+                    raise tarfile.ReadError(f"{name!r} is outside the job's folders")
+                if member.isdir():
+                    (draft / name).mkdir()
+                    made[name] = member
+                elif _write(archive, member, draft):
+                    self._stamp(member, draft)
+        for folder in filter(None, made.values()):
+            self._stamp(folder, draft)
+        sync_file_system(draft)
+        return draft
+
+    def _stamp(self, member: tarfile.TarInfo, draft: Path) -> None:
+        """Set a time and a mode. An archive rounds times, but a sent file must still look sent."""
+        top, _, inner = member.name.partition("/")
+        time_ns, mode = round(Fraction(member.mtime) * 10**9), member.mode
+        with suppress(OSError):
+            old = (self.folders[top] / inner).lstat()
+            if member.mtime in (old.st_mtime, int(old.st_mtime)):
+                time_ns = old.st_mtime_ns
+                mode = old.st_mode if mode == open_to_all(old.st_mode) else mode
+        os.utime(draft / member.name, ns=(time_ns, time_ns), follow_symlinks=False)
+        if not member.issym():
+            (draft / member.name).chmod(mode & 0o777 | (0o700 if member.isdir() else 0o400))
+
+
+def open_to_all(mode: int) -> int:
+    """Return a mode that gives everyone the owner's permissions."""
+    return (mode >> 6 & 0o7) * 0o111
+
+
+def _write(archive: TarReader, member: tarfile.TarInfo, draft: Path) -> bool:
+    """Create a file or a link, and return whether it needs a time of its own."""
+    place = draft / member.name
+    if member.isreg():
+        check_room(draft, member.size)
+        with place.open("xb") as file:
+            file.writelines(iter(archive.read, b""))
+    elif member.issym():
+        place.symlink_to(member.linkname)
+    elif member.islnk():
+        os.link(draft / member.linkname, place, follow_symlinks=False)
+    return member.isreg() or member.issym()
+
+
+def _exchange(new: Path, old: Path) -> None:
+    """Put a folder in the place of another. A few file systems need two steps for that."""
+    swap = getattr(ctypes.CDLL(None), "renameat2", None)
+    if swap is None or swap(_AT_FDCWD, bytes(new), _AT_FDCWD, bytes(old), _RENAME_EXCHANGE):
+        with suppress(FileNotFoundError):
+            old.rename(new.with_suffix(".old"))
+        new.rename(old)
+
+
+def _remove(drafts: list[Path]) -> None:
+    for draft in drafts:
+        with suppress(OSError):  # the next copy tries again
+            remove_tree(draft)

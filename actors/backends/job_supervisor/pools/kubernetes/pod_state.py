@@ -1,0 +1,107 @@
+"""Carry a job's saved state between the holder and the job's Pod."""
+
+from __future__ import annotations
+
+import asyncio
+import tarfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
+from actors.backends.job_supervisor.pools.held_state import HeldState, open_to_all
+from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
+from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import ROOT, Sidecars
+from actors.backends.job_supervisor.pools.port import End, Events, Handover
+from actors.backends.regular_copies import copy_regularly
+from actors.core.files.settling import Stamps
+from actors.folders.state_archive import CHECKPOINT, StateFile
+
+
+def state_for_pod(handover: Handover) -> list[StateFile]:
+    """List the state as BusyBox has to unpack it. It blocks, and raises OSError."""
+    top = tarfile.TarInfo(CHECKPOINT)  # which a first attempt doesn't have yet
+    top.type, top.mode = tarfile.DIRTYPE, 0o700
+    files = [StateFile(top, Path()), *HeldState(handover).files()]
+    for member, _ in files:
+        member.name, member.mtime = f"{ROOT}jobd/{member.name}", int(member.mtime)
+        if not handover.launch.user:  # the image's user may differ from the sidecar's
+            member.mode = open_to_all(member.mode)
+    return files + [each for each in files if each.member.isdir()]  # again, for their times
+
+
+class PodState:
+    """The state of a job that has started. Implements `RunningState`."""
+
+    def __init__(self, sidecars: Sidecars, events: Events, handover: Handover, pod: Pod) -> None:
+        self._sidecars = sidecars
+        self._events = events
+        self._handover = handover
+        self._pod = pod
+        self._held = HeldState(handover)
+        self._error: object = "its Pod ended too soon"
+        self._is_fetched = False
+        pool, self._copying = handover.launch.pool, None
+        if pool is not None and pool.copy_every_ms:
+            copies = copy_regularly(self, pool.copy_every_ms / 1000, at_once=pool.is_adopted)
+            self._copying = asyncio.create_task(copies)
+
+    async def look(self) -> Stamps:
+        """Return the size and the time of each file."""
+        with _as_os_error():
+            return await self._sidecars.look(self._pod, self._held.folders)
+
+    async def draft(self) -> None:
+        """Fetch a copy."""
+        with _as_os_error():
+            await self._fetch()
+
+    async def keep(self) -> None:
+        """Replace the holder's folders with that copy."""
+        with _as_os_error():
+            await self._held.replace()
+
+    def note(self, text: str) -> None:
+        """Add a sentence to the job's log."""
+        self._events.noted(self._handover.key, text)
+
+    async def _fetch(self) -> None:
+        with self._held.receiving() as archive:
+            await self._sidecars.fetch_state(self._pod, self._held.folders, archive)
+
+    async def fetch_last(self) -> None:
+        """Store the state that an ended job has left. Raises PoolError, RejectedError."""
+        await self.close()
+        if not self._is_fetched:
+            try:
+                await repeated(self._fetch)
+                await self._held.replace()
+                self._error = None
+            except (CopyError, OSError) as error:
+                self._error = error
+            self._is_fetched = True
+
+    async def rescue(self) -> None:
+        """Do the same for a Pod that is being evicted, once its job has stopped."""
+        if self._is_fetched or await self._sidecars.has_stopped(self._pod):
+            await self.fetch_last()
+            await self._sidecars.dismiss(self._pod)
+
+    def completed(self, end: End) -> End:
+        """Return an end that says so if the last save is missing."""
+        return end.without_state(self._handover.launch, self._error) if self._error else end
+
+    async def close(self) -> None:
+        """End the regular copies."""
+        if self._copying is not None:
+            self._copying.cancel()
+            await asyncio.wait([self._copying])
+
+
+@contextmanager
+def _as_os_error() -> Iterator[None]:
+    try:
+        yield
+    except (BrokenCopyError, CopyError, PoolError, RejectedError) as error:
+        raise OSError(str(error)) from None

@@ -1,0 +1,76 @@
+"""Write a job's saved state as a tar archive that keeps times, modes and links.
+
+The archive has the folder `checkpoint`, and `work` if the job is resumable. It carries the state
+between the holder of a pool and a worker, so this module needs only the standard library.
+"""
+
+from __future__ import annotations
+
+import os
+import stat
+import tarfile
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Final, NamedTuple
+
+CHECKPOINT: Final = "checkpoint"
+WORK: Final = "work"
+_PIECE_BYTES: Final = 256 * 1024
+_TYPES: Final = {
+    stat.S_IFREG: tarfile.REGTYPE,
+    stat.S_IFDIR: tarfile.DIRTYPE,
+    stat.S_IFLNK: tarfile.SYMTYPE,
+}
+
+
+class StateFile(NamedTuple):
+    """A member of the archive, and its place on this disk."""
+
+    member: tarfile.TarInfo
+    source: Path
+
+    @property
+    def header(self) -> bytes:
+        """The bytes before its data."""
+        return self.member.tobuf(tarfile.PAX_FORMAT, "utf-8")
+
+    @property
+    def archived_bytes(self) -> int:
+        """Its size in the archive."""
+        return len(self.header) + self.member.size + -self.member.size % tarfile.BLOCKSIZE
+
+
+def list_state(folders: Mapping[str, Path], left_out: Collection[str]) -> list[StateFile]:
+    """List folders under their names in the archive, each before its contents. Raises OSError."""
+    found, todo = [], list(folders.items())
+    while todo:
+        name, source = todo.pop()
+        with suppress(FileNotFoundError):  # a running job may delete files
+            status, member = source.lstat(), tarfile.TarInfo(name)
+            if name in left_out or (kind := _TYPES.get(stat.S_IFMT(status.st_mode))) is None:
+                continue
+            member.type, member.mode, member.mtime = kind, status.st_mode & 0o777, status.st_mtime
+            if member.isdir():
+                todo += [(f"{name}/{each.name}", each) for each in source.iterdir()]
+            elif member.issym():
+                member.linkname = os.readlink(source)  # noqa: PTH115 - a Path would normalize it
+            else:
+                member.size = status.st_size
+            found.append(StateFile(member, source))
+    return found
+
+
+def state_pieces(files: Iterable[StateFile]) -> Iterator[bytes]:
+    """Yield members with their listed sizes, but not the end of the archive. Raises OSError."""
+    for file in files:
+        yield file.header
+        if left := file.member.size:
+            with file.source.open("rb") as source:
+                while left:
+                    if not (piece := source.read(min(left, _PIECE_BYTES))):
+                        raise OSError(f"{file.member.name} has shrunk while it was copied")
+                    left -= len(piece)
+                    yield piece
+        if padding := -file.member.size % tarfile.BLOCKSIZE:
+            yield bytes(padding)

@@ -1,0 +1,57 @@
+"""A copy from a pool replaces the holder's checkpoint whole, or not at all."""
+
+import asyncio
+import os
+import tarfile
+
+import pytest
+
+from actors.backends.job_supervisor.pools.copying import CopyError
+from actors.backends.job_supervisor.pools.held_state import HeldState
+from actors.backends.job_supervisor.pools.port import Handover
+from actors.core.supervisor.supervisor_protocol import Launch
+from actors.folders.archives import TAR_END
+from actors.folders.state_archive import list_state, state_pieces
+from tests.support.small_disk import shrink_disk
+
+
+@pytest.fixture
+def held(tmp_path):
+    for folder in ("job/checkpoint", "worker"):
+        (tmp_path / folder).mkdir(parents=True)
+    (tmp_path / "job/checkpoint/good").touch()
+    return tmp_path / "job/checkpoint"
+
+
+def receive(top, end=TAR_END):
+    launch = Launch(argv=(), checkpoint=str(top / "job/checkpoint"))
+    state = HeldState(Handover("a", launch, str(top), 0, may_start=False, instance=""))
+    with state.receiving() as archive:
+        archive.writelines([*state_pieces(list_state({"checkpoint": top / "worker"}, ())), end])
+    asyncio.run(state.replace())
+
+
+def test_a_copy_keeps_times_modes_and_links(held, tmp_path):
+    (model := tmp_path / "worker" / os.fsdecode(b"\xff" + b"m" * 200)).touch(0o640)
+    os.utime(model, (0, 1_500_000_000.25))
+    (tmp_path / "worker/best").symlink_to(model.name)
+    receive(tmp_path)
+    status = (held / "best").stat()
+    assert (status.st_mtime, status.st_mode & 0o777) == (1_500_000_000.25, 0o640)
+    assert {each.name for each in held.parent.rglob("*")} == {"checkpoint", "best", model.name}
+
+
+@pytest.mark.parametrize("name", ["", "checkpoint/link/x", "checkpoint/../x"])
+def test_a_damaged_copy_changes_nothing(held, tmp_path, name):
+    (tmp_path / "worker/link").symlink_to(held)
+    with pytest.raises(CopyError, match="damaged"):
+        receive(tmp_path, tarfile.TarInfo(name).tobuf() + TAR_END if name else b"")
+    assert {each.name for each in held.parent.rglob("*")} == {"checkpoint", "good"}
+
+
+def test_a_full_disk_changes_nothing(held, tmp_path, monkeypatch):
+    (tmp_path / "worker/model").write_bytes(bytes(4_000_000))
+    shrink_disk(monkeypatch, tmp_path, 10_000_000)
+    with pytest.raises(CopyError, match="min_free"):
+        receive(tmp_path)
+    assert {each.name for each in held.parent.rglob("*")} == {"checkpoint", "good"}
