@@ -15,6 +15,7 @@ from actors import limits
 from actors.backends.disk import check_room, refusing
 from actors.backends.engine_folders import Connect, has_private_files
 from actors.backends.job_supervisor.work_files import write_files
+from actors.backends.moving.departure import Departure
 from actors.backends.secret_files import delete_secret_files
 from actors.backends.sent_files import SENT, SentFiles, Stamp, read_sent, stamp_of
 from actors.backends.work_directories import WorkDirectories
@@ -80,6 +81,8 @@ class FolderContents:
         def check() -> None:
             progress(0)
 
+        if selection.move:
+            return Departure(self._work, self._connect, selection, progress)
         name, patterns = selection.attempt, Patterns(selection.patterns)
         is_resumable = is_job_folder(name) and SENT in self._work.names(name)
         if is_resumable and not any(self._work.checkpoint(name).glob("*")):

@@ -4,6 +4,7 @@
         <job>.<task>.0/      the job folder, which all attempts and resumes share
             checkpoint/      $JOBD_CHECKPOINT
             files/           a resumable job's working directory, else the attempts' artifacts
+            abandoned-*/     a state that a move has set aside (M4 in `core/job/moves.py`)
             sent, secrets/, *-until-*    as below
         <job>.<task>.<n>/    the folder of one attempt
             files/           the working directory, unless the job runs in a container
@@ -17,10 +18,11 @@
             mounted/         for containerd: the container's files, if they are kept
             in-engine        for Docker and Podman: says that the engine keeps the work volume
             *-until-*        the deadline of a kept folder; see `kept_directories.py`
+        .arriving/           job folders that are being fetched from other nodes
         .trash/              directories that are being deleted
     <data>/checkpoints/<job>/<task>/     a job folder's checkpoint in the layout of 0.4.0
 
-A checkpoint never moves, because programs record absolute paths in it.
+A checkpoint keeps its path on a node, because programs record absolute paths in it.
 
 `ready` is synced before the attempt starts, so an attempt without this file has never run. A job's
 own files are never synced. After a restart of the machine they may be incomplete.

@@ -1,6 +1,7 @@
 """A slot's progress with the files of one attempt. `Workspaces` does the work.
 
-    claim -> enter -> prepare -> start ... exit -> collect -> keep -> finish -> acknowledge, discard
+    claim -> move -> enter -> prepare -> start
+    exit -> collect -> keep -> finish -> acknowledge, discard
 
 Like the slot, this class keeps nothing that must survive a restart. Each step can be repeated, and
 the directory is discarded only when the store shows that the attempt is gone.
@@ -26,8 +27,9 @@ from actors.core.job.artifacts import (
     with_artifacts,
     work_of,
 )
-from actors.core.job.finish import LOST, Ending
+from actors.core.job.finish import LOST, Ending, unmoved
 from actors.core.job.launch import with_checkpoint
+from actors.core.job.moves import awaited_by
 from actors.core.job.reuse import without_worker_files, worker_files
 from actors.core.job.value_files import may_have_result_files
 from actors.core.job.work import load
@@ -41,7 +43,7 @@ from actors.model.leftovers import Leftovers
 from actors.model.spec import JobSpec
 from actors.runtime import Ask, Effect, Tell
 
-_Step = Literal["enter", "prepare", "worker", "look", "check", "collect", "keep", "discard"]
+_Step = Literal["move", "enter", "prepare", "worker", "look", "check", "collect", "keep", "discard"]
 
 INTERRUPTED: Final = Ending(
     "preempted", "interrupted", detail="its node restarted while it was fetching the job's files"
@@ -79,6 +81,9 @@ class AttemptFiles:
         self._left: Leftovers | None = None
         self._changed: str | None = None  # like `_problem`, for the check of the datasets
         self.may_have_run: bool | None = None  # None until `look` has been answered
+        self._unmoved: str | None = None  # like `_problem`, for fetching the saved state
+        if spec.checkpoint is not None:
+            workspaces.folders.kept.in_slots[attempt] = self
         if spec.checkpoint is not None and not needs_directory(spec):
             self._problem, self.may_have_run = "", True
 
@@ -94,7 +99,9 @@ class AttemptFiles:
         if tag.step != self._asked:
             return
         self._asked = None
-        if tag.step == "enter":
+        if tag.step == "move":
+            self._unmoved = value
+        elif tag.step == "enter":
             self._checkpoint = value
         elif tag.step == "prepare":
             self._problem, self._notes = value
@@ -119,7 +126,7 @@ class AttemptFiles:
     @property
     def is_prepared(self) -> bool:
         """Whether the attempt can be started, or has a reason to fail."""
-        return self._problem is not None and not self._must_enter
+        return bool(self._unmoved) or (self._problem is not None and not self._must_enter)
 
     @property
     def _must_enter(self) -> bool:
@@ -133,8 +140,12 @@ class AttemptFiles:
     def prepare(self, *, adopts: bool, is_held: bool) -> Iterator[Effect]:
         """Enter the job folder, then fetch the files and lay them out."""
         attempt, spec, folders = self._attempt, self._spec, self._workspaces.folders
+        if self._unmoved is None and not adopts and awaited_by(self._view, attempt):
+            return self._ask("move", lambda _: folders.moves.bring(attempt))
+        if self._asked == "move":  # it has arrived, and the replaced state is being deleted
+            return iter(())
         if self._must_enter:
-            return self._ask("enter", lambda _: folders.enter(attempt, is_held))
+            return self._ask("enter", lambda _: folders.enter(attempt, is_held or adopts))
         work = self._workspaces.adopt if adopts else self._workspaces.prepare
 
         async def prepare(files: NodeFiles) -> tuple[str, tuple[str, ...]]:
@@ -159,8 +170,8 @@ class AttemptFiles:
 
     def given_to(self, launch: Launch) -> Launch:
         """Return the launch with the attempt's files, or a refusal if they are missing."""
-        if self._problem:
-            return Launch(argv=("",), refusal=self._problem)
+        if refusal := self._unmoved or self._problem:
+            return Launch(argv=("",), refusal=refusal)
         if needs_directory(self._spec):
             launch = self._workspaces.given_to(launch, self._attempt, self._spec)
         if self._spec.checkpoint is None or not self._checkpoint:
@@ -200,6 +211,8 @@ class AttemptFiles:
 
     def ending(self, exit_: ExitRecord, ending: Ending) -> Ending:
         """Return the ending with the attempt's artifacts, or with the failure of its files."""
+        if exit_.reason == "spawn" and awaited_by(self._view, self._attempt):
+            return unmoved(self._spec, ending.detail)
         if self._left is not None:
             ending = replace(ending, left=self._left)
         if self._problem and exit_.reason == "spawn":
@@ -249,4 +262,6 @@ class AttemptFiles:
             if self._spec.checkpoint is not None:
                 await self._workspaces.folders.kept.trim()
 
+        if self._spec.checkpoint is not None:
+            self._workspaces.folders.kept.in_slots.pop(self._attempt, None)
         return self._ask("discard", discard)

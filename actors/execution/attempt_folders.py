@@ -29,12 +29,14 @@ from actors.core.job.checkpoint import lineage_of, resumed_on
 from actors.core.job.finish import Ending
 from actors.core.job.folders import job_folder_of, user_of
 from actors.core.job.leftovers import Tally, stranded_warning, unreplaced_warning
+from actors.core.job.moves import awaited_by
 from actors.core.job.work import load
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import AskTimeout, JobdError, ReadOnly
 from actors.execution.kept_folders import KeptFolders
+from actors.execution.moves import Moves
 from actors.files.threads import FileThreads, Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys
@@ -99,6 +101,7 @@ class AttemptFolders:
         store: JobFolderStore,
         contents: ContentStore,
         kept: KeptFolders,
+        moves: Moves,
         view: View,
         threads: FileThreads,
         clock: Clock,
@@ -106,6 +109,7 @@ class AttemptFolders:
         self.store = store
         self.contents = contents
         self.kept = kept
+        self.moves = moves
         self._view = view
         self._threads = threads
         self._clock = clock
@@ -119,6 +123,8 @@ class AttemptFolders:
         folder, work = self.job_folder_of(attempt), load(self._view, job_id, index)
         await self.kept.hand_over(folder)
         if work is not None and resumed_on(self._view, work.job, index) and not may_have_started:
+            if awaited_by(self._view, attempt):  # from a node that has been removed
+                return ""
             # A task or a step that had saved nothing yet mustn't fail the resume of the others.
             may_be_empty = n > 1 or work.spec.fanned_out or bool(work.job.run)
             may_be_empty |= work.spec.is_resumable and not has_own_folder(work.spec)
@@ -194,6 +200,8 @@ class AttemptFolders:
         self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
     ) -> Leftovers | None:
         """Keep the folders of an attempt that has ended. Costly work waits for room to do that."""
+        if awaited_by(self._view, attempt):
+            return None
         work_ms = work_of(spec, exit_, ending)
         try:
             left = Leftovers()

@@ -10,7 +10,8 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection
+from contextlib import asynccontextmanager
 from functools import cached_property
 from typing import Final, NamedTuple, Protocol
 from weakref import WeakValueDictionary
@@ -35,7 +36,7 @@ from actors.core.storage.disk_users import DiskItem, UnmeasuredError
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.timing.ageing import Ageing
-from actors.errors import Conflict, JobdError, NotFound
+from actors.errors import Busy, Conflict, JobdError, NotFound
 from actors.execution.folder_readings import FolderReadings, Open
 from actors.files.threads import FileThreads
 from actors.model import keys
@@ -107,6 +108,8 @@ class KeptFolders:
         self.keep_ms = keep_ms
         self._started_s = clock.monotonic_s()
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        # The attempts with a job folder that slots hold. Even a superseded one may still be saving.
+        self.in_slots: WeakValueDictionary[str, object] = WeakValueDictionary()
         self.readings = FolderReadings(open_, threads, clock)
 
     @cached_property
@@ -123,6 +126,25 @@ class KeptFolders:
         """Wait until nothing reads or changes the job folder of an open attempt."""
         async with self._lock(name):
             self.readings.close(name)
+
+    def _check_at_rest(self, name: str, apart_from: str = "") -> None:
+        users = (each for each in self.in_slots if each != apart_from)
+        if not self._has_session() or any(job_folder_of(self._view, e) == name for e in users):
+            raise Busy("an earlier attempt is still using the job's folder")
+
+    @asynccontextmanager
+    async def replacing(
+        self, name: str, attempt: str, install: Callable[[bool], Awaitable[None]]
+    ) -> AsyncIterator[None]:
+        """Call `install(is_protected)` for a job folder, and guard that folder. Raises Busy."""
+        async with self._lock(name):
+            self._check_at_rest(name, apart_from=attempt)
+            self.readings.close(name)
+            old = await self._marker(name)
+            await install(old is not None and old.is_protected)
+            new = self._completed(name, None)
+            await self._mark(replace(new, work_ms=work_in(self._view, new)), old)
+            yield
 
     async def take(self, attempt: str, left_in: str) -> None:
         """Make the directory that an attempt has `left_in` a spool its folder. Raises JobdError."""
@@ -231,6 +253,9 @@ class KeptFolders:
     async def locate(self, selection: Selection) -> Selection:
         """Return a selection with the name of the folder that has its files. Raises NotFound."""
         attempt = selection.attempt
+        if selection.move:
+            self._check_at_rest(attempt)
+            return selection
         if not (selection.checkpoint or is_job_folder(attempt)):
             own = self._completed(attempt, await self._marker(attempt))
             is_carried = selection.is_artifacts and own.is_left
@@ -370,6 +395,9 @@ class KeptFolders:
         name, view, owner = folder.attempt, self._view, owner_of(self._view, folder)
         creator, index, n = keys.attempt_parts(name)
         async with self._lock(name):
+            marker = None if n else await self._marker(name)
+            if marker is not None and marker.until_ms > folder.until_ms:
+                raise Conflict("it has just been used or replaced")
             if not n and is_promised(view, self.node, creator, index):
                 if size_bytes is None and kept_until(view, self.node, folder, 0) is None:
                     return  # it was resumed meanwhile

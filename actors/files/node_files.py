@@ -30,7 +30,7 @@ from actors.files.holdings import Guard, Holdings
 from actors.files.messages import ChunkData, ReadChunks, SetCopied
 from actors.files.peer_chunks import PeerChunks, serve
 from actors.files.threads import FileThreads, Lane, Worker
-from actors.files.transfers import Progress, Transfer, Transfers
+from actors.files.transfers import Progress, Transfer, Transfers, together
 from actors.folders.archives import TAR_END, pack_tar, tar_header, tar_padding
 from actors.folders.packing import Packed, Store
 from actors.runtime import LoopHost
@@ -251,13 +251,7 @@ class NodeFiles:
                     if missing.has_listing:
                         transfer.done_bytes = max(0, transfer.total_bytes - missing.size_bytes)
                 shares = [missing.digests[start::_STREAMS] for start in range(_STREAMS)]
-                pulls = [asyncio.ensure_future(self._pull(digest, s, transfer)) for s in shares]
-                try:
-                    await asyncio.gather(*pulls)
-                finally:
-                    for pull in pulls:
-                        pull.cancel()
-                    await asyncio.gather(*pulls, return_exceptions=True)
+                await together(self._pull(digest, share, transfer) for share in shares)
         assert missing.summary is not None, "a complete set has its root"
         transfer.done_bytes = transfer.total_bytes = missing.summary.size_bytes
 

@@ -3,12 +3,23 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterable
 from typing import Any, Final
 
 Progress = Callable[[int, int], object]  # receives the bytes done and the total
 
 _PROGRESS_S: Final = 0.5
+
+
+async def together(streams: Iterable[Coroutine[Any, Any, None]]) -> None:
+    """Run the streams of a transfer. The first error is raised once all of them have stopped."""
+    tasks = [asyncio.ensure_future(each) for each in streams]
+    try:
+        await asyncio.gather(*tasks)
+    finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
 
 
 class Transfer:

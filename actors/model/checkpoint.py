@@ -7,14 +7,19 @@ from typing import Final
 import msgspec
 
 CUSTODY_SCHEMA: Final = 7
+MOVES_SCHEMA: Final = 8
+
+TasksByNode = dict[str, tuple[int, ...]]  # the tasks are sorted
 
 
 class Custody(msgspec.Struct, frozen=True, array_like=True):
     """custody/<job>: the owner of the checkpoint directories that this job created.
 
-    There is no record until a resume takes the directories over, or a node frees them.
+    There is no record until a resume takes the directories over, or a node frees or fetches them.
     """
 
     owner: str
-    inherited: dict[str, tuple[int, ...]] = {}  # the sorted tasks that it resumes, by node
+    inherited: TasksByNode = {}  # the tasks that it resumes
     freed: tuple[str, ...] = ()  # the nodes that have given their directories up
+    elsewhere: TasksByNode = {}  # newest states that aren't on the node of the last attempt
+    abandoned: TasksByNode = {}  # states without which their tasks have started

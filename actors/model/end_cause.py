@@ -16,6 +16,7 @@ EndCause = Literal[
     "gpu_lost",
     "shutdown",
     "drain",
+    "unmoved",  # its node couldn't fetch the job's saved state
     # The attempt was lost.
     "vanished",  # its node reports it gone, as after a restart of the machine or of Docker
     "node_lost",  # the other nodes have given it up

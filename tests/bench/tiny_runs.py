@@ -24,6 +24,7 @@ TINY_RUNS = {
     "listeners": "10",
     "logs": "--mb-per-s 1 --seconds 1",
     "mesh": "0.05",
+    "move": "--mib 4 --rounds 2",
     "nodes": "3",
     "pools": "--jobs 500 --kills 0",
     "python": "calls map --rounds 1 --calls 32 --items 100",

@@ -70,12 +70,14 @@ class Selection(msgspec.Struct, frozen=True):
 
     With `is_artifacts`, these are the job's own patterns, so an archive of its artifacts will do.
     With `checkpoint`, they are in that job's checkpoint directory, as the attempt has left it.
+    With the id of a `move`, they are a whole job folder, except for the datasets at `patterns`.
     """
 
     attempt: str
     patterns: tuple[str, ...]
     is_artifacts: bool = False
     checkpoint: str = ""
+    move: str = ""
 
 
 class Source(NamedTuple):

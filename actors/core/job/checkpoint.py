@@ -3,7 +3,7 @@
 Rules (`checkpoint_wait.py` has K1, K4 and K6):
 K2  A node keeps the directory until its task succeeds or its owner can no longer be retried, even
     if the task has run elsewhere. After a success, it can be resumed until its node gives it up.
-K3  A directory is named after the job that created it, and never moves. Its `Custody` names its one
+K3  A directory is named after the job that created it, on every node. Its `Custody` names its one
     owner, and stays as long as either job, so that the creator can't become the owner again.
 K5  A node first commits that it gives a directory up, and then deletes it. So either
     that commit or a resume (`resume.py`) conflicts on the `Custody`.
@@ -24,8 +24,8 @@ from actors.core.store.txn import Check, Txn, absent, at, exists
 from actors.core.store.view import View
 from actors.errors import Conflict
 from actors.model import keys
-from actors.model.checkpoint import CUSTODY_SCHEMA, Custody
-from actors.model.job import TERMINAL, Job
+from actors.model.checkpoint import CUSTODY_SCHEMA, Custody, TasksByNode
+from actors.model.job import TERMINAL, Job, Task
 
 CHECKPOINT_GONE: Final = "checkpoint"  # the reason of a failure under K4
 
@@ -55,11 +55,24 @@ def resumed_by(view: View, job_id: str, job: Job) -> str:
 
 def resumed_on(view: View, job: Job, index: int) -> str:
     """Return the node of the checkpoint that an unfinished job's task has taken over, or ""."""
-    if job.resumes:
-        for node, tasks in custody_of(view, job.resumes).inherited.items():
-            if (place := bisect_left(tasks, index)) < len(tasks) and tasks[place] == index:
-                return node
+    return node_with(custody_of(view, job.resumes).inherited, index) if job.resumes else ""
+
+
+def node_with(by_node: TasksByNode, index: int) -> str:
+    """Return the node under which a task is listed, or ""."""
+    for node, tasks in by_node.items():
+        if (place := bisect_left(tasks, index)) < len(tasks) and tasks[place] == index:
+            return node
     return ""
+
+
+def saved_on(view: View, job_id: str, job: Job, index: int, record: Job | Task) -> str:
+    """Return the node that has the newest state of a task, or "" (M1 in `moves.py`)."""
+    if node := node_with(custody_of(view, directory_of(job_id, job)).elsewhere, index):
+        return node
+    if (running := view.get(keys.attempt(job_id, index, record.n))) is not None:
+        return running.noun.node
+    return record.last[-1].node if record.last else resumed_on(view, job, index)
 
 
 def lineage_of(view: View, job_id: str) -> list[str]:
@@ -119,17 +132,15 @@ def _may_continue(owner: Work) -> bool:
 
 
 def _node_of(view: View, owner: Work, index: int) -> str:
-    """Return the node that has the newest checkpoint of a task, or ""."""
+    """Return the node with the checkpoint from which a task may continue, or ""."""
     work = load(view, owner.job_id, index)
-    if work is None or work.record.n == 0:
+    if work is None:
         return resumed_on(view, owner.job, index)
-    if (running := view.get(keys.attempt(owner.job_id, index, work.record.n))) is not None:
-        return running.noun.node
-    if "succeeded" in (owner.job.state, work.record.state):
+    if work.record.n and "succeeded" in (owner.job.state, work.record.state):
         left = work.record.left
         if owner.job.state != "succeeded" or left is None or not left.has_state:
             return ""
-    return work.record.last[-1].node
+    return saved_on(view, owner.job_id, owner.job, index, work.record)
 
 
 def give_up(view: View, job_id: str, node: str, size_bytes: int | None, now_ms: int) -> Txn:

@@ -1,15 +1,17 @@
 """Where a job with a checkpoint continues, and how long it waits for that node.
 
 Rules (`checkpoint.py` has the others):
-K1  A later attempt waits up to `checkpoint.wait` for the previous attempt's node, which has the
-    checkpoint, or until that node is removed. Then it starts on any node, and its claim leaves a
-    warning on the job. If that node was lost, the attempt has already waited (A5 in `absence.py`),
-    so the job waits again only if the node has returned.
-K4  A resumed job or task never starts afresh. It waits for its node without a limit, and fails if
-    the directory is gone. If the node is removed, another node claims the job only to fail it.
+K1  A later attempt waits up to `checkpoint.wait` for the node that has the checkpoint, or until
+    that node is removed. Then it starts on any node, which fetches the checkpoint (`moves.py`). If
+    the old node can't send it, the claim leaves a warning on the job. If that node was lost, the
+    attempt has already waited (A5 in `absence.py`), so the job waits again only if it has returned.
+K4  A resumed job or task never starts afresh. It waits without a limit for a node that is away, and
+    fails if the directory is gone. If the node is removed, the job needs a node with an older copy.
 K6  A shutdown of the machine evicts the attempt, as a pause does. An attempt that is lost without
     such a chance requeues its job, unless the job has its own `node_lost`. That counts toward
     `REQUEUES`, because the job may be what crashes the machine.
+K7  A job doesn't wait for a node that can send its checkpoint, but is drained or can't run the job.
+    After a move has failed, only that node may claim the job for a while.
 """
 
 from __future__ import annotations
@@ -18,11 +20,12 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from actors.core.cluster.absence import checkpoint_patience_ms, has_default_policy
+from actors.core.cluster.absence import checkpoint_patience_ms, has_default_policy, obstacles
 from actors.core.cluster.node_names import name_of
-from actors.core.job.checkpoint import resumed_on
+from actors.core.job.checkpoint import resumed_on, saved_on
 from actors.core.job.displace import takes_jobs
 from actors.core.job.end_causes import cause_of
+from actors.core.job.moves import can_send
 from actors.core.job.work import Work, waits_since_ms
 from actors.core.store.level import level_of
 from actors.core.store.view import View
@@ -32,6 +35,7 @@ from actors.model.spec import JobSpec
 
 _STARTING_MS: Final = 60_000  # a training script may need this long for its first step
 _UNSAVED_TOLD: Final = 3
+_MOVE_AGAIN_MS: Final = 300_000
 
 
 class Bound(NamedTuple):
@@ -45,23 +49,40 @@ class Bound(NamedTuple):
         return self.until_ms is None or now_ms < self.until_ms
 
 
-def bound_to(view: View, job: Job, index: int, record: Job | Task, spec: JobSpec) -> Bound | None:
-    """Return which node has the checkpoint of a record that is to start (K1, K4)."""
+def bound_to(
+    view: View, job_id: str, job: Job, index: int, record: Job | Task, spec: JobSpec
+) -> Bound | None:
+    """Return which node has the checkpoint of a record that is to start (K1, K4, K7)."""
     if spec.checkpoint is None:
         return None
-    if node := required_node(view, job, index):
-        return Bound(node, None)
-    if not record.last or not is_member(view, node := record.last[-1].node):
+    node = saved_on(view, job_id, job, index, record)
+    if not node or not is_member(view, node):
         return None
     since_ms, wait_ms = waits_since_ms(record, job), spec.checkpoint.wait_ms
-    if cause_of(record.last[-1]) == "node_lost":
+    if can_send(view, node, spec):
+        if record.last and cause_of(record.last[-1]) == "unmoved":
+            return Bound(node, record.last[-1].ended_ms + _MOVE_AGAIN_MS)
+        if _must_leave(view, node, spec):
+            return Bound(node, 0)
+    elif resumed_on(view, job, index):
+        return Bound(node, None)
+    ran_there = bool(record.last) and record.last[-1].node == node
+    if ran_there and cause_of(record.last[-1]) == "node_lost":
         session = view.get(keys.session(node))
         if not (session and takes_jobs(view, node) and checkpoint_patience_ms(view, node, spec)):
             return Bound(node, 0)
         since_ms = max(since_ms, session.noun.since_ms)
-    if record.displaced_by or record.state == "waiting":  # its wait hasn't begun
+    if (ran_there and record.displaced_by) or record.state == "waiting":  # its wait hasn't begun
         return Bound(node, None)
     return Bound(node, since_ms + wait_ms)
+
+
+def _must_leave(view: View, node: str, spec: JobSpec) -> bool:
+    if spec.placement.pool or spec.placement.node not in (None, node, name_of(view, node)):
+        return True
+    if (record := view.get(keys.node(node))) is not None and record.noun.drain:
+        return True
+    return any(e.permanent and e.code != "cordoned" for e in obstacles(view, node, spec) or ())
 
 
 def survives_loss(spec: JobSpec, summary: Summary) -> bool:
@@ -73,19 +94,25 @@ def survives_loss(spec: JobSpec, summary: Summary) -> bool:
 
 def fresh_start(view: View, work: Work, node: str, n: int) -> FreshStart | None:
     """Return the warning to store if a node claims attempt `n` without its checkpoint (K1)."""
-    last = work.record.last
-    if work.spec.checkpoint is None or not last or last[-1].node == node:
+    if work.spec.checkpoint is None or level_of(view) < FRESH_START_SCHEMA:
         return None
-    if resumed_on(view, work.job, work.task_index) or level_of(view) < FRESH_START_SCHEMA:
+    holder = saved_on(view, work.job_id, work.job, work.task_index, work.record)
+    if holder in ("", node) or can_send(view, holder, work.spec):
         return None
-    left = name_of(view, last[-1].node) if is_member(view, last[-1].node) else ""
-    has_older = any(each.node == node for each in last)
+    inherited_on = resumed_on(view, work.job, work.task_index)
+    ran_on = (each.node for each in work.record.last if cause_of(each) != "unmoved")
+    has_older = node in (inherited_on, *ran_on)
+    if inherited_on and not has_older:
+        return None
+    left = name_of(view, holder) if is_member(view, holder) else ""
     return FreshStart(work.task_index, n, name_of(view, node), left, has_older)
 
 
 def checkpoint_warning(job: Job) -> str:
-    """Return the warnings about work that a job has had to repeat, or ""."""
-    return "; ".join(filter(None, (_fresh_start_warning(job), unsaved_warning(job))))
+    """Return the warnings about work that a job has had to repeat or can't continue, or ""."""
+    is_stuck = job.state == "pending" and job.last and cause_of(job.last[-1]) == "unmoved"
+    unmoved = job.last[-1].detail if is_stuck else ""
+    return "; ".join(filter(None, (_fresh_start_warning(job), unsaved_warning(job), unmoved)))
 
 
 def _fresh_start_warning(job: Job) -> str:
@@ -125,10 +152,12 @@ def pinned(spec: JobSpec, node: str) -> JobSpec:
     return replace(spec, placement=replace(spec.placement, node=node)) if node else spec
 
 
-def required_node(view: View, job: Job, index: int) -> str:
+def required_node(view: View, work: Work) -> str:
     """Return the only node that may claim a resumed job's task, or "" (K4)."""
-    node = resumed_on(view, job, index)
-    return node if node and is_member(view, node) else ""
+    if not resumed_on(view, work.job, work.task_index):
+        return ""
+    node = saved_on(view, work.job_id, work.job, work.task_index, work.record)
+    return node if is_member(view, node) and not can_send(view, node, work.spec) else ""
 
 
 def is_member(view: View, node: str) -> bool:

@@ -32,6 +32,7 @@ from actors.core.job import permits
 from actors.core.job.checkpoint_wait import fresh_start, required_node
 from actors.core.job.due import as_pending
 from actors.core.job.finish import Ending
+from actors.core.job.moves import at_claim
 from actors.core.job.states import move
 from actors.core.job.work import Work, is_queued, load, put
 from actors.core.spec.job_types import JOB_TYPES
@@ -40,7 +41,7 @@ from actors.core.store.txn import Op, Txn, absent, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.gpu import GpuGrant
-from actors.model.job import QUEUE_SCHEMA, Attempt, Job, Task
+from actors.model.job import QUEUE_SCHEMA, Attempt, FreshStart, Job, Task
 from actors.model.spec import JobSpec
 
 
@@ -104,16 +105,19 @@ def claim(
     owned = tuple([key for key, permit in taken.items() if not permit.per_ms])
     can_set_timeout = can_set_timeout and level_of(view) >= QUEUE_SCHEMA
     held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port, can_set_timeout)
-    ops = [*_with_warning(view, work, record, node), put(attempt, held)]
+    fresh = fresh_start(view, work, node, n)
+    state = at_claim(view, work, node, is_fresh=fresh is not None)
+    ops = [*_with_warning(work, record, fresh), *state.ops, put(attempt, held)]
+    checks += state.checks
     checks += map(absent, taken)
     ops += [put(key, permit) for key, permit in taken.items()]
     events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)
     return Txn(tuple(checks), tuple(ops), events, now_ms)
 
 
-def _with_warning(view: View, work: Work, record: Job | Task, node: str) -> tuple[Op, ...]:
+def _with_warning(work: Work, record: Job | Task, fresh: FreshStart | None) -> tuple[Op, ...]:
     """Write a claimed record, and note on its job if it starts without its checkpoint."""
-    if (fresh := fresh_start(view, work, node, record.n)) is None:
+    if fresh is None:
         return (put(work.key, record),)
     if isinstance(record, Job):
         return (put(work.key, replace(record, fresh_start=fresh)),)
@@ -127,7 +131,7 @@ def _obstacle(view: View, work: Work, node: str, gpus: tuple[GpuGrant, ...]) -> 
         return Wait("stopping", "it was asked to stop")
     if work.job.is_held:
         return Wait("held", "it is on hold")
-    if required_node(view, work.job, work.task_index) not in ("", node):
+    if required_node(view, work) not in ("", node):
         return Wait("checkpoint", "another node has its checkpoint")
     if full := permits.first_full(view, work.spec):
         return Wait("concurrency", f"key {full.key}: all {full.max} permits are in use")

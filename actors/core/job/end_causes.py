@@ -22,6 +22,7 @@ SENTENCES: Final[dict[EndCause, str]] = {
     "gpu_lost": "{}",
     "shutdown": "its machine is shutting down",
     "drain": "its node is draining",
+    "unmoved": "{}",
     "vanished": "{}",
     "node_lost": "{}",
     "isolation": "its node was cut off from the others",

@@ -37,6 +37,7 @@ from actors.core.job.checkpoint_wait import pinned, survives_loss
 from actors.core.job.displace import displacer
 from actors.core.job.end_causes import sentence, storable
 from actors.core.job.leftovers import with_leftovers
+from actors.core.job.moves import awaited_by
 from actors.core.job.output import keep_output
 from actors.core.job.poll import after_check, is_unmet_check
 from actors.core.job.states import ATTEMPT, move
@@ -65,6 +66,7 @@ from actors.model.job_files import ArtifactRecord
 from actors.model.keys import Key
 from actors.model.leftovers import Leftovers
 from actors.model.metric import METRICS_SCHEMA, Metric
+from actors.model.spec import JobSpec
 
 _OUTCOMES = frozenset(row.target for row in ATTEMPT if row.source == "running")
 _UNSTARTED_PAUSE_MS: Final = 1000  # it doubles, because a machine may reject work for a while
@@ -105,6 +107,16 @@ LOST = Ending("lost", "node_lost")
 def with_cause(ending: Ending, cause: EndCause, subject: str = "") -> Ending:
     """Return an ending with a cause, and with the sentence for that cause."""
     return replace(ending, cause=cause, detail=sentence(cause, subject))
+
+
+def unmoved(spec: JobSpec, why: str) -> Ending:
+    """Return the ending of an attempt whose saved state stays on another node.
+
+    The job waits for that node, unless its spec names another place.
+    """
+    if spec.placement.node or spec.placement.pool:
+        return Ending("failed", "files", detail=why)
+    return with_cause(Ending("preempted", "interrupted"), "unmoved", why)
 
 
 def finish(
@@ -171,7 +183,9 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
     if attempt.noun.pool:
         wait_ms = pool_wait_ms(view, attempt.noun, work.spec, is_stopping=work.stopping)
         return None if wait_ms is None else since_ms + wait_ms
-    spec = pinned(work.spec, resumed_on(view, work.job, index))
+    spec = pinned(work.spec, node if resumed_on(view, work.job, index) else "")
+    if awaited_by(view, attempt_key):  # the lost node has nothing that is worth a wait
+        spec = replace(work.spec, checkpoint=None)
     return since_ms + (0 if work.stopping else loss_wait_ms(view, node, spec))
 
 

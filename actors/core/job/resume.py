@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from actors.core.cluster.node_names import name_of
 from actors.core.job.checkpoint import (
+    custody_of,
     directory_of,
     has_given_up,
     resumed_by,
@@ -24,6 +25,7 @@ from actors.core.job.checkpoint import (
 )
 from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.evict import is_partly_evicted
+from actors.core.job.moves import why_immovable
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
 from actors.core.store.txn import exists
@@ -54,7 +56,8 @@ def take_checkpoint(view: View, old_id: str, new_id: str, spec: JobSpec) -> tupl
     checks = (*old.checks(), same_custody(view, directory))
     if view.get(first_task := keys.task(old_id, 0)) is not None:  # an eviction begins there
         checks += (exists(first_task),)
-    return directory, Change(checks, (put(keys.custody(directory), Custody(new_id, tasks)),))
+    custody = Custody(new_id, tasks, abandoned=custody_of(view, directory).abandoned)
+    return directory, Change(checks, (put(keys.custody(directory), custody),))
 
 
 def resumed_spec(view: View, old_id: str) -> JobSpec | None:
@@ -117,8 +120,9 @@ def _check_fit(view: View, old: Work, spec: JobSpec, node: str) -> None:
             "each task has its own checkpoint, so a resume can't change the number of tasks",
             remedy=f"set `tasks: {old.spec.tasks}`",
         )
-    if spec.placement.node not in (None, node, name):
+    why = why_immovable(view, old.spec) or why_immovable(view, spec)
+    if why and spec.placement.node not in (None, node, name):
         raise Conflict(
-            f"{where}, but the new spec asks for node {spec.placement.node}",
-            remedy="remove `placement.node` from it",
+            f"{where}, and can't move to node {spec.placement.node}, because {why}",
+            remedy="remove `placement.node` from the new spec",
         )

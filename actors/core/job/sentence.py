@@ -12,6 +12,7 @@ from actors.core.cluster.node_names import name_of
 from actors.core.job.display_name import named
 from actors.core.job.end_causes import cause_of
 from actors.core.job.failure_text import failure_text
+from actors.core.job.moves import awaited_by
 from actors.core.job.permits import in_use
 from actors.core.job.poll import is_unmet_check
 from actors.core.store.view import View
@@ -27,6 +28,7 @@ _INTERRUPTED: Final[dict[EndCause, str]] = {
     "gpu_lost": "by the loss of its GPU",
     "shutdown": "by a shutdown of its machine",
     "drain": "by a drain of its node",
+    "unmoved": "because its saved state can't move",
     "vanished": "by a restart on its node",
     "node_lost": "by the loss of its node",
     "isolation": "because its node was cut off",
@@ -65,6 +67,8 @@ def _running(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
         return f"stopping for {named(view, job.displaced_by)}"
     if job.tasks > 1 and not view.count(keys.attempts_of(job_id)):
         return f"tasks waiting{_for_what(view, spec)}"
+    if spec.checkpoint and (move := awaited_by(view, keys.attempt(job_id, 0, job.n))):
+        return f"fetching its saved state from node {name_of(view, move.source)}"
     if spec.placement.pool is not None:
         return f"handed to pool {spec.placement.pool}"
     if job.tasks == 1 and (attempt := view.get(keys.attempt(job_id, 0, job.n))):

@@ -29,6 +29,7 @@ from actors.core.job.display_name import named
 from actors.core.job.due import due_at
 from actors.core.job.files import holders_for, lacking_bytes
 from actors.core.job.finish import loss_due_at
+from actors.core.job.moves import can_send
 from actors.core.job.stop_reasons import cancel_text
 from actors.core.job.task_set import census
 from actors.core.job.work import Work, load, load_job
@@ -254,7 +255,7 @@ def _eligible(
     now_ms: int,
 ) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
     """Why a job or a task doesn't start, which may wait for the node that has its checkpoint."""
-    bound = bound_to(view, work.job, work.task_index, work.record, work.spec)
+    bound = bound_to(view, work.job_id, work.job, work.task_index, work.record, work.spec)
     ahead = None if lends_on(view, work) else ahead
     reasons, lacking = _pending(view, as_placed(view, work, now_ms), nodes, ahead)
     if bound is not None and bound.holds(now_ms) and reasons[0]["code"] != "starting":
@@ -263,6 +264,8 @@ def _eligible(
         text = f"waiting for node {name}, which has the job's checkpoint; " + (
             f"a {'displaced' if work.record.displaced_by else 'resumed'} job runs nowhere else"
             if bound.until_ms is None
+            else "if the wait times out, the job takes its checkpoint to another node"
+            if can_send(view, bound.node, work.spec)
             else "if the wait times out, the job starts from scratch on any node"
         )
         waits = _reason("checkpoint", text, node=bound.node)

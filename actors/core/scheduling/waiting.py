@@ -144,7 +144,7 @@ class WaitingWork:
         if record.state == "waiting":
             place_ms = self._now_ms()
         waits = Pending(*work_of(key), priority, place_ms, tie)
-        bound = bound_to(self._view, job, waits.task_index, record, spec)
+        bound = bound_to(self._view, waits.job_id, job, waits.task_index, record, spec)
         if bound is not None:
             self._saved_on[key] = bound.node, self._revisions_of(bound.node)
         if bound is not None and bound.holds(now_ms := self._now_ms()):
@@ -373,7 +373,7 @@ class WaitingWork:
 
 def as_placed(view: View, work: Work, now_ms: int) -> JobSpec:
     """Return a spec that is pinned to its checkpoint's node, or needs no slot, if that applies."""
-    bound = bound_to(view, work.job, work.task_index, work.record, work.spec)
+    bound = bound_to(view, work.job_id, work.job, work.task_index, work.record, work.spec)
     spec = placed_there(work.spec, bound, now_ms)
     return without_slot(spec) if work.job.is_awaited else spec
 

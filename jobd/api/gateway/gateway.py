@@ -15,6 +15,7 @@ from actors.core.store.state import State
 from actors.core.store.txn import Check, Txn
 from actors.core.store.view import Entry, View
 from actors.errors import InvalidInput, InvalidSpec, NotFound, Problem, Unavailable
+from actors.execution.job_folders import JobFolders
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.event import EventDraft
@@ -37,7 +38,6 @@ from jobd.api.gateway.groups import Groups
 from jobd.api.gateway.handout import Handout
 from jobd.api.gateway.hooks import Hooks
 from jobd.api.gateway.job_files import JobFiles
-from jobd.api.gateway.job_folders import JobFolders
 from jobd.api.gateway.jobs import Jobs
 from jobd.api.gateway.kv import KeyValues
 from jobd.api.gateway.logins import Logins

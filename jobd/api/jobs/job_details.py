@@ -2,20 +2,25 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from actors import addresses
 from actors.core.cluster.heartbeat import DISK_LOW, ENGINE_AWAY
 from actors.core.cluster.node_names import name_of
 from actors.core.job import output_of, text_of_output
+from actors.core.job.moves import awaited_by
 from actors.core.placement import ENGINE_DISK_FULL
 from actors.core.python.tags import file_of_output
 from actors.core.python.variables import RESULT_FILES
 from actors.core.scheduling.explain import explain
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.view import View
-from actors.errors import InvalidInput, NotFound
+from actors.core.text.sizes import size_text
+from actors.errors import InvalidInput, JobdError, NotFound
+from actors.execution.move_keeper import FindMoves
 from actors.files.listing_pages import ListingPages
 from actors.model import keys
 from jobd.api.history.callers import own_job
@@ -88,6 +93,7 @@ async def explain_job(call: Call[ReadQuery, None]) -> Reply:
     if found["state"] == "running":
         found["reasons"] += await _waiting_in_pool(gateway, job_id)
         found["reasons"] += await _waiting_for_datasets(gateway, job_id)
+        found["reasons"] += await _waiting_for_state(gateway, job_id)
         found["sentence"] = (await with_pool_waits(gateway, [job]))[0].sentence
     return Reply(found)
 
@@ -101,6 +107,20 @@ def _mark_irrelevant(nodes: list[dict[str, Any]]) -> None:
     if len(unfit) < len(nodes):
         for node in unfit:
             node["irrelevant"] = True
+
+
+async def _waiting_for_state(gateway: Gateway, job_id: str) -> list[dict[str, Any]]:
+    """The nodes that are fetching the job's saved state."""
+    view, reasons = gateway.view, []
+    attempts = view.scan(keys.attempts_of(job_id))
+    for node in sorted({entry.noun.node for key, entry in attempts if awaited_by(view, key)}):
+        text = f"node {name_of(view, node)} is fetching the job's saved state"
+        with suppress(JobdError):
+            got = await gateway.job_folders.ask(node, FindMoves(job_id), addresses.MOVES)
+            if got.total_bytes:
+                text += f": {size_text(got.done_bytes)} of {size_text(got.total_bytes)}"
+        reasons.append({"code": "fetching", "message": text, "node": node})
+    return reasons
 
 
 async def _waiting_for_datasets(gateway: Gateway, job_id: str) -> list[dict[str, Any]]:

@@ -76,7 +76,7 @@ class SubmitQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=
 
 
 class RetryQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """With `resume`, the new job takes over the checkpoint, and runs on its node."""
+    """With `resume`, the new job continues from the checkpoint."""
 
     resume: bool = False
 
@@ -253,7 +253,7 @@ def _with_local_cancel(call: Call[Any, Any], detail: JobDetail) -> JobDetail:
 async def retry_job(call: Call[RetryQuery, None]) -> Reply:
     """Submit a finished job's spec again as a new job.
 
-    With `resume`, the new job takes over the checkpoint, and runs on its node. Otherwise it starts
+    With `resume`, the new job continues from the checkpoint. Otherwise it starts
     from scratch, and a warning mentions any checkpoint.
     """
     await check_present(call.gateway, call.path("id"))

@@ -21,7 +21,7 @@ from jobd.client.endpoints import Ops
 
 @click.command()
 @click.argument("reference", metavar="JOB", type=JOB)
-@click.option("--resume", is_flag=True, help="Continue from the job's checkpoint, on its node.")
+@click.option("--resume", is_flag=True, help="Continue from the job's checkpoint.")
 @click.option("-f", "--file", metavar="FILE|-", help="With --resume, use this spec instead.")
 @output_option
 @pass_session

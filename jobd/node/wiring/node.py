@@ -321,7 +321,7 @@ class Node:
 
     def _open_folders(self) -> AttemptFolders:
         data, member = self._directory.path, membership_of(self.host, self.state, self._directory)
-        folders = open_folders(member, self.files, self.host.clock, data, self._config)
+        folders = open_folders(member, self.files, self.host, self.peers, data, self._config)
         self._disk_users.append(folders.kept)
         return folders
 

@@ -21,6 +21,7 @@ from actors.backends.fetch.session import Allowed
 from actors.backends.folder_contents import FolderContents
 from actors.backends.job_directories import JobDirectories
 from actors.backends.kept_directories import KeptDirectories
+from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals
 from actors.backends.s3 import S3Objects
 from actors.backends.work_directories import WorkDirectories
 from actors.core.cluster.peers import Peers
@@ -32,13 +33,16 @@ from actors.errors import InvalidInput, NotFound, Unavailable
 from actors.execution.attempt_folders import AttemptFolders
 from actors.execution.folder_keeper import FolderKeeper
 from actors.execution.git_files import GitFiles
+from actors.execution.job_folders import JobFolders
 from actors.execution.kept_folders import KeptFolders, Membership
+from actors.execution.move_keeper import MoveKeeper
+from actors.execution.moves import Moves
 from actors.execution.trees import Trees
 from actors.execution.workspaces import Workspaces
 from actors.files.node_files import NodeFiles
 from actors.homes.expiry import ExpiryHome
 from actors.model import keys
-from actors.runtime import Clock, LoopHost
+from actors.runtime import LoopHost
 from actors.store.replica_messages import SubmitTxn
 from jobd.api.gateway.own_node import ResolveRefs
 from jobd.config import Config, ExecutionSection
@@ -66,16 +70,24 @@ def membership_of(host: LoopHost, view: View, directory: NodeDirectory) -> Membe
 
 
 def open_folders(
-    membership: Membership, files: NodeFiles, clock: Clock, data: Path, config: Config
+    membership: Membership,
+    files: NodeFiles,
+    host: LoopHost,
+    peers: Peers,
+    data: Path,
+    config: Config,
 ) -> AttemptFolders:
     """Return the services for the folders that outlive their attempts."""
     sockets = engine_sockets(config.execution.container.address, os.environ)
     work, connect = WorkDirectories(data / WORK_ROOT), partial(_volumes, sockets, data)
     store, contents = KeptDirectories(work, connect), FolderContents(work, connect)
-    keep_ms = config.storage.failed_folders.keep_ms
+    keep_ms, clock = config.storage.failed_folders.keep_ms, host.clock
     kept = KeptFolders(store, contents.open, membership, files.threads, clock, keep_ms)
     shared = JobDirectories(work, connect)
-    return AttemptFolders(shared, contents, kept, membership.view, files.threads, clock)
+    drop_arrivals(work)
+    others = JobFolders(host, membership.view, peers, files)
+    moves = Moves(partial(ArrivingFolder, work), others, kept, membership, files, clock)
+    return AttemptFolders(shared, contents, kept, moves, membership.view, files.threads, clock)
 
 
 def _volumes(sockets: Sequence[str], data: Path) -> KeptVolumes:
@@ -104,6 +116,7 @@ def start_workspaces(
     directories = WorkDirectories(data / WORK_ROOT)
     actors.spawn(addresses.EXPIRY, lambda: ExpiryHome(view, peers))
     actors.spawn(addresses.FOLDERS, lambda: FolderKeeper(folders.kept))
+    actors.spawn(addresses.MOVES, lambda: MoveKeeper(folders.moves))
     allowed = Allowed(parse_networks(settings.download_networks), _KEY)
     open_objects = partial(_open_objects, settings.s3, vault)
     git = GitFiles(view, partial(fetch_commit, allowed), directories.scratch)

@@ -4,6 +4,7 @@ from typing import ClassVar
 
 import pytest
 
+from tests.cluster.cluster import running
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE, submit
 from tests.integration.doors.conftest import Jobctl
@@ -46,3 +47,20 @@ def test_private_files_are_downloaded_and_resumed(node, engine, tmp_path):
 
 class TestContainers(FolderScenarios):
     keys: ClassVar = {"type": "container", "image": IMAGE, "user": "1000:1000"}
+
+
+def test_private_files_move_and_stay_writable(node, engine, tmp_path):
+    script = """cd $JOBD_CHECKPOINT; test -e step && { echo 42 >>step/w && grep 41 step/w; exit; }
+    mkdir -m 700 step; echo 41 >step/w; chmod 600 step/w; false"""
+    with (
+        running([tmp_path / "n1"], environment=engine.environment) as cluster,
+        cluster.worker("pc", environment=engine.environment) as pc,
+    ):
+        for each in (first := cluster.nodes[0], pc):
+            each.stop()
+            each.prefix = node.prefix
+            each.start()
+        old = submit(first, script, user="1000:1000", checkpoint={}, placement={"node": "pc"})
+        first.ended(old)
+        ran = Jobctl(first.data)("run", "--resume", old, "--node", "n1")
+        assert ran.code == 0, ran.err

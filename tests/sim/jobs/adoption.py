@@ -203,7 +203,7 @@ class Worker:
             need(is_kept(new.state, NODE, *each), "data", str(each))
             work = load(new.state, *each)
             if work.record.state == "pending":
-                bound = bound_to(new.state, work.job, each[1], work.record, work.spec)
+                bound = bound_to(new.state, work.job_id, work.job, each[1], work.record, work.spec)
                 need(
                     bound is not None and bound.node == NODE and bound.until_ms != 0,
                     "waits",

@@ -18,6 +18,7 @@ from random import Random
 from actors.core import job
 from actors.core.cluster import session
 from actors.core.job import checkpoint
+from actors.core.job.moves import awaited_by
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Conflict, NotFound
 from actors.model import keys
@@ -98,7 +99,8 @@ class Contest(Given):
         need(len(users) <= 1, "one", f"{users} share it")
         need(self.is_on_disk or not users, "there", f"{users} lost it")
         for attempt, entry in self.state.scan(keys.ATTEMPTS):
-            need(entry.noun.node == NODE, "there", f"{attempt} runs elsewhere")
+            has_it = entry.noun.node == NODE or awaited_by(self.state, attempt) is not None
+            need(has_it, "there", f"{attempt} runs elsewhere")
         may_go = self.was_announced or states.get(self.jobs[-1]) in (None, "succeeded")
         need(self.is_on_disk or may_go, "kept", "it was deleted silently")
 

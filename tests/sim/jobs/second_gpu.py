@@ -22,6 +22,7 @@ from actors.core.cluster.absence import is_waited_for
 from actors.core.files.kept import KeptFolder, job_folder
 from actors.core.job import folders
 from actors.core.job.checkpoint_wait import checkpoint_warning
+from actors.core.job.moves import arrive, awaited_by
 from actors.core.job.work import put
 from actors.core.scheduling.waiting import WaitingWork
 from actors.core.store.txn import Txn
@@ -128,7 +129,12 @@ class Training(Given):
         self.queue.update(keys.job(self.id))
         if node != self.home:
             need(self.now >= self.free_ms, "waits", f"it left {self.free_ms - self.now} ms early")
-            self.fresh_n = self.job(self.id).n
+            if self.home in self.away:
+                self.fresh_n = self.job(self.id).n
+            else:
+                self.commit(
+                    arrive(self.state, awaited_by(self.state, self.attempt), node, self.now)
+                )
         self.home, self.is_given_up = node, False
         self.disks.add(node)
 

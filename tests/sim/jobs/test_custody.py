@@ -40,7 +40,7 @@ BUGS = {
     "its creator owns it again": ("evict", "release_custody", _with_its_owner, "there"),
     "two evictions leave the record": ("checkpoint", "exists", _no_check, "tidy"),
     "giving up isn't stored": ("checkpoint", "level_of", lambda _: 6, "tidy"),
-    "any node may claim": ("claim", "required_node", lambda *_: "", "there"),
+    "any node may start": ("claim", "at_claim", lambda *_, **__: Change(), "there"),
 }
 
 

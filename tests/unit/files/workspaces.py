@@ -65,7 +65,7 @@ class Bench:
         self.node, self.files, self.network = node, node.files, SlowNetwork()
         self.directories = WorkDirectories(directory / "work")
         member = Membership(node.name, node.state, lambda: True, self._submit)
-        self.folders = open_folders(member, node.files, node.host.clock, directory, Config())
+        self.folders = open_folders(member, node.files, node.host, node.peers, directory, Config())
         self.kept = self.folders.kept
         self.workspaces = Workspaces(
             self.directories,

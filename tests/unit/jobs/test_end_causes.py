@@ -58,7 +58,7 @@ def end(request):
         given.commit(job.finish(given.state, given.claim(job_id), result, now_ms=given.now, rand=0))
         record = given.job(job_id)
         assert (encode(record)[0] >= END_CAUSE_SCHEMA) == (request.param == END_CAUSE_SCHEMA)
-        return record, bound_to(given.state, record, 0, record, spec)
+        return record, bound_to(given.state, job_id, record, 0, record, spec)
 
     return ended
 

@@ -41,6 +41,7 @@ def moved(level, tasks):
     while txn := task_set.advance(given.state, job_id, given.now):
         given.commit(txn)
     given.finish(given.claim(job_id), "preempted", "drained")
+    given.lose_node()
     given.commit(session.open_session(given.state, "n1", 1, "second", given.now))
     given.finish(given.claim(job_id, node="n1", session_revision=given.state.revision))
     return given.job(job_id)

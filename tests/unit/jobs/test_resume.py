@@ -45,7 +45,10 @@ def test_only_a_success_ends_a_checkpoint(given, outcome):
     [
         ({"checkpoint": None}, "no `checkpoint`"),
         ({"tasks": 2}, "number of tasks"),
-        ({"placement": Placement(node="other")}, "asks for node other"),
+        (
+            {"placement": Placement(node="b"), "checkpoint": Checkpoint(folder=True), "cwd": "/a"},
+            "can't move to node b",
+        ),
     ],
 )
 def test_a_changed_spec_must_reach_the_checkpoint(given, change, cause):
@@ -78,6 +81,7 @@ def test_a_resumed_job_waits_for_its_node_until_that_is_removed():
     old, other = (given.accept(checkpoint=Checkpoint(wait_ms=1000)) for _ in range(2))
     for each in (old, other):
         given.finish(given.claim(each, **there), "failed")
+    given.commit(session.end_session(given.state, "n1", "lost", given.now))
     new = resume(given, old)
     node.settle(60)
     node.restart()
@@ -126,6 +130,6 @@ def test_a_reboot_costs_no_retry_unless_it_keeps_happening(given):
         given.finish(given.claim(job_id), **REBOOT)
         record, spec = given.job(job_id), given.state.get(keys.spec(job_id)).noun
         assert (record.state, record.fails) == ("pending", 0)
-        assert bound_to(given.state, record, 0, record, spec).node == NODE
+        assert bound_to(given.state, job_id, record, 0, record, spec).node == NODE
     given.finish(given.claim(job_id), **REBOOT)
     assert given.job(job_id).state == "failed" and saved(given.state, job_id)

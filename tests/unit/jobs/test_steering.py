@@ -95,7 +95,10 @@ def test_no_clock_runs_during_a_hold(node):
     node.settle(3600)
     given.commit(given.try_steer(job_id, steering.release))
     record = given.job(job_id)
-    assert bound_to(given.state, record, 0, record, node.spec(job_id)).until_ms == given.now + 9_000
+    assert (
+        bound_to(given.state, job_id, record, 0, record, node.spec(job_id)).until_ms
+        == given.now + 9_000
+    )
 
 
 def test_a_release_restarts_the_schedule_timeout(node):

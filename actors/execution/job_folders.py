@@ -1,4 +1,4 @@
-"""Find and read the kept folders of jobs for the API, at the nodes that have them."""
+"""Find and read the kept folders of jobs at the nodes that have them."""
 
 from __future__ import annotations
 
@@ -47,13 +47,14 @@ class JobFolders:
         entry = self._view.get(keys.node(node))
         return node == self._peers.node or (entry is not None and entry.noun.level >= schema)
 
-    async def _ask(self, node: str, message: msgspec.Struct) -> Any:
+    async def ask(self, node: str, message: msgspec.Struct, actor: str = addresses.FOLDERS) -> Any:
+        """Return the response of one of the actors that look after a node's folders."""
         if node == self._peers.node:
-            return await self._host.ask(addresses.FOLDERS, message)
+            return await self._host.ask(actor, message)
         if node not in self._peers.reachable():
             raise NodeUnreachable.at(node, _WHAT)
         try:
-            return await self._host.ask(at_node(node, addresses.FOLDERS), message)
+            return await self._host.ask(at_node(node, actor), message)
         except (ActorDied, ActorUnavailable, AskTimeout, DeadLetter) as error:
             raise NodeUnreachable.at(node, _WHAT, str(error)) from error
 
@@ -66,7 +67,7 @@ class JobFolders:
 
         async def ask(node: str) -> None:
             try:
-                found = await self._ask(node, FindFolders(job_id))
+                found = await self.ask(node, FindFolders(job_id))
                 folders.extend((folder, node) for folder in found.folders)
             except NodeUnreachable:
                 away.append(node)
@@ -80,7 +81,7 @@ class JobFolders:
 
         async def ask(node: str) -> None:
             with suppress(NodeUnreachable):
-                kept = await self._ask(node, FindFolders(job_id, checkpoints))
+                kept = await self.ask(node, FindFolders(job_id, checkpoints))
                 found.update({each: node for each in kept.folders if each.is_protected})
 
         if is_id(job_id) and self._view.revision >= LEAP:
@@ -90,7 +91,7 @@ class JobFolders:
 
     async def describe(self, source: Source) -> FolderSet:
         """Return the set of some files, or after a moment the progress of hashing them."""
-        found: FolderSet = await self._ask(source.node, OpenFolder(source.selection))
+        found: FolderSet = await self.ask(source.node, OpenFolder(source.selection))
         return found
 
     async def digest(self, source: Source) -> str:
@@ -99,13 +100,17 @@ class JobFolders:
             pass
         return summary.digest
 
+    async def chunks(self, source: Source, digests: Sequence[str]) -> list[Chunk]:
+        """Return the first of these chunks. Raises Busy if the node has yet to reach them."""
+        node, selection = source
+        return await self._files.others.read_at(
+            node, digests, lambda asked: self.ask(node, ReadFolder(selection, asked))
+        )
+
     async def first_chunks(self, source: Source, digests: Sequence[str]) -> list[Chunk]:
         """Return the first of these chunks, or none if the node has yet to reach them."""
-        node, selection = source
         try:
-            return await self._files.others.read_at(
-                node, digests, lambda asked: self._ask(node, ReadFolder(selection, asked))
-            )
+            return await self.chunks(source, digests)
         except Busy:
             await asyncio.sleep(_AGAIN_S)
             return []

@@ -1,0 +1,171 @@
+"""Write a job folder that arrives from another node.
+
+It is built in `<data>/work/.arriving/`, and replaces nothing until it is complete and durable.
+"""
+
+from __future__ import annotations
+
+import os
+import stat
+import time
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from actors import limits
+from actors.backends.disk import check_room, refusing, sync_path
+from actors.backends.job_supervisor.checkpoint import keep_deletable
+from actors.backends.moving.departure import parts_of
+from actors.backends.sent_files import SENT
+from actors.backends.syncfs import sync_file_system
+from actors.backends.work_directories import WorkDirectories, hand_over
+from actors.core.files.bundle import Chunk
+from actors.core.files.listing import FileEntry
+from actors.core.files.saved_state import CHECKPOINT, Recipient, Row
+from actors.core.files.work_port import FILES, Check
+from actors.errors import Corrupt
+from actors.folders.removing import remove_tree
+
+_WHAT: Final = "the job's saved state"
+_ARRIVING: Final = ".arriving"
+_KEPT_BITS: Final = 0o1777  # a file may get another owner, so it loses set-user-ID
+
+
+def drop_arrivals(work: WorkDirectories) -> None:
+    """Leave the moves that a crash has interrupted to the next sweep."""
+    with suppress(OSError):
+        if (arriving := work.trash.with_name(_ARRIVING)).exists():
+            _to_trash(work, arriving)
+
+
+def _to_trash(work: WorkDirectories, path: Path) -> None:
+    work.trash.mkdir(0o700, exist_ok=True)
+    path.rename(work.trash / os.urandom(8).hex())
+
+
+class ArrivingFolder:
+    """Implements `Arrival`."""
+
+    def __init__(self, work: WorkDirectories, folder: str, recipient: Recipient) -> None:
+        self._work, self._folder, self._recipient = work, folder, recipient
+        self._top = work.trash.with_name(_ARRIVING) / os.urandom(8).hex()
+        self._rows: list[Row] = []
+        self._places: dict[str, list[tuple[Row, int]]] = defaultdict(list)
+
+    def _path(self, path: bytes) -> Path:
+        return self._top / os.fsdecode(path)
+
+    @refusing(_WHAT)
+    def begin(self, manifest: bytes, files: Sequence[FileEntry], check: Check) -> dict[str, int]:
+        """Create all entries without their contents, and return the size of each needed chunk."""
+        self._rows = _rows_of(manifest)
+        self._top.mkdir(0o700, parents=True)
+        check_room(self._top, sum(each.size_bytes for each in files))
+        by_name, sizes = {each.path: each for each in files}, {}
+        for number, row in enumerate(self._rows):
+            check()
+            self._create(row)
+            if stat.S_ISREG(row.mode) and not row.target:
+                for index, (digest, size_bytes) in enumerate(by_name[str(number)].pieces()):
+                    self._places[digest].append((row, index * limits.FILE_CHUNK_BYTES))
+                    sizes[digest] = size_bytes
+        return sizes
+
+    def _create(self, row: Row) -> None:
+        path = self._path(row.path)
+        if stat.S_ISDIR(row.mode):
+            path.mkdir(0o700)
+            if self._recipient.is_container and path.parent == self._top:
+                keep_deletable(str(path))
+        elif stat.S_ISLNK(row.mode):
+            base = bytes(self._work.path(self._folder).absolute()) + b"/"
+            path.symlink_to(base + row.target if row.is_rebased else row.target)
+        elif row.target:
+            path.hardlink_to(self._path(row.target))
+        elif stat.S_ISREG(row.mode):
+            path.touch(0o600, exist_ok=False)
+        else:
+            os.mknod(path, stat.S_IFIFO if stat.S_ISFIFO(row.mode) else stat.S_IFSOCK)
+
+    @refusing(_WHAT)
+    def write(self, chunks: Iterable[Chunk], check: Check) -> None:
+        """Write chunks wherever they occur. Several threads may do that at once."""
+        for digest, data in chunks:
+            for row, offset in self._places[digest]:
+                check()
+                check_room(self._top, len(data))
+                with self._path(row.path).open("r+b") as file:
+                    file.seek(offset)
+                    file.write(data)
+                    if offset:  # this starts the writeback, which shortens the final sync
+                        os.posix_fadvise(file.fileno(), offset, len(data), os.POSIX_FADV_DONTNEED)
+
+    @refusing(_WHAT)
+    def complete(self, check: Check) -> None:
+        """Restore the owners, modes and times, and make everything durable."""
+        is_container, user = self._recipient
+        for part in (self._top / CHECKPOINT, self._top / FILES):
+            if user is not None and not is_container and part.exists():
+                hand_over(part, user, check)
+        for row in reversed(self._rows):
+            check()
+            path, mode = self._path(row.path), row.mode & _KEPT_BITS
+            if is_container and not _give(path, row):
+                mode |= (mode >> 6 & 0o7) * 0o011
+            if not stat.S_ISLNK(row.mode):
+                path.chmod(mode)
+            os.utime(path, ns=(row.modified_ns,) * 2, follow_symlinks=False)
+        sync_file_system(self._top)
+
+    @refusing(_WHAT)
+    def install(self, keeps_old: bool) -> None:
+        """Replace the state in the job folder, unless the source had none."""
+        if not (new := list(self._top.iterdir())):
+            return
+        directory = self._work.create(self._folder)
+        if self._recipient.is_container:  # its files may be open to all users
+            directory.chmod(0o700)
+        aside = (directory if keeps_old else self._top) / f"abandoned-{time.time_ns()}"
+        for name, old in parts_of(self._work, self._folder).items():
+            aside.mkdir(0o700, exist_ok=True)
+            old.rename(aside / name)
+        for part in new:
+            part.rename(directory / part.name)
+        for each in filter(Path.exists, (aside, directory, *directory.parents[:2])):
+            sync_path(each)
+
+    @refusing(_WHAT)
+    def discard(self) -> None:
+        """Delete the incomplete or the replaced state."""
+        try:
+            remove_tree(self._top)
+        except OSError:  # a sweep also reaches the folders of a container's user
+            _to_trash(self._work, self._top)
+
+
+def _give(path: Path, row: Row) -> bool:
+    """Try to restore an entry's owner, and return whether that user has an owner's access."""
+    try:
+        os.lchown(path, *row.owner)
+    except OSError:
+        return row.owner[0] in (0, os.geteuid())
+    return True
+
+
+def _rows_of(manifest: bytes) -> list[Row]:
+    """Decode a manifest, and check that only its own folders lead to each entry."""
+    rows = msgspec.msgpack.decode(manifest, type=list[Row])
+    kinds: dict[bytes, int] = {}
+    for row in rows:
+        parent, _, name = row.path.rpartition(b"/")
+        is_part = os.fsdecode(row.path) in (CHECKPOINT, FILES, SENT) and not stat.S_ISLNK(row.mode)
+        is_inside = kinds.get(parent) == stat.S_IFDIR and name not in (b"", b".", b"..")
+        is_hard_link = row.target and not stat.S_ISLNK(row.mode)
+        if not (is_part or is_inside) or (is_hard_link and kinds.get(row.target) != stat.S_IFREG):
+            raise Corrupt(f"the entry {os.fsdecode(row.path)!r} lies outside of the job's folder")
+        kinds[row.path] = stat.S_IFMT(row.mode)
+    return rows

@@ -1,0 +1,36 @@
+"""The file set in which a job folder travels.
+
+A listing has no times or modes, and allows only some names and links. So this set has a file
+`MANIFEST` that describes every entry, and it names each other file after its row in the manifest.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+import msgspec
+
+MANIFEST: Final = "manifest"
+CHECKPOINT: Final = "checkpoint"
+
+
+class Row(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """An entry of a job folder, which comes after its parent.
+
+    `target` is that of a symbolic link, or the path of an earlier hard link to the same file.
+    An absolute link into the job folder `is_rebased`: its target is given relative to that folder.
+    """
+
+    path: bytes
+    mode: int
+    modified_ns: int
+    owner: tuple[int, int]
+    target: bytes = b""
+    is_rebased: bool = False
+
+
+class Recipient(NamedTuple):
+    """Who uses the files. Ids mean the same in every container, but not on every machine."""
+
+    is_container: bool
+    user: str | None

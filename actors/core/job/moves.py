@@ -1,0 +1,136 @@
+"""Decide when the saved state of a task moves to another node, and record its arrival.
+
+Rules:
+M1  One node has a task's newest state (`saved_on`). A claim by another node doesn't change that:
+    it notes the source in the `Custody`, and the attempt starts only after `arrive` has committed.
+M2  A node submits `arrive` once the whole state is durable on its disk. The source keeps its copy
+    (K2 in `checkpoint.py`), so a move that fails at any point loses nothing.
+M3  A `Move` names the state by its owner and its attempt. If either has changed, the copy is
+    outdated, and is neither installed nor recorded.
+M4  A start without the newest state *abandons* that state. It may hold more work than any later
+    state, so a move to its node sets it aside instead of replacing it.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from actors.core.job.checkpoint import (
+    custody_of,
+    directory_of,
+    node_with,
+    same_custody,
+    saved_on,
+)
+from actors.core.job.work import Work, load, put
+from actors.core.records.content import Change
+from actors.core.spec.job_types import JOB_TYPES
+from actors.core.store.level import level_of
+from actors.core.store.txn import Txn
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.checkpoint import MOVES_SCHEMA, TasksByNode
+from actors.model.job import TERMINAL
+from actors.model.spec import JobSpec
+
+
+class Move(NamedTuple):
+    """The state of a task on a `source`, as of attempt `n`, which `is_awaited` by that attempt."""
+
+    job_id: str
+    task: int
+    n: int
+    source: str
+    is_awaited: bool
+
+
+def why_immovable(view: View, spec: JobSpec) -> str:
+    """Return why a job's saved state can't leave its node, or ""."""
+    if level_of(view) < MOVES_SCHEMA:
+        return "some nodes of the cluster are too old to move checkpoints"
+    if spec.is_resumable and spec.cwd and JOB_TYPES[spec.type].files == "directory":
+        return "the job saves its progress in its own `cwd`"
+    return ""
+
+
+def can_send(view: View, node: str, spec: JobSpec) -> bool:
+    """Return whether another node could fetch a job's saved state from this node now."""
+    session = view.get(keys.session(node))
+    return session is not None and session.noun.state == "up" and not why_immovable(view, spec)
+
+
+def at_claim(view: View, work: Work, node: str, *, is_fresh: bool) -> Change:
+    """Return the part of a claim that says where the attempt gets its state (M1, M4)."""
+    if work.spec.checkpoint is None or level_of(view) < MOVES_SCHEMA:
+        return Change()
+    directory, index = directory_of(work.job_id, work.job), work.task_index
+    old = custody_of(view, directory)
+    holder = saved_on(view, work.job_id, work.job, index, work.record)
+    source = "" if is_fresh or holder == node else holder
+    new = replace(old, elsewhere=_only_on(old.elsewhere, source, index))
+    if is_fresh:
+        new = replace(new, abandoned=_with(old.abandoned, holder, index))
+    if new == old:
+        return Change()
+    return Change((same_custody(view, directory),), (put(keys.custody(directory), new),))
+
+
+def move_of(view: View, job_id: str, index: int) -> Move | None:
+    """Return the state of a task that a node could fetch, or None if it has none at rest."""
+    if (work := load(view, job_id, index)) is None or work.spec.checkpoint is None:
+        return None
+    custody = custody_of(view, directory_of(job_id, work.job))
+    is_running = work.record.state == "running"
+    if custody.owner != job_id or (is_running and not node_with(custody.elsewhere, index)):
+        return None
+    source = saved_on(view, job_id, work.job, index, work.record)
+    return Move(job_id, index, work.record.n, source, is_running) if source else None
+
+
+def awaited_by(view: View, attempt: str) -> Move | None:
+    """Return the move without which an open attempt must not start (M1)."""
+    job_id, index, n = keys.attempt_parts(attempt)
+    move = move_of(view, job_id, index)
+    return move if move is not None and move.is_awaited and move.n == n else None
+
+
+def is_current(view: View, move: Move) -> bool:
+    """Return whether a move still brings the newest state (M3)."""
+    return move_of(view, move.job_id, move.task) == move
+
+
+def is_abandoned(view: View, node: str, directory: str, index: int) -> bool:
+    """Return whether a move must set aside the state that a node has (M4)."""
+    return index in custody_of(view, directory).abandoned.get(node, ())
+
+
+def arrive(view: View, move: Move, node: str, now_ms: int) -> Txn | None:
+    """Return the transaction by which a node has the newest state, or None if it hasn't (M3)."""
+    work = load(view, move.job_id, move.task)
+    if work is None or not is_current(view, move):
+        return None
+    old = custody_of(view, directory := directory_of(move.job_id, work.job))
+    new = replace(
+        old,
+        elsewhere=_only_on(old.elsewhere, "" if move.is_awaited else node, move.task),
+        abandoned=_without(old.abandoned, node, move.task),
+    )
+    ops = [put(keys.custody(directory), new)]
+    if not move.is_awaited and work.record.state not in TERMINAL:
+        ops.append(put(work.key, work.record))  # so that a claim conflicts, and queues notice
+    return Txn((*work.checks(), same_custody(view, directory)), tuple(ops), now_ms=now_ms)
+
+
+def _with(tasks: TasksByNode, node: str, index: int) -> TasksByNode:
+    return tasks | {node: tuple(sorted({*tasks.get(node, ()), index}))} if node else tasks
+
+
+def _without(tasks: TasksByNode, node: str, index: int) -> TasksByNode:
+    rest = tasks | {node: tuple(each for each in tasks.get(node, ()) if each != index)}
+    return {each: its for each, its in rest.items() if its}
+
+
+def _only_on(tasks: TasksByNode, node: str, index: int) -> TasksByNode:
+    return _with(_without(tasks, node_with(tasks, index), index), node, index)

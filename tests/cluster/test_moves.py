@@ -1,0 +1,116 @@
+"""Saved state follows its job between two workers that nobody can dial."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from tests.cluster.cluster import running
+from tests.cluster.files import hidden_worker
+from tests.integration.node_process import until
+
+pytestmark = pytest.mark.slow
+
+# Like many training scripts, it continues from the save with the latest time.
+TRAIN = """
+set -e
+cat texts/a
+if [ -e LATEST ]; then
+    sha256sum -c sums; echo "from $(ls -t saves | head -1)"; touch "saves/$(ls saves | wc -l)"; exit
+fi
+mkdir saves; head -c 9000000 /dev/urandom > saves/m; touch -d 2020-01-01 saves/a saves/z
+ln -s "$PWD/saves/m" LATEST; sha256sum LATEST > sums
+echo saved; sleep 600
+"""
+
+
+class Home:
+    def __init__(self, cluster, pc, rented, folder):
+        self.cloud, self.pc, self.rented, self.folder = cluster.nodes[0], pc, rented, folder
+
+    def jobctl(self, line, code=0):
+        data = self.cloud.data
+        env = {"PATH": os.environ["PATH"], "HOME": str(data.parent), "JOBD_DATA": str(data)}
+        command = [sys.executable, "-m", "jobd.cli", *line.split()]
+        done = subprocess.run(
+            command, env=env, cwd=self.folder, input="", capture_output=True, text=True, timeout=60
+        )
+        assert done.returncode == code, done.stderr
+        return done.stdout + done.stderr
+
+    def tell(self, name, verb, **body):
+        nodes = {each["name"]: each["id"] for each in self.cloud.call("GET", "/nodes")["items"]}
+        self.cloud.call("POST", f"/nodes/{nodes[name]}/{verb}", body or None)
+
+    def start_on_rented(self, script, **spec):
+        self.tell("pc", "cordon")
+        self.tell("rented", "uncordon")
+        job = self.cloud.submit(shell=script, **spec)
+        until(lambda: self.cloud.job(job)["state"] != "pending")
+        until(lambda: "saved" in self.log(job))
+        self.tell("pc", "uncordon")
+        return job
+
+    def log(self, job):
+        return [line["text"].strip() for line in self.cloud.logs(job)]
+
+
+@pytest.fixture(scope="module")
+def home(tmp_path_factory):
+    with (
+        running([tmp_path_factory.mktemp("moves") / "n1"]) as cluster,
+        hidden_worker(cluster, "pc") as pc,
+        hidden_worker(cluster, "rented") as rented,
+    ):
+        made = Home(cluster, pc, rented, tmp_path_factory.mktemp("project"))
+        made.tell(made.cloud.name, "cordon")
+        yield made
+
+
+def test_a_training_follows_a_drain_and_a_resume(home):
+    (home.folder / "a").write_text("words\n")
+    for node in ("pc", "rented"):
+        home.jobctl(f"dataset push texts . --node {node}")
+    spec = {"checkpoint": {"folder": True, "wait": "12h"}, "files": [{"dataset": "texts"}]}
+    job = home.start_on_rented(TRAIN, **spec)
+    home.tell("rented", "drain", mode="requeue")
+    ended = home.cloud.ended(job)
+    assert (ended["state"], ended["warning"]) == ("succeeded", None), ended
+    assert "from m" in home.log(job)
+    for link in ("LATEST", "texts"):
+        assert (
+            next(home.pc.data.glob(f"work/*/files/{link}")).resolve().is_relative_to(home.pc.data)
+        )
+    home.tell("rented", "uncordon")
+    assert "from 3" in home.jobctl(f"run --resume {job} --node rented")
+    assert any(home.rented.data.glob("work/*/files/saves/4"))
+
+
+def test_state_that_cannot_move_stays_and_the_job_says_why(home):
+    script = "cd $JOBD_CHECKPOINT; rm huge && exit; truncate -s 300G huge; echo saved; sleep 600"
+    job = home.start_on_rented(script, checkpoint={"wait": "1s"})
+    home.tell("rented", "drain", mode="requeue")
+    warning = until(lambda: home.cloud.job(job)["warning"])
+    assert "can't move from node rented" in warning and "FILE_SET_BYTES" in warning
+    home.tell("rented", "uncordon")
+    assert home.cloud.ended(job)["state"] == "succeeded"
+
+
+def test_a_move_outlasts_a_hold_and_a_crash(home):
+    script = "cd $JOBD_CHECKPOINT; test -e step && exit; touch step; echo saved; false"
+    home.cloud.ended(old := home.start_on_rented(script, checkpoint={}))
+    home.tell("rented", "drain", mode="requeue")
+    home.rented.freeze()
+    try:
+        job = home.cloud.call("POST", f"/jobs/{old}/retry?resume=true")["id"]
+        until(lambda: "fetching its saved state" in home.cloud.job(job)["sentence"])
+        assert "node pc is fetching the job's saved state" in home.jobctl(f"job why {job}")
+        home.pc.kill()
+        home.pc.launch()
+        home.cloud.call("POST", f"/jobs/{job}/hold")
+        until(lambda: home.cloud.job(job)["state"] != "running")
+    finally:
+        home.rented.thaw()
+    home.cloud.call("POST", f"/jobs/{job}/release")
+    assert home.cloud.ended(job)["state"] == "succeeded"

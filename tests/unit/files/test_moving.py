@@ -1,0 +1,107 @@
+"""A job folder arrives exactly as it left, or not at all."""
+
+import os
+import subprocess
+
+import pytest
+
+from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals
+from actors.backends.moving.departure import Departure
+from actors.backends.secret_files import write_secret_files
+from actors.backends.sent_files import note_sent, read_sent
+from actors.backends.work_directories import WorkDirectories
+from actors.core.files.kept import Selection, job_folder
+from actors.core.files.saved_state import MANIFEST, Recipient
+from actors.errors import ReadOnly
+from actors.folders.packing import walk
+from actors.model.ids import make_id
+from tests.support.small_disk import shrink_disk
+
+JOB = make_id(1, 1)
+FOLDER = job_folder(JOB, 0)
+
+
+@pytest.fixture
+def disks(tmp_path):
+    for name in "ab":
+        (tmp_path / name).mkdir()
+    return [WorkDirectories(tmp_path / name / "work") for name in "ab"]
+
+
+def write(disk, script):
+    (top := disk.create(FOLDER) / "files").mkdir(exist_ok=True)
+    subprocess.run(["sh", "-ec", script], cwd=top, check=True)
+    return top
+
+
+def receive(source, target, datasets=()):
+    sent = Departure(source, None, Selection(FOLDER, datasets, move="m"), bool)
+    files = {entry.path: entry for entry in sent.packed.entries}
+    manifest = b"".join(sent.read(each, bool) for each in files.pop(MANIFEST).chunks)
+    arrival = ArrivingFolder(target, FOLDER, Recipient(False, None))
+    wanted = arrival.begin(manifest, list(files.values()), bool)
+    arrival.write(((each, sent.read(each, bool)) for each in wanted), bool)
+    arrival.complete(bool)
+    return arrival
+
+
+def move(source, target, datasets=(), keeps_old=False):
+    (arrival := receive(source, target, datasets)).install(keeps_old)
+    arrival.discard()
+    return target.path(FOLDER) / "files"
+
+
+def facts(top):
+    return {e.path: (e.stat.st_mode, e.stat.st_mtime_ns, e.stat.st_nlink) for e in walk(top)}
+
+
+def test_times_modes_links_and_names_survive(disks):
+    old = write(
+        disks[0],
+        r"""mkdir step-9 step-10 empty; seq 400000 > step-10/w; cp step-10/w step-9
+        ln step-9/w best
+        touch -d 2020-01-01 step-9; chmod 400 best; chmod 500 step-10; mkfifo pipe
+        ln -s "$PWD/step-10" LATEST; ln -s /usr/bin/env python; touch "$(printf 'caf\351')" """,
+    )
+    write(disks[1], "touch stale")
+    new = move(*disks)
+    assert facts(new) == facts(old)
+    assert (new / "LATEST").readlink() == new / "step-10"
+    assert str((new / "python").readlink()) == "/usr/bin/env"
+    assert {(new / e).read_text() for e in ("best", "LATEST/w")} == {(old / "best").read_text()}
+
+
+def test_secrets_and_datasets_stay_but_not_what_the_job_wrote_there(disks):
+    old = write(disks[0], "mkdir texts; touch train.py texts/a texts/b")
+    note_sent(old.parent, bool)
+    write_secret_files(old.parent, {".env": "secret"})
+    write(disks[0], "echo cleaned > texts/b")
+    new = move(*disks, ("texts",))
+    assert set(facts(new)) == set(read_sent(new.parent).files) == {"train.py", "texts", "texts/b"}
+
+
+def test_a_checkpoint_in_the_released_layout_moves(disks, tmp_path):
+    for name in "ab":
+        (old := tmp_path / name / "checkpoints" / JOB / "0").mkdir(parents=True)
+        (old / name).touch()
+    move(*disks)
+    assert set(facts(disks[1].checkpoint(FOLDER))) == {"a"}
+
+
+def test_an_abandoned_state_is_set_aside(disks):
+    write(disks[0], "touch step-1")
+    write(disks[1], "touch step-900")
+    assert any(move(*disks, keeps_old=True).parent.glob("abandoned-*/files/step-900"))
+
+
+def test_neither_a_crash_nor_a_full_disk_touches_the_older_copy(disks, tmp_path, monkeypatch):
+    (write(disks[0], "") / "weights").write_bytes(os.urandom(3_000_000))
+    older = write(disks[1], "touch older")
+    receive(*disks)
+    drop_arrivals(disks[1])
+    disks[1].empty_trash(bool)
+    assert not any((tmp_path / "b").rglob("weights"))
+    shrink_disk(monkeypatch, tmp_path / "b", 2_000_000)
+    with pytest.raises(ReadOnly, match="the files need another"):
+        move(*disks)
+    assert set(facts(older)) == {"older"}

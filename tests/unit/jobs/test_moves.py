@@ -1,0 +1,75 @@
+"""When a job leaves the node that has its saved state."""
+
+import msgspec
+import pytest
+
+from actors.core import job
+from actors.core.cluster import node_state, session
+from actors.core.job import moves
+from actors.core.job.checkpoint import saved
+from actors.core.job.checkpoint_wait import checkpoint_warning
+from actors.core.job.work import load
+from actors.core.scheduling.waiting import as_placed
+from actors.model import keys
+from actors.model.checkpoint import Custody
+from actors.model.codec import encode
+from actors.model.spec import Checkpoint
+from tests.unit.jobs.given import NODE, Given
+from tests.unit.jobs.resuming import NEWEST, resume
+
+
+class Drained(Given):
+    def __init__(self, **spec):
+        super().__init__()
+        self.commit(NEWEST)
+        self.commit(session.open_session(self.state, "n1", 1, "second", self.now))
+        self.id = self.accept(**{"checkpoint": Checkpoint()} | spec)
+        self.finish(self.claim(self.id), "preempted", "drained")
+        assert self.place() == NODE
+        self.commit(node_state.drain(self.state, NODE, "requeue", by_ms=0, now_ms=self.now))
+
+    def place(self):
+        return as_placed(self.state, load(self.state, self.id, 0), self.now).placement.node
+
+    def claim_on(self, node):
+        revision = self.state.get(keys.session(node)).revision
+        return self.claim(self.id, node=node, session_revision=revision)
+
+
+@pytest.mark.parametrize(
+    ("spec", "level", "place"),
+    [({}, 8, None), ({}, 7, NODE), ({"checkpoint": Checkpoint(folder=True), "cwd": "/a"}, 8, NODE)],
+)
+def test_a_job_leaves_a_drained_node_at_once_if_its_state_can(spec, level, place):
+    given = Drained(**spec)
+    given.set_level(level)
+    assert given.place() == place
+
+
+def test_a_failed_move_leaves_the_job_with_its_state_for_a_while():
+    given = Drained()
+    given.finish(given.claim_on("n1"), "preempted", "interrupted", cause="unmoved", detail="full")
+    assert (given.place(), checkpoint_warning(given.job(given.id))) == (NODE, "full")
+    assert saved(given.state, given.id) == {NODE: (0,)}
+    given.now += 300_000
+    assert given.place() is None
+
+
+def test_a_node_that_is_lost_during_a_move_has_no_checkpoint_to_wait_for():
+    given = Drained()
+    attempt = given.claim_on("n1")
+    given.commit(session.end_session(given.state, "n1", "lost", given.now))
+    assert job.loss_due_at(given.state, attempt) < given.now + Checkpoint().wait_ms
+
+
+def test_a_start_from_scratch_abandons_the_state_even_beyond_a_resume():
+    given = Drained()
+    given.lose_node()
+    given.finish(given.claim_on("n1"), "failed")
+    resume(given, given.id)
+    assert moves.is_abandoned(given.state, NODE, given.id, 0)
+
+
+def test_the_released_form_of_a_custody_is_read_and_still_written():
+    old = msgspec.convert(["job", {NODE: [0]}, []], Custody)
+    assert (old.elsewhere, encode(old)[0]) == ({}, 7)
