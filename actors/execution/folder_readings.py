@@ -75,6 +75,12 @@ class FolderReadings:
         self._threads = threads
         self._now_s = clock.monotonic_s
         self._readings: dict[Selection, _Reading] = {}
+        self._served_bytes = 0
+
+    @property
+    def busy_bytes(self) -> int:
+        """A count that changes as long as any folder is being hashed or sent."""
+        return self._served_bytes + sum(each.read_bytes for each in self._readings.values())
 
     async def describe(self, selection: Selection) -> FolderSet:
         """Return a selection's set, or the progress of its hashing. Raises JobdError."""
@@ -99,11 +105,13 @@ class FolderReadings:
         read = partial(reading.hashing.result().read, check=check)
         try:
             async with reading.turn:
-                return await self._threads.run_long("disk", lambda _: serve(read, asked))
+                answer = await self._threads.run_long("disk", lambda _: serve(read, asked))
         except JobdError as error:
             if not error.retryable:  # the files may have changed
                 self._forget(selection)
             raise
+        self._served_bytes += len(answer.data)
+        return answer
 
     async def _reading(self, selection: Selection) -> _Reading:
         for other, reading in self._readings.items():

@@ -13,6 +13,7 @@ from typing import Any, Final
 import msgspec
 
 from actors import addresses, limits
+from actors.core.cluster.node_state import is_draining
 from actors.core.cluster.peers import Peers
 from actors.core.cluster.restore import LEAP
 from actors.core.files.bundle import Chunk
@@ -46,6 +47,11 @@ class JobFolders:
         """Return whether a node is still a member, and new enough to serve folders."""
         entry = self._view.get(keys.node(node))
         return node == self._peers.node or (entry is not None and entry.noun.level >= schema)
+
+    def staying(self) -> set[str]:
+        """Return the reachable nodes that aren't drained, and so may take evacuated data."""
+        nodes = filter(self.may_keep, {self._peers.node, *self._peers.reachable()})
+        return {node for node in nodes if not is_draining(self._view, node)}
 
     async def ask(self, node: str, message: msgspec.Struct, actor: str = addresses.FOLDERS) -> Any:
         """Return the response of one of the actors that look after a node's folders."""

@@ -15,7 +15,7 @@ from actors import limits
 from actors.core.cluster.node_names import name_of, with_node_names
 from actors.core.files.bundle import Chunk
 from actors.core.files.kept import Selection, Source
-from actors.core.files.listing import FileEntry, read_listing, read_root
+from actors.core.files.listing import FileEntry, Read, read_listing, read_root
 from actors.core.files.saved_state import MANIFEST, Recipient
 from actors.core.files.work_port import Check
 from actors.core.job.checkpoint import resumed_on
@@ -28,6 +28,7 @@ from actors.errors import Busy, Conflict, JobdError, NodeUnreachable, NotFound
 from actors.execution.job_folders import JobFolders
 from actors.execution.kept_folders import KeptFolders, Membership
 from actors.files.node_files import NodeFiles
+from actors.files.threads import Worker
 from actors.files.transfers import together
 from actors.model import keys
 from actors.runtime import Clock
@@ -73,6 +74,7 @@ class Moves:
     def __init__(
         self,
         arrival: Callable[[str, Recipient], Arrival],
+        fill: Callable[[str, Sequence[FileEntry], Read, Check], None],
         others: JobFolders,
         kept: KeptFolders,
         membership: Membership,
@@ -80,6 +82,7 @@ class Moves:
         clock: Clock,
     ) -> None:
         self._arrival = arrival
+        self._fill = fill
         self._others = others
         self._kept = kept
         self._node, self._view, _, self._submit = membership
@@ -88,6 +91,26 @@ class Moves:
         self._clock = clock
         self._turns = asyncio.Semaphore(_AT_ONCE)
         self.fetches: set[Fetch] = set()
+
+    @property
+    def sent_bytes(self) -> int:
+        """A count that changes as long as other nodes are fetching files from this node."""
+        return self._files.served_bytes + self._kept.readings.busy_bytes
+
+    async def copy_folder(self, node: str, attempt: str) -> None:
+        """Keep the files that a download would get from an attempt's folder. Raises JobdError."""
+        source = Source(node, Selection(attempt, (".",)))
+
+        async def read(digests: Iterable[str]) -> dict[str, bytes]:
+            chunks = [data async for data in self._others.read(source, digests)]
+            return dict(zip(digests, chunks, strict=True))
+
+        def fill(worker: Worker) -> None:
+            self._fill(attempt, entries, lambda e: worker.call(read([e]))[e], worker.check)
+
+        entries = await self._entries(await self._others.digest(source), read)
+        await self._threads.run_long("disk", fill)
+        await self._kept.keep(attempt, is_uncollected=True)
 
     async def bring(self, attempt: str) -> str:
         """Fetch the state that an attempt awaits, if any. Return why that failed, or ""."""
@@ -166,12 +189,17 @@ class Moves:
     async def _listing(self, fetch: Fetch) -> tuple[bytes, list[FileEntry]]:
         """Return the manifest and the other files of a state."""
         digest = await self._patiently(fetch.move, partial(self._others.digest, fetch.source))
-        chunks = await self._read(fetch, [digest])
-        chunks |= await self._read(fetch, dict(read_root(digest, chunks[digest]).pages))
-        entries = await self._threads.run(read_listing, digest, chunks.__getitem__)
+        entries = await self._entries(digest, partial(self._read, fetch))
         files = {entry.path: entry for entry in entries}
         chunks = await self._read(fetch, parts := files.pop(MANIFEST).chunks)
         return b"".join(chunks[each] for each in parts), list(files.values())
+
+    async def _entries(
+        self, digest: str, read: Callable[[Iterable[str]], Awaitable[dict[str, bytes]]]
+    ) -> list[FileEntry]:
+        chunks = await read([digest])
+        chunks |= await read(dict(read_root(digest, chunks[digest]).pages))
+        return await self._threads.run(read_listing, digest, chunks.__getitem__)
 
     async def _read(self, fetch: Fetch, digests: Iterable[str]) -> dict[str, bytes]:
         wanted, chunks = deque(digests), {}

@@ -33,6 +33,7 @@ from actors.runtime import (
     Effects,
     Failed,
     LoopActor,
+    Reply,
     Tell,
     handles,
 )
@@ -43,6 +44,17 @@ _AGAIN_S: Final = 2.0
 _SEND_S: Final = 30.0
 _TRIES: Final = 3  # with one voter, because the next has to start a partial copy again
 _PURPOSE: Final = "copying logs and outputs"
+
+
+class AskSending(msgspec.Struct, frozen=True):
+    """Answered with SendingState."""
+
+
+class SendingState(msgspec.Struct, frozen=True):
+    """`progress` changes as long as data leaves the node."""
+
+    progress: int
+    has_more: bool = False
 
 
 class _Again(msgspec.Struct, frozen=True):
@@ -69,6 +81,7 @@ class OutboxSender(LoopActor):
         self._is_awake = False
         self._hope_until_s = 0.0
         self._failures = 0  # in a row
+        self._deliveries = 0
         self._turn = crc32(peers.node.encode())  # the same voter after a restart
 
     def on_start(self) -> Effects:
@@ -88,6 +101,11 @@ class OutboxSender(LoopActor):
         """Try again."""
         return self._read()
 
+    @handles(AskSending)
+    def ask(self, message: AskSending, context: Context) -> Effects:
+        """Say whether the outbox is empty."""
+        return [Reply(context.reply, SendingState(self._deliveries, self._is_busy))]
+
     def _hope(self) -> None:
         self._hope_until_s = self.clock.monotonic_s() + limits.FILE_SILENT_S
 
@@ -101,6 +119,7 @@ class OutboxSender(LoopActor):
         if isinstance(message.tag, _Sent):
             self._progress = dict(zip(message.tag.originals, message.value.positions, strict=True))
             self._failures = 0
+            self._deliveries += 1
             self._hope()
             yield from self._read()
             return

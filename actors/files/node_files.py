@@ -87,6 +87,7 @@ class NodeFiles:
         self.using = self.holdings.using
         self.make_durable = self.durability.ensure
         self.uploaded_bytes = 0
+        self.served_bytes = 0
         self._archives = 0
 
     async def close(self) -> None:
@@ -266,7 +267,9 @@ class NodeFiles:
         """Answer another node's request for chunks. Raises NotFound, Corrupt, InvalidInput."""
         if not asked.digests or asked.most_bytes <= 0 or asked.offset < 0:
             raise InvalidInput("the request for chunks is malformed")
-        return await self.threads.run(serve, self.store.read, asked)
+        answer = await self.threads.run(serve, self.store.read, asked)
+        self.served_bytes += len(answer.data)
+        return answer
 
     # -- reading
 

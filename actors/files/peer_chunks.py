@@ -22,7 +22,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.files.bundle import Chunk
 from actors.core.files.datasets import dataset_of
 from actors.core.files.listing import Read, digest_of
-from actors.core.files.references import holders_of, no_such_set
+from actors.core.files.references import holders_of, lost_set
 from actors.core.store.view import View
 from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound
 from actors.files.messages import ChunkData, ReadChunks
@@ -153,7 +153,7 @@ class PeerChunks:
 
     def _lost(self, digest: str, chunk: str) -> JobdError:
         if not holders_of(self._view, digest):
-            return no_such_set(digest)
+            return lost_set(self._view, digest)
         return Corrupt(
             f"the file set {digest} is damaged: no node has an intact copy of its chunk {chunk}",
             remedy="Upload the files again, or run the job that made them again.",

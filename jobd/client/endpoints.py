@@ -277,6 +277,7 @@ class Ops:
     remove_member = Endpoint("DELETE /cluster/members/{id}", "once")
     list_nodes = Endpoint("GET /nodes", "read")
     get_node = Endpoint("GET /nodes/{id}", "read")
+    get_sole_copies = Endpoint("GET /nodes/{id}/sole-copies", "read")
     drain_node = Endpoint("POST /nodes/{id}/drain", "safe")
     adopt_node = Endpoint("POST /nodes/{id}/adopt", "safe")
     cordon_node = Endpoint("POST /nodes/{id}/cordon", "safe")

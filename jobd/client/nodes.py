@@ -26,6 +26,7 @@ from jobd.api.views.node_views import (
     NodePage,
     NodeStatus,
     NodeView,
+    SoleCopies,
 )
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.event_pages import event_pages
@@ -232,11 +233,24 @@ class NodeVerbs(Verbs[C]):
 
     @verb
     def drain(
-        self, node: str, mode: DrainMode = "finish", *, deadline: str | None = None
+        self,
+        node: str,
+        mode: DrainMode = "finish",
+        *,
+        deadline: str | None = None,
+        evacuate: bool = False,
     ) -> Operation[NodeView]:
-        """Cordon a node, and let its jobs finish or requeue them. Raises NotFound."""
-        body = json_of({"mode": mode, "deadline": deadline})
-        return Ops.drain_node(node, body=body).into(NodeView)
+        """Cordon a node, and let its jobs finish or requeue them. Raises NotFound.
+
+        With `evacuate`, other nodes then fetch the data that `sole_copies` lists.
+        """
+        body = {"mode": mode, "deadline": deadline, **({"evacuate": True} if evacuate else {})}
+        return Ops.drain_node(node, body=json_of(body)).into(NodeView)
+
+    @verb
+    def sole_copies(self, node: str) -> Operation[SoleCopies]:
+        """Return the data that would be lost with a node. Raises NotFound."""
+        return Ops.get_sole_copies(node).into(SoleCopies)
 
     @listing
     def list_actors(self, prefix: str = "", *, node: str | None = None) -> Items[ActorView]:

@@ -97,6 +97,8 @@ from jobd.api.views.node_views import (
     LastChange,
     NodeStatus,
     NodeView,
+    SoleCopies,
+    SoleCopyView,
 )
 from jobd.api.views.pool_views import PoolDetail, PoolLargest, PoolProblem, PoolView, PoolWait
 from jobd.api.views.run_views import (
@@ -302,6 +304,8 @@ __all__ = [
     "SecretView",
     "ServerView",
     "SessionView",
+    "SoleCopies",
+    "SoleCopyView",
     "Source",
     "SourceView",
     "StepOutcome",

@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+from functools import partial
 
 import pytest
 
@@ -23,6 +24,7 @@ mkdir saves; head -c 9000000 /dev/urandom > saves/m; touch -d 2020-01-01 saves/a
 ln -s "$PWD/saves/m" LATEST; sha256sum LATEST > sums
 echo saved; sleep 600
 """
+SLOW_UPLINK = {"JOBD_CFG_NODE__COPY_ARTIFACTS_UP_TO": "2MiB"}
 
 
 class Home:
@@ -52,6 +54,12 @@ class Home:
         self.tell("pc", "uncordon")
         return job
 
+    def remove(self, node):
+        node.lose_power()
+        nodes = partial(self.cloud.call, "GET", "/nodes")
+        until(lambda: (node.name, "lost") in {(e["name"], e["state"]) for e in nodes()["items"]})
+        return self.jobctl(f"cluster remove {node.name}")
+
     def log(self, job):
         return [line["text"].strip() for line in self.cloud.logs(job)]
 
@@ -60,8 +68,8 @@ class Home:
 def home(tmp_path_factory):
     with (
         running([tmp_path_factory.mktemp("moves") / "n1"]) as cluster,
-        hidden_worker(cluster, "pc") as pc,
-        hidden_worker(cluster, "rented") as rented,
+        hidden_worker(cluster, "pc", SLOW_UPLINK) as pc,
+        hidden_worker(cluster, "rented", SLOW_UPLINK) as rented,
     ):
         made = Home(cluster, pc, rented, tmp_path_factory.mktemp("project"))
         made.tell(made.cloud.name, "cordon")
@@ -114,3 +122,27 @@ def test_a_move_outlasts_a_hold_and_a_crash(home):
         home.rented.thaw()
     home.cloud.call("POST", f"/jobs/{job}/release")
     assert home.cloud.ended(job)["state"] == "succeeded"
+
+
+def test_an_evacuated_machine_can_be_returned(home):
+    script = """test -e $JOBD_CHECKPOINT/step && exit; touch $JOBD_CHECKPOINT/step
+    seq 900000 > model; echo forgotten > notes; echo saved"""
+    home.cloud.ended(job := home.start_on_rented(script, checkpoint={}, artifacts=["model"]))
+    held = home.start_on_rented("echo saved | tee step; sleep 600", checkpoint={"folder": True})
+    home.cloud.call("POST", f"/jobs/{held}/hold")
+    listed = home.jobctl("node drain rented --wait")
+    assert all(e in listed for e in ("the artifacts of", "the saved state of", "attempt 1 of"))
+    for name in ("pc", home.cloud.name):
+        home.tell(name, "drain", mode="finish")
+    assert "all other nodes are away" in home.jobctl("node drain rented --evacuate", code=1)
+    home.tell("pc", "uncordon")
+    assert "Only node" not in home.jobctl("node drain rented --evacuate")
+
+    assert "Only node" not in home.remove(home.rented)
+    for asked in (job, f"{job} --folder notes", f"{held} --folder"):
+        home.jobctl(f"job download {asked} --to got")
+    assert {each.name for each in (home.folder / "got").iterdir()} == {"model", "notes", "step"}
+    assert "saved\n" not in home.jobctl(f"run --resume {job}")
+
+    assert "the dataset texts" in home.remove(home.pc)
+    assert "a node that was removed" in home.jobctl(f"job download {job} --to lost", code=66)

@@ -24,10 +24,10 @@ from actors.backends.sent_files import SENT
 from actors.backends.syncfs import sync_file_system
 from actors.backends.work_directories import WorkDirectories, hand_over
 from actors.core.files.bundle import Chunk
-from actors.core.files.listing import FileEntry
+from actors.core.files.listing import FileEntry, Read
 from actors.core.files.saved_state import CHECKPOINT, Recipient, Row
 from actors.core.files.work_port import FILES, Check
-from actors.errors import Corrupt
+from actors.errors import Corrupt, JobdError
 from actors.folders.removing import remove_tree
 
 _WHAT: Final = "the job's saved state"
@@ -40,6 +40,19 @@ def drop_arrivals(work: WorkDirectories) -> None:
     with suppress(OSError):
         if (arriving := work.trash.with_name(_ARRIVING)).exists():
             _to_trash(work, arriving)
+
+
+def fill_copy(
+    work: WorkDirectories, attempt: str, entries: Sequence[FileEntry], read: Read, check: Check
+) -> None:
+    """Write a durable copy of the folder of another node's attempt. Raises JobdError."""
+    if work.stage(attempt) != "new":
+        return
+    try:
+        work.fill(attempt, entries, None, read, check, add=sync_file_system)
+    except JobdError:
+        work.discard(attempt)
+        raise
 
 
 def _to_trash(work: WorkDirectories, path: Path) -> None:

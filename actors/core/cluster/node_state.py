@@ -98,6 +98,11 @@ def describe(view: View, node: str, said: NodeRecord, *, now_ms: int) -> Txn | N
     return _put(view, node, said, now_ms)
 
 
+def is_draining(view: View, node: str) -> bool:
+    """Return whether a node is being drained or has been, so that it may be about to go."""
+    return (entry := view.get(keys.node(node))) is not None and bool(entry.noun.drain)
+
+
 def drain_ends(view: View, node: str, now_ms: int) -> bool:
     """Return whether what runs on a node is to end now, for its drain (N2)."""
     entry = view.get(keys.node(node))

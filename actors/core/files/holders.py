@@ -13,6 +13,7 @@ H4  While a set is in use, a node doesn't release the last copy, a copy that the
     a copy of a dataset, because jobs run only where their datasets are. However, once the
     artifacts behind a dataset have expired, only the node that made them must keep its copy.
     Releasing a copy of an idle set takes back the promise, so the set must be uploaded again.
+    A copy on a drained node doesn't count, because that node may be about to go.
 H5  Every transaction checks the revision of the set's record.
 H6  If a set in use has too few copies, the voters that lack it copy it, in the order of their rank.
 """
@@ -25,6 +26,7 @@ from typing import Final, Literal, get_args
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.cluster.node_state import is_draining
 from actors.core.files.datasets import dataset_of, needs_only
 from actors.core.files.listing import Summary
 from actors.core.files.references import holders_of, is_in_use, no_such_set
@@ -123,10 +125,11 @@ def release(
     others = tuple(holder for holder in record.holders if holder != node)
     is_short = lacking(record.copies, others, voters) > 0
     if is_in_use(view, digest, record):
+        staying = [each for each in others if not is_draining(view, each)]
         is_dataset = bool(dataset_of(view, digest))
-        if is_dataset and record.copies != "majority" and needs_only(view, digest, others):
+        if is_dataset and record.copies != "majority" and needs_only(view, digest, staying):
             return _write(view, digest, replace(record, holders=others, copies="none"), now_ms)
-        is_needed = is_short or is_dataset
+        is_needed = is_short or is_dataset or not staying
         if node in record.holders and (not others or (is_needed and not is_damaged)):
             return None
         return _write(view, digest, replace(record, holders=others), now_ms)

@@ -35,6 +35,17 @@ def no_such_set(digest: str) -> NotFound:
     return NotFound(f"there is no file set {digest}", remedy="Upload the files again.")
 
 
+def lost_set(view: View, digest: str) -> NotFound:
+    """Return the error for reading a set that has no holder."""
+    entry = view.get(keys.file_set(digest))
+    if entry is None or not entry.noun.holders:
+        return no_such_set(digest)
+    return NotFound(
+        f"the file set {digest} is lost, because its only copy was on a node that was removed",
+        remedy="Run the job that made the files again, or upload them again.",
+    )
+
+
 def gain(view: View, owner: str, digests: Iterable[str], *, sent: bool = False) -> Change:
     """Return the part of a transaction that makes the key `owner` refer to these sets (R2).
 

@@ -89,7 +89,7 @@ def is_kept(view: View, node: str, directory: str, index: int) -> bool:
     owner = load_job(view, custody.owner)
     if owner is None or node in custody.freed or not _may_continue(owner):
         return False
-    return owner.job.state != "succeeded" and bool(_node_of(view, owner, index))
+    return owner.job.state != "succeeded" and bool(node_of_task(view, owner, index))
 
 
 def is_promised(view: View, node: str, directory: str, index: int) -> bool:
@@ -101,7 +101,7 @@ def is_promised(view: View, node: str, directory: str, index: int) -> bool:
 def has_given_up(view: View, owner: Work) -> str:
     """Return a node that has deleted the newest checkpoint of one of a job's tasks, or ""."""
     freed = custody_of(view, directory_of(owner.job_id, owner.job)).freed
-    nodes = (_node_of(view, owner, index) for index in range(owner.spec.tasks if freed else 0))
+    nodes = (node_of_task(view, owner, index) for index in range(owner.spec.tasks if freed else 0))
     return next((node for node in nodes if node in freed), "")
 
 
@@ -113,7 +113,7 @@ def saved(view: View, job_id: str) -> dict[str, tuple[int, ...]]:
     custody = custody_of(view, directory_of(job_id, owner.job))
     tasks: dict[str, list[int]] = {}
     for index in range(owner.spec.tasks if custody.owner == job_id else 0):
-        work, node = load(view, job_id, index), _node_of(view, owner, index)
+        work, node = load(view, job_id, index), node_of_task(view, owner, index)
         if node and node not in custody.freed and (work is None or work.record.state != "running"):
             tasks.setdefault(node, []).append(index)
     return {node: tuple(indexes) for node, indexes in tasks.items()}
@@ -131,7 +131,7 @@ def _may_continue(owner: Work) -> bool:
     return spec.checkpoint is not None and (state not in TERMINAL or can_be_retried)
 
 
-def _node_of(view: View, owner: Work, index: int) -> str:
+def node_of_task(view: View, owner: Work, index: int) -> str:
     """Return the node with the checkpoint from which a task may continue, or ""."""
     work = load(view, owner.job_id, index)
     if work is None:

@@ -22,6 +22,7 @@ from msgspec.structs import replace
 
 from actors.core.cluster.absence import checkpoint_patience_ms, has_default_policy, obstacles
 from actors.core.cluster.node_names import name_of
+from actors.core.cluster.node_state import is_draining
 from actors.core.job.checkpoint import resumed_on, saved_on
 from actors.core.job.displace import takes_jobs
 from actors.core.job.end_causes import cause_of
@@ -80,7 +81,7 @@ def bound_to(
 def _must_leave(view: View, node: str, spec: JobSpec) -> bool:
     if spec.placement.pool or spec.placement.node not in (None, node, name_of(view, node)):
         return True
-    if (record := view.get(keys.node(node))) is not None and record.noun.drain:
+    if is_draining(view, node):
         return True
     return any(e.permanent and e.code != "cordoned" for e in obstacles(view, node, spec) or ())
 

@@ -108,8 +108,7 @@ def claim(
     fresh = fresh_start(view, work, node, n)
     state = at_claim(view, work, node, is_fresh=fresh is not None)
     ops = [*_with_warning(work, record, fresh), *state.ops, put(attempt, held)]
-    checks += state.checks
-    checks += map(absent, taken)
+    checks += (*state.checks, *map(absent, taken))
     ops += [put(key, permit) for key, permit in taken.items()]
     events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)
     return Txn(tuple(checks), tuple(ops), events, now_ms)

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors.core.files.kept import WrittenFile
-from actors.core.job.checkpoint import custody_of, directory_of, is_kept
+from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_with
 from actors.core.job.work import Work
 from actors.core.store.level import level_of
 from actors.core.store.view import View
@@ -94,10 +94,11 @@ def left_files(view: View, work: Work) -> Iterator[tuple[LeftFiles, int | None]]
     """Yield the files that a task has left, each with its deadline if it has one yet."""
     directory = directory_of(work.job_id, work.job)
     custody = custody_of(view, directory)
+    moved_to = node_with(custody.elsewhere, work.task_index)
     is_readable = custody.owner == work.job_id and work.record.state != "running"
     for left in work.record.left.files if work.record.left is not None else ():
         if not _is_in_job_folder(work.spec, left):
             yield left, left.until_ms
-        elif is_readable and left.node not in custody.freed:
-            is_held = is_kept(view, left.node, directory, work.task_index)
-            yield left, None if is_held else left.until_ms
+        elif is_readable and (node := moved_to or left.node) not in custody.freed:
+            is_held = is_kept(view, node, directory, work.task_index)
+            yield replace(left, node=node), None if is_held else left.until_ms

@@ -14,14 +14,18 @@ from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import Route
 from jobd.api.views.cluster_views import ClusterView
-from jobd.api.views.node_views import DrainMode, NodePage, NodeView
+from jobd.api.views.node_views import DrainMode, NodePage, NodeView, SoleCopies
 
 
 class DrainBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """How to drain a node. `deadline` is a duration from now. By default there is no deadline."""
+    """How to drain a node. `deadline` is a duration from now. By default there is no deadline.
+
+    With `evacuate`, other nodes fetch the data that only this node has, once its jobs have left.
+    """
 
     mode: DrainMode = "finish"
     deadline: Annotated[str, Meta(extra_json_schema={"pattern": DURATION_PATTERN})] | None = None
+    evacuate: bool = False
 
 
 class MemberBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -68,7 +72,14 @@ async def drain_node(call: Call[ChangeQuery, DrainBody]) -> Reply:
             )
         deadline_ms = call.clock() + left_ms
     revision = await call.gateway.cluster.drain(node, call.body.mode, deadline_ms)
+    if call.body.evacuate:
+        call.gateway.evacuations.start(node)
     return Reply(node_in_path(call), revision=revision)
+
+
+async def get_sole_copies(call: Call[ReadQuery, None]) -> Reply:
+    """Return the data that only this node has. Copies on other drained nodes don't count."""
+    return Reply(await call.gateway.evacuations.report(node_in_path(call).id))
 
 
 async def add_member(call: Call[ChangeQuery, MemberBody]) -> Reply:
@@ -137,6 +148,15 @@ ROUTES: Final = (
     ),
     Route("GET", "/nodes", "read", list_nodes, "List nodes", query=ReadQuery, returns=NodePage),
     Route("GET", "/nodes/{id}", "read", get_node, "Get a node", query=ReadQuery, returns=NodeView),
+    Route(
+        "GET",
+        "/nodes/{id}/sole-copies",
+        "read",
+        get_sole_copies,
+        "Get the data that only a node has",
+        query=ReadQuery,
+        returns=SoleCopies,
+    ),
     Route(
         "POST",
         "/nodes/{id}/drain",

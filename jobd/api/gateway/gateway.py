@@ -34,6 +34,7 @@ from jobd.api.gateway.cluster import Cluster
 from jobd.api.gateway.consumers import Consumers
 from jobd.api.gateway.contact import Contact
 from jobd.api.gateway.datasets import Datasets
+from jobd.api.gateway.evacuations import Evacuations
 from jobd.api.gateway.groups import Groups
 from jobd.api.gateway.handout import Handout
 from jobd.api.gateway.hooks import Hooks
@@ -93,6 +94,7 @@ class Gateway:
         self.jobs = Jobs(repeats, self._check_spec)
         self.job_files = JobFiles(repeats, own.files)
         self.job_folders = JobFolders(host, state, peers, own.files)
+        self.evacuations = Evacuations(host, state, peers, self.job_folders)
         self.datasets = Datasets(repeats, host, peers)
         self.audit = audit
         self.past = NodeHistory(host, history, self._others)

@@ -17,7 +17,7 @@ from actors.core.files.bundle import bundle
 from actors.core.files.kept import KeptFolder, Selection, Source, is_job_folder
 from actors.core.files.listing import FileEntry
 from actors.core.job.artifacts import has_own_folder, is_uncollected
-from actors.core.job.checkpoint import directory_of, saved
+from actors.core.job.checkpoint import custody_of, directory_of, saved
 from actors.core.job.leftovers import left_files
 from actors.core.job.resume import why_not_saved
 from actors.core.job.work import load, load_job
@@ -123,8 +123,14 @@ async def _find(
             if not only_uncollected or (has_failed and is_uncollected(state, key, spec, None)):
                 attempts[key] = summary
     nodes = {summary.node for summary in attempts.values()}
+    holders = saved(state, job_id)
+    if not nodes <= (staying := service.staying()):  # their folders may have been evacuated
+        nodes |= staying
+    nodes.update(holders)
     folders, away = await service.find(job_id, set(filter(service.may_keep, nodes)))
     latest = {(keys.attempt_parts(key)[1], each.node): key for key, each in attempts.items()}
+    last = {keys.attempt_parts(key)[1]: key for key in attempts}
+    latest |= {(i, node): last[i] for node, its in holders.items() for i in its if i in last}
     items: dict[str, FolderView] = {}
     for folder, node in sorted(folders, key=lambda each: is_job_folder(each[0].attempt)):
         _, index, n = keys.attempt_parts(folder.attempt)
@@ -174,7 +180,9 @@ async def _recorded_source(call: Call[Any, Any], is_open: bool) -> Source:
         return _checkpoint(call, view)
     node = node_of_attempt(view, job_id, query.task, n) if is_open else None
     is_running = view.get(keys.attempt(job_id, query.task, n)) is not None
-    if node is None or is_running or not call.gateway.job_folders.may_keep(node):
+    custody = custody_of(view, directory_of(job_id, find_job(view, job_id).noun))
+    may_have_moved = custody.elsewhere or node not in call.gateway.job_folders.staying()
+    if node is None or is_running or may_have_moved:
         found, away = await _find(call, view, query.task)
         if not (folders := [each for each in found if n in (0, each.attempt)]):
             if away:

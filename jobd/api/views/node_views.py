@@ -36,6 +36,35 @@ class DrainView(msgspec.Struct, frozen=True):
     running: int
 
 
+class SoleCopyView(msgspec.Struct, frozen=True):
+    """Data that only one node has.
+
+    `kind` is `artifacts`, `dataset`, `files`, `checkpoint`, `abandoned`, `folder` or `logs`. `name`
+    is a dataset's name or a job's id. `copying` means that another node fetches the data even
+    without an evacuation. `problem` says why an evacuation doesn't copy it.
+    """
+
+    kind: str
+    name: str | None
+    description: str
+    size_bytes: int | None
+    copying: bool
+    problem: str | None
+
+
+class SoleCopies(msgspec.Struct, frozen=True):
+    """The data that would be lost with a node. `omitted` counts the entries that didn't fit.
+
+    `evacuating` is known only to the node that got the request for the evacuation. `progress`
+    changes as long as data leaves the node, and is null if that node can't be asked.
+    """
+
+    data: list[SoleCopyView]
+    omitted: int
+    evacuating: bool
+    progress: int | None
+
+
 class LastChange(msgspec.Struct, frozen=True):
     """The last remote upgrade, change of settings or restart of a node that has ended.
 

@@ -26,6 +26,7 @@ from jobd.cli.cluster.adopt import adopt
 from jobd.cli.cluster.ca import ca
 from jobd.cli.cluster.node_names import node_id
 from jobd.cli.cluster.retention import retention
+from jobd.cli.cluster.sole_copies import confirm_removal
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 from jobd.client.operation import Operation
@@ -115,10 +116,12 @@ def remove(session: Session, references: tuple[str, ...]) -> None:
     A voter that is up loses its vote and continues as a worker. A node that is permanently gone is
     also removed from the cluster. The change of voters starts a new epoch.
 
-    Removing a node revokes its admin token, and lists the secrets that it could decrypt.
+    Removing a node revokes its admin token, and lists the secrets that it could decrypt. If only
+    that node has some data, the command lists it first, and asks if you are at a terminal.
     """
     for reference in references:
         member = node_id(session, reference, of_any=True)
+        confirm_removal(session, member)
         session.client.call(Ops.remove_member(member))
         node = session.client.find(Ops.get_node(member))
         if node is None or node["state"] != "up":

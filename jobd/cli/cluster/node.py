@@ -12,6 +12,7 @@ import click
 from actors import limits
 from actors.errors import NodeUnreachable
 from jobd.cli.base.complete import NODE
+from jobd.cli.base.failure import CHANGE_FAILED, Failure
 from jobd.cli.base.findings import exit_code_of_findings, print_findings
 from jobd.cli.base.output import (
     Column,
@@ -29,6 +30,7 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.cluster import node_changes, node_disk
 from jobd.cli.cluster.node_names import node_id
+from jobd.cli.cluster.sole_copies import await_transfers, note_sole_copies
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 
@@ -201,7 +203,7 @@ def cordon(session: Session, reference: str, form: str) -> None:
 
     Jobs that are already running on the node continue.
     """
-    _change(session, Ops.cordon_node(node_id(session, reference)), form)
+    _show(session.client.call(Ops.cordon_node(node_id(session, reference))), form)
 
 
 @node.command()
@@ -210,7 +212,7 @@ def cordon(session: Session, reference: str, form: str) -> None:
 @pass_session
 def uncordon(session: Session, reference: str, form: str) -> None:
     """Resume scheduling jobs on a cordoned or drained node."""
-    _change(session, Ops.uncordon_node(node_id(session, reference)), form)
+    _show(session.client.call(Ops.uncordon_node(node_id(session, reference))), form)
 
 
 @node.command()
@@ -218,31 +220,58 @@ def uncordon(session: Session, reference: str, form: str) -> None:
 @click.option(
     "--mode",
     type=click.Choice(["finish", "requeue"]),
-    default="finish",
-    show_default=True,
-    help="Let running jobs finish, or stop them and requeue them on other nodes.",
+    help="Let running jobs finish, or stop them and requeue them on other nodes.  "
+    "[default: finish]",
 )
 @click.option(
     "--deadline",
     metavar="DURATION",
     help="Requeue any jobs that are still running after this long, such as 10m.",
 )
-@click.option("--wait", "waits", is_flag=True, help="Wait until no jobs are running on the node.")
+@click.option(
+    "--wait",
+    "waits",
+    is_flag=True,
+    help="Wait for the node's jobs and transfers, and list the data that only this node has.",
+)
+@click.option(
+    "--evacuate",
+    is_flag=True,
+    help="Requeue the jobs, unless you give --mode or --deadline. Then copy the data that only "
+    "this node has to other nodes, or fail.",
+)
 @output_option
 @pass_session
 def drain(
-    session: Session, reference: str, mode: str, deadline: str | None, waits: bool, form: str
+    session: Session,
+    reference: str,
+    mode: str | None,
+    deadline: str | None,
+    waits: bool,
+    evacuate: bool,
+    form: str,
 ) -> None:
     """Cordon a node, and let its jobs finish or move them to other nodes."""
-    body = {"mode": mode, "deadline": deadline}
-    _change(session, Ops.drain_node(node_id(session, reference), body=body), form, waits=waits)
-
-
-def _change(session: Session, change: Operation[Any], form: str, *, waits: bool = False) -> None:
-    shown = session.client.call(change)
-    while waits and shown["drain"] is not None and shown["drain"]["running"]:
+    mode = mode or ("requeue" if evacuate and not deadline else "finish")
+    body = {"mode": mode, "deadline": deadline, **({"evacuate": True} if evacuate else {})}
+    shown = session.client.call(Ops.drain_node(node_id(session, reference), body=body))
+    if not (waits or evacuate):
+        _show(shown, form)
+        return
+    while shown["drain"] is not None and shown["drain"]["running"]:
         time.sleep(_LOOK_S)
         shown = session.client.persist(Ops.get_node(shown["id"]))
+    found = await_transfers(session, shown["id"])
+    has_data = note_sole_copies(shown["name"], found)
+    if evacuate and (has_data or not shown["drain"] or found is None or found["progress"] is None):
+        cause = "still has data" if has_data else "is away, too old or no longer drained"
+        raise Failure(
+            f"the evacuation is incomplete: node {shown['name']} {cause}", exit_code=CHANGE_FAILED
+        )
+    _show(shown, form)
+
+
+def _show(shown: dict[str, Any], form: str) -> None:
     if form == "table":
         note(f"node/{shown['name']} {_stands(shown)}")
     else:

@@ -21,7 +21,7 @@ from actors.backends.fetch.session import Allowed
 from actors.backends.folder_contents import FolderContents
 from actors.backends.job_directories import JobDirectories
 from actors.backends.kept_directories import KeptDirectories
-from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals
+from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals, fill_copy
 from actors.backends.s3 import S3Objects
 from actors.backends.work_directories import WorkDirectories
 from actors.core.cluster.peers import Peers
@@ -86,7 +86,8 @@ def open_folders(
     shared = JobDirectories(work, connect)
     drop_arrivals(work)
     others = JobFolders(host, membership.view, peers, files)
-    moves = Moves(partial(ArrivingFolder, work), others, kept, membership, files, clock)
+    writers = partial(ArrivingFolder, work), partial(fill_copy, work)
+    moves = Moves(*writers, others, kept, membership, files, clock)
     return AttemptFolders(shared, contents, kept, moves, membership.view, files.threads, clock)
 
 

@@ -121,6 +121,7 @@ SCOPE_OF: Final = {
         "why_job",
         "read_job_chunks",
         "list_job_folders",
+        "get_sole_copies",
         "why_run",
         "revoke_session",
     },

@@ -10,14 +10,12 @@ kept    That node may not delete them.
 
 from __future__ import annotations
 
-from contextlib import suppress
 from random import Random
 
 from actors.core import job
 from actors.core.cluster import session
 from actors.core.job import checkpoint, moves
 from actors.core.store.txn import Txn
-from actors.errors import Conflict
 from actors.model import keys
 from actors.model.spec import Checkpoint
 from tests.sim.violation import need
@@ -59,7 +57,7 @@ class Journey(Given):
         return items.pop(self.random.randrange(len(items)))
 
     def _claim(self, node: str) -> None:
-        with suppress(Conflict):
+        if self.job(self.id).state == "failed":
             self.id = resume(self, self.id)
         revision = self.state.get(keys.session(node)).revision
         txn = self.try_claim(self.id, node=node, session_revision=revision)

@@ -32,7 +32,7 @@ BUGS = {
     "a late arrival is recorded": (moves, "arrive", _unchecked),
     "a resume looks where the job last ran": (
         checkpoint,
-        "_node_of",
+        "node_of_task",
         lambda view, owner, _: owner.job.last[-1].node if owner.job.last else "n1",
     ),
 }

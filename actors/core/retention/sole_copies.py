@@ -1,0 +1,97 @@
+"""Find the data that would be lost with a node, and the nodes that could take it."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterable, Iterator, Sequence
+from typing import Literal, NamedTuple
+
+from actors import limits
+from actors.core.cluster.absence import obstacles
+from actors.core.cluster.node_state import is_draining
+from actors.core.files.datasets import dataset_of
+from actors.core.files.holders import record_of
+from actors.core.files.references import is_referenced
+from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_of_task
+from actors.core.job.work import Work, load, load_job
+from actors.core.store.view import View
+from actors.model import keys
+
+Kind = Literal["artifacts", "dataset", "files", "checkpoint", "abandoned", "folder", "logs"]
+
+
+class SoleCopy(NamedTuple):
+    """`name` is that of a dataset, or a job's id. `size_bytes` is 0 if it isn't known."""
+
+    kind: Kind
+    name: str = ""
+    size_bytes: int = 0
+    digest: str = ""  # of a file set
+    task: int = 0
+    n: int = 0  # the attempt of a folder
+
+
+def of_set(view: View, node: str, digest: str) -> Iterator[SoleCopy]:
+    """Yield a set in use, unless a node that stays has it too."""
+    record = record_of(view, digest)
+    if record is None or node not in record.holders or not is_referenced(view, digest):
+        return
+    if any(each != node and not is_draining(view, each) for each in record.holders):
+        return
+    prefix = keys.file_reference(digest, keys.ARTIFACTS)
+    if name := dataset_of(view, digest):
+        yield SoleCopy("dataset", name, record.size_bytes, digest)
+    elif first := next(iter(view.scan(prefix)), None):
+        job_id = first[0].removeprefix(prefix).partition("/")[0]
+        yield SoleCopy("artifacts", job_id, record.size_bytes, digest)
+    else:
+        yield SoleCopy("files", "", record.size_bytes, digest)
+
+
+def of_task(view: View, node: str, job_id: str, index: int, now_ms: int) -> Iterator[SoleCopy]:
+    """Yield a task's saved state and its folders. Only the nodes know who still has a folder."""
+    owner, work = load_job(view, job_id), load(view, job_id, index)
+    if owner is None:
+        return
+    if work is not None and not work.spec.is_resumable:
+        yield from _folders(work, now_ms)
+    custody = custody_of(view, directory := directory_of(job_id, owner.job))
+    if owner.spec.checkpoint is None or custody.owner != job_id or node in custody.freed:
+        return
+    may_continue = is_kept(view, node, directory, index)
+    if node_of_task(view, owner, index) == node:
+        if may_continue or (owner.job.state == "succeeded" and owner.spec.server is None):
+            yield SoleCopy("checkpoint", job_id, task=index)
+    elif may_continue and index in custody.abandoned.get(node, ()):
+        yield SoleCopy("abandoned", job_id, task=index)
+
+
+def _folders(work: Work, now_ms: int) -> Iterator[SoleCopy]:
+    """Yield the folders with files of costly work, or with artifacts that weren't collected."""
+    record, since_ms = work.record, now_ms - limits.UNCOLLECTED_KEEP_S * 1000
+    sizes = {e.n: 0 for e in record.last if e.reason == "artifacts" and e.ended_ms > since_ms}
+    if record.left is not None:
+        sizes |= {e.attempt: e.size_bytes for e in record.left.files if e.place == "folder"}
+    for n, size_bytes in sizes.items():
+        yield SoleCopy("folder", work.job_id, size_bytes, task=work.task_index, n=n)
+
+
+def may_have_folder(view: View, node: str, item: SoleCopy, now_ms: int) -> bool:
+    """Return whether a node that can't be asked probably has a folder."""
+    if (work := load(view, item.name, item.task)) is None:
+        return False
+    for left in work.record.left.files if work.record.left is not None else ():
+        if left.attempt == item.n:
+            return left.node == node and left.until_ms > now_ms
+    return any((each.n, each.node) == (item.n, node) for each in work.record.last)
+
+
+def takers(
+    view: View, item: SoleCopy, nodes: Iterable[str], voters: Container[str]
+) -> Sequence[str]:
+    """Return the nodes to try: first those that could continue the job, and then the voters."""
+    order = sorted(nodes, key=lambda node: (node not in voters, node))
+    if item.kind != "checkpoint" or (work := load_job(view, item.name)) is None:
+        return order
+    freed = custody_of(view, directory_of(item.name, work.job)).freed
+    able = (node for node in order if node not in freed)
+    return sorted(able, key=lambda node: obstacles(view, node, work.spec) != [])

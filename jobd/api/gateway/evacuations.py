@@ -1,0 +1,183 @@
+"""List the data that only one node has, and have other nodes fetch it.
+
+An evacuation is a task of the node that got the request, and stores nothing. Only the list says
+whether data is safe, so an interrupted evacuation can simply be repeated.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import suppress
+from itertools import islice
+from typing import Any, Final
+
+import msgspec
+
+from actors import addresses, limits
+from actors.core.cluster.node_names import name_of, with_node_names
+from actors.core.cluster.node_state import is_draining, running_on
+from actors.core.cluster.peers import Peers
+from actors.core.files.holders import awaits_copy
+from actors.core.job.display_name import named
+from actors.core.job.moves import move_of, why_immovable
+from actors.core.job.work import load_job
+from actors.core.retention.sole_copies import SoleCopy, may_have_folder, of_set, of_task, takers
+from actors.core.store.view import View
+from actors.errors import Conflict, JobdError
+from actors.execution.job_folders import JobFolders
+from actors.execution.move_keeper import TakeFolder, TakeState
+from actors.execution.outbox_sender import AskSending, SendingState
+from actors.files.messages import CopySet
+from actors.model import keys
+from actors.model.checkpoint import MOVES_SCHEMA
+from actors.runtime import LoopHost
+from jobd.api.views.node_views import SoleCopies, SoleCopyView
+
+_PAGE: Final = 100  # records between two turns of the loop
+_LOOK_S: Final = 0.5
+_TEXTS: Final = {
+    "artifacts": "the artifacts of {job}",
+    "dataset": "the dataset {name}",
+    "files": "the file set {digest}",
+    "checkpoint": "the saved state of {job}",
+    "abandoned": "the earlier saved state of {job}",
+    "folder": "the files that attempt {n} of {job} wrote",
+    "logs": "logs and large outputs of jobs",
+}
+_IMMOVABLE: Final = {
+    "abandoned": "the job has continued without it; it stays until the job succeeds or is deleted",
+    "logs": "only a worker that is up copies them; save those that you need with `jobctl job logs`",
+}
+
+
+class Evacuations:
+    """One per node."""
+
+    def __init__(self, host: LoopHost, view: View, peers: Peers, folders: JobFolders) -> None:
+        self._host = host
+        self._view = view
+        self._peers = peers
+        self._folders = folders
+        self._tasks: dict[str, asyncio.Task[None]] = {}
+        self._problems: dict[str, dict[SoleCopy, str]] = {}  # of each node's last evacuation
+
+    # -- listing
+
+    async def report(self, node: str) -> SoleCopies:
+        """Return the data that only a node has."""
+        is_evacuating, problems = self._is_evacuating(node), self._problems.get(node, {})
+        items = await self._find(node)
+        views = [
+            self._shown(each, self._is_on_its_way(node, each), problems.get(each))
+            for each in items[: limits.LIST_ITEMS - 1]
+        ]
+        omitted, logs, files = len(items) - len(views), SendingState(0), SendingState(0)
+        has_answered = False
+        if self._folders.may_keep(node, MOVES_SCHEMA):
+            with suppress(JobdError):
+                logs = await self._folders.ask(node, AskSending(), addresses.OUTBOX_SENDER)
+                files = await self._folders.ask(node, AskSending(), addresses.MOVES)
+                has_answered = True
+        if logs.has_more or node in self._peers.voters():
+            problem = None if logs.has_more else _IMMOVABLE["logs"]
+            views.append(self._shown(SoleCopy("logs"), logs.has_more, problem))
+        progress = logs.progress + files.progress if has_answered else None
+        return SoleCopies(views, omitted, is_evacuating, progress)
+
+    def _shown(self, item: SoleCopy, is_copying: bool, problem: str | None) -> SoleCopyView:
+        job = named(self._view, item.name) + (f", task {item.task}" if item.task else "")
+        text = _TEXTS[item.kind].format(job=job, **item._asdict())
+        name, size_bytes = item.name or None, item.size_bytes or None
+        return SoleCopyView(item.kind, name, text, size_bytes, is_copying, problem)
+
+    def _is_on_its_way(self, node: str, item: SoleCopy) -> bool:
+        if item.digest:
+            return awaits_copy(self._view, item.digest, node, self._peers.voters())
+        move = move_of(self._view, item.name, item.task)
+        return item.kind == "checkpoint" and move is not None and move.is_awaited
+
+    async def _find(self, node: str) -> list[SoleCopy]:
+        view, now_ms = self._view, self._host.clock.now_ms()
+        items: list[SoleCopy] = []
+        async for job_id, job in self._scan(keys.JOBS):
+            for index in range(job.tasks if job.started_ms or job.resumes else 0):
+                items += of_task(view, node, job_id, index, now_ms)
+                if index % _PAGE == _PAGE - 1:
+                    await asyncio.sleep(0)
+        async for digest, _ in self._scan(keys.FILE_SETS):
+            items += of_set(view, node, digest)
+        return [e for e in items if e.kind != "folder" or await self._has_alone(node, e, now_ms)]
+
+    async def _scan(self, prefix: Any) -> AsyncIterator[tuple[str, Any]]:
+        after = ""
+        while page := list(islice(self._view.scan(prefix, after), _PAGE)):
+            for key, entry in page:
+                yield keys.last(key), entry.noun
+            after = page[-1][0]
+            await asyncio.sleep(0)
+
+    async def _has_alone(self, node: str, item: SoleCopy, now_ms: int) -> bool:
+        attempt = keys.attempt(item.name, item.task, item.n)
+        found, away = await self._folders.find(item.name, {node, *self._folders.staying()})
+        holders = {holder for folder, holder in found if folder.attempt == attempt}
+        if node in away and may_have_folder(self._view, node, item, now_ms):
+            holders.add(node)
+        return holders == {node}
+
+    # -- copying
+
+    def start(self, node: str) -> None:
+        """Evacuate a drained node in the background, unless that is under way."""
+        if not self._is_evacuating(node):
+            self._problems[node] = {}
+            self._tasks[node] = self._host.beside(self._evacuate(node))
+
+    def _is_evacuating(self, node: str) -> bool:
+        return node in self._tasks and not self._tasks[node].done()
+
+    async def _evacuate(self, node: str) -> None:
+        view, problems = self._view, self._problems[node]
+        while is_draining(view, node):
+            is_idle = not running_on(view, node)
+            items = [each for each in await self._find(node) if each not in problems]
+            if is_idle and not items:
+                return
+            for item in items if is_idle else ():
+                is_fetched = not item.digest and self._is_on_its_way(node, item)  # by its job
+                if not is_fetched and (problem := await self._copy(node, item)):
+                    problems[item] = with_node_names(view, problem)
+            await asyncio.sleep(_LOOK_S)
+
+    async def _copy(self, node: str, item: SoleCopy) -> str:
+        """Have another node fetch an item. Return why no node could, or "" to look again."""
+        view, actor = self._view, addresses.FILES if item.digest else addresses.MOVES
+        if node != self._peers.node and node not in self._peers.reachable():
+            return f"node {name_of(view, node)} can't be reached"
+        if isinstance(request := self._request(node, item), str):
+            return request
+        failures = []
+        for taker in takers(view, item, self._folders.staying() - {node}, self._peers.voters()):
+            try:
+                while is_draining(view, node):
+                    if (await self._folders.ask(taker, request, actor)).is_held:
+                        break
+            except JobdError as error:
+                if not (isinstance(error, Conflict) and item.kind == "checkpoint"):
+                    failures.append(f"node {name_of(view, taker)}: {error.message}")
+                    continue
+            return ""
+        return "; ".join(failures) or "all other nodes are away or drained"
+
+    def _request(self, node: str, item: SoleCopy) -> msgspec.Struct | str:
+        """Return the message for a taker, or why there is none."""
+        if item.digest:
+            return CopySet(item.digest)
+        if item.kind == "folder":
+            return TakeFolder(node, keys.attempt(item.name, item.task, item.n))
+        work, move = load_job(self._view, item.name), move_of(self._view, item.name, item.task)
+        if item.kind != "checkpoint" or work is None or move is None:
+            return _IMMOVABLE.get(item.kind, "its task has yet to be queued")
+        return why_immovable(self._view, work.spec) or (
+            TakeState(move) if move.source == node else ""
+        )

@@ -1,0 +1,67 @@
+"""Wait for the data that is leaving a node, and list the data that only that node has."""
+
+from __future__ import annotations
+
+import sys
+import time
+from typing import Any, Final
+
+import click
+
+from actors.core.text.sizes import size_text
+from jobd.cli.base.output import note
+from jobd.cli.base.session import Session
+from jobd.client.endpoints import Ops
+
+_LOOK_S: Final = 1.0
+_STALLED_S: Final = 45.0  # a voter retries a copy every 30 s
+_SHOWN: Final = 20
+
+
+def await_transfers(session: Session, node: str) -> Any:
+    """Return a node's sole copies once no transfer makes progress, or None from an old node."""
+    read = Ops.get_sole_copies(node)
+    found, progress, since_s, told = session.client.find(read), None, 0.0, ""
+    while found is not None:
+        if found["progress"] != progress:
+            progress, since_s = found["progress"], time.monotonic()
+        is_alive = progress is not None and time.monotonic() - since_s < _STALLED_S
+        going = [each for each in found["data"] if each["copying"] and is_alive]
+        if found["evacuating"]:
+            going = [each for each in found["data"] if not each["problem"]]
+        elif not going:
+            break
+        if going and told != _described(going[0]):
+            note(f"copying {(told := _described(going[0]))}")
+        time.sleep(_LOOK_S)
+        found = session.client.persist(read)
+    return found
+
+
+def note_sole_copies(name: str, found: Any) -> bool:
+    """List the data that only a node has, and return whether there is any."""
+    if found is None or not found["data"]:
+        return False
+    shown = found["data"][:_SHOWN]
+    lines = [": ".join(filter(None, (_described(each), each["problem"]))) for each in shown]
+    if more := len(found["data"]) - len(shown) + found["omitted"]:
+        lines.append(f"and {more:,} more")
+    note(f"Only node {name} has:", *(f"  {line}" for line in lines))
+    if not all(each["problem"] for each in found["data"]):
+        note(f"While it is up, `jobctl node drain {name} --evacuate` copies data to other nodes.")
+    return True
+
+
+def confirm_removal(session: Session, node_id: str) -> None:
+    """List the data that the removal of a node gives up, and ask at a terminal."""
+    node = session.client.find(Ops.get_node(node_id))
+    if node is None or node["state"] == "up":  # which is at most demoted
+        return
+    found = session.client.find(Ops.get_sole_copies(node_id))
+    if note_sole_copies(node["name"], found) and sys.stdin.isatty() and sys.stderr.isatty():
+        click.confirm("Remove the node and lose this data?", abort=True, err=True)
+
+
+def _described(item: dict[str, Any]) -> str:
+    size = f" ({size_text(item['size_bytes'])})" if item["size_bytes"] else ""
+    return f"{item['description']}{size}"
