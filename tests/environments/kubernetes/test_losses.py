@@ -56,3 +56,17 @@ def test_a_job_that_exceeds_its_storage_fails(hold):
     holder = hold(pod_template={"spec": {"containers": [job]}})
     key = holder.run("head -c 5000000 /dev/zero >/large; sleep 600", kill_grace_ms=1000)
     assert holder.end_of(key).obstacle == "disk", holder.end_of(key)
+
+
+@pytest.mark.limits(KUBERNETES_RESCUE_S=1)
+def test_an_evicted_pod_does_not_wait_for_a_holder_that_is_away(hold, cluster, tmp_path):
+    (saved := tmp_path / "checkpoint").mkdir()
+    (saved / "step").write_text("1")
+    holder, script = hold(), "echo 2 > /checkpoint/step; echo ready; sleep 600"
+    fields = {"checkpoint": str(saved), "environment": {"JOBD_CHECKPOINT": "/checkpoint"}}
+    holder.await_log(key := holder.run(script, kill_grace_ms=1000, **fields), "ready")
+    holder.close()
+    cluster.kubectl("delete", "--timeout=120s", holder.pod(key))
+    adopted = launch_of("", is_adopted=True, **fields)
+    end = holder.end_of(holder.open(known=[key]).attach(key, adopted))
+    assert (end.reason, (saved / "step").read_text()) == ("lost", "1")

@@ -205,7 +205,7 @@ def test_a_deleted_or_evicted_pod_is_lost_even_if_its_job_exits_with_0(holder, c
         "lost",
         "Kubernetes has ended its Pod: Eviction API: evicting",
     )
-    assert holder.logs[deleted] == b"ready\nbye\n"
+    assert holder.logs[deleted].replace(b"Terminated\n", b"") == b"ready\nbye\n"  # of its `sleep`
 
 
 def test_a_pod_of_a_dead_kubelet_is_lost_and_removed(holder, cluster):

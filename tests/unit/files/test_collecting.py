@@ -147,7 +147,7 @@ def test_an_error_of_the_disk_skips_nothing(top):
 
 
 def archive_of_ray(top, file):
-    ray_archives._pack(file, top, Patterns(["out"]))
+    ray_archives._pack(file, {top: ["out"]})
 
 
 def archive_of_containerd(top, file):
