@@ -200,6 +200,8 @@ class Scheduler(RoomKeeper):
             if with_queue:
                 yield from self._name_servers([])
             return
+        if self._waiting.take_contest() and self._server_uses():
+            with_queue = True  # the key's first job may need the room of an idle server
         plans: list[Plan] = []
         if with_queue or is_booked or len(self._waiting.preemptors):
             node, others = self._tenancy(), self._open_rooms(self._room.takers())

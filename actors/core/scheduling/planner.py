@@ -10,8 +10,8 @@ E2  Idle servers go first, then jobs, and then busy servers. No victim could be 
 E3  Each plan builds on the plans before it, so two jobs never count on the same room or permit.
 E4  A job reserves the room that is being freed for it. It is planned again until it starts, and
     loses a reservation that it can no longer use, for example during a game.
-E5  A warm server keeps its room from the job that it interrupted. And an interrupted job never
-    stops a server that keeps its room from the interrupter.
+E5  A warm server keeps its room from the job that it interrupted, and from the jobs behind that
+    job. And an interrupted job never stops a server that keeps its room from the interrupter.
 E6  A server that refuses a job which a user has moved to the front also refuses the jobs behind it,
     unless they can displace other work.
 """
@@ -167,7 +167,20 @@ class _Round:
             return "busy"
         if tenant.key in self._kept and not self._could_displace(asker):
             return "front"
+        if tenant.use.state == "warm" and self._is_behind_lender(tenant, asker):
+            return "warm"
         return self._refusal_to_interrupted(tenant, asker) if asker.record.displaced_by else None
+
+    def _is_behind_lender(self, server: Tenant, asker: Work) -> bool:
+        """Return whether a job is no more important than a job whose room the server has (E5)."""
+        if asker.spec.server is not None or asker.job.front_ms:
+            return False
+        return any(
+            server.key in borrowers
+            and may_interrupt(server.work, lender)
+            and asker.job.priority <= lender.job.priority
+            for lender, borrowers, _ in self._node.loans_against(asker)
+        )
 
     def _refusal_to_interrupted(self, server: Tenant, asker: Work) -> Refusal | None:
         """E5."""

@@ -72,6 +72,7 @@ class WaitingWork:
         self.preemptors = Backlog()  # the work with `preempt`, by its declared priority
         self._reserving: dict[str, Pending] = {}
         self._contenders = Contenders()
+        self._has_contest = False
         self._displaced: dict[str, None] = {}  # including the work that is still exiting
         self._dependents = Dependents()
         self._view = view
@@ -337,11 +338,17 @@ class WaitingWork:
     def permit_changed(self, hashed: str, *, is_freed: bool) -> None:
         """Move work between the backlog and the lines of a key."""
         if is_freed:
+            self._has_contest |= len(self.blocked.lines(hashed)) > 1
             self._advance(hashed)
         for limit, entries in list(self._contenders.of(hashed).items()):
             if is_full(self._view, limit):
                 for entry in [each for work, each in entries.items() if work in self.backlog]:
                     self.set_aside(entry)
+
+    def take_contest(self) -> bool:
+        """Return whether a permit has been freed for work of several shapes since the last call."""
+        has_contest, self._has_contest = self._has_contest, False
+        return has_contest
 
     def _advance(self, hashed: str) -> None:
         """Let the first entry of each line of a key into the backlog, unless a key stops it."""

@@ -217,3 +217,24 @@ def test_a_plain_job_does_not_visit_the_queue_of_a_busy_gpu(node, occupy, more, 
     monkeypatch.setattr(placement, "choose", lambda gpu, at: tried.add(gpu) or choose(gpu, at))
     assert node.submit() in node.running()
     assert len(tried) < 5
+
+
+def test_a_key_goes_to_its_first_job_if_only_an_idle_server_is_in_the_way(node):
+    key = {"concurrency": (Concurrency("card", 1),)}
+    idle = _idle_server(node, "idle", gpu=_part(8))
+    sweep = [node.submit(gpu=_part(8), **key) for _ in range(3)]
+    urgent = node.submit(gpu=WHOLE, priority=95, **key)
+    node.end(sweep[0])
+    node.settle(2)
+    assert _obey(node) == [idle]
+    assert list(node.running()) == [urgent]
+
+
+def test_the_rest_of_a_sweep_does_not_end_a_chat(node):
+    fields = {"gpu": _part(10), "concurrency": (Concurrency("card", 1),), **SAVES}
+    sweep = [node.submit(**fields) for _ in range(3)]
+    llm = _idle_server(node, "llm", gpu=_part(16), **URGENT)
+    assert not _leaving(node)
+    node.settle(300)
+    assert _obey(node) == [llm]
+    assert list(node.running()) == sweep[:1]
