@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any, Final
 
 import click
 
+from actors.errors import Forbidden
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.options import limit_option
@@ -63,6 +65,10 @@ def next_(session: Session, reference: str) -> None:
     job_id = session.one_job(reference, ended=False)
     session.client.call(Ops.start_job_next(job_id))
     note(f"job/{job_id} moved to the front")
+    with suppress(Forbidden):  # the token may lack the scope `read`
+        for reason in session.client.call(Ops.explain_job(job_id))["reasons"]:
+            if reason["code"] == "lent":
+                warn(reason["message"])
 
 
 @click.command()

@@ -1,5 +1,6 @@
 """Steer jobs while they run on a real node."""
 
+import os
 import subprocess
 import sys
 from datetime import timedelta
@@ -85,6 +86,22 @@ def test_an_urgent_job_interrupts_one_task_of_a_fan_out(node):
     until(lambda: node.job(job_id)["task_states"] == {"running": SLOTS - 1, "succeeded": 1})
     node.call("POST", f"/jobs/{job_id}/cancel")
     node.ended(job_id)
+
+
+@pytest.mark.slow
+def test_next_says_that_an_interrupted_job_continues_first(node, client):
+    whole = {"shell": "exec sleep 999", "resources": {"cpu": len(os.sched_getaffinity(0))}}
+    train = node.submit(name="train", checkpoint={}, **whole)
+    until(lambda: node.job(train)["state"] == "running")
+    urgent = node.submit(priority=95, preempt=True, **whole)
+    until(lambda: node.job(urgent)["state"] == "running")
+    moved = node.submit(**whole)
+    command = [sys.executable, "-m", "jobd.cli", "job", "next", moved]
+    said = subprocess.check_output(command, stderr=subprocess.STDOUT, text=True)
+    for job_id in (moved, train, urgent):
+        client.cancel(job_id)
+        node.ended(job_id)
+    assert f"continues first, unless you run `jobctl job hold {train}`" in said
 
 
 @pytest.mark.slow
