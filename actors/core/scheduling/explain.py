@@ -199,7 +199,11 @@ def _until(work: Work, due_ms: int) -> dict[str, Any]:
 
 
 def _concurrency(view: View, spec: JobSpec) -> Iterable[dict[str, Any]]:
-    return (_full(view, full) for full in permits.all_full(view, spec))
+    full = list(permits.all_full(view, spec))
+    yield from (_full(view, each) for each in full)
+    if spec.preempt and any(not each.per_ms for each in full):
+        text = "`preempt` frees no key; `jobctl job hold` interrupts a holder that has a checkpoint"
+        yield _reason("no_preemption", text)
 
 
 def _full(view: View, full: Concurrency) -> dict[str, Any]:

@@ -59,6 +59,13 @@ def test_the_guides_filter_finds_the_jobs_behind_a_key(served, jobctl):
     assert jobctl(*listing.split()).out == b"job/" + waiting
 
 
+def test_why_says_that_preempt_frees_no_key(served, jobctl):
+    create = "job", "create", "train", "--concurrency", "card=1"
+    served.do(served.node.start, jobctl(*create, "--", "true").out.decode().strip())
+    urgent = jobctl(*create, "--preempt", "--", "true").out.decode().strip()
+    assert b"`preempt` frees no key" in jobctl("job", "why", urgent).out
+
+
 def test_a_job_from_an_older_node_has_a_name_and_a_sentence():
     job = {"name": "j", "state": "failed", "reason": "exit", "exit_code": 3, "detail": "a note"}
     assert (display_name(job), sentence(job)) == ("j", "failed: exit code 3; a note")
