@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any, Final
 
 _CELL_CHARS: Final = 80
@@ -10,6 +11,12 @@ _CELL_CHARS: Final = 80
 def display_name(job: dict[str, Any]) -> str:
     """Return the name under which lists show a job."""
     return str(job.get("display_name") or job["name"])
+
+
+def filters_for(name: str) -> dict[str, Any]:
+    """Return the filters that find the jobs with a name, or with a display name."""
+    plain, *values = re.split(r"(?<=.) (?=[\w.-]+=)", name)
+    return {"name": plain, "label": [f"sweep.{each}" for each in values] or None}
 
 
 def sentence(job: dict[str, Any]) -> str:

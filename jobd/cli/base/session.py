@@ -19,7 +19,7 @@ from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, is_short_id
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
-from jobd.cli.base.job_text import display_name, short_sentence
+from jobd.cli.base.job_text import display_name, filters_for, short_sentence
 from jobd.cli.base.namesakes import missing_job_remedy, other_kind_remedy, peek
 from jobd.cli.base.output import age, items_of, note
 from jobd.client.endpoints import Ops, endpoint_named
@@ -84,7 +84,7 @@ class Session:
             return reference
         if not reference:  # an unset variable of a script; as a filter it would be any job
             raise Failure("the job's id or name is empty", exit_code=USAGE)
-        named = items_of(self.client.call(Ops.list_jobs(name=reference, limit=1)), "job")
+        named = items_of(self.client.call(Ops.list_jobs(limit=1, **filters_for(reference))), "job")
         if named:
             named = self.client.run(without_namesake_steps(named, reference)) or named
             return self._remember(named[0])
@@ -108,13 +108,13 @@ class Session:
             return self._job_of_step(reference, partial(self.one_run, ended=ended))
         if is_id(reference) or not reference:
             return self.job_id(reference)
-        return self._only("job", ended, resume=resume, name=reference) or self.job_id(reference)
+        return self._only("job", reference, ended, resume=resume) or self.job_id(reference)
 
     def one_run(self, reference: str, *, ended: bool | None = None) -> str:
         """Resolve a reference to exactly one run, as `one_job` does for jobs."""
         if is_id(reference) or not reference:
             return self.run_id(reference)
-        return self._only("run", ended, pipeline=reference) or self.run_id(reference)
+        return self._only("run", reference, ended) or self.run_id(reference)
 
     def run_id(self, reference: str) -> str:
         """Resolve an id, a part of an id or a pipeline's name (its newest run) to a run's id."""
@@ -148,9 +148,10 @@ class Session:
         return not self.current.call(Ops.get_job(job["id"])).get("checkpoints")
 
     def _only(
-        self, noun: str, ended: bool | None, *, resume: bool = False, **named: str
+        self, noun: str, name: str, ended: bool | None, *, resume: bool = False
     ) -> str | None:
         states = _STATES.get((noun, ended))
+        named = filters_for(name) if noun == "job" else {"pipeline": name}
         listed = endpoint_named(f"list_{noun}s")(state=states, limit=_LISTED, **named)
         page = self.current.call(listed)
         found = page["items"]
@@ -159,7 +160,7 @@ class Session:
             page = self.current.call(listed.with_query(cursor=page["next_cursor"]))
             found += page["items"]
         if noun == "job":
-            found = self.client.run(without_namesake_steps(found, named["name"], states))
+            found = self.client.run(without_namesake_steps(found, name, states))
         if resume:
             found[1:] = [job for job in found[1:] if not self._is_settled(job)]
         if len(found) < 2:
@@ -173,7 +174,7 @@ class Session:
         count = f"{_LISTED} or more" if len(found) >= _LISTED else len(found)
         which = {None: "", False: " that have not finished", True: " that have finished"}[ended]
         raise Failure(
-            f"{count} {noun}s{which} are named {next(iter(named.values()))!r}; nothing was changed",
+            f"{count} {noun}s{which} are named {name!r}; nothing was changed",
             remedy="Use an id instead of the name.",
             exit_code=USAGE,
         )

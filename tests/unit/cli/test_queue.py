@@ -85,3 +85,14 @@ def test_why_leaves_out_a_node_that_could_never_run_the_job():
 
     assert shown(small) == ["  node gpu: no"]
     assert shown(small, busy, cordoned) == ["  node slots: no", "  node cordoned: no"]
+
+
+def test_a_display_name_refers_to_its_job(served, jobctl):
+    sweep = "--sweep", "lr=1,2", "--sweep", "text=a b,c"
+    jobctl("job", "create", "train", *sweep, "--", "./train", "{lr}", "{text}")
+    name = "train lr=2 text=a b"
+    assert jobctl("job", "next", name).code == 0
+    assert name in jobctl("queue").out.decode().splitlines()[1]
+    assert name in jobctl("job", "why", name).out.decode()
+    assert "2 jobs that have not finished" in jobctl("job", "hold", "train lr=1").err
+    assert "no job has" in jobctl("job", "hold", "train lr=3").err
