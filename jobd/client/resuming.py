@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from actors.core.files.listing import read_page, read_root
-from actors.core.python.variables import INSTALLER_FILES, PROJECT, PROJECT_CHOICES
+from actors.core.python.variables import PROJECT, PROJECT_CHOICES
 from actors.errors import InvalidInput
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow
@@ -66,6 +66,7 @@ def _without_script_needs(spec: dict[str, Any]) -> dict[str, Any]:
 def _without_project(spec: dict[str, Any]) -> dict[str, Any]:
     """Remove the pins and the code for which `project` stood (`jobd/files/project.py`)."""
     from jobd.files.project import LOCK_LABEL
+    from jobd.files.project_marks import own_values
 
     def is_of_project(entry: dict[str, Any]) -> bool:
         source = entry.get("source", "")
@@ -79,15 +80,5 @@ def _without_project(spec: dict[str, Any]) -> dict[str, Any]:
     for option in variables.get(PROJECT_CHOICES, "").split():
         kind, _, name = option.removeprefix("--").partition("=")
         chosen.setdefault(f"{kind}s", []).append(name)
-    derived = {PROJECT, PROJECT_CHOICES, *INSTALLER_FILES}
-    return (
-        spec
-        | chosen
-        | {
-            "dependencies": [each for each in spec.get("dependencies", ()) if "==" not in each],
-            "environment": {
-                name: value for name, value in variables.items() if name not in derived
-            },
-            "files": [each for each in spec.get("files", ()) if not is_of_project(each)],
-        }
-    )
+    files = [each for each in spec.get("files", ()) if not is_of_project(each)]
+    return spec | chosen | own_values(spec) | {"files": files}

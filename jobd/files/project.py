@@ -19,6 +19,7 @@ from typing import Any, Final
 from actors.core.python.pylock import LockSettings, with_settings
 from actors.core.python.variables import (
     CONSTRAINTS,
+    FROM_PROJECT,
     HASHES,
     INSTALLER_FILES,
     PROJECT,
@@ -33,6 +34,7 @@ from jobd.files.locked_packages import (
     locked_packages,
     read_toml,
 )
+from jobd.files.project_marks import marks_of
 
 _log: Final = logging.getLogger("jobd.client")
 _PYPROJECT: Final = "pyproject.toml"
@@ -106,7 +108,10 @@ def with_project(
     keys["environment"][PROJECT] = f"{about.get('name', '')}=={about.get('version', '')}"
     if choices:
         keys["environment"][PROJECT_CHOICES] = " ".join(choices)
-    return with_defaults(job, keys | {"python": _python_of(folder, about)})
+    keys["python"] = _python_of(folder, about)
+    if job.get("checkpoint") is not None:  # other jobs can't be resumed
+        keys["environment"][FROM_PROJECT] = marks_of(job, keys)
+    return with_defaults(job, keys)
 
 
 def with_script_lock(job: dict[str, Any], script: Path) -> dict[str, Any]:

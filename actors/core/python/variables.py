@@ -16,6 +16,7 @@ INSTALLER_FILES: Final = {
     CONSTRAINTS: "constraints.txt",
 }
 PROJECT_CHOICES: Final = "JOBD_PROJECT_CHOICES"  # a variable with uv's --extra and --group options
+FROM_PROJECT: Final = "JOBD_FROM_PROJECT"  # a variable that marks the values from `project`
 OWN_PACKAGE: Final = ".jobd-package"  # the folder for a package that the job may have already
 CALLER_PACKAGES: Final = "jobd-caller"  # an environment's folder with packages for `get_server`
 METHODS: Final = "JOBD_METHODS"  # a variable with the `methods` of a warm class, as JSON

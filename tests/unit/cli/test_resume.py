@@ -52,6 +52,26 @@ def test_a_resume_equals_the_whole_command(run, first, then, meant):
     assert run(f"--resume j {then}")[0] == run(f"--name j {meant or first}")[0]
 
 
+def test_a_new_project_replaces_only_the_values_of_the_old_project(run):
+    whole = "--name j --resumable --project . --set 'dependencies=[own==1]' -e A=1 -t python t.py"
+    Path("requirements.txt").write_text("--index-url https://old.example\nidna<2\nown==1\ngone==1")
+    Path(".python-version").write_text("3.11")
+    run(whole)
+    Path("requirements.txt").write_text("idna>=2")
+    Path(".python-version").write_text("3.12")
+    spec, _ = run("--resume j --project .")
+    assert spec["backend"]["dependencies"] == ["six==1", "idna>=2", "own==1"]
+    assert spec == run(whole)[0]
+
+
+def test_a_project_without_marks_loses_its_pins_with_a_warning(run, caplog):
+    Path("requirements.txt").write_text("idna==2")
+    run("--name j --checkpoint -e JOBD_PROJECT=== --set 'dependencies=[idna==1]' -t python t.py")
+    spec, _ = run("--resume j --project .")
+    assert spec["backend"]["dependencies"] == ["six==1", "idna==2"]
+    assert "pins of your own" in caplog.text
+
+
 def test_an_older_copy_of_a_file_never_hides_an_edit(run):
     run("--resumable --send . make train")
     run("--resume train --send t.py")
