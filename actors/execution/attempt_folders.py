@@ -251,7 +251,10 @@ class AttemptFolders:
         if spec.is_resumable:
             is_own = own_files(spec, is_saved=ending.artifacts is not None)
             tallies["folder"] = await self._tally(Selection(folder, _ALL), is_own)
-            left = Leftovers(warnings=await self.resume_warnings(attempt))
+            warnings = list(await self.resume_warnings(attempt))
+            if spec.artifacts and ending.artifacts:  # an earlier job may not have been resumable
+                warnings += await self._stranded(Selection(attempt, spec.artifacts.paths, True))
+            left = Leftovers(warnings=tuple(warnings))
         if ending.outcome == "succeeded" and not self.kept.keep_ms:
             return left
         return Leftovers((*left.files, *self._named(attempt, tallies)), left.warnings, has_state)

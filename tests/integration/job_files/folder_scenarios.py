@@ -71,6 +71,13 @@ class FolderScenarios:
         assert "lack m/best as written by attempt 1" in warning and "--resumable" in warning
         assert kept_files(node, job_id, "attempt=1")["m/best"] == b"x\n"
 
+    def test_a_job_that_becomes_resumable_names_the_artifacts_of_its_failure(self, node):
+        script = "touch $JOBD_CHECKPOINT/a best.pt last.pt; false"
+        first = node.ended(self.submit(node, script, checkpoint={}, artifacts=["*.pt"]))["id"]
+        second = self.submit(node, "touch last.pt", first, checkpoint=RESUMABLE, artifacts=["*.pt"])
+        (warning,) = node.job(succeeded(node, second))["file_warnings"]
+        assert "lack best.pt as written" in warning and first in warning
+
     def test_a_success_leaves_its_uncollected_files_until_the_job_is_deleted(self, node):
         script = "echo >>$JOBD_CHECKPOINT/epochs; echo model >model; echo log >log"
         spec = {"checkpoint": {}, "files": [upload(node, {"a": b"a"})], "artifacts": ["log"]}
