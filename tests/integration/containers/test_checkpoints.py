@@ -31,6 +31,21 @@ def node(engine, tmp_path_factory):
         node.end()
 
 
+@pytest.mark.skipif(ENGINE != "docker", reason="other engines leave the folder to the node's user")
+def test_a_resumable_container_owns_its_folder_as_git_demands(engine, tmp_path):
+    node = NodeProcess(tmp_path / "data")
+    access = ("--inh-caps=+dac_override", "--ambient-caps=+dac_override")  # to this checkout
+    node.prefix = ("setpriv", "--reuid=65534", "--securebits=+no_setuid_fixup", *access)
+    node.environment |= engine.environment
+    try:
+        node.start()
+        for user in ("0", "65534"):
+            job_id = submit(node, "test -O /jobd/work", user=user, checkpoint={"folder": True})
+            assert node.ended(job_id)["state"] == "succeeded", user
+    finally:
+        node.end()
+
+
 def test_private_files_are_downloaded_and_resumed(node, engine, tmp_path):
     job_id, jobctl = submit(node, TRAINING, user="1000:1000", checkpoint={}), Jobctl(node.data)
     until(lambda: any(line["text"] == "up\n" for line in node.logs(job_id)))

@@ -7,6 +7,7 @@ is mounted, so the container's users own nothing there.
 from __future__ import annotations
 
 import io
+import os
 import posixpath
 import tarfile
 from collections.abc import Callable, Iterator, Mapping
@@ -33,8 +34,9 @@ from actors.backends.job_supervisor.work_files import archive_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.supervisor.supervisor_protocol import Work
+from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.errors import JobdError
+from actors.folders.archives import TAR_END, tar_header
 from actors.folders.tar_reader import TarReader
 from actors.limits import FILE_SET_ENTRIES, FILE_SILENT_S
 
@@ -56,6 +58,19 @@ def work_mount(prefix: str, labels: Mapping[str, str]) -> dict[str, Any]:
         "Target": WORK,
         "VolumeOptions": {"Labels": labels},
     }
+
+
+def give_folder_to_root(client: APIClient, container: str, launch: Launch) -> None:
+    """Let root own a resumable job's mounted folder if it runs the job, as it owns a work volume.
+
+    Programs such as Git refuse to work in another user's directory. The node keeps its access.
+    """
+    if not launch.folder or Path(launch.folder).stat().st_uid != os.geteuid():
+        return
+    user = client.inspect_container(container)["Config"].get("User", "")
+    if user.partition(":")[0] in ("", "0", "root"):
+        header = tar_header(FileEntry(CONTAINER_WORK, "directory"), world_writable=True)
+        client.put_archive(container, "/", header + TAR_END)
 
 
 def copy_in(client: APIClient, container: str, work: Work, is_given_up: Callable[[], bool]) -> None:
