@@ -15,13 +15,14 @@ from actors import limits
 from actors.backends.disk import check_room, refusing
 from actors.backends.engine_folders import Connect, has_private_files
 from actors.backends.job_supervisor.work_files import write_files
-from actors.backends.moving.departure import Departure
+from actors.backends.moving.departure import Departure, stamps_of
 from actors.backends.secret_files import delete_secret_files
 from actors.backends.sent_files import SENT, SentFiles, Stamp, read_sent, stamp_of
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import Selection, WrittenFile, is_job_folder
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.patterns import Patterns, names_of
+from actors.core.files.settling import Stamps
 from actors.core.files.work_port import ARCHIVE, FILES, IN_ENGINE, MOUNTED, Check
 from actors.errors import Corrupt, NotFound, Unavailable
 from actors.folders.archives import pack_tar
@@ -39,7 +40,7 @@ _WHAT: Final = "the job's folder"
 
 
 class FolderContents:
-    """Implements `ContentStore`."""
+    """Implements `ContentStore` and `LiveFolders`."""
 
     def __init__(self, work: WorkDirectories, connect: Connect) -> None:
         self._work = work
@@ -114,6 +115,16 @@ class FolderContents:
             )
         packed.skipped = skipped_in_archive(packed)
         return packed
+
+    @refusing(_WHAT)
+    def stamps(self, folder: str, check: Check) -> Stamps:
+        """Return the size and the time of each file in a job folder."""
+        return stamps_of(self._work, self._connect, folder, check)
+
+    @refusing(_WHAT)
+    def snapshot(self, selection: Selection, store: Store, check: Check) -> Packed:
+        """Store the saved state of a running job, in the form in which it moves."""
+        return Departure(self._work, self._connect, selection, lambda _: check(), store).packed
 
     def written(self, selection: Selection, check: Check) -> Iterator[WrittenFile]:
         """Yield the selected files that the job has created or changed."""

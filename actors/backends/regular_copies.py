@@ -1,4 +1,4 @@
-"""Copy the saved state of a job that runs in a pool, but never in the middle of a save."""
+"""Copy the saved state of a running job, but never in the middle of a save."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class RunningState(Protocol):
         """Let the draft replace the last copy."""
 
     def note(self, text: str) -> None:
-        """Add a sentence to the job's log."""
+        """Tell the job's user why there is no new copy."""
 
 
 async def copy_regularly(state: RunningState, every_s: float, *, at_once: bool = False) -> None:
@@ -41,7 +41,7 @@ async def copy_regularly(state: RunningState, every_s: float, *, at_once: bool =
                 copied, has_complained = await _copy(state, every_s), False
         except OSError as error:
             if not has_complained:
-                state.note(f"the checkpoint can't be copied out of the pool for now: {error}")
+                state.note(f"the checkpoint can't be copied for now: {error}")
             has_complained = True
 
 

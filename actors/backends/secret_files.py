@@ -48,13 +48,22 @@ def write_mounted_secrets(directory: Path, values: Mapping[str, str], user: str 
         _write(directory / SECRETS / name, value, 0o600 if is_owner else 0o644)
 
 
+def secret_paths(directory: Path) -> list[str]:
+    """Return where the secrets are in a working directory."""
+    try:
+        listed = (directory / SECRETS / _LIST).read_bytes()
+    except FileNotFoundError:  # a container has no list
+        return []
+    return list(filter(None, os.fsdecode(listed).split("\0")))
+
+
 def delete_secret_files(directory: Path) -> None:
     """Delete an attempt's secrets, without following a link out of its working directory."""
     if not (directory / SECRETS).exists():
         return
-    top, listed = directory.resolve() / FILES, directory / SECRETS / _LIST
-    with suppress(FileNotFoundError):  # a container has no list
-        for path in filter(None, os.fsdecode(listed.read_bytes()).split("\0")):
+    top = directory.resolve() / FILES
+    with suppress(FileNotFoundError):
+        for path in secret_paths(directory):
             folder = Path(os.path.realpath((top / path).parent))
             if folder.is_relative_to(top) and folder.is_dir():
                 if not os.access(folder, os.W_OK | os.X_OK):

@@ -27,6 +27,7 @@ from actors.core.job.artifacts import (
     with_artifacts,
     work_of,
 )
+from actors.core.job.copies import copy_every_ms
 from actors.core.job.finish import LOST, Ending, unmoved
 from actors.core.job.launch import with_checkpoint
 from actors.core.job.moves import awaited_by
@@ -78,6 +79,7 @@ class AttemptFiles:
         self._checkpoint: str | None = None  # its directory, or "" if that of a resume is gone
         self._notes: tuple[str, ...] = ()
         self._is_kept = False
+        self._is_copying: bool | None = None
         self._left: Leftovers | None = None
         self._changed: str | None = None  # like `_problem`, for the check of the datasets
         self.may_have_run: bool | None = None  # None until `look` has been answered
@@ -179,6 +181,17 @@ class AttemptFiles:
         launch = replace(launch, notes=self._notes)
         return with_checkpoint(launch, self._spec.checkpoint, self._checkpoint)
 
+    def copy_while(self, is_running: bool) -> Iterator[Effect]:
+        """Start or stop the copies of `copy_every`. A dead job may have left half of a save."""
+
+        async def work(files: NodeFiles) -> None:
+            if is_running:
+                await self._workspaces.folders.copies.run(self._attempt, self._spec, files)
+
+        if copy_every_ms(self._spec) and is_running != self._is_copying:
+            self._is_copying = is_running
+            yield Tell(addresses.FILES, RunFileTask(f"{self._attempt}/copies", work))
+
     # -- after the exit
 
     def must_collect(self, exit_: ExitRecord) -> bool:
@@ -211,8 +224,8 @@ class AttemptFiles:
 
     def ending(self, exit_: ExitRecord, ending: Ending) -> Ending:
         """Return the ending with the attempt's artifacts, or with the failure of its files."""
-        if exit_.reason == "spawn" and awaited_by(self._view, self._attempt):
-            return unmoved(self._spec, ending.detail)
+        if exit_.reason == "spawn" and (move := awaited_by(self._view, self._attempt)):
+            return unmoved(self._spec, move, ending.detail)
         if self._left is not None:
             ending = replace(ending, left=self._left)
         if self._problem and exit_.reason == "spawn":

@@ -37,6 +37,7 @@ from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import AskTimeout, JobdError, ReadOnly
 from actors.execution.kept_folders import KeptFolders
 from actors.execution.moves import Moves
+from actors.execution.state_copies import StateCopies
 from actors.files.threads import FileThreads, Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys
@@ -102,6 +103,7 @@ class AttemptFolders:
         contents: ContentStore,
         kept: KeptFolders,
         moves: Moves,
+        copies: StateCopies,
         view: View,
         threads: FileThreads,
         clock: Clock,
@@ -110,6 +112,7 @@ class AttemptFolders:
         self.contents = contents
         self.kept = kept
         self.moves = moves
+        self.copies = copies
         self._view = view
         self._threads = threads
         self._clock = clock

@@ -13,6 +13,7 @@ from typing import Any, Final
 import msgspec
 
 from actors import addresses, limits
+from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.node_state import is_draining
 from actors.core.cluster.peers import Peers
 from actors.core.cluster.restore import LEAP
@@ -20,7 +21,15 @@ from actors.core.files.bundle import Chunk
 from actors.core.files.kept import KeptFolder, Source
 from actors.core.files.listing import FileEntry
 from actors.core.store.view import View
-from actors.errors import ActorDied, ActorUnavailable, AskTimeout, Busy, DeadLetter, NodeUnreachable
+from actors.errors import (
+    ActorDied,
+    ActorUnavailable,
+    AskTimeout,
+    Busy,
+    DeadLetter,
+    JobdError,
+    NodeUnreachable,
+)
 from actors.execution.folder_keeper import FindFolders, OpenFolder, ReadFolder
 from actors.execution.folder_readings import FolderSet
 from actors.files.node_files import NodeFiles, tar_of
@@ -63,6 +72,19 @@ class JobFolders:
             return await self._host.ask(at_node(node, actor), message)
         except (ActorDied, ActorUnavailable, AskTimeout, DeadLetter) as error:
             raise NodeUnreachable.at(node, _WHAT, str(error)) from error
+
+    async def offer(self, takers: Iterable[str], request: msgspec.Struct, actor: str) -> str:
+        """Have the first node that can do so fetch some data. Return why none could, or ""."""
+        failures = []
+        for taker in takers:
+            try:
+                while not (await self.ask(taker, request, actor)).is_held:
+                    pass  # each response takes a while
+            except JobdError as error:
+                failures.append(with_node_names(self._view, f"node {taker}: {error.message}"))
+            else:
+                return ""
+        return "; ".join(failures) or "all other nodes are away or drained"
 
     async def find(
         self, job_id: str, nodes: Collection[str]

@@ -118,12 +118,17 @@ class Moves:
             return ""
         work = load(self._view, move.job_id, move.task)
         is_resumed = work is not None and resumed_on(self._view, work.job, move.task)
-        if is_resumed and not is_member(self._view, move.source):
+        if is_resumed and not (move.copy or is_member(self._view, move.source)):
             return ""  # it fails for the lack of its checkpoint (K4)
         try:
             await self.fetch(move)
         except JobdError as error:
             cause = with_node_names(self._view, error.message)
+            if move.copy:
+                remedy = (
+                    f"`jobctl job retry {move.job_id} --resume --older-copy` tries the older copy"
+                )
+                return f"the copy of its saved state can't be fetched: {cause}; {remedy}"
             return (
                 f"its saved state can't move from node {name_of(self._view, move.source)}: {cause}"
             )
@@ -148,7 +153,7 @@ class Moves:
             self.fetches.remove(fetch)
             with suppress(JobdError):  # the next start of the node deletes the rest
                 await self._threads.run_long("disk", lambda _: arrival.discard())
-        _log.info("the saved state of job %s has arrived from node %s", move.job_id, move.source)
+        _log.info("the saved state of job %s has arrived", move.job_id)
 
     def _check(self, move: Move) -> None:
         if not is_current(self._view, move):
@@ -162,7 +167,7 @@ class Moves:
             try:
                 return await step()
             except (Busy, NodeUnreachable):
-                if not is_member(self._view, move.source):
+                if not (move.copy or is_member(self._view, move.source)):
                     raise NotFound("that node has been removed") from None
                 if self._clock.monotonic_s() >= until_s:
                     raise
@@ -188,7 +193,8 @@ class Moves:
 
     async def _listing(self, fetch: Fetch) -> tuple[bytes, list[FileEntry]]:
         """Return the manifest and the other files of a state."""
-        digest = await self._patiently(fetch.move, partial(self._others.digest, fetch.source))
+        hashing = partial(self._others.digest, fetch.source)
+        digest = fetch.move.copy or await self._patiently(fetch.move, hashing)
         entries = await self._entries(digest, partial(self._read, fetch))
         files = {entry.path: entry for entry in entries}
         chunks = await self._read(fetch, parts := files.pop(MANIFEST).chunks)
@@ -204,10 +210,15 @@ class Moves:
     async def _read(self, fetch: Fetch, digests: Iterable[str]) -> dict[str, bytes]:
         wanted, chunks = deque(digests), {}
         while wanted:
-            read = partial(self._others.chunks, fetch.source, list(wanted))
-            for _, data in await self._patiently(fetch.move, read):
+            read = partial(self._first_chunks, fetch, list(wanted))
+            for data in await self._patiently(fetch.move, read):
                 chunks[wanted.popleft()] = data
         return chunks
+
+    async def _first_chunks(self, fetch: Fetch, digests: list[str]) -> list[bytes]:
+        if fetch.move.copy:
+            return [data async for data in self._files.read(fetch.move.copy, digests)]
+        return [data for _, data in await self._others.chunks(fetch.source, digests)]
 
     async def _install(self, move: Move, attempt: str, arrival: Arrival) -> None:
         view, node = self._view, self._node
@@ -216,7 +227,7 @@ class Moves:
         async def install(is_protected: bool) -> None:
             self._check(move)
             keeps_old = is_protected or is_abandoned(view, node, creator, move.task)
-            await self._threads.run(arrival.install, keeps_old)
+            await self._threads.run(arrival.install, keeps_old or bool(move.copy))
 
         async with self._kept.replacing(folder, attempt if move.is_awaited else "", install):
             while txn := arrive(view, move, node, self._clock.now_ms()):

@@ -275,6 +275,9 @@ class ExecutorSlot(LoopActor):
         return gives_way(gpus, self._cards(), is_paused=until_ms > 0)
 
     def _compare(self) -> Iterator[Effect]:
+        if self._files is not None:
+            is_running = self._held is not None and self._exit is None
+            yield from self._files.copy_while(is_running)
         if self._exit is not None and not self._archiving and self._archived is None:
             yield from self._archive()
         if (self._to_file is not None or self._awaits_metrics) and self._archived is None:
@@ -360,6 +363,8 @@ class ExecutorSlot(LoopActor):
         self._sent, self._input = "start", None
         self._held = Held(self.attempt, self._fence, "registered")  # if not, a new link tells
         yield Tell(self._supervisor, Start(self.attempt, self._fence, what))
+        if self._files is not None:
+            yield from self._files.copy_while(is_running=True)
         if adopts:
             yield from self._compare()  # it may have to be killed
 

@@ -12,6 +12,23 @@ MOVES_SCHEMA: Final = 8
 TasksByNode = dict[str, tuple[int, ...]]  # the tasks are sorted
 
 
+class StateCopy(msgspec.Struct, frozen=True, array_like=True):
+    """A file set with the saved state of a running job. `saves` identifies it without its logs."""
+
+    set: str
+    taken_ms: int
+    saves: str
+
+
+class Copies(msgspec.Struct, frozen=True, array_like=True):
+    """The copies of a job with `copy_every`. `actors/core/job/copies.py` has the rules."""
+
+    kept: tuple[StateCopy, ...] = ()  # the preferred copy is last
+    problem: str = ""  # why the latest state has no copy
+    restores: str = ""  # the set that the open attempt awaits
+    is_chosen: bool = False  # by a resume, so it applies to every attempt until it has arrived
+
+
 class Custody(msgspec.Struct, frozen=True, array_like=True):
     """custody/<job>: the owner of the checkpoint directories that this job created.
 
@@ -23,3 +40,4 @@ class Custody(msgspec.Struct, frozen=True, array_like=True):
     freed: tuple[str, ...] = ()  # the nodes that have given their directories up
     elsewhere: TasksByNode = {}  # newest states that aren't on the node of the last attempt
     abandoned: TasksByNode = {}  # states without which their tasks have started
+    copies: Copies = Copies()

@@ -18,7 +18,7 @@ from actors.model.broadcast import Broadcast
 from actors.model.cache import CachedResult
 from actors.model.call import CallRecord
 from actors.model.certificate import LOCAL_SCHEMA, Authority, NodeCertificate
-from actors.model.checkpoint import CUSTODY_SCHEMA, MOVES_SCHEMA, Custody
+from actors.model.checkpoint import CUSTODY_SCHEMA, MOVES_SCHEMA, Copies, Custody
 from actors.model.client_key import ClientKey
 from actors.model.content import Content
 from actors.model.dataset import Dataset
@@ -95,7 +95,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     CallRecord: lambda call: 7 if call.options or call.outcome else 6,
     Content: lambda _: 2,
     Cursor: lambda cursor: 5 if cursor.metadata else 4,
-    Custody: lambda its: MOVES_SCHEMA if its.elsewhere or its.abandoned else CUSTODY_SCHEMA,
+    Custody: lambda its: (
+        MOVES_SCHEMA if its.elsewhere or its.abandoned or its.copies != Copies() else CUSTODY_SCHEMA
+    ),
     Dataset: lambda _: 6,
     Definition: lambda head: max(
         head.schema,

@@ -59,6 +59,7 @@ class FreshStart(msgspec.Struct, frozen=True, array_like=True, gc=False):
     node: str
     left: str  # the node with that checkpoint, or "" if it had been removed
     has_older: bool  # an earlier attempt had run on `node`
+    has_copy: bool = False  # it started from a copy of `copy_every`
 
 
 class Progress(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=True):

@@ -199,13 +199,17 @@ class JobVerbs(Verbs[C]):
         resume: bool = False,
         spec: Spec | None = None,
         changes: Mapping[str, Any] | None = None,
+        older_copy: bool = False,
     ) -> Flow[Accepted]:
         """Submit the spec of a finished job as a new job.
 
         With `resume`, the new job continues from the checkpoint. `changes` then work like the
         flags of `jobctl run --resume`, as in `{"timeout": "20h", "files": ["."]}`, whereas a `spec`
-        inherits nothing. Raises Conflict if there is no checkpoint.
+        inherits nothing. `older_copy` resumes the unchanged spec from the older copy of
+        `checkpoint.copy_every`. Raises Conflict if there is no checkpoint.
         """
+        if older_copy and (spec is not None or changes is not None):
+            raise InvalidInput("`older_copy` can't be combined with `spec` or `changes`")
         if changes is not None:
             from jobd.client.resuming import inherited_spec, with_changes
 
@@ -213,7 +217,7 @@ class JobVerbs(Verbs[C]):
                 raise InvalidInput("`changes` needs `resume=True`, and no `spec`")
             spec = with_changes((yield from inherited_spec(id_of(job), changes)), changes)
         if spec is None:
-            again = Ops.retry_job(id_of(job), resume=resume or None)
+            again = Ops.retry_job(id_of(job), resume=resume or None, older_copy=older_copy or None)
             accepted: Accepted = yield again.with_key(idempotency_key).into(Accepted)
             return accepted
         if not resume:

@@ -7,6 +7,7 @@ from functools import partial
 
 import pytest
 
+from actors.core.files.listing import digest_of
 from tests.cluster.cluster import running
 from tests.cluster.files import hidden_worker
 from tests.integration.node_process import until
@@ -30,6 +31,7 @@ SLOW_UPLINK = {"JOBD_CFG_NODE__COPY_ARTIFACTS_UP_TO": "2MiB"}
 class Home:
     def __init__(self, cluster, pc, rented, folder):
         self.cloud, self.pc, self.rented, self.folder = cluster.nodes[0], pc, rented, folder
+        self.cluster = cluster
 
     def jobctl(self, line, code=0):
         data = self.cloud.data
@@ -55,7 +57,8 @@ class Home:
         return job
 
     def remove(self, node):
-        node.lose_power()
+        if node.runs:
+            node.lose_power()
         nodes = partial(self.cloud.call, "GET", "/nodes")
         until(lambda: (node.name, "lost") in {(e["name"], e["state"]) for e in nodes()["items"]})
         return self.jobctl(f"cluster remove {node.name}")
@@ -122,6 +125,37 @@ def test_a_move_outlasts_a_hold_and_a_crash(home):
         home.rented.thaw()
     home.cloud.call("POST", f"/jobs/{job}/release")
     assert home.cloud.ended(job)["state"] == "succeeded"
+
+
+def test_a_job_survives_its_machine_and_a_damaged_copy(home):
+    script = """test -e step && { echo "from $(cat step)"; test -s train.log; exit $((3 + $?)); }
+    head -c 999999 /dev/zero > weights
+    echo first-save > step; while sleep 0.1; do echo loss >> train.log; done"""
+    cloud, checkpoint = home.cloud, {"folder": True, "copy_every": "1s"}
+    for name in ("pc", "rented"):
+        home.tell(name, "cordon")
+    with hidden_worker(home.cluster, "spot") as spot:
+        job = cloud.submit(shell=script, checkpoint=checkpoint, idempotent=True)
+        until(lambda: cloud.job(job)["copies"])
+        next(spot.data.glob("work/*/files/step")).write_text("second-save")
+        until(lambda: len(cloud.job(job)["copies"]) == 2)
+        assert "s old, on n1" in home.jobctl(f"job get {job}")
+        spot.lose_power()
+        until(lambda: cloud.job(job)["state"] == "pending")
+        assert "the saved state of" in home.remove(spot)
+    home.tell("pc", "uncordon")
+    ended = cloud.ended(job)
+    assert "started from the last copy" in ended["warning"]
+    assert ended["exit_code"] == 3 and "from second-save" in home.log(job)
+
+    job = home.jobctl(f"job retry {job} --resume --older-copy").split()[0]
+    assert cloud.ended(job)["exit_code"] == 3 and "from first-save" in home.log(job)
+
+    digest = digest_of(bytes(999999))
+    (cloud.data / "files/chunks" / digest[:2] / digest).write_bytes(b"x" * 999999)
+    job = home.jobctl(f"job retry {job} --resume --older-copy").split()[0]
+    assert "is damaged" in cloud.ended(job)["detail"]
+    assert "from first-save" in home.jobctl(f"run --resume {job}", code=3)
 
 
 def test_an_evacuated_machine_can_be_returned(home):

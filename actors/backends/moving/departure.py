@@ -13,17 +13,29 @@ import msgspec
 from msgspec.structs import replace
 
 from actors.backends.engine_folders import Connect, unlock
-from actors.backends.secret_files import delete_secret_files
+from actors.backends.secret_files import secret_paths
 from actors.backends.sent_files import SENT, read_sent, stamp_of
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import Selection
 from actors.core.files.listing import FileEntry, check_size
 from actors.core.files.patterns import Patterns
 from actors.core.files.saved_state import CHECKPOINT, MANIFEST, Row
+from actors.core.files.settling import Stamps, is_log
 from actors.core.files.work_port import FILES, Check
 from actors.errors import InvalidInput, Unavailable
 from actors.folders.in_place import ArchiveInPlace
-from actors.folders.packing import Found, Packed, Progress, is_folder, pack, split, walk
+from actors.folders.packing import (
+    READ_FLAGS,
+    FileChanged,
+    Found,
+    Packed,
+    Progress,
+    Store,
+    is_folder,
+    reading,
+    split,
+    walk,
+)
 
 
 def parts_of(work: WorkDirectories, folder: str) -> dict[str, Path]:
@@ -33,29 +45,68 @@ def parts_of(work: WorkDirectories, folder: str) -> dict[str, Path]:
     return {name: path for name, path in parts.items() if os.path.lexists(path)}
 
 
+def stamps_of(work: WorkDirectories, connect: Connect, folder: str, check: Check) -> Stamps:
+    """Return the size and the time of each file in the saved state of a running job."""
+    stamps: dict[str, tuple[int, float]] = {}
+    for name, top in parts_of(work, folder).items():
+        unlock(top, connect, check)
+        for found in walk(top, name, skipped=[]):
+            check()
+            check_size(len(stamps), 0)
+            if not is_folder(found.stat) and name != SENT:
+                stamps[found.path] = found.stat.st_size, found.stat.st_mtime
+    return stamps
+
+
+def _entry(found: Found, store: Store | None, progress: Progress) -> FileEntry:
+    """Read a file up to the size that it had when it was found."""
+    with reading(found.source), os.fdopen(os.open(found.source, READ_FLAGS), "rb") as file:
+        is_same = os.path.samestat(os.fstat(file.fileno()), found.stat)
+        chunks = split(file.read, found.stat.st_size, store, progress) if is_same else None
+    if chunks is None:
+        raise FileChanged(found.source)
+    return FileEntry(found.path, "file", found.stat.st_size, chunks)
+
+
 class Departure:
-    """Implements `InPlace`. It raises JobdError or OSError rather than leave any data out."""
+    """Implements `InPlace`. It raises JobdError or OSError rather than leave any data out.
+
+    With a `store`, which gets all chunks, the job may be running. The caller must then check that
+    only logs have changed meanwhile.
+    """
 
     def __init__(
-        self, work: WorkDirectories, connect: Connect, selection: Selection, progress: Progress
+        self,
+        work: WorkDirectories,
+        connect: Connect,
+        selection: Selection,
+        progress: Progress,
+        store: Store | None = None,
     ) -> None:
         self._connect, self._progress = connect, progress
         self._parts = parts_of(work, selection.attempt)
         self._sent = read_sent(work.path(selection.attempt))
         self._in_memory: dict[str, bytes] = {}
         self._in_archive: dict[str, ArchiveInPlace] = {}
-        delete_secret_files(work.path(selection.attempt))
+        self._directory = work.path(selection.attempt)
         rows, files = self._describe(selection.patterns)
         entries = [self._held(MANIFEST, msgspec.msgpack.encode(rows))]
         readable, private = [], {}
-        for name, found in files.items():
+        for name, found in sorted(files.items(), key=lambda each: not is_log(each[1].path)):
             if found.path == SENT:
                 entries.append(self._held(name, msgspec.msgpack.encode(self._sent)))
             elif os.access(found.source, os.R_OK):
                 readable.append(found._replace(path=name))
             else:
                 private[found.path] = name
-        entries += (*self._through_engine(private), *pack(readable, progress=progress).entries)
+        check_size(0, sum(each.stat.st_size for each in files.values()))
+        entries += (*(_entry(e, store, progress) for e in readable), *self._through_engine(private))
+        if store is not None:
+            try:
+                for digest in (*self._in_memory, *self._in_archive):
+                    store(digest, self.read(digest, self._check))
+            finally:
+                self.rest()
         self.packed = Packed(entries, [], {each.path: each.source for each in readable})
 
     def _check(self) -> None:
@@ -92,7 +143,8 @@ class Departure:
                 if name != FILES or not self._unsend(found, datasets):
                     entries.append(found)
                     check_size(len(entries), 0)
-        return entries
+        secrets = {f"{FILES}/{path}" for path in secret_paths(self._directory)}
+        return [each for each in entries if each.path not in secrets]
 
     def _unsend(self, found: Found, datasets: Sequence[str]) -> bool:
         """Return whether an entry is part of a dataset, and if so, let the next node add it."""

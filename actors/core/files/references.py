@@ -72,6 +72,16 @@ def drop(owner: str, digests: Iterable[str]) -> tuple[Op, ...]:
     return tuple((keys.file_reference(digest, owner), None) for digest in dict.fromkeys(digests))
 
 
+def drop_for_good(view: View, owner: str, digests: Iterable[str]) -> Change:
+    """Like `drop`, for sets that nobody will send again, so that they expire at once."""
+    checks, ops = [], list(drop(owner, digests := sorted(digests)))
+    for key in map(keys.file_set, digests):
+        if (entry := view.get(key)) is not None:
+            checks.append(at(key, entry.revision))
+            ops.append((key, encode(replace(entry.noun, idle_since_ms=1))))
+    return Change(tuple(checks), tuple(ops))
+
+
 def drop_all(view: View, owner: str) -> tuple[Op, ...]:
     """Like `drop`, for an owner whose record doesn't list its sets. This scans all references."""
     suffix = f"/{owner}"

@@ -67,6 +67,7 @@ def accept(
     step: str = "",
     parent: str = "",
     resumes: str = "",
+    older_copy: bool = False,
 ) -> Txn:
     """Return the transaction that accepts a job.
 
@@ -83,7 +84,7 @@ def accept(
     spec, held = keep_content(view, job_id, spec, is_step=bool(run or parent))
     directory = ""
     if resumes:
-        directory, taken = take_checkpoint(view, resumes, job_id, spec)
+        directory, taken = take_checkpoint(view, resumes, job_id, spec, older_copy=older_copy)
         spec, held = cache.refreshing(spec), combined(held, taken)
     due_ms = first_due_ms(spec, now_ms)
     state = first_state(view, spec, due_ms, now_ms)
@@ -197,6 +198,7 @@ def retry_job(
     trace: str = "",
     cause: Cause | None = None,
     resume: bool = False,
+    older_copy: bool = False,
 ) -> Txn | None:
     """Return the transaction that runs a finished job again at once, as a new job.
 
@@ -233,6 +235,7 @@ def retry_job(
         idempotency=idempotency,
         retry_of=job_id,
         resumes=job_id if resume else "",
+        older_copy=older_copy,
         trace=trace,
         cause=cause or retried(job_id, old.noun.cause),
     )

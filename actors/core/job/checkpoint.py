@@ -17,14 +17,15 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from actors.core.files.references import drop_for_good, gain
 from actors.core.job.work import Work, load, load_job, put
-from actors.core.records.content import Change
+from actors.core.records.content import Change, combined
 from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Txn, absent, at, exists
 from actors.core.store.view import View
 from actors.errors import Conflict
 from actors.model import keys
-from actors.model.checkpoint import CUSTODY_SCHEMA, Custody, TasksByNode
+from actors.model.checkpoint import CUSTODY_SCHEMA, Copies, Custody, TasksByNode
 from actors.model.job import TERMINAL, Job, Task
 
 CHECKPOINT_GONE: Final = "checkpoint"  # the reason of a failure under K4
@@ -45,6 +46,16 @@ def same_custody(view: View, directory: str) -> Check:
     """Return the check that the custody of a directory hasn't changed."""
     entry = view.get(key := keys.custody(directory))
     return absent(key) if entry is None else at(key, entry.revision)
+
+
+def change_custody(view: View, directory: str, new: Custody | None) -> Change:
+    """Return the change that writes or deletes a custody, and refers to the sets of its copies."""
+    key, old = keys.custody(directory), custody_of(view, directory)
+    if new == old:
+        return Change()
+    had, has = ({each.set for each in its.copies.kept} if its else set() for its in (old, new))
+    own = Change((same_custody(view, directory),), (put(key, new) if new else (key, None),))
+    return combined(own, gain(view, key, sorted(has - had)), drop_for_good(view, key, had - has))
 
 
 def resumed_by(view: View, job_id: str, job: Job) -> str:
@@ -156,11 +167,13 @@ def give_up(view: View, job_id: str, node: str, size_bytes: int | None, now_ms: 
     custody = custody_of(view, directory)
     if custody.owner != job_id or work.job.state not in TERMINAL:
         raise Conflict(f"job {custody.owner} is using it")
-    freed = put(keys.custody(directory), replace(custody, freed=(*custody.freed, node)))
+    copies = Copies() if node_of_task(view, work, 0) == node else custody.copies
+    new = replace(custody, freed=(*custody.freed, node), copies=copies)
+    freed = change_custody(view, directory, new)
     event = work.event("checkpoint_deleted", node=node, size_bytes=size_bytes)
     return Txn(
-        (*work.checks(), same_custody(view, directory)),
-        (freed,) if level_of(view) >= CUSTODY_SCHEMA else (),
+        (*work.checks(), *freed.checks),
+        freed.ops if level_of(view) >= CUSTODY_SCHEMA else (),
         (event,) if size_bytes is not None else (),
         now_ms,
     )
@@ -176,4 +189,6 @@ def release_custody(view: View, job_id: str, going: Container[str]) -> Change:
     for other in (directory, custody_of(view, directory).owner):
         if other != job_id and keys.job(other) not in going and view.get(keys.job(other)):
             return Change((unchanged, exists(keys.job(other))))
-    return Change((unchanged,), ((key, None),) if view.get(key) and key not in going else ())
+    if view.get(key) is None or key in going:
+        return Change((unchanged,))
+    return change_custody(view, directory, None)

@@ -7,6 +7,7 @@ K1  A later attempt waits up to `checkpoint.wait` for the node that has the chec
     attempt has already waited (A5 in `absence.py`), so the job waits again only if it has returned.
 K4  A resumed job or task never starts afresh. It waits without a limit for a node that is away, and
     fails if the directory is gone. If the node is removed, the job needs a node with an older copy.
+    With a copy of `copy_every`, K1 applies instead.
 K6  A shutdown of the machine evicts the attempt, as a pause does. An attempt that is lost without
     such a chance requeues its job, unless the job has its own `node_lost`. That counts toward
     `REQUEUES`, because the job may be what crashes the machine.
@@ -24,6 +25,7 @@ from actors.core.cluster.absence import checkpoint_patience_ms, has_default_poli
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.node_state import is_draining
 from actors.core.job.checkpoint import resumed_on, saved_on
+from actors.core.job.copies import copies_of, fallback
 from actors.core.job.displace import takes_jobs
 from actors.core.job.end_causes import cause_of
 from actors.core.job.moves import can_send
@@ -57,7 +59,7 @@ def bound_to(
     if spec.checkpoint is None:
         return None
     node = saved_on(view, job_id, job, index, record)
-    if not node or not is_member(view, node):
+    if not node or not is_member(view, node) or copies_of(view, job_id, job).is_chosen:
         return None
     since_ms, wait_ms = waits_since_ms(record, job), spec.checkpoint.wait_ms
     if can_send(view, node, spec):
@@ -65,7 +67,7 @@ def bound_to(
             return Bound(node, record.last[-1].ended_ms + _MOVE_AGAIN_MS)
         if _must_leave(view, node, spec):
             return Bound(node, 0)
-    elif resumed_on(view, job, index):
+    elif resumed_on(view, job, index) and not fallback(view, job_id, job, node):
         return Bound(node, None)
     ran_there = bool(record.last) and record.last[-1].node == node
     if ran_there and cause_of(record.last[-1]) == "node_lost":
@@ -100,13 +102,16 @@ def fresh_start(view: View, work: Work, node: str, n: int) -> FreshStart | None:
     holder = saved_on(view, work.job_id, work.job, work.task_index, work.record)
     if holder in ("", node) or can_send(view, holder, work.spec):
         return None
+    if copies_of(view, work.job_id, work.job).is_chosen:
+        return None
+    has_copy = bool(fallback(view, work.job_id, work.job, holder))
     inherited_on = resumed_on(view, work.job, work.task_index)
     ran_on = (each.node for each in work.record.last if cause_of(each) != "unmoved")
     has_older = node in (inherited_on, *ran_on)
-    if inherited_on and not has_older:
+    if inherited_on and not (has_older or has_copy):
         return None
     left = name_of(view, holder) if is_member(view, holder) else ""
-    return FreshStart(work.task_index, n, name_of(view, node), left, has_older)
+    return FreshStart(work.task_index, n, name_of(view, node), left, has_older, has_copy)
 
 
 def checkpoint_warning(job: Job) -> str:
@@ -121,6 +126,8 @@ def _fresh_start_warning(job: Job) -> str:
         return ""
     attempt = f"attempt {start.n}" + (f" of task {start.task}" if job.tasks > 1 else "")
     source = "an older checkpoint" if start.has_older else "scratch"
+    if start.has_copy:
+        source = "the last copy of its checkpoint"
     why = "the node with the latest checkpoint had been removed"
     if start.left:
         why = f"node {start.left}, which had the latest checkpoint, wasn't available in time"
@@ -158,7 +165,8 @@ def required_node(view: View, work: Work) -> str:
     if not resumed_on(view, work.job, work.task_index):
         return ""
     node = saved_on(view, work.job_id, work.job, work.task_index, work.record)
-    return node if is_member(view, node) and not can_send(view, node, work.spec) else ""
+    can_leave = can_send(view, node, work.spec) or fallback(view, work.job_id, work.job, node)
+    return node if is_member(view, node) and not can_leave else ""
 
 
 def is_member(view: View, node: str) -> bool:

@@ -32,12 +32,12 @@ from actors.core.cluster.node_names import name_of
 from actors.core.cluster.pool_lease import lease_of, node_of
 from actors.core.job import cache, calls, child_inputs, retry
 from actors.core.job.artifact_records import keep_artifacts
-from actors.core.job.checkpoint import resumed_on
-from actors.core.job.checkpoint_wait import pinned, survives_loss
+from actors.core.job.checkpoint_wait import pinned, required_node, survives_loss
+from actors.core.job.copies import without_copies
 from actors.core.job.displace import displacer
 from actors.core.job.end_causes import sentence, storable
 from actors.core.job.leftovers import with_leftovers
-from actors.core.job.moves import awaited_by
+from actors.core.job.moves import Move, awaited_by
 from actors.core.job.output import keep_output
 from actors.core.job.poll import after_check, is_unmet_check
 from actors.core.job.states import ATTEMPT, move
@@ -109,12 +109,12 @@ def with_cause(ending: Ending, cause: EndCause, subject: str = "") -> Ending:
     return replace(ending, cause=cause, detail=sentence(cause, subject))
 
 
-def unmoved(spec: JobSpec, why: str) -> Ending:
+def unmoved(spec: JobSpec, move: Move, why: str) -> Ending:
     """Return the ending of an attempt whose saved state stays on another node.
 
-    The job waits for that node, unless its spec names another place.
+    The job waits for that node, unless its spec names another place, or it needed a copy.
     """
-    if spec.placement.node or spec.placement.pool:
+    if spec.placement.node or spec.placement.pool or move.copy:
         return Ending("failed", "files", detail=why)
     return with_cause(Ending("preempted", "interrupted"), "unmoved", why)
 
@@ -183,7 +183,7 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
     if attempt.noun.pool:
         wait_ms = pool_wait_ms(view, attempt.noun, work.spec, is_stopping=work.stopping)
         return None if wait_ms is None else since_ms + wait_ms
-    spec = pinned(work.spec, node if resumed_on(view, work.job, index) else "")
+    spec = pinned(work.spec, required_node(view, work))
     if awaited_by(view, attempt_key):  # the lost node has nothing that is worth a wait
         spec = replace(work.spec, checkpoint=None)
     return since_ms + (0 if work.stopping else loss_wait_ms(view, node, spec))
@@ -289,10 +289,9 @@ def _end(
     work = load(view, job_id, index)
     assert work is not None, "an attempt has its job and spec (I-h)"
     assert work.record.state == "running" and work.record.n == n, "running is one attempt (I-h)"
-    attempt = entry.noun
     if ending.awaits and not calls.may_await(view, job_id, ending.awaits):
         ending = Ending("failed", REPLAY, detail=f"call {ending.awaits} can't be awaited again")
-    summary = _summary(view, n, attempt, ending, now_ms)
+    summary = _summary(view, n, attempt := entry.noun, ending, now_ms)
     if attempt.pool:
         extra = (*extra, at(keys.pool(attempt.pool), lease_of(view, attempt).revision))
     ops: list[Op] = [(attempt_key, None), *((permit, None) for permit in attempt.permits)]
@@ -322,6 +321,8 @@ def _end(
     if work.spec.cache is not None and record.state == "succeeded" and not work.stopping:
         record, cached = _cached(view, work, record, ending, inputs)
         held, kept = Change(), combined(held, kept, cached)
+    if work.spec.checkpoint is not None and record.state == "succeeded":
+        kept = combined(kept, without_copies(view, work))
     is_quiet = work.spec.batch is not None and record.state == "succeeded"
     checks = *extra, at(attempt_key, entry.revision), *work.checks()
     return Txn(

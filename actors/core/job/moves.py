@@ -18,12 +18,14 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from actors.core.job.checkpoint import (
+    change_custody,
     custody_of,
     directory_of,
     node_with,
     same_custody,
     saved_on,
 )
+from actors.core.job.copies import fallback, restored
 from actors.core.job.work import Work, load, put
 from actors.core.records.content import Change
 from actors.core.spec.job_types import JOB_TYPES
@@ -44,6 +46,7 @@ class Move(NamedTuple):
     n: int
     source: str
     is_awaited: bool
+    copy: str = ""  # the set that the attempt gets instead of the source's state
 
 
 def why_immovable(view: View, spec: JobSpec) -> str:
@@ -68,13 +71,15 @@ def at_claim(view: View, work: Work, node: str, *, is_fresh: bool) -> Change:
     directory, index = directory_of(work.job_id, work.job), work.task_index
     old = custody_of(view, directory)
     holder = saved_on(view, work.job_id, work.job, index, work.record)
-    source = "" if is_fresh or holder == node else holder
-    new = replace(old, elsewhere=_only_on(old.elsewhere, source, index))
-    if is_fresh:
+    copies = old.copies
+    if not copies.is_chosen:
+        digest = fallback(view, work.job_id, work.job, holder) if is_fresh else ""
+        copies = replace(copies, restores=digest)
+    source = holder if copies.restores or not (is_fresh or holder == node) else ""
+    new = replace(old, elsewhere=_only_on(old.elsewhere, source, index), copies=copies)
+    if is_fresh and not copies.restores:
         new = replace(new, abandoned=_with(old.abandoned, holder, index))
-    if new == old:
-        return Change()
-    return Change((same_custody(view, directory),), (put(keys.custody(directory), new),))
+    return change_custody(view, directory, new)
 
 
 def move_of(view: View, job_id: str, index: int) -> Move | None:
@@ -86,7 +91,8 @@ def move_of(view: View, job_id: str, index: int) -> Move | None:
     if custody.owner != job_id or (is_running and not node_with(custody.elsewhere, index)):
         return None
     source = saved_on(view, job_id, work.job, index, work.record)
-    return Move(job_id, index, work.record.n, source, is_running) if source else None
+    copy = custody.copies.restores if is_running else ""
+    return Move(job_id, index, work.record.n, source, is_running, copy) if source else None
 
 
 def awaited_by(view: View, attempt: str) -> Move | None:
@@ -112,6 +118,9 @@ def arrive(view: View, move: Move, node: str, now_ms: int) -> Txn | None:
     if work is None or not is_current(view, move):
         return None
     old = custody_of(view, directory := directory_of(move.job_id, work.job))
+    if move.copy:
+        abandoned = _with(old.abandoned, move.source, move.task)
+        old = replace(old, abandoned=abandoned, copies=restored(old.copies))
     new = replace(
         old,
         elsewhere=_only_on(old.elsewhere, "" if move.is_awaited else node, move.task),

@@ -15,6 +15,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import name_of
+from actors.core.files.references import holders_of
 from actors.core.job.checkpoint import (
     custody_of,
     directory_of,
@@ -24,6 +25,7 @@ from actors.core.job.checkpoint import (
     saved,
 )
 from actors.core.job.checkpoint_wait import is_member
+from actors.core.job.copies import fallback
 from actors.core.job.evict import is_partly_evicted
 from actors.core.job.moves import why_immovable
 from actors.core.job.work import Work, load_job, put
@@ -32,14 +34,16 @@ from actors.core.store.txn import exists
 from actors.core.store.view import View
 from actors.errors import Conflict, NotFound
 from actors.model import keys
-from actors.model.checkpoint import Custody
+from actors.model.checkpoint import Copies, Custody
 from actors.model.job import TERMINAL
 from actors.model.spec import JobSpec, Trigger
 
 _AFRESH: Final = "to start from scratch, leave out --resume"
 
 
-def take_checkpoint(view: View, old_id: str, new_id: str, spec: JobSpec) -> tuple[str, Change]:
+def take_checkpoint(
+    view: View, old_id: str, new_id: str, spec: JobSpec, *, older_copy: bool = False
+) -> tuple[str, Change]:
     """Return a job's directory, and the change that hands it over. Raises NotFound, Conflict."""
     old = load_job(view, old_id)
     if old is None or is_partly_evicted(view, old_id, old.job):
@@ -56,8 +60,20 @@ def take_checkpoint(view: View, old_id: str, new_id: str, spec: JobSpec) -> tupl
     checks = (*old.checks(), same_custody(view, directory))
     if view.get(first_task := keys.task(old_id, 0)) is not None:  # an eviction begins there
         checks += (exists(first_task),)
-    custody = Custody(new_id, tasks, abandoned=custody_of(view, directory).abandoned)
+    before = custody_of(view, directory)
+    copies = _with_older(view, old_id, before.copies) if older_copy else Copies(before.copies.kept)
+    custody = Custody(new_id, tasks, abandoned=before.abandoned, copies=copies)
     return directory, Change(checks, (put(keys.custody(directory), custody),))
+
+
+def _with_older(view: View, old_id: str, copies: Copies) -> Copies:
+    """Choose the older of a job's copies. Raises Conflict."""
+    if not (held := [each for each in copies.kept if holders_of(view, each.set)]):
+        remedy = (
+            "Leave out --older-copy. Only a job with `checkpoint.copy_every` on a node has any."
+        )
+        raise Conflict(f"job {old_id} has no copies of its checkpoint", remedy=remedy)
+    return Copies(copies.kept, restores=min(held, key=lambda e: e.taken_ms).set, is_chosen=True)
 
 
 def resumed_spec(view: View, old_id: str) -> JobSpec | None:
@@ -111,7 +127,7 @@ def _check_fit(view: View, old: Work, spec: JobSpec, node: str) -> None:
     """Raise Conflict unless a new spec can use the old job's checkpoint on a node (S2)."""
     name = name_of(view, node)
     where = f"the checkpoint of job {old.job_id} is on node {name}"
-    if not is_member(view, node):
+    if not (is_member(view, node) or fallback(view, old.job_id, old.job, node)):
         raise Conflict(f"{where}, which is no longer in the cluster", remedy=_AFRESH)
     if spec.checkpoint is None:
         raise Conflict("the new spec has no `checkpoint`", remedy="add `checkpoint: {}` to it")

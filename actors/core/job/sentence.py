@@ -68,7 +68,8 @@ def _running(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
     if job.tasks > 1 and not view.count(keys.attempts_of(job_id)):
         return f"tasks waiting{_for_what(view, spec)}"
     if spec.checkpoint and (move := awaited_by(view, keys.attempt(job_id, 0, job.n))):
-        return f"fetching its saved state from node {name_of(view, move.source)}"
+        source = "a copy" if move.copy else f"node {name_of(view, move.source)}"
+        return f"fetching its saved state from {source}"
     if spec.placement.pool is not None:
         return f"handed to pool {spec.placement.pool}"
     if job.tasks == 1 and (attempt := view.get(keys.attempt(job_id, 0, job.n))):

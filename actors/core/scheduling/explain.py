@@ -24,6 +24,7 @@ from actors.core.job import permits, rates
 from actors.core.job.accept import first_due_ms, first_state
 from actors.core.job.calls import awaited_child
 from actors.core.job.checkpoint_wait import bound_to, unsaved_warning
+from actors.core.job.copies import fallback
 from actors.core.job.displace import MACHINE_OWNER
 from actors.core.job.display_name import named
 from actors.core.job.due import due_at
@@ -270,6 +271,8 @@ def _eligible(
             if bound.until_ms is None
             else "if the wait times out, the job takes its checkpoint to another node"
             if can_send(view, bound.node, work.spec)
+            else "if the wait times out, the job continues from its last copy"
+            if fallback(view, work.job_id, work.job, bound.node)
             else "if the wait times out, the job starts from scratch on any node"
         )
         waits = _reason("checkpoint", text, node=bound.node)

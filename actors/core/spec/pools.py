@@ -71,7 +71,10 @@ def take_pool(written: Values, values: Values, type_: str, problems: Problems) -
     """Add a problem for each key of a spec that can't work in the pool that the spec names."""
     if _at(written, "placement.pool") is None:
         if getattr(values.get("checkpoint"), "copy_every_ms", 0):
-            problems.add(("checkpoint",), "only a job in a pool can have copy_every")
+            if values.get("tasks", 1) > 1:
+                problems.add(("checkpoint",), "a fan-out can have copy_every only in a pool")
+            if values["checkpoint"].folder and written.get("cwd") and type_ != "container":
+                problems.add(("cwd",), "copy_every can't copy the job's own cwd; remove either key")
         return
     if values.get("durable"):
         if values.get("placement") is not None:

@@ -15,16 +15,16 @@ from typing import Any, Final
 import msgspec
 
 from actors import addresses, limits
-from actors.core.cluster.node_names import name_of, with_node_names
+from actors.core.cluster.node_names import name_of
 from actors.core.cluster.node_state import is_draining, running_on
 from actors.core.cluster.peers import Peers
 from actors.core.files.holders import awaits_copy
 from actors.core.job.display_name import named
-from actors.core.job.moves import move_of, why_immovable
+from actors.core.job.moves import is_current, move_of, why_immovable
 from actors.core.job.work import load_job
 from actors.core.retention.sole_copies import SoleCopy, may_have_folder, of_set, of_task, takers
 from actors.core.store.view import View
-from actors.errors import Conflict, JobdError
+from actors.errors import JobdError
 from actors.execution.job_folders import JobFolders
 from actors.execution.move_keeper import TakeFolder, TakeState
 from actors.execution.outbox_sender import AskSending, SendingState
@@ -144,9 +144,11 @@ class Evacuations:
             if is_idle and not items:
                 return
             for item in items if is_idle else ():
+                if not is_draining(view, node):
+                    return
                 is_fetched = not item.digest and self._is_on_its_way(node, item)  # by its job
                 if not is_fetched and (problem := await self._copy(node, item)):
-                    problems[item] = with_node_names(view, problem)
+                    problems[item] = problem
             await asyncio.sleep(_LOOK_S)
 
     async def _copy(self, node: str, item: SoleCopy) -> str:
@@ -156,18 +158,10 @@ class Evacuations:
             return f"node {name_of(view, node)} can't be reached"
         if isinstance(request := self._request(node, item), str):
             return request
-        failures = []
-        for taker in takers(view, item, self._folders.staying() - {node}, self._peers.voters()):
-            try:
-                while is_draining(view, node):
-                    if (await self._folders.ask(taker, request, actor)).is_held:
-                        break
-            except JobdError as error:
-                if not (isinstance(error, Conflict) and item.kind == "checkpoint"):
-                    failures.append(f"node {name_of(view, taker)}: {error.message}")
-                    continue
-            return ""
-        return "; ".join(failures) or "all other nodes are away or drained"
+        able = takers(view, item, self._folders.staying() - {node}, self._peers.voters())
+        problem = await self._folders.offer(able, request, actor)
+        is_outdated = isinstance(request, TakeState) and not is_current(view, request.move)
+        return "" if is_outdated else problem
 
     def _request(self, node: str, item: SoleCopy) -> msgspec.Struct | str:
         """Return the message for a taker, or why there is none."""

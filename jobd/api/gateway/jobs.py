@@ -113,6 +113,7 @@ class Jobs:
         if_match: int | None = None,
         cause: Cause | None = None,
         resume: bool = False,
+        older_copy: bool = False,
     ) -> Submitted:
         """Submit a finished job's spec as a new job.
 
@@ -120,7 +121,7 @@ class Jobs:
         """
         now_ms = self._clock.now_ms()
         known_as = await self._identify(idempotency_key, principal, now_ms)
-        body_hash = hash_key(f"resume {job_id}" if resume else f"retry {job_id}")
+        body_hash = hash_key(f"{'older ' * older_copy}{'resume' if resume else 'retry'} {job_id}")
 
         def make() -> tuple[JobSpec, Txn]:
             job, spec = self.find(job_id), self._state.get(keys.spec(job_id))
@@ -137,6 +138,7 @@ class Jobs:
                 trace=CURRENT.get() or "",
                 cause=cause,
                 resume=resume,
+                older_copy=older_copy,
             )
             if txn is None:
                 raise Conflict(

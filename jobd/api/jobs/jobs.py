@@ -76,9 +76,10 @@ class SubmitQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=
 
 
 class RetryQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """With `resume`, the new job continues from the checkpoint."""
+    """With `resume`, the new job continues from the checkpoint, or from its `older_copy`."""
 
     resume: bool = False
+    older_copy: bool = False
 
 
 class CancelBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -256,6 +257,8 @@ async def retry_job(call: Call[RetryQuery, None]) -> Reply:
     With `resume`, the new job continues from the checkpoint. Otherwise it starts
     from scratch, and a warning mentions any checkpoint.
     """
+    if call.query.older_copy and not call.query.resume:
+        raise Conflict("`older_copy` works only with `resume`")
     await check_present(call.gateway, call.path("id"))
     made = await call.gateway.jobs.retry(
         call.path("id"),
@@ -264,6 +267,7 @@ async def retry_job(call: Call[RetryQuery, None]) -> Reply:
         if_match=call.if_match,
         cause=await submitter_of(call),
         resume=call.query.resume,
+        older_copy=call.query.older_copy,
     )
     warnings = retry_warnings(call.gateway.view, call.path("id"), resume=call.query.resume)
     return _accepted(made, list(warnings))

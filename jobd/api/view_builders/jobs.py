@@ -11,10 +11,12 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.cluster.pool_lease import node_of
+from actors.core.files.references import holders_of
 from actors.core.history.past_job import PastJob
 from actors.core.job import whole
 from actors.core.job.checkpoint import resumed_by, saved
 from actors.core.job.checkpoint_wait import checkpoint_warning
+from actors.core.job.copies import copies_of, copy_every_ms
 from actors.core.job.display_name import display_name
 from actors.core.job.finish import adoption_note
 from actors.core.job.leftovers import left_files
@@ -43,6 +45,7 @@ from jobd.api.views.job_views import (
     AttemptView,
     BatchView,
     CauseView,
+    CheckpointCopyView,
     CheckpointView,
     JobDetail,
     JobView,
@@ -78,10 +81,21 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
         ],
         file_warnings=[text for work in with_files for text in _file_warnings(work)],
         commits=job.commits or {},
+        **(_copies(view, job_id, job, spec.noun) if spec and spec.noun.checkpoint else {}),
         task_states=dict(Counter(states)) if states else {},
         failed_task=_failed_task(states) if job.state in ("failed", "expired") else None,
         addresses=addresses_of(ports, node.noun) if node is not None else [],
     )
+
+
+def _copies(view: View, job_id: str, job: Job, spec: JobSpec) -> dict[str, Any]:
+    copies = copies_of(view, job_id, job)
+    held = ((each, list(holders_of(view, each.set))) for each in reversed(copies.kept))
+    shown = [CheckpointCopyView(stamp(each.taken_ms), nodes) for each, nodes in held if nodes]
+    problem = copies.problem
+    if not (shown or problem) and job.state not in TERMINAL and (every_ms := copy_every_ms(spec)):
+        problem = f"no save has been copied yet; its node looks every {duration_text(every_ms)}"
+    return {"copies": shown, "copy_problem": problem or None}
 
 
 def _with_leftovers(view: View, job_id: str, job: Job) -> list[Work]:

@@ -109,6 +109,13 @@ class QueueView(msgspec.Struct, frozen=True):
     total: int
 
 
+class CheckpointCopyView(msgspec.Struct, frozen=True):
+    """A copy that `checkpoint.copy_every` has made, and the nodes that have it."""
+
+    taken_at: Stamp
+    nodes: list[str]
+
+
 class CheckpointView(msgspec.Struct, frozen=True):
     """The tasks whose checkpoints a node keeps. A job without a fan-out has the task 0."""
 
@@ -141,7 +148,8 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     was stopped.
 
     `checkpoints` are those that no attempt is using. You can download them and, once the job has
-    finished, resume it. `resumed_by` is the job that has taken them over.
+    finished, resume it. `resumed_by` is the job that has taken them over. `copies` are
+    those of `checkpoint.copy_every`, and `copy_problem` says why the latest save has no copy.
 
     `left_files` exist only on the job's nodes, and `file_warnings` name the files that JobD didn't
     collect or replace although you might expect it. For a fan-out, both cover the first tasks.
@@ -160,6 +168,8 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     resumed_by: str | None = None
     left_files: list[LeftFilesView] = []
     file_warnings: list[str] = []
+    copies: list[CheckpointCopyView] = []
+    copy_problem: str | None = None
     output_json: str | None = None
     commits: dict[str, str] = {}
     cancelled_locally: bool = False

@@ -104,6 +104,10 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     names = {field: session.node_name(job[field]) for field in ("node", "home") if job.get(field)}
     if kept := job.get("checkpoints"):
         names["checkpoints"] = "on " + ", ".join(session.node_name(each["node"]) for each in kept)
+    names["copies"] = "; ".join(
+        f"{age(each['taken_at'])} old, on {', '.join(map(session.node_name, each['nodes']))}"
+        for each in job.get("copies", ())
+    )
     names |= {"progress": progress_text(job), "metrics": last_values(job)}
     if display_name(job) == job["name"]:
         names["display_name"] = ""

@@ -23,9 +23,16 @@ from jobd.client.endpoints import Ops
 @click.argument("reference", metavar="JOB", type=JOB)
 @click.option("--resume", is_flag=True, help="Continue from the job's checkpoint.")
 @click.option("-f", "--file", metavar="FILE|-", help="With --resume, use this spec instead.")
+@click.option(
+    "--older-copy",
+    is_flag=True,
+    help="With --resume, continue from the older of the two copies of checkpoint.copy_every.",
+)
 @output_option
 @pass_session
-def retry(session: Session, reference: str, resume: bool, file: str | None, form: str) -> None:
+def retry(
+    session: Session, reference: str, resume: bool, file: str | None, older_copy: bool, form: str
+) -> None:
     """Run a finished job again as a new job.
 
     You can give a name if exactly one finished job has that name. If there are several, they are
@@ -37,9 +44,13 @@ def retry(session: Session, reference: str, resume: bool, file: str | None, form
     if file is not None and not resume:
         remedy = "To run another spec from scratch, use `jobctl job create -f`."
         raise Failure("-f works only with --resume", remedy=remedy, exit_code=USAGE)
+    if older_copy and (file is not None or not resume):
+        raise Failure("--older-copy works only with --resume, and without -f", exit_code=USAGE)
     job_id = session.one_job(reference, ended=True, resume=resume)
     if file is None:
-        made = session.client.call(Ops.retry_job(job_id, resume=resume or None))
+        made = session.client.call(
+            Ops.retry_job(job_id, resume=resume or None, older_copy=older_copy or None)
+        )
         for warning in made.get("warnings", ()):
             note(f"jobctl: {warning['message']}")
     else:

@@ -22,6 +22,7 @@ from actors.backends.folder_contents import FolderContents
 from actors.backends.job_directories import JobDirectories
 from actors.backends.kept_directories import KeptDirectories
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals, fill_copy
+from actors.backends.regular_copies import copy_regularly
 from actors.backends.s3 import S3Objects
 from actors.backends.work_directories import WorkDirectories
 from actors.core.cluster.peers import Peers
@@ -37,6 +38,7 @@ from actors.execution.job_folders import JobFolders
 from actors.execution.kept_folders import KeptFolders, Membership
 from actors.execution.move_keeper import MoveKeeper
 from actors.execution.moves import Moves
+from actors.execution.state_copies import StateCopies
 from actors.execution.trees import Trees
 from actors.execution.workspaces import Workspaces
 from actors.files.node_files import NodeFiles
@@ -88,7 +90,10 @@ def open_folders(
     others = JobFolders(host, membership.view, peers, files)
     writers = partial(ArrivingFolder, work), partial(fill_copy, work)
     moves = Moves(*writers, others, kept, membership, files, clock)
-    return AttemptFolders(shared, contents, kept, moves, membership.view, files.threads, clock)
+    copies = StateCopies(copy_regularly, contents, others, membership, peers, clock)
+    return AttemptFolders(
+        shared, contents, kept, moves, copies, membership.view, files.threads, clock
+    )
 
 
 def _volumes(sockets: Sequence[str], data: Path) -> KeptVolumes:

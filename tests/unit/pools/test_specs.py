@@ -169,3 +169,11 @@ def test_a_wrong_setting_is_named_with_its_pool(tmp_path, pools, cause, remedy):
         configured(tmp_path, pools)
     assert cause in caught.value.message
     assert remedy in caught.value.remedy
+
+
+@pytest.mark.parametrize("keys", [{"tasks": 2}, {"cwd": "/srv"}])
+def test_a_node_refuses_copies_that_it_would_not_make(keys):
+    spec = {"name": "j", "type": "command", "shell": "true"}
+    parsed(spec := spec | {"checkpoint": {"copy_every": "1m", "folder": True}})
+    with pytest.raises(InvalidSpec, match="copy_every"):
+        parsed(spec | keys)

@@ -1,0 +1,70 @@
+"""Keep copies of a running job's saved state on other nodes (`checkpoint.copy_every`).
+
+Rules:
+P1  A copy is recorded only while its attempt is open, so a late copy never replaces a newer one.
+P2  The last two saves are kept. A copy in which only logs have changed replaces its predecessor.
+P3  An attempt that would otherwise start from scratch awaits the last copy, like a move.
+P4  The copies go when the job succeeds, or its checkpoint is given up.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from actors.core.files.references import holders_of
+from actors.core.job.checkpoint import change_custody, custody_of, directory_of
+from actors.core.job.work import Work, brief, load
+from actors.core.records.content import Change
+from actors.core.store.txn import Txn, exists
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.checkpoint import Copies, StateCopy
+from actors.model.job import Job
+from actors.model.spec import JobSpec
+
+
+def copy_every_ms(spec: JobSpec) -> int:
+    """Return how often a job's node copies its state, or 0. A pool copies it to its holder."""
+    return spec.checkpoint.copy_every_ms if spec.checkpoint and not spec.placement.pool else 0
+
+
+def copies_of(view: View, job_id: str, job: Job) -> Copies:
+    """Return the copies that a job owns."""
+    custody = custody_of(view, directory_of(job_id, job))
+    return custody.copies if custody.owner == job_id else Copies()
+
+
+def fallback(view: View, job_id: str, job: Job, lost: str) -> str:
+    """Return the set from which a job can continue without a node, or "" (P3)."""
+    sets = (each.set for each in reversed(copies_of(view, job_id, job).kept))
+    return next((each for each in sets if set(holders_of(view, each)) - {lost}), "")
+
+
+def record_copy(view: View, attempt: str, outcome: StateCopy | str, now_ms: int) -> Txn | None:
+    """Record a copy, or why there is none. Return None if it is too late (P1). Raises NotFound."""
+    work = load(view, *keys.attempt_parts(attempt)[:2])
+    if work is None or view.get(attempt) is None:
+        return None
+    old = copies_of(view, work.job_id, work.job)
+    if isinstance(outcome, str):
+        new = replace(old, problem=brief(outcome))
+    else:
+        earlier = [each for each in old.kept if each.saves != outcome.saves]
+        new = replace(old, kept=(*earlier[-1:], outcome), problem="")
+    change = _with_copies(view, work, new)
+    return Txn((exists(attempt), *change.checks), change.ops, now_ms=now_ms)
+
+
+def restored(copies: Copies) -> Copies:
+    """Return the copies once the awaited copy has arrived, which is then the preferred copy."""
+    return Copies(tuple(sorted(copies.kept, key=lambda each: each.set == copies.restores)))
+
+
+def without_copies(view: View, work: Work) -> Change:
+    """Return the part of a job's success that deletes its copies (P4)."""
+    return _with_copies(view, work, Copies())
+
+
+def _with_copies(view: View, work: Work, copies: Copies) -> Change:
+    directory = directory_of(work.job_id, work.job)
+    return change_custody(view, directory, replace(custody_of(view, directory), copies=copies))

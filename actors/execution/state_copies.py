@@ -1,0 +1,149 @@
+"""Copy the saved state of a running attempt to another node (`actors/core/job/copies.py`).
+
+A draft goes into this node's chunk store, so the job may save again during a slow upload.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import contextmanager, suppress
+from typing import Any, Final, NamedTuple, Protocol
+
+from actors import addresses
+from actors.core.cluster.node_names import with_node_names
+from actors.core.cluster.peers import Peers
+from actors.core.files.kept import Selection
+from actors.core.files.listing import digest_of
+from actors.core.files.references import holders_of
+from actors.core.files.settling import Stamps, is_log
+from actors.core.files.work_port import Check
+from actors.core.job.copies import copy_every_ms, record_copy
+from actors.core.job.folders import job_folder_of
+from actors.core.job.moves import awaited_by
+from actors.core.store.txn import Committed
+from actors.errors import JobdError
+from actors.execution.job_folders import JobFolders
+from actors.execution.kept_folders import Membership
+from actors.files.messages import CopySet
+from actors.files.node_files import NodeFiles
+from actors.files.transfers import together
+from actors.folders.packing import Packed, Store
+from actors.model.checkpoint import StateCopy
+from actors.model.spec import JobSpec
+from actors.runtime import Clock
+
+_AGAIN_S: Final = 0.2
+
+
+class LiveFolders(Protocol):
+    """The job folders of running attempts. Methods block, and raise JobdError."""
+
+    def stamps(self, folder: str, check: Check) -> Stamps:
+        """Return the size and the time of each file in a job folder."""
+
+    def snapshot(self, selection: Selection, store: Store, check: Check) -> Packed:
+        """Store the saved state of a running job, in the form in which it moves."""
+
+
+class StateCopies(NamedTuple):
+    """One per node. `regularly` chooses the moments between a job's saves."""
+
+    regularly: Callable[[LiveState, float], Coroutine[Any, Any, None]]
+    folders: LiveFolders
+    others: JobFolders
+    membership: Membership
+    peers: Peers
+    clock: Clock
+
+    async def run(self, attempt: str, spec: JobSpec, files: NodeFiles) -> None:
+        """Keep copying until this is cancelled."""
+        state = LiveState(self, attempt, spec, files)
+        await together((self.regularly(state, copy_every_ms(spec) / 1000), state.record_notes()))
+
+
+class LiveState:
+    """Implements `RunningState`."""
+
+    def __init__(self, parts: StateCopies, attempt: str, spec: JobSpec, files: NodeFiles) -> None:
+        self._parts, self._attempt, self._files = parts, attempt, files
+        self._node, self._view, _, self._submit = parts.membership
+        self._folder = job_folder_of(self._view, attempt)
+        self._selection = Selection(self._folder, tuple(each.folder for each in spec.datasets))
+        self._stamps: Stamps = {}
+        self._draft: StateCopy | None = None
+        self._notes: asyncio.Queue[str] = asyncio.Queue()
+
+    def note(self, text: str) -> None:
+        """Say why the latest save has no copy."""
+        self._notes.put_nowait(text)
+
+    @contextmanager
+    def _failing(self) -> Iterator[None]:
+        try:
+            yield
+        except JobdError as error:
+            raise OSError(with_node_names(self._view, error.message)) from error
+
+    async def look(self) -> Stamps:
+        """Return the size and the time of each file."""
+        if self._view.get(self._attempt) is None or awaited_by(self._view, self._attempt):
+            return self._stamps
+        with self._failing():
+            self._stamps = await self._files.threads.run_long(
+                "disk", lambda worker: self._parts.folders.stamps(self._folder, worker.check)
+            )
+        return self._stamps
+
+    async def draft(self) -> None:
+        """Make a copy on this node."""
+        await self._drop_draft()
+        if not self._takers():
+            raise OSError("the cluster has no other node that is up and not drained")
+        snapshot, now_ms = self._parts.folders.snapshot, self._parts.clock.now_ms()
+        with self._failing():
+            packed = await self._files.take_from(
+                "disk", lambda store, worker: snapshot(self._selection, store, worker.check)
+            )
+        saves = await self._files.threads.run(_saves_of, self._stamps)
+        self._draft = StateCopy(packed.summary.digest, now_ms, saves)
+
+    async def keep(self) -> None:
+        """Have another node fetch the draft, and record it."""
+        assert self._draft is not None, "a draft comes first"
+        digest = self._draft.set
+        with self._failing(), self._files.using(digest):
+            problem = await self._parts.others.offer(
+                self._takers(), CopySet(digest), addresses.FILES
+            )
+            if not problem:
+                await self._record(self._draft)
+        await self._drop_draft()  # so the other node has the last copy, and can't evict it
+        if problem:
+            raise OSError(problem)
+
+    def _takers(self) -> list[str]:
+        voters, nodes = self._parts.peers.voters(), self._parts.others.staying() - {self._node}
+        return sorted(nodes, key=lambda node: (node not in voters, node))
+
+    async def _drop_draft(self) -> None:
+        draft, self._draft = self._draft, None
+        if draft is not None and self._node in holders_of(self._view, draft.set):
+            with suppress(JobdError):  # it then goes when the node needs room
+                await self._files.holdings.release(draft.set, "room")
+
+    async def _record(self, outcome: StateCopy | str) -> None:
+        while txn := record_copy(self._view, self._attempt, outcome, self._parts.clock.now_ms()):
+            if not txn.ops or isinstance(await self._submit(txn), Committed):
+                return
+            await asyncio.sleep(_AGAIN_S)
+
+    async def record_notes(self) -> None:
+        """Store each reason for a missing copy."""
+        while True:
+            with suppress(JobdError):  # the age of the last copy still shows that it is missing
+                await self._record(await self._notes.get())
+
+
+def _saves_of(stamps: Stamps) -> str:
+    return digest_of(ascii(sorted(e for e in stamps.items() if not is_log(e[0]))).encode())
