@@ -34,10 +34,12 @@ def next_reservation(node: Tenancy, plans: Sequence[Plan], now_ms: int) -> Reser
     for work, *_ in node.reserved:
         if work.key not in planned:
             return ReservationChange(reserve(work, None, (), now_ms))
-    for each in plans:
+    # A job with `pass` reserves too, or a less important job's reservation would take its room.
+    last = max((at for at, each in enumerate(plans) if each.step == "reserve"), default=-1)
+    for each in plans[: last + 1]:
         are_jobs = all(use is None and keys.kind(key) == "attempt" for key, _, use in each.victims)
         jobs = [victim.work for victim in each.victims] if are_jobs else []
-        if each.step == "reserve" and (jobs or not _is_reserved(node, each)):
+        if each.step in ("reserve", "pass") and (jobs or not _is_reserved(node, each)):
             work, _, gpus = each.booking
             txn = reserve(work, Reservation(node.room.node, gpus), jobs, now_ms)
             return ReservationChange(txn, {work.key: each.booking})

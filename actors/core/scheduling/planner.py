@@ -143,17 +143,16 @@ class _Round:
 
     def _without_victims(self, asker: Asker, room: NodeRoom) -> Plan:
         node, work, spec = self._node, asker.work, asker.spec
+        in_turn: Step = "pass" if self._could_displace(work) else "queue"
         now = node.beside(node.room, node.loans_against(work), (), ())  # victims may yet refuse
         if fits(spec, free := overlap(now, room)):
             is_open = not self._has_reserved(asker) and fits(spec, node.open_room())
             is_lender = any(loan.lender.key == work.key for loan in node.loans)
-            step: Step = "start"
-            if is_open and not is_lender:
-                step = "pass" if self._could_displace(work) else "queue"
+            step: Step = in_turn if is_open and not is_lender else "start"
             return Plan(asker, step, Booking.of(asker, free))
         leaving = (each.work for each in node.tenants.values() if each.key in self._gone)
         reserves = self._has_reserved(asker) or any(may_displace(work, each) for each in leaving)
-        return Plan(asker, "reserve" if reserves else "queue", Booking.of(asker, room))
+        return Plan(asker, "reserve" if reserves else in_turn, Booking.of(asker, room))
 
     def _refusal(self, tenant: Tenant, asker: Work) -> Refusal | None:
         """Return why a tenant doesn't give way to a job, or None if it does."""
