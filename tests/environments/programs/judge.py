@@ -90,6 +90,7 @@ class Judge:
 
     def _run(self, way: Shell | Jobs, name: str, *, interrupted: bool) -> Result:
         folder = self._folder / (f"{name}-interrupted" if interrupted else name)
+        shutil.rmtree(folder, ignore_errors=True)  # each test repeats a shell run that has failed
         shutil.copytree(self._project, folder)
         output = (way.run_interrupted if interrupted else way.run)(self._program, folder)
         folder.with_suffix(".log").write_text(output)

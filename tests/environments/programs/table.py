@@ -148,7 +148,7 @@ print(duckdb.connect("shop.duckdb").sql("FROM totals ORDER BY ALL"))'""",
         name="keras",
         python=training_python,
         start="python train.py",
-        proof="(?s)halfway point(?!.*Epoch 1/6).*Epoch 4/6",
+        proof=r"starting to fit\s+Epoch 4/6",
         load="""python -c 'import glob, keras
 for file in sorted(glob.glob("model/*")): print(keras.saving.load_model(file).get_weights())'""",
     ),
@@ -159,6 +159,6 @@ for file in sorted(glob.glob("model/*")): print(keras.saving.load_model(file).ge
         start="trl sft --config sft.yaml",
         interrupt_at=r"'epoch': '?11\b",
         resume="trl sft --config sft.yaml --resume_from_checkpoint model/checkpoint-100",
-        proof=r"(?s)'epoch': '?11\b.*'epoch': '?11\b",
+        proof=r"(?s)'epoch': '?11\b(?!.*'epoch': '?5\b).*'epoch': '?11\b",
     ),
 )

@@ -22,5 +22,6 @@ callbacks = [
     keras.callbacks.CSVLogger("history.csv", append=True),
     keras.callbacks.LearningRateScheduler(learning_rate),
 ]
+print("starting to fit")
 model.fit(x, x.sum(axis=1), epochs=6, shuffle=False, callbacks=callbacks, verbose=2)
 model.save("model/last.keras")
