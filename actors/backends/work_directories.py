@@ -4,6 +4,7 @@
         <job>.<task>.0/      the job folder, which all attempts and resumes share
             checkpoint/      $JOBD_CHECKPOINT
             files/           a resumable job's working directory, else the attempts' artifacts
+            image            the image whose directory a container's `files/` began with
             abandoned-*/     a state that a move has set aside (M4 in `core/job/moves.py`)
             sent, secrets/, *-until-*    as below
         <job>.<task>.<n>/    the folder of one attempt

@@ -149,7 +149,7 @@ class Checkpoint(msgspec.Struct, frozen=True, array_like=True):
 
     path: str = "/checkpoint"
     wait_ms: int = 600_000
-    folder: Annotated[bool, Requires(8)] = False
+    folder: Annotated[bool, Requires(8), Requires(8, "folder", job_type="container")] = False
     copy_every_ms: Annotated[int, Requires(8)] = 0  # 0: the default of the job's place
 
 

@@ -8,7 +8,8 @@ from tests.cluster.cluster import running
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE, submit
 from tests.integration.doors.conftest import Jobctl
-from tests.integration.job_files.folder_scenarios import FolderScenarios
+from tests.integration.job_files.conftest import kept_files, succeeded
+from tests.integration.job_files.folder_scenarios import RESUMABLE, FolderScenarios
 from tests.integration.node_process import NodeProcess, until
 
 pytestmark = pytest.mark.slow
@@ -62,6 +63,18 @@ def test_private_files_are_downloaded_and_resumed(node, engine, tmp_path):
 
 class TestContainers(FolderScenarios):
     keys: ClassVar = {"type": "container", "image": IMAGE, "user": "1000:1000"}
+
+    def test_a_resumable_job_keeps_the_directory_of_its_image(self, node, engine, tmp_path):
+        (tmp_path / "train").write_text("pwd >>places; test $(wc -l <places) = 2")
+        (tmp_path / "Dockerfile").write_text(f"FROM {IMAGE}\nWORKDIR /app\nCOPY train .")
+        engine.build("with-code:test", tmp_path)
+        keys = {"image": "with-code:test", "user": "0", "checkpoint": RESUMABLE}
+        first = node.ended(self.submit(node, "sh train", **keys))
+        if ENGINE == "containerd":
+            assert "set `cwd: /jobd/work`" in first["detail"]
+        else:
+            second = succeeded(node, self.submit(node, "sh train", first["id"], **keys))
+            assert kept_files(node, second)["places"] == b"/app\n/app\n"
 
 
 def test_private_files_move_and_stay_writable(node, engine, tmp_path):

@@ -49,6 +49,7 @@ from actors.backends.job_supervisor.containers.images import Images
 from actors.backends.job_supervisor.containers.meter import Meter, Usage
 from actors.backends.job_supervisor.containers.output_queue import OutputQueue
 from actors.backends.job_supervisor.containers.problems import NO_ANSWER, REMOVED, CannotStartError
+from actors.backends.job_supervisor.containers.resumable import with_start_kept
 from actors.backends.job_supervisor.containers.strays import Strays
 from actors.backends.job_supervisor.containers.upkeep import remove
 from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
@@ -264,6 +265,7 @@ class Container:
         if self.is_given_up:
             return False
         launch = with_volumes_ready(launch, self.note)
+        launch = with_start_kept(launch, image, self._handle, self.note)
         if launch.memory_bytes and lacks_memory_controller(CGROUP_ROOT):
             self.note(MEMORY_NOT_LIMITED)
             launch = replace(launch, memory_bytes=0)  # Docker drops the limit, other engines fail

@@ -87,6 +87,9 @@ class Handle(Protocol):
     def find(self) -> Found | None:
         """Return the container's state, or None if there is no container."""
 
+    def copy_from_image(self, image: Image, source: str, directory: Path) -> None:
+        """Copy a folder of an image into a directory of the node. Raises as `create` does."""
+
     def create(self, launch: Launch, image: Image, is_given_up: Callable[[], bool]) -> str:
         """Create the container with its input and files, and return its id.
 

@@ -1,6 +1,6 @@
 """The working directory of a container: where it is, the `files` in it, and its `artifacts`.
 
-The artifacts become a tar archive that is never unpacked: the node reads it into a file set.
+The artifacts become a tar archive, which the node reads into a file set.
 """
 
 from __future__ import annotations

@@ -27,6 +27,7 @@ from actors.backends.job_supervisor.containers.problems import (
     ENGINE_STOPPED,
     NOT_STARTED,
     REMOVED,
+    CannotStartError,
     cannot,
 )
 from actors.core.files.patterns import Patterns
@@ -76,6 +77,13 @@ class CriHandle:
             code=code,
             out_of_memory=state.reason == "OOMKilled",
             image=state.labels.get(IMAGE_LABEL, ""),
+        )
+
+    def copy_from_image(self, image: Image, source: str, directory: Path) -> None:
+        """Refuse, because CRI can't read an image."""
+        raise CannotStartError(
+            f"this node's containerd can't keep the image's directory {source} for a resumable "
+            "job; set `cwd: /jobd/work`, or run the job on a node with Docker or Podman"
         )
 
     def create(self, launch: Launch, image: Image, is_given_up: Callable[[], bool]) -> str:

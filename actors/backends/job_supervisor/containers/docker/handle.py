@@ -22,12 +22,17 @@ from actors.backends.job_supervisor.containers.docker.creation import OUTLIVES_L
 from actors.backends.job_supervisor.containers.docker.daemon import HTTP_ERRORS, Daemon, refusing
 from actors.backends.job_supervisor.containers.docker.files import fetch_output
 from actors.backends.job_supervisor.containers.docker.kept_output import KeptOutput, pieces
-from actors.backends.job_supervisor.containers.docker.kept_volumes import temporary_reader
+from actors.backends.job_supervisor.containers.docker.kept_volumes import (
+    copy_from_image,
+    temporary_reader,
+)
 from actors.backends.job_supervisor.containers.docker.names import is_set_aside, own_container
 from actors.backends.job_supervisor.containers.docker.standby import Standby
 from actors.backends.job_supervisor.containers.docker.work import copy_in, write_artifacts
 from actors.backends.job_supervisor.containers.engine import (
+    ATTEMPT_LABEL,
     IMAGE_LABEL,
+    OWNER_LABEL,
     CopyError,
     EngineAwayError,
     Found,
@@ -99,6 +104,12 @@ class DockerHandle:
             out_of_memory=state["OOMKilled"],
             image=labels.get(IMAGE_LABEL, ""),
         )
+
+    def copy_from_image(self, image: Image, source: str, directory: Path) -> None:
+        """Copy a folder of an image into a directory of the node."""
+        labels = {OWNER_LABEL: self._daemon.owner, ATTEMPT_LABEL: self._attempt}
+        with self._client() as client, refusing(NOT_STARTED):
+            copy_from_image(client, image.id, source, directory, labels)
 
     def create(self, launch: Launch, image: Image, is_given_up: Callable[[], bool]) -> str:
         """Create the container, and attach to it. Podman already sets it up for that."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 import io
 import uuid
 from collections.abc import Callable, Collection, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -23,7 +23,12 @@ from actors import limits
 from actors.backends.disk import sync_path
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
-from actors.backends.job_supervisor.containers.docker.files import PIECE_BYTES, Pieces, archive_at
+from actors.backends.job_supervisor.containers.docker.files import (
+    PIECE_BYTES,
+    Pieces,
+    archive_at,
+    stat_of,
+)
 from actors.backends.job_supervisor.containers.docker.names import (
     FOLDER_OWNER_LABEL,
     inspect,
@@ -67,6 +72,24 @@ def _create_directory_reader(client: APIClient, root: Path, directory: Path) -> 
             request = _reader_request(image, mount, labels)
             return str(client.create_container_from_config(request)["Id"])
     raise Unavailable("the container engine can't create a container to read the job's folder")
+
+
+def copy_from_image(
+    client: APIClient, image: str, source: str, directory: Path, labels: dict[str, str]
+) -> None:
+    """Copy a folder of an image. An engine locks a container during a copy, so this takes two."""
+    mount = {"Type": "bind", "Source": str(directory), "Target": WORK}
+    with ExitStack() as stack:
+
+        def create() -> str:
+            made = client.create_container_from_config(_reader_request(image, mount, labels))["Id"]
+            stack.callback(remove_if_possible, client.remove_container, made, v=True, force=True)
+            return str(made)
+
+        reader, writer = create(), create()
+        if stat_of(client, reader, source) is not None:
+            with archive_at(client, reader, f"{source}/.") as pieces:
+                client.put_archive(writer, WORK, pieces)
 
 
 def _work_volume(container: dict[str, Any], attempt: str) -> str | None:
