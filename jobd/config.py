@@ -113,7 +113,7 @@ class FilesSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class FailedFoldersSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """storage.failed_folders: how long the working directory of a failed attempt stays."""
+    """storage.failed_folders: how long the folder of a finished job or attempt stays."""
 
     keep: Annotated[str, _DURATION] = "1d"
 
