@@ -56,7 +56,7 @@ def has_private_files(top: Path, patterns: Patterns, check: Check) -> bool:
 def unlock(
     top: Path, connect: Connect, check: Check, is_wanted: Callable[[str], bool] = bool
 ) -> None:
-    """Let the node change the folders that other users have created below a directory."""
+    """Let the node change the folders that a job has restricted below a directory."""
 
     def keep(path: str, is_a_folder: bool) -> bool:
         check()
@@ -68,13 +68,16 @@ def unlock(
         if not (locked := {each.path for each in found if _is_locked(each)} - tried):
             return
         tried |= locked
+        own = {path for path in locked if (top / path).lstat().st_uid == os.geteuid()}
+        for path in own:
+            (top / path).chmod((top / path).stat().st_mode | 0o700)
         try:
-            connect().unlock(top, sorted(locked))
+            if others := sorted(locked - own):
+                connect().unlock(top, others)
         except Unavailable as error:
             _log.warning("the folders of other users in %s stay locked: %s", top, error.message)
             return
 
 
 def _is_locked(folder: Found) -> bool:
-    is_open = os.access(folder.source, os.R_OK | os.W_OK | os.X_OK)
-    return not is_open and folder.stat.st_uid != os.geteuid()
+    return not os.access(folder.source, os.R_OK | os.W_OK | os.X_OK)

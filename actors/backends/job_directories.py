@@ -71,7 +71,8 @@ class JobDirectories:
             if sending.is_mounted:
                 _share(directory, arriving)
             touched = {*read_sent(directory).files, *(each.path for each in sending.entries)}
-            unlock(directory / FILES, self._connect, check, touched.__contains__)
+            touched = {FILES, *(f"{FILES}/{path}" for path in touched)}
+            unlock(directory, self._connect, check, touched.__contains__)
             done = SentFiles(sources=sending.sources, job_id=sending.job_id)
             update(directory, arriving, sending.version_of, done, check)
 

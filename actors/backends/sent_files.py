@@ -53,7 +53,7 @@ class SentFiles(msgspec.Struct, frozen=True, array_like=True):
     """The files that were sent to a working directory."""
 
     files: dict[str, Stamp] = {}
-    arriving: dict[str, list[Stamp]] = {}  # from updates that haven't completed
+    arriving: dict[str, list[Stamp]] = {}  # before and after updates that haven't completed
     sources: str = ""  # identifies the spec's `files` of the last complete update
     job_id: str = ""  # of that update
     unreplaced: tuple[str, ...] = ()  # the written files that it left as they were
@@ -89,8 +89,7 @@ def update(
     Files that the job has written stay as they are. `done` names the update. Raises OSError.
     """
     new, sent, top = dict(_stamps(arrived, version_of, check)), read_sent(folder), folder / FILES
-    arriving = {path: [*sent.arriving.get(path, ()), stamp] for path, stamp in new.items()}
-    sent = replace(sent, arriving=sent.arriving | arriving, sources="")
+    sent = _expecting(sent, new)
     _commit(folder, sent)
     unreplaced = set()
     for path in sorted({*sent.files, *sent.arriving}, reverse=True):
@@ -112,6 +111,19 @@ def update(
         elif not _move_in(arrived, top, path):
             unreplaced.add(path)
     _commit(folder, replace(done, files=new, unreplaced=tuple(sorted(unreplaced))))
+
+
+def _expecting(sent: SentFiles, new: dict[str, Stamp]) -> SentFiles:
+    """Return the list for the time of an update. A missing file may then be the update's doing."""
+    files, arriving = {}, {path: list(stamps) for path, stamps in sent.arriving.items()}
+    for path, stamp in sent.files.items():
+        if path in new and new[path].version == stamp.version:
+            files[path] = stamp
+        else:
+            arriving.setdefault(path, []).append(stamp)
+    for path, stamp in new.items():
+        arriving.setdefault(path, []).append(stamp)
+    return SentFiles(files, arriving)
 
 
 def _stamps(

@@ -19,6 +19,7 @@ from actors.core.files.sending import Sending
 from actors.core.files.work_port import Check
 from actors.core.job.artifacts import (
     carries_artifacts,
+    has_ended_cleanly,
     has_own_folder,
     inherited,
     keeps_folder,
@@ -224,20 +225,20 @@ class AttemptFolders:
     ) -> Leftovers:
         work_ms, has_failed = work_of(spec, exit_, ending), keeps_folder(spec, exit_, ending)
         is_saved, warnings = ending.artifacts is not None, []
+        stays = has_failed or bool(work_ms and ending.artifacts and ending.artifacts.skipped)
         await self.kept.take(attempt, exit_.left_in)
         if spec.artifacts is not None and carries_artifacts(spec) and work_ms:
             own = Selection(attempt, spec.artifacts.paths, is_artifacts=True)
             warnings = await self._stranded(own) if is_saved else []
-            is_carried = ending.outcome not in ("failed", "lost") and await self._carry(own)
-            is_saved, has_failed = is_saved or is_carried, has_failed or not is_carried
+            is_carried = has_ended_cleanly(ending) and await self._carry(own)
+            is_saved, has_failed = is_saved or is_carried, not is_carried
         is_uncollected = has_failed and spec.artifacts is not None and not is_saved
         if not (is_uncollected or self.kept.keep_ms):
             return Leftovers()
         tally = Tally()
         if work_ms:
             tally = await self._tally(Selection(attempt, _ALL), own_files(spec, is_saved=is_saved))
-        has_skipped = ending.artifacts is not None and bool(ending.artifacts.skipped)
-        if has_failed or (work_ms and (tally or has_skipped)):
+        if stays or has_failed or (work_ms and tally):
             await self.kept.keep(attempt, is_uncollected, is_left=not has_failed, work_ms=work_ms)
         return Leftovers(self._named(attempt, {"folder": tally}), tuple(warnings))
 
@@ -249,7 +250,9 @@ class AttemptFolders:
             return left
         saves = await self._tally(Selection(folder, _ALL, checkpoint=folder), bool)
         has_state = spec.is_resumable or bool(saves)
-        await self.kept.keep_shared(folder, attempt, work_ms if has_state else 0)
+        work_ms = work_ms if has_state or spec.artifacts else 0
+        is_uncollected = ending.reason == "artifacts" and ending.artifacts is None
+        await self.kept.keep_shared(folder, attempt, work_ms, is_uncollected=is_uncollected)
         tallies: dict[Place, Tally] = {"checkpoint": saves}
         if spec.is_resumable:
             is_own = own_files(spec, is_saved=ending.artifacts is not None)

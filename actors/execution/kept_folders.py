@@ -159,13 +159,16 @@ class KeptFolders:
         async with self._lock(attempt):
             await self._mark(folder, await self._marker(attempt))
 
-    async def keep_shared(self, name: str, attempt: str, work_ms: int) -> None:
+    async def keep_shared(
+        self, name: str, attempt: str, work_ms: int, *, is_uncollected: bool
+    ) -> None:
         """Mark a job folder in which an attempt has ended. Raises JobdError."""
         async with self._lock(name):
             if (old := await self._marker(name)) is not None:
+                is_uncollected |= old.is_uncollected and not work_ms
                 work_ms = old.work_ms + (work_ms if old.used_by != attempt else 0)
             if user_of(self._view, self.node, name) in ("", attempt):
-                new = self._from_now(name, is_uncollected=False)
+                new = self._from_now(name, is_uncollected)
                 await self._mark(replace(new, is_left=True, work_ms=work_ms, used_by=attempt), old)
 
     async def _mark(self, folder: KeptFolder, old: KeptFolder | None) -> None:
@@ -184,7 +187,7 @@ class KeptFolders:
     async def settle(self, attempt: str, is_uncollected: bool) -> None:
         """Delete the folder of an attempt that has left the store, unless it is to be kept."""
         marker = await self._marker(attempt)
-        if is_uncollected:
+        if is_uncollected and not (marker and marker.is_left):  # else its job folder has them
             await self.keep(attempt, is_uncollected, work_ms=marker.work_ms if marker else 0)
             return
         if marker is not None and not marker.is_uncollected:
@@ -257,8 +260,8 @@ class KeptFolders:
             self._check_at_rest(attempt)
             return selection
         if not (selection.checkpoint or is_job_folder(attempt)):
-            own = self._completed(attempt, await self._marker(attempt))
-            is_carried = selection.is_artifacts and own.is_left
+            own = await self._marker(attempt)
+            is_carried = selection.is_artifacts and (own is None or own.is_left)
             if await self._threads.run(self._store.has_files, attempt) and not is_carried:
                 return selection
         name = await self._job_folder_of(attempt)
@@ -304,12 +307,14 @@ class KeptFolders:
             name=owner,
             size_bytes=0,
             used_ms=used_ms,
-            is_expendable=not any(
-                e.is_uncollected or self.readings.is_read(e.attempt) for e in folders
-            ),
+            is_expendable=not any(map(self._is_spared, folders)),
             kept_for=f"job {owner}" if stays else "",
             work_ms=sum(work_in(self._view, each) for each in folders),
         )
+
+    def _is_spared(self, folder: KeptFolder) -> bool:
+        is_only_copy = folder.is_uncollected and folder.until_ms > self._ageing.now_ms()
+        return is_only_copy or folder.is_protected or self.readings.is_read(folder.attempt)
 
     async def _measure(self, names: Collection[str]) -> dict[str, FolderSize]:
         return await self._threads.run_long(

@@ -136,6 +136,12 @@ def carries_artifacts(spec: JobSpec) -> bool:
     return spec.checkpoint is not None and not spec.is_resumable and has_own_folder(spec)
 
 
+def has_ended_cleanly(ending: Ending) -> bool:
+    """Return whether an attempt's artifacts count as complete, even if collecting them failed."""
+    is_uncollected_success = (ending.reason, ending.exit_code) == ("artifacts", 0)
+    return ending.outcome not in ("failed", "lost") or is_uncollected_success
+
+
 def inherited(
     carried: Iterable[str], written: Collection[str], own: Sequence[FileEntry]
 ) -> set[str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import threading
 import time
@@ -15,6 +16,8 @@ import pytest
 from actors.backends.history.file import HistoryFile
 from tests.integration.faults.full_disk import fill, fill_to
 from tests.integration.faults.stream import Stream
+from tests.integration.job_files.conftest import kept_files
+from tests.integration.job_files.folder_scenarios import WAITS, hold
 from tests.integration.node_process import NodeProcess, Refused, running, until
 
 pytestmark = pytest.mark.slow
@@ -196,3 +199,22 @@ def test_a_full_disk_frees_a_finished_jobs_checkpoint_with_an_event(small_disk: 
         events = until(lambda: node.call("GET", query)["items"])
         assert [event["data"]["job"] for event in events] == [failed]
         assert (node.checkpoint(waits) / "weights").exists()
+
+
+@pytest.mark.parametrize("folder", [False, True])
+def test_a_full_disk_spares_a_model_that_it_could_not_collect(
+    small_disk: Path, folder: bool
+) -> None:
+    with running(small_disk / "data") as node:
+        size = shutil.disk_usage(small_disk).free * 11 // 20
+        shell = f"test -e $JOBD_CHECKPOINT/a && exec head -c {size} /dev/urandom >last.pt"
+        shell += f"; echo best | tee best.pt $JOBD_CHECKPOINT/a; {WAITS}"
+        job_id = node.submit(shell=shell, checkpoint={"folder": folder}, artifacts=["*.pt"])
+        hold(node, job_id)
+        node.call("POST", f"/jobs/{job_id}/release")
+        assert node.ended(job_id)["reason"] == "artifacts"
+        other = node.ended(node.submit(shell="touch $JOBD_CHECKPOINT/a", checkpoint={}))["id"]
+        fill(small_disk)
+        until(lambda: not node.checkpoint(other).exists())
+        kept = kept_files(node, job_id, "artifacts=true")
+        assert (kept["best.pt"], len(kept["last.pt"])) == (b"best\n", size)

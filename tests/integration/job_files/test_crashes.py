@@ -7,7 +7,13 @@ import time
 
 import pytest
 
-from tests.integration.job_files.conftest import artifacts, kept_files, succeeded, work_directories
+from tests.integration.job_files.conftest import (
+    artifacts,
+    kept_files,
+    succeeded,
+    upload,
+    work_directories,
+)
 from tests.integration.node_process import until
 
 
@@ -58,3 +64,28 @@ def test_kills_at_random_moments_lose_no_artifact_and_repeat_no_job(node, tmp_pa
         left = artifacts(node, succeeded(node, job_id))
         (copy,) = tmp_path.glob(f"{job_id}.*")
         assert (len(left), left["model"]) == (101, copy.read_bytes())
+
+
+@pytest.mark.slow
+def test_kills_at_random_moments_of_resumes_lose_no_written_file(node):
+    rng, last = random.Random(32), {True: "", False: ""}
+    shell = "cat code >>$JOBD_CHECKPOINT/epochs; cp code model/$(cat code)"
+    for epoch in range(4):
+        sent = upload(node, {"code": b"%d" % epoch, "model/0": b"sent"})
+        spec = {
+            "name": "t",
+            "type": "command",
+            "shell": shell,
+            "files": [sent],
+            "artifacts": ["model"],
+        }
+        for folder, old in last.items():
+            path = f"/jobs?resume={old}" if old else "/jobs"
+            last[folder] = node.call("POST", path, spec | {"checkpoint": {"folder": folder}})["id"]
+        time.sleep(rng.uniform(0, 0.15))
+        node.kill()
+        node.start()
+        for job_id in last.values():
+            written = {f"model/{each}": b"%d" % each for each in range(epoch + 1)}
+            assert artifacts(node, succeeded(node, job_id)) == written
+            assert kept_files(node, job_id, "checkpoint=true") == {"epochs": b"0123"[: epoch + 1]}

@@ -14,7 +14,9 @@ from actors.backends.kept_directories import protect_folder
 from actors.core.files.kept import Selection
 from actors.core.files.listing import digest_of
 from actors.core.files.patterns import Patterns
+from actors.core.job.finish import Ending
 from actors.core.store.txn import Txn
+from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import Busy, Corrupt, InvalidInput, NotFound
 from actors.execution import folder_readings
 from actors.files.messages import ReadChunks
@@ -22,9 +24,10 @@ from actors.folders import in_place
 from actors.folders.in_place import ArchiveInPlace, FolderInPlace
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.ids import make_id
 from actors.model.job import Job
 from tests.unit.files.nodes import MIB, cluster, on_loop, pass_time
-from tests.unit.files.workspaces import Bench
+from tests.unit.files.workspaces import LEAVES, Bench
 
 HOUR_S = 3600
 
@@ -159,6 +162,38 @@ async def test_cleaning_spares_uncollected_artifacts_and_folders_that_are_being_
         await bench.kept.readings.describe(Selection(read, (".",)))
         await bench.kept.sweep()
         assert bench.directories.folders() == [read]
+
+
+@pytest.mark.parametrize(
+    "named", [pytest.param([], marks=pytest.mark.limits(LEFT_FILES_SEARCH_S=0)), [("model",)]]
+)
+@on_loop
+async def test_long_work_leaves_its_files_for_a_day_even_if_it_cannot_name_them(tmp_path, named):
+    async with bench_in(tmp_path) as bench:
+        bench.directories.fill(attempt := keys.attempt("long", 0, 1), [], None, bytes)
+        (bench.directories.path(attempt) / "files/model").touch()
+        exit_ = ExitRecord(reason="exit", code=0, started_ms=1, ended_ms=60_001)
+        left = await bench.folders.leave(attempt, LEAVES, exit_, Ending("succeeded", "exit"))
+        assert [each.paths for each in left.files] == named
+        await bench.kept.settle(attempt, False)
+        for hours, folders in ((23, [attempt]), (2, [])):
+            stay_awake([bench.node], hours * HOUR_S)
+            await bench.kept.sweep()
+            assert bench.directories.folders() == folders
+
+
+@on_loop
+async def test_a_checkpoint_that_0_4_0_has_protected_stays_until_it_is_pruned(tmp_path):
+    (old := tmp_path / "checkpoints" / make_id(1, 1) / "0").mkdir(parents=True)
+    old.with_name("protected").touch()
+    async with bench_in(tmp_path) as bench:
+        for _ in range(2):
+            stay_awake([bench.node], 25 * HOUR_S)
+            await bench.kept.sweep()
+        (item,) = await bench.kept.items()
+        assert (item.kind, item.is_expendable) == ("checkpoint", False)
+        await bench.kept.delete(item, 0)
+        assert not old.parent.exists() and not bench.directories.folders()
 
 
 @pytest.mark.limits(FOLDER_READINGS=1)

@@ -1,0 +1,150 @@
+"""A resume's files enter the job folder, even if the node dies or the disk fills at any step."""
+
+import errno
+import os
+from itertools import count
+
+import pytest
+
+from actors.backends import sent_files
+from actors.backends.folder_contents import FolderContents
+from actors.backends.job_directories import JobDirectories
+from actors.backends.work_directories import WorkDirectories
+from actors.core.files.kept import Selection, job_folder
+from actors.core.files.layout import lay_out
+from actors.core.files.listing import FileEntry, digest_of
+from actors.core.files.sending import Sending
+from actors.errors import ReadOnly
+from actors.model import keys
+from actors.model.job_files import FileSource
+from actors.model.spec import JobSpec
+
+FOLDER, ATTEMPT = job_folder("a", 0), keys.attempt("a", 0, 1)
+
+
+def go_on(*_):
+    pass
+
+
+@pytest.fixture(autouse=True)
+def without_syncs(monkeypatch):
+    monkeypatch.setattr(sent_files, "sync_file_system", go_on)
+    monkeypatch.setattr(os, "fsync", go_on)
+
+
+class Folder:
+    def __init__(self, root):
+        self.work = WorkDirectories(root)
+        self.store, self.contents = JobDirectories(self.work, None), FolderContents(self.work, None)
+        self.top = self.work.path(FOLDER) / "files"
+
+    def send(self, files):
+        chunks = {digest_of(data): data for data in files.values()}
+        entries = [FileEntry(p, "file", len(d), (digest_of(d),)) for p, d in sorted(files.items())]
+        spec = JobSpec(name="j", type="command", files=(FileSource(set=str(files)),))
+        sending = Sending("a", spec, lay_out([(FileSource(), entries)]), is_mounted=False)
+        if not self.store.has_received(FOLDER, sending.sources):
+            self.store.send(FOLDER, sending, chunks.get, go_on, go_on)
+        return self.store.unreplaced(FOLDER, "a")
+
+    def carry(self):
+        own = Selection(ATTEMPT, ("m",), is_artifacts=True)
+        self.store.carry(FOLDER, lambda top: self.contents.copy_written(own, top, go_on), go_on)
+
+    def files(self):
+        found = (each for each in self.top.rglob("*") if each.is_file())
+        return {str(each.relative_to(self.top)): each.read_bytes() for each in found}
+
+    def written(self):
+        return {each.path for each in self.contents.written(Selection(FOLDER, (".",)), go_on)}
+
+
+def write(top, files):
+    for path, data in files.items():
+        (top / path).parent.mkdir(parents=True, exist_ok=True)
+        (top / path).write_bytes(data)
+
+
+class Killed(BaseException):
+    """No change reaches the disk after this, not even from a `finally`."""
+
+
+def is_cut_short(action, steps, fault):
+    """Run an action, and let its changes to the disk fail after some steps."""
+    done = count()
+
+    def failing(call):
+        def step(*args, **options):
+            if next(done) >= steps:
+                raise Killed if fault == "kill" else OSError(errno.ENOSPC, "No space left")
+            return call(*args, **options)
+
+        return step
+
+    deletions = ("unlink", "rmdir", "chmod") if fault == "kill" else ()
+    with pytest.MonkeyPatch.context() as patch:
+        for name in ("mkdir", "rename", "replace", "link", "fsync", *deletions):
+            patch.setattr(os, name, failing(getattr(os, name)))
+        try:
+            action()
+        except (Killed, ReadOnly):
+            return True
+    return False
+
+
+FIRST = dict.fromkeys(("same", "code", "best", "gone/a", "was/folder", "was_file", "notes"), b"1")
+SECOND = {"same": b"1"} | dict.fromkeys(("code", "best", "new/a", "was", "was_file/a"), b"22")
+WRITTEN = dict.fromkeys(("best", "notes", "ckpt/1"), b"job")
+
+
+@pytest.mark.parametrize("fault", ["kill", "full disk"])
+@pytest.mark.parametrize("then", [SECOND, FIRST], ids=["repeated", "reverted"])
+def test_a_resume_survives_a_fault_at_each_step(tmp_path, fault, then):
+    for steps in count():
+        (folder := Folder(tmp_path / str(steps))).send(FIRST)
+        write(folder.top, WRITTEN)
+        unchanged = (folder.top / "same").stat()
+        if not is_cut_short(lambda f=folder: f.send(SECOND), steps, fault):
+            break
+        assert folder.written() == set(WRITTEN)
+        assert folder.send(then) == ("best", "notes") or then is FIRST
+        assert (folder.files(), folder.written()) == (then | WRITTEN, set(WRITTEN)), steps
+        assert (folder.top / "same").stat().st_mtime_ns == unchanged.st_mtime_ns
+    assert steps > 10
+
+
+@pytest.mark.parametrize("fault", ["kill", "full disk"])
+def test_keeping_survives_a_fault_at_each_step(tmp_path, fault):
+    new = {"m/best": b"new", "m/sub/last": b"new"}
+    for steps in count():
+        folder, spool = Folder(tmp_path / str(steps)), tmp_path / f"spool{steps}"
+        write(folder.top, {"m/best": b"old", "m/early": b"old"})
+        write(spool, new | {"log": b"log"})
+
+        def keep(folder=folder, spool=spool):
+            folder.work.take(ATTEMPT, str(spool))
+            folder.carry()
+
+        if not is_cut_short(keep, steps, fault):
+            break
+        assert folder.files()["m/best"] in (b"old", b"new")
+        keep()
+        assert folder.files() == new | {"m/early": b"old"}
+        assert (folder.work.path(ATTEMPT) / "files/log").read_bytes() == b"log"
+    assert steps > 10
+
+
+def test_nothing_is_written_or_deleted_through_a_link_of_the_job(tmp_path):
+    (folder := Folder(tmp_path / "work")).send({"data/a": b"1"})
+    (folder.top / "data").rename(outside := tmp_path / "outside")
+    (folder.top / "data").symlink_to(outside)
+    assert folder.send({"data/b": b"2"}) == ("data", "data/b")
+    assert [each.name for each in outside.iterdir()] == ["a"]
+
+
+def test_a_written_file_that_comes_back_unchanged_is_not_named_and_stays_the_jobs(tmp_path):
+    (folder := Folder(tmp_path)).send({})
+    write(folder.top, {"model": b"job"})
+    assert folder.send({"model": b"job"}) == ()
+    assert folder.send({}) == ("model",)
+    assert folder.files() == {"model": b"job"}
