@@ -50,7 +50,7 @@ class OldLogs:
 
 
 class OtherData:
-    """Implements `DiskUser` for the entries of a data directory, except the `covered` ones."""
+    """Implements `DiskUser` for the entries of a data directory, except the `covered` patterns."""
 
     def __init__(self, data: Path, covered: Collection[str]) -> None:
         self._data = data
@@ -61,12 +61,16 @@ class OtherData:
         return await asyncio.to_thread(self._items)
 
     def _items(self) -> list[DiskItem]:
-        return [
-            DiskItem(kind="data", name=entry.name, size_bytes=size_bytes, kept_for="the node")
-            for entry in self._data.iterdir()
-            if entry.name not in self._covered
-            and (size_bytes := size_of(entry)) >= WORTH_LISTING_BYTES
-        ]
+        covered = {path for pattern in self._covered for path in self._data.glob(pattern)}
+        items = []
+        for entry in self._data.iterdir():
+            is_split = any(each.parent == entry for each in covered)
+            parts = set(entry.iterdir() if is_split else [entry]) - covered
+            if (size := sum(map(size_of, parts))) >= WORTH_LISTING_BYTES:
+                items.append(
+                    DiskItem(kind="data", name=entry.name, size_bytes=size, kept_for="the node")
+                )
+        return items
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
         """Refuse, because each entry has its own retention."""

@@ -35,7 +35,15 @@ from jobd.node.wiring.actors import PinnedActors
 from jobd.system.atomic_file import write_atomically
 
 # These entries of the data directory have users of their own.
-_COVERED: Final = ("checkpoints", "containers", "files", "joblogs", "python", "trees")
+_COVERED: Final = (
+    "checkpoints",
+    "containers",
+    "files",
+    "joblogs",
+    "python",
+    "trees",
+    "work/*.0000",
+)
 _FIND_ENGINE_S: Final = 5.0
 
 

@@ -9,6 +9,7 @@ import threading
 import time
 from contextlib import closing
 from pathlib import Path
+from tempfile import mkdtemp
 
 import duckdb
 import pytest
@@ -214,7 +215,7 @@ def test_a_full_disk_spares_a_model_that_it_could_not_collect(
         node.call("POST", f"/jobs/{job_id}/release")
         assert node.ended(job_id)["reason"] == "artifacts"
         other = node.ended(node.submit(shell="touch $JOBD_CHECKPOINT/a", checkpoint={}))["id"]
-        fill(small_disk)
-        until(lambda: not node.checkpoint(other).exists())
+        # The node regains space as it drops the chunks that it had already stored.
+        until(lambda: fill(Path(mkdtemp(dir=small_disk))) and not node.checkpoint(other).exists())
         kept = kept_files(node, job_id, "artifacts=true")
         assert (kept["best.pt"], len(kept["last.pt"])) == (b"best\n", size)

@@ -93,8 +93,9 @@ class FolderScenarios:
 
     def test_a_resumable_job_continues_in_its_folder(self, node):
         node.call("PUT", "/secrets/key", b"very-secret", RAW)
-        script = f"""set -e; test -s key; pwd >>places; mkdir -p -m 700 out; echo >>out/epochs
-        chmod 600 out/epochs; test -e todo || exit 0; rm todo; echo job >config; {WAITS}"""
+        script = """set -e; test -s key; pwd >>places; mkdir -p -m 700 out; echo >>out/epochs
+        chmod 600 out/epochs; test -e todo || exit 0; rm todo
+        trap 'echo job >config; exit' TERM; echo up; sleep 99 & wait"""
         files = {"todo": b"", "config": b"one\n", "code": b"one", "old/gone": b""}
 
         def spec() -> dict[str, Any]:
