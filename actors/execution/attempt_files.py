@@ -24,6 +24,7 @@ from actors.core.job.artifacts import (
     how_to_fetch,
     is_uncollected,
     keeps_folder,
+    may_forget_artifacts,
     with_artifacts,
     work_of,
 )
@@ -242,10 +243,9 @@ class AttemptFiles:
     def must_keep(self, exit_: ExitRecord, ending: Ending) -> bool:
         """Return whether the finish has to wait for `keep`."""
         spec = self._spec
-        may_stay = (
-            spec.checkpoint or keeps_folder(spec, exit_, ending) or work_of(spec, exit_, ending)
-        )
-        return bool(may_stay) and not self._is_kept
+        may_stay = spec.checkpoint is not None or keeps_folder(spec, exit_, ending)
+        may_name = work_of(spec, exit_, ending) > 0 or may_forget_artifacts(spec, ending)
+        return (may_stay or may_name) and not self._is_kept
 
     def keep(self, exit_: ExitRecord, ending: Ending) -> Iterator[Effect]:
         """Mark the folders, so that a client that sees the finish also finds them."""

@@ -23,13 +23,14 @@ from actors.core.job.artifacts import (
     has_own_folder,
     inherited,
     keeps_folder,
+    may_forget_artifacts,
     own_files,
     work_of,
 )
 from actors.core.job.checkpoint import lineage_of, resumed_on
 from actors.core.job.finish import Ending
 from actors.core.job.folders import job_folder_of, user_of
-from actors.core.job.leftovers import Tally, stranded_warning, unreplaced_warning
+from actors.core.job.leftovers import Tally, discarded_warning, stranded_warning, unreplaced_warning
 from actors.core.job.moves import awaited_by
 from actors.core.job.work import load
 from actors.core.store.level import level_of
@@ -48,6 +49,7 @@ from actors.runtime import Clock
 
 _log: Final = logging.getLogger(__name__)
 _ALL: Final = (".",)
+_VISIBLE: Final = ("[!._]*",)
 _WARNINGS: Final = 3  # about the artifacts of earlier attempts
 
 
@@ -207,6 +209,10 @@ class AttemptFolders:
         if awaited_by(self._view, attempt):
             return None
         work_ms = work_of(spec, exit_, ending)
+        if not work_ms and may_forget_artifacts(spec, ending):
+            is_own = own_files(spec, is_saved=False)
+            tally = await self._tally(Selection(attempt, _VISIBLE), is_own)
+            return Leftovers(warnings=(discarded_warning(tally),)) if tally.files else None
         try:
             left = Leftovers()
             if not spec.is_resumable and has_own_folder(spec):

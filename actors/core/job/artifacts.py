@@ -165,6 +165,13 @@ def work_of(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> int:
     return 0 if is_repeated or exit_.reason == "spawn" else ran_ms
 
 
+def may_forget_artifacts(spec: JobSpec, ending: Ending) -> bool:
+    """Return whether to warn a short program of files that go with the folder that it was sent."""
+    is_program = spec.type in ("command", "python") and "function" not in spec.backend
+    is_one_way = bool(spec.files) and spec.artifacts is None
+    return is_program and is_one_way and ending.outcome == "succeeded" and has_own_folder(spec)
+
+
 def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:
     """Return the test for written files that exist nowhere else, unlike saved artifacts."""
     work = f"/{CONTAINER_WORK}/"

@@ -55,9 +55,17 @@ def _shown(path: str) -> str:
     return "".join(each if each.isprintable() else "?" for each in path)
 
 
-def _named(paths: Sequence[str]) -> str:
-    more = f" and {len(paths) - _NAMED:,} more" if len(paths) > _NAMED else ""
-    return ", ".join(map(_shown, sorted(paths)[:_NAMED])) + more
+def _named(paths: Sequence[str], count: int = 0) -> str:
+    others = (count or len(paths)) - _NAMED
+    return ", ".join(map(_shown, sorted(paths)[:_NAMED])) + f" and {others:,} more" * (others > 0)
+
+
+def discarded_warning(tally: Tally) -> str:
+    """Return the warning about the written files of a short job."""
+    return (
+        "the job's temporary working directory was deleted with these files: "
+        f"{_named(tally.paths, tally.files)}; to keep them, use `artifacts` or --get"
+    )
 
 
 def unreplaced_warning(paths: Sequence[str]) -> str:

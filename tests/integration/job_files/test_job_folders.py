@@ -4,7 +4,7 @@ from typing import ClassVar
 
 import pytest
 
-from tests.integration.job_files.conftest import kept_files, succeeded, work_directories
+from tests.integration.job_files.conftest import kept_files, succeeded, upload, work_directories
 from tests.integration.job_files.folder_scenarios import (
     RAW,
     RESUMABLE,
@@ -28,6 +28,12 @@ class TestCommands(FolderScenarios):
         assert node.ended(job_id)["state"] == "cancelled"
         assert left(node, job_id) == {"folder": [".model"]}
         assert kept_files(node, job_id) == {".model": b"model\n"}
+
+    def test_a_short_job_names_the_files_that_go_with_its_folder(self, node):
+        job_id = self.submit(node, "touch model .cache", files=[upload(node, {"code": b""})])
+        (warning,) = node.job(succeeded(node, job_id))["file_warnings"]
+        assert "these files: model;" in warning
+        until(lambda: not work_directories(node, job_id))
 
     def test_a_users_own_directory_is_resumed_and_never_freed(self, node, tmp_path):
         spec = {"checkpoint": RESUMABLE, "cwd": str(tmp_path)}
