@@ -26,7 +26,7 @@ from actors.backends.work_directories import WorkDirectories, hand_over
 from actors.core.files.bundle import Chunk
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.saved_state import CHECKPOINT, Recipient, Row
-from actors.core.files.work_port import FILES, Check
+from actors.core.files.work_port import FILES, FROM_IMAGE, Check
 from actors.errors import Corrupt, JobdError
 from actors.folders.removing import remove_tree
 
@@ -173,9 +173,10 @@ def _rows_of(manifest: bytes) -> list[Row]:
     """Decode a manifest, and check that only its own folders lead to each entry."""
     rows = msgspec.msgpack.decode(manifest, type=list[Row])
     kinds: dict[bytes, int] = {}
+    parts = CHECKPOINT, FILES, SENT, FROM_IMAGE
     for row in rows:
         parent, _, name = row.path.rpartition(b"/")
-        is_part = os.fsdecode(row.path) in (CHECKPOINT, FILES, SENT) and not stat.S_ISLNK(row.mode)
+        is_part = os.fsdecode(row.path) in parts and not stat.S_ISLNK(row.mode)
         is_inside = kinds.get(parent) == stat.S_IFDIR and name not in (b"", b".", b"..")
         is_hard_link = row.target and not stat.S_ISLNK(row.mode)
         if not (is_part or is_inside) or (is_hard_link and kinds.get(row.target) != stat.S_IFREG):

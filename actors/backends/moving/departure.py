@@ -21,7 +21,7 @@ from actors.core.files.listing import FileEntry, check_size
 from actors.core.files.patterns import Patterns
 from actors.core.files.saved_state import CHECKPOINT, MANIFEST, Row
 from actors.core.files.settling import Stamps, is_log
-from actors.core.files.work_port import FILES, Check
+from actors.core.files.work_port import FILES, FROM_IMAGE, Check
 from actors.errors import InvalidInput, Unavailable
 from actors.folders.in_place import ArchiveInPlace
 from actors.folders.packing import (
@@ -41,7 +41,7 @@ from actors.folders.packing import (
 def parts_of(work: WorkDirectories, folder: str) -> dict[str, Path]:
     """Return the existing parts of a job folder that make up its saved state."""
     top = work.path(folder)
-    parts = {CHECKPOINT: work.checkpoint(folder), FILES: top / FILES, SENT: top / SENT}
+    parts = {CHECKPOINT: work.checkpoint(folder)} | {e: top / e for e in (FILES, SENT, FROM_IMAGE)}
     return {name: path for name, path in parts.items() if os.path.lexists(path)}
 
 

@@ -16,6 +16,7 @@ ENTRIES: Final = "entries"
 ARCHIVE: Final = "artifacts.tar"
 MOUNTED: Final = "mounted"  # the kept files of a container of containerd
 IN_ENGINE: Final = "in-engine"  # an empty file: Docker or Podman keeps the working directory
+FROM_IMAGE: Final = "image"  # the id of the image whose directory began `files`; empty meanwhile
 PARTIAL: Final = ".part"  # follows the name of a file that is still arriving
 
 # new: the attempt has never run. restarted: it was made ready before the machine last started.

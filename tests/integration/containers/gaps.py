@@ -29,6 +29,7 @@ GAPS = {
         "test_gpus.py": _DOCKER_HOOK,
         "test_shells.py": "has no shells",
         "test_private_files_are_downloaded_and_resumed": "can't read files for the node",
+        "test_private_files_move_and_stay_writable": "can't copy a directory of the image",
         "test_disk_contents.py": "has no build cache, and its containers aren't measured",
         "test_an_output_that_is_not_a_file_fails_the_job[loop]": "mounts /jobd, which so stays",
         "test_a_container_builds_an_image_where_its_operator_lets_it": "lacks Docker's API",

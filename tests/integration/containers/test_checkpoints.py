@@ -78,7 +78,7 @@ class TestContainers(FolderScenarios):
 
 
 def test_private_files_move_and_stay_writable(node, engine, tmp_path):
-    script = """cd $JOBD_CHECKPOINT; test -e step && { echo 42 >>step/w && grep 41 step/w; exit; }
+    script = """test -e step && { echo 42 >>step/w && grep 41 step/w; exit; }
     mkdir -m 700 step; echo 41 >step/w; chmod 600 step/w; false"""
     with (
         running([tmp_path / "n1"], environment=engine.environment) as cluster,
@@ -88,7 +88,8 @@ def test_private_files_move_and_stay_writable(node, engine, tmp_path):
             each.stop()
             each.prefix = node.prefix
             each.start()
-        old = submit(first, script, user="1000:1000", checkpoint={}, placement={"node": "pc"})
+        keys = {"user": "1000:1000", "checkpoint": RESUMABLE, "cwd": "/app"}
+        old = submit(first, script, placement={"node": "pc"}, **keys)
         first.ended(old)
         ran = Jobctl(first.data)("run", "--resume", old, "--node", "n1")
         assert ran.code == 0, ran.err

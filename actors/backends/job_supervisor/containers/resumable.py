@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path, PurePosixPath
-from typing import Final
 
 from msgspec.structs import replace
 
@@ -17,9 +16,8 @@ from actors.backends.job_supervisor.containers.problems import CannotStartError,
 from actors.backends.job_supervisor.containers.volumes import first_directory
 from actors.backends.job_supervisor.containers.work import WORK, files_of, start_directory
 from actors.backends.syncfs import sync_file_system
+from actors.core.files.work_port import FROM_IMAGE
 from actors.core.supervisor.supervisor_protocol import Launch, Volume
-
-_COPIED: Final = "image"  # beside the folder: empty during the copy, then with the image's id
 
 
 def with_start_kept(
@@ -54,7 +52,7 @@ def with_start_kept(
 def _copy_once(launch: Launch, image: Image, handle: Handle, start: str) -> str:
     """Return the image whose directory is in the folder, or "" if the folder can't replace it."""
     folder = Path(launch.folder)
-    marker = folder.with_name(_COPIED)
+    marker = folder.with_name(FROM_IMAGE)
     if PurePosixPath(WORK).is_relative_to(start) or (not marker.exists() and any(folder.iterdir())):
         return ""
     marker.touch()
