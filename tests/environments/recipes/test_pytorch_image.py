@@ -84,7 +84,7 @@ def test_the_readme_trains_with_an_ordinary_data_loader(reader):
     assert (reader.folder / "model" / "last.pt").exists()
 
 
-def test_a_model_is_fine_tuned_and_then_trained_for_another_epoch(reader):
+def test_a_model_is_fine_tuned_and_then_trained_for_more_epochs(reader):
     reader.save_files(FINE_TUNE)
     script = Path(shutil.copy(ROOT / "docs" / "examples" / "train.py", reader.folder))
     (reader.folder / "texts").mkdir()
@@ -98,8 +98,9 @@ def test_a_model_is_fine_tuned_and_then_trained_for_another_epoch(reader):
     reader.run("jobctl job compare --sort eval_loss train")
     before = reader.run("cksum model/model.safetensors")
 
-    script.write_text(script.read_text().replace("epochs=3", "epochs=4"))
-    assert epochs(reader.run(example(FINE_TUNE, "--resume train"))) == ["4"]
+    # An epoch has one step, and the first step after the resume still has a learning rate of 0.
+    script.write_text(script.read_text().replace("epochs=3", "epochs=5"))
+    assert epochs(reader.run(example(FINE_TUNE, "--resume train"))) == ["4", "5"]
     assert reader.run("cksum model/model.safetensors") != before
 
 
