@@ -11,13 +11,14 @@ from contextlib import suppress
 from typing import Any, Final
 
 from actors.core.python.variables import FROM_PROJECT, INSTALLER_FILES, PROJECT, PROJECT_CHOICES
-from actors.core.spec.job_types.requirements import checked_versions
 
 _log: Final = logging.getLogger("jobd.client")
 
 
 def marks_of(own: dict[str, Any], derived: dict[str, Any]) -> str:
     """Return the value of `FROM_PROJECT` for a job's own keys and those of its project."""
+    from actors.core.spec.job_types.requirements import checked_versions
+
     listed = own["dependencies"] if isinstance(own.get("dependencies"), list | tuple) else ()
     variables = own["environment"] if isinstance(own.get("environment"), dict) else {}
     marks = [_mark(each) for each in derived["dependencies"] if each not in listed]
