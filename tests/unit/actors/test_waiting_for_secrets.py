@@ -6,8 +6,9 @@ from typing import Any
 
 import pytest
 
-from actors import addresses, limits
+from actors import limits
 from actors.core.job.launch import launch
+from actors.core.security.sealing import Vault
 from actors.core.store.txn import Txn
 from actors.errors import Unavailable
 from actors.model import keys
@@ -15,7 +16,6 @@ from actors.model.codec import encode
 from actors.model.secret import Secret
 from actors.model.trace import SpanContext
 from tests.sim.node.driving import ask, started, state_of, submit, with_
-from tests.sim.node.machine import SLOTS
 from tests.unit.limits.reaching import states
 
 SPEC = with_(secrets={"DB": "db"})
@@ -36,6 +36,7 @@ def not_yet(name: str) -> str:
 @pytest.mark.limits(SECRETS_WAIT_S=4)
 @pytest.mark.parametrize("is_late", [False, True])
 def test_it_starts_once_the_key_is_there(monkeypatch: pytest.MonkeyPatch, is_late: bool) -> None:
+    monkeypatch.setattr(Vault, "open", lambda _, name: opened(name))
     sim = started()
     clock = sim.machine.host.clock
     there_s = clock.monotonic_s() + limits.SECRETS_WAIT_S * (3 if is_late else 0.5)
@@ -45,8 +46,6 @@ def test_it_starts_once_the_key_is_there(monkeypatch: pytest.MonkeyPatch, is_lat
 
     put = Txn((), ((keys.secret("db"), encode(Secret(1, b"", b"", 0))),))
     ask(sim, sim.node.gateway._writer.write(lambda: put))
-    for index in range(SLOTS):
-        monkeypatch.setattr(sim.node.actor(addresses.slot(index))._launches, "_open_secret", opened)
     job_id = submit(sim, SPEC).job_id
     assert sim.run_until(lambda: sim.node.state.count("attempt") == 1, 10.0)
     sim.run_until(lambda: not sim.node.state.count("attempt"), 2 * limits.SECRETS_WAIT_S)

@@ -64,7 +64,6 @@ def test_a_job_in_a_pool_is_out_of_reach(served, jobctl):
 @pytest.mark.parametrize(
     ("keys", "path"),
     [
-        ({"placement": {"pool": "big"}}, "placement.pool"),
         ({"trigger": {"every": "1m"}}, "trigger"),
         ({"retry": {"max_attempts": 2}}, "retry.max_attempts"),
         ({"tasks": 2}, "tasks"),

@@ -36,7 +36,7 @@ def test_of_several_none_is_cancelled(served: Facade, jobctl: Jobctl) -> None:
     ids = [_make(served, jobctl) for _ in range(2)]
     ran = jobctl("job", "cancel", "other", "same")
     assert ran.code == 64
-    assert all(f"job/{each}  pending" in ran.err for each in ids)
+    assert all(f"job/{each}  same  queued" in ran.err for each in ids)
     assert "2 jobs that have not finished are named 'same'; nothing was changed" in ran.err
     assert set(_states(served).values()) == {"pending"}
     assert jobctl("job", "cancel", "other", ids[0]).code == 0

@@ -34,7 +34,7 @@ WITHOUT_CLIENT = {
 }
 ONLY_IN_LIBRARY = {
     "shared transfers": "add_chunks put_file_set get_listing_chunk list_results open_job_folder "
-    "read_dataset_chunks read_folder_chunks read_job_chunks",
+    "put_dataset read_dataset_chunks read_folder_chunks read_job_chunks",
     "binary records": "fetch_batches produce_batch",
     "made for the UI": "get_map list_namespaces summarize_jobs "
     "get_pipeline_source get_schedule_source"

@@ -136,7 +136,17 @@ def filled(kind, where, texts):
 @pytest.mark.parametrize(
     ("record", "codes"),
     [
-        (Ending, {".reason", ".image", ".output.digest", ".artifacts.set", ".artifacts.node"}),
+        (
+            Ending,
+            {
+                ".reason",
+                ".image",
+                ".output.digest",
+                ".artifacts.set",
+                ".artifacts.node",
+                ".left.files.node",
+            },
+        ),
         (ExitRecord, {".kill_reason", ".obstacle", ".image", ".output_path"}),
     ],
 )

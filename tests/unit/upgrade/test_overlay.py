@@ -31,7 +31,7 @@ ONLY_THE_OWNER = {
         execution.container.devices""",
     "the networks and credentials that the node uses": """
         hooks.allowed_networks execution.js.egress execution.download_networks execution.pools
-        telemetry.otlp_endpoint""",
+        execution.inherit_env telemetry.otlp_endpoint""",
 }
 LOCAL_KEYS = [key for keys in ONLY_THE_OWNER.values() for key in keys.split()]
 
