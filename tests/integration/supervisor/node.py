@@ -7,6 +7,7 @@ import os
 import signal
 import time
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -83,7 +84,8 @@ class Node:
 
     async def end(self) -> None:
         await self.client.close()
-        os.kill(self.welcome.pid, signal.SIGKILL)
+        with suppress(ProcessLookupError):  # a later node may have replaced it
+            os.kill(self.welcome.pid, signal.SIGKILL)
         wait_gone(self.welcome.pid)
 
     def _take(self, frame: SupervisorFrame) -> None:
