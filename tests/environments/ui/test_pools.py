@@ -25,7 +25,7 @@ def node_with_pools(tmp_path):
         address = f"127.0.0.1:{closed.getsockname()[1]}"
         ray = {"address": f"http://{address}", "gateway": address}
         pools = {
-            "big": {"ray": ray, "largest": {"cpu": 8}},
+            "big": {"ray": ray, "largest": {"cpu": 64}},
             "locked": {"ray": ray | {"token": {"secret": "ray-token"}}},
         }
         config = tmp_path / "jobd.yaml"
@@ -40,6 +40,10 @@ def node_with_pools(tmp_path):
 def test_an_unreachable_pool_and_a_request_that_is_too_large_are_shown(node_with_pools, new_tab):
     node = node_with_pools
     node.submit(name="huge", shell="true", placement={"pool": "big"}, resources={"cpu": 64})
+    node.stop()  # the pool shrinks only now, or the node would have refused the job
+    config = node.data.with_name("jobd.yaml")
+    config.write_text(config.read_text().replace('"cpu": 64', '"cpu": 8'))
+    node.start()
     tab = new_tab(node)
     tab.log_in()
     for name, text in (

@@ -149,7 +149,7 @@ def test_why_cancel_retry(jobctl: Jobctl) -> None:
 def test_unbuilt_types_wait_and_say_why(jobctl: Jobctl) -> None:
     job_id = jobctl("job", "create", "c", "-t", "container", "alpine:latest").out.decode().strip()
     explained = jobctl("job", "why", job_id).out.decode()
-    assert "is pending\n" in explained
+    assert explained.startswith("queued (c, ")
     assert "no node can run jobs of type container" in explained
     assert jobctl("job", "cancel", job_id).code == 0
 
