@@ -177,7 +177,7 @@ def test_a_retried_interactive_job_is_awaited_and_gets_a_terminal(node, jobctl, 
     try:
         again = node.call("POST", f"/jobs/{first}/retry")["id"]
         with screen(jobctl, "job", "exec", again) as shown:
-            shown.expect("is pending")
+            shown.expect("is queued")
             node.call("POST", f"{path}/uncordon")
             shown.expect("/dev/pts/")
             assert shown.exit_code() == 0
