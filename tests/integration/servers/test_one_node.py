@@ -454,7 +454,7 @@ def test_a_paused_response_on_a_forward_keeps_a_job_waiting_but_probes_do_not(se
             assert response.read(1) == b"."
             job_id = node.submit(shell="true", resources=most)
             assert not select.select([held.sock], [], [], 3)[0]
-            reason = node.call("GET", f"/jobs/{job_id}/explain")["reasons"][-1]
+            reason = node.call("GET", f"/jobs/{job_id}/explain")["reasons"][0]
             assert reason["message"].endswith(f"{server.name} is busy with the request GET /hold")
     until(lambda: server.request("GET", "/") and node.job(job_id)["state"] == "succeeded")
 
