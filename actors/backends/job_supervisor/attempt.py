@@ -105,6 +105,7 @@ class Attempt:
         self._masker = Masker(secrets_of(launch))
         self._output_bytes = launch.output_bytes or OUTPUT_BYTES
         self._started_ms = 0
+        self._writes_from_ms = _now_ms()  # a process may write before its start has been noted
         self._idle_s = launch.idle_timeout_ms / 1000 if launch.idle_timeout_ms else NEVER
         within_ms = launch.pool.start_within_ms if launch.pool else 0
         self._start_by = time.monotonic() + within_ms / 1000 if within_ms else NEVER
@@ -150,6 +151,7 @@ class Attempt:
             return
         now, now_ms = time.monotonic(), _now_ms()
         self._started_ms = min(started_ms or now_ms, now_ms)
+        self._writes_from_ms = started_ms or self._writes_from_ms
         self._timeout_from = now - (now_ms - self._started_ms) / 1000
         if self.launch.timeout_ms:
             self.timeout_at = self._timeout_from + self.launch.timeout_ms / 1000
@@ -294,7 +296,7 @@ class Attempt:
         if self.launch.pool is not None:  # each copy from the pool is new on this disk
             return None
         places = filter(None, (self.launch.checkpoint, self.launch.folder))
-        changes = {has_changed(place, self._started_ms) for place in places}
+        changes = {has_changed(place, self._writes_from_ms) for place in places}
         return True in changes or (None if None in changes else False)
 
     def is_costly(self) -> bool:

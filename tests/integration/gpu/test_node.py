@@ -85,8 +85,8 @@ def test_a_job_goes_on_from_its_checkpoint_when_its_card_is_back(
     script = """
         echo "$CUDA_VISIBLE_DEVICES: $(cat "$JOBD_CHECKPOINT/step" || echo fresh)"
         test -e "$JOBD_CHECKPOINT/step" && exit
-        echo 41 > "$JOBD_CHECKPOINT/step"
-        sleep 600
+        sleep 0.1; echo 41 > "$JOBD_CHECKPOINT/step"
+        echo saved; sleep 600
     """
     job_id = node.submit(
         name="train",
@@ -95,7 +95,7 @@ def test_a_job_goes_on_from_its_checkpoint_when_its_card_is_back(
         resources={"gpu": {"memory": "16GiB"}},
         checkpoint={"wait": "5m"},
     )
-    until(lambda: node.logs(job_id))
+    until(lambda: any(line["text"] == "saved\n" for line in node.logs(job_id)))
     machine.set(RTX_4090 | {"fail": 15})
     until(lambda: node.job(job_id)["state"] == "pending")
     why = node.call("GET", f"/jobs/{job_id}/explain")
