@@ -23,10 +23,12 @@ from actors.core.dag import trigger
 from actors.core.history import history_gate
 from actors.core.job import launch, slot_action
 from actors.core.ownership.turns import Turns
+from actors.core.placement import NodeRoom
 from actors.core.scheduling import room
 from actors.core.scheduling.room import ClaimTurns, Room
 from actors.core.store.txn import EXISTS
 from actors.errors import JobdError
+from actors.execution import room_keeper
 from actors.execution import scheduler as scheduler_module
 from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
@@ -124,7 +126,7 @@ def _first_only(real: Any) -> Any:
 
 
 def _as_said(real: Any) -> Any:
-    return lambda self, node, said: said
+    return lambda self, said, attempts: NodeRoom(said)
 
 
 _slot = sys.modules[slot_action.__module__]
@@ -145,7 +147,7 @@ _ALL = (
     Bug("drain_forgotten", "the slots of a node that drains let run what is to end",
         ((_slot, "drain_ends"),), _never, "a_drain_ends_what_runs_and_takes_nothing"),
     Bug("cordon_ignored", "a cordoned node claims",
-        ((scheduler_module, "cordoned"), (room, "cordoned")), _never,
+        ((scheduler_module, "cordoned"), (room_keeper, "cordoned"), (room, "cordoned")), _never,
         "a_drain_ends_what_runs_and_takes_nothing"),
     Bug("isolation_ignored", "a node that is cut off lets run what asks to be ended",
         ((Scheduler, "cut_off"),), _no_effects, "a_node_that_is_cut_off_ends_what_asks_for_it"),
@@ -169,7 +171,7 @@ _ALL = (
         ((sys.modules[trigger.__module__], "at"),), _any_revision,
         "what_one_node_has_answered_the_next_one_knows"),
     Bug("as_said", "what others have free is taken from their heartbeats",
-        ((Room, "_of"),), _as_said, "nodes_share_a_queue_and_seldom_claim_the_same"),
+        ((Room, "without"),), _as_said, "nodes_share_a_queue_and_seldom_claim_the_same"),
 )  # fmt: skip
 BUGS = {bug.name: bug for bug in _ALL}
 
