@@ -264,6 +264,12 @@ class NodeSim:
         return self._actors[address]
 
     @property
+    def slot_attempts(self) -> list[str]:
+        """The attempts that slot actors manage. A slot actor exists only once it was needed."""
+        slots = [actor for actor in self._actors.values() if isinstance(actor, ExecutorSlot)]
+        return [slot.attempt for slot in slots if slot.attempt]
+
+    @property
     def is_ready(self) -> bool:
         agent: NodeAgent = self.actor(addresses.AGENT)
         return not agent.waits_for

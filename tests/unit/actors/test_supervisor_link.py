@@ -45,7 +45,7 @@ def test_a_kill_that_was_lost_with_the_link_is_sent_again(seed: int) -> None:
     assert sim.run_until(lambda: job_of(sim, job_id).cancel_ms > 0, 5.0)
     break_link(sim)
     assert sim.run_until(lambda: state_of(sim, key) == "cancelled", 30.0)
-    assert sim.run_until(lambda: not sim.node.actor(addresses.slot(0)).attempt, 5.0)
+    assert sim.run_until(lambda: not sim.node.slot_attempts, 5.0)
 
 
 @pytest.mark.slow
@@ -71,7 +71,7 @@ def test_the_log_of_an_attempt_is_kept_whenever_its_end_is_disturbed(harm: str) 
         assert state_of(sim, keys.job(job_id)) == "succeeded"
         assert attempt in sim.machine.job_logs.archived, f"its log is lost ({steps})"
         sim.run_until(lambda: False, 3.0)
-        assert not sim.node.actor(addresses.slot(0)).attempt
+        assert not sim.node.slot_attempts
 
 
 def test_no_end_is_lost_in_a_flood_of_output() -> None:
