@@ -90,6 +90,7 @@ def lowered_limits(request):
 @pytest.fixture
 def top():
     """A folder that any user can reach, unlike `tmp_path`."""
-    with tempfile.TemporaryDirectory() as name:
+    # A job supervisor outlives its node, and may still be creating its files.
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as name:
         Path(name).chmod(0o755)
         yield Path(name).resolve()
