@@ -46,6 +46,7 @@ class DiskCleaner:
         self._manual = manual
         self._cleaned: Disks | None = None  # as the last cleaning left them
         self._again_s = 0.0
+        self._had_room_ms = 0  # at the latest measurement that found room for files
 
     async def survey(self) -> Outcome:
         """List all items."""
@@ -72,7 +73,9 @@ class DiskCleaner:
         return Outcome(deleted, problems)
 
     def is_due(self, disks: Disks) -> bool:
-        """Return whether a measurement calls for `clean`."""
+        """Note a measurement, and return whether it calls for `clean`."""
+        if disks.has_room:
+            self._had_room_ms = self._clock.now_ms()
         if not disks.is_low:
             self._cleaned = None
             return False
@@ -86,7 +89,8 @@ class DiskCleaner:
         with suppress(OSError):  # the disk watch reports a data directory that is gone
             while True:
                 self._cleaned = disks = await asyncio.to_thread(self._measure)
-                if (deletion := next_deletion(left, disks, self._clock.now_ms())) is None:
+                deletion = next_deletion(left, disks, self._clock.now_ms(), self._had_room_ms)
+                if deletion is None:
                     break
                 item, wanted_bytes = deletion
                 left.remove(item)

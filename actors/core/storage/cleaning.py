@@ -27,14 +27,16 @@ def _rank(item: DiskItem) -> str:
 
 
 def next_deletion(
-    items: Iterable[DiskItem], disks: Disks, now_ms: int
+    items: Iterable[DiskItem], disks: Disks, now_ms: int, had_room_ms: int = 0
 ) -> tuple[DiskItem, int] | None:
     """Return the first of some ordered items that has to go now, and how many bytes are wanted.
 
     An item that was just used stays while its disk has room for files, so that a series of jobs
     doesn't pull the same image each time. It counts as freed, so no log is deleted in its place.
-    A checkpoint can't be replaced, so it too stays while there is room for files.
+    A checkpoint can't be replaced, so it too stays while there is room for files. If its work has
+    ended since the disks last had room, which may be why it ended, it stays for a day in any case.
     """
+    spared_from_ms = max(had_room_ms, now_ms - limits.UNCOLLECTED_KEEP_S * 1000)
     deferred_bytes = {disks.data: 0, disks.engine: 0}
     for item in items:
         disk = disks.of(item)
@@ -42,7 +44,7 @@ def next_deletion(
             continue
         if (wanted_bytes := disk.excess_bytes - deferred_bytes[disk]) <= 0:
             continue
-        if _rank(item) == "checkpoint" and disk.spare_bytes > 0:
+        if _rank(item) == "checkpoint" and (disk.spare_bytes > 0 or item.used_ms > spared_from_ms):
             continue
         if disk.spare_bytes <= 0 or now_ms - item.used_ms >= limits.DISK_GRACE_S * 1000:
             return item, wanted_bytes

@@ -59,6 +59,11 @@ class Disks(NamedTuple):
         """Whether either disk is low on space."""
         return any(disk.excess_bytes for disk in (self.data, self.engine) if disk is not None)
 
+    @property
+    def has_room(self) -> bool:
+        """Whether both disks have room for the files of jobs."""
+        return all(disk.spare_bytes > 0 for disk in (self.data, self.engine) if disk is not None)
+
     def of(self, item: DiskItem) -> DiskUsage | None:
         """Return the disk on which deleting an item frees space."""
         return self.engine if item.is_in_engine and not self.is_shared else self.data

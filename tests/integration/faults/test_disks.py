@@ -194,6 +194,7 @@ def test_a_full_disk_frees_a_finished_jobs_checkpoint_with_an_event(small_disk: 
         waits = node.submit(**spec, retry={"max_attempts": 2, "delay": "5m", "jitter": "none"})
         until(lambda: node.job(waits)["state"] == "scheduled")
         failed = node.ended(node.submit(**spec))["id"]
+        time.sleep(3)  # until the node has seen that this job didn't fill the disk
         fill(small_disk)
         until(lambda: not node.checkpoint(failed).exists())
         query = "/events?types=jobd:job:checkpoint_deleted"
@@ -207,6 +208,8 @@ def test_a_full_disk_spares_a_model_that_it_could_not_collect(
     small_disk: Path, folder: bool
 ) -> None:
     with running(small_disk / "data") as node:
+        other = node.ended(node.submit(shell="touch $JOBD_CHECKPOINT/a", checkpoint={}))["id"]
+        time.sleep(3)  # until the node has seen that this job didn't fill the disk
         size = shutil.disk_usage(small_disk).free * 11 // 20
         shell = f"test -e $JOBD_CHECKPOINT/a && exec head -c {size} /dev/urandom >last.pt"
         shell += f"; echo best | tee best.pt $JOBD_CHECKPOINT/a; {WAITS}"
@@ -214,8 +217,8 @@ def test_a_full_disk_spares_a_model_that_it_could_not_collect(
         hold(node, job_id)
         node.call("POST", f"/jobs/{job_id}/release")
         assert node.ended(job_id)["reason"] == "artifacts"
-        other = node.ended(node.submit(shell="touch $JOBD_CHECKPOINT/a", checkpoint={}))["id"]
         # The node regains space as it drops the chunks that it had already stored.
         until(lambda: fill(Path(mkdtemp(dir=small_disk))) and not node.checkpoint(other).exists())
+        time.sleep(3)  # for another cleaning
         kept = kept_files(node, job_id, "artifacts=true")
         assert (kept["best.pt"], len(kept["last.pt"])) == (b"best\n", size)

@@ -169,3 +169,18 @@ def test_a_report_lists_the_largest_items_and_counts_the_rest():
 def test_checkpoints_go_last_and_only_while_there_is_no_room_for_files(free, count):
     order = [LOGS, *(item("checkpoint", is_expendable=True, used_ms=ms) for ms in (1, 2))]
     assert Disk(free, *reversed(order)).clean() == order[:count]
+
+
+@pytest.mark.limits("UNCOLLECTED_KEEP_S")
+@pytest.mark.parametrize("kind", ["checkpoint", "folder"])
+def test_work_that_ends_on_a_full_disk_stays_for_a_day(kind):
+    def work(ago_s):
+        ended_ms = int((time.time() - ago_s) * 1000)
+        return item(kind, is_expendable=True, work_ms=1, used_ms=ended_ms)
+
+    earlier, disk = work(60), Disk(500)
+    assert not disk.cleaner.is_due(disk.measure())
+    disk.free, disk.left = 0, [earlier, work(-1)]
+    assert disk.clean() == [earlier]
+    expired = work(25 * 3600)
+    assert Disk(0, earlier, expired).clean() == [expired], "after a restart"
