@@ -33,6 +33,7 @@ from actors.core.job.artifacts import (
     carries_artifacts,
     first_skipped,
     how_to_fetch,
+    secret_places,
     works_in_job_folder,
 )
 from actors.core.job.launch import with_own_volume
@@ -410,6 +411,11 @@ class Workspaces:
         return ""
 
     def _pack(
+        self, attempt: str, folder: str, spec: JobSpec, store: Store, worker: Worker
+    ) -> Packed:
+        return self._pack_matches(attempt, folder, spec, store, worker).without(secret_places(spec))
+
+    def _pack_matches(
         self, attempt: str, folder: str, spec: JobSpec, store: Store, worker: Worker
     ) -> Packed:
         assert spec.artifacts is not None, "only a job with artifacts has them collected"

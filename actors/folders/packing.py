@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import stat
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import contextmanager
 from io import BufferedReader
 from pathlib import Path
@@ -96,6 +96,11 @@ class Packed:
         """Return the union of two sets whose chunks are stored. The other set's entries win."""
         entries = {entry.path: entry for entry in (*self.entries, *other.entries)}
         return Packed(list(entries.values()), self.skipped + other.skipped, {})
+
+    def without(self, paths: Collection[str]) -> Packed:
+        """Return a set whose chunks are stored, without the files at some paths."""
+        entries = [entry for entry in self.entries if entry.path not in paths]
+        return self if len(entries) == len(self.entries) else Packed(entries, self.skipped, {})
 
     def read(self, digest: str) -> bytes:
         """Return a chunk of the listing, or read a chunk of a file again.

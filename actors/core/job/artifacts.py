@@ -172,13 +172,17 @@ def may_forget_artifacts(spec: JobSpec, ending: Ending) -> bool:
     return is_program and is_one_way and ending.outcome == "succeeded" and has_own_folder(spec)
 
 
+def secret_places(spec: JobSpec) -> list[str]:
+    """Return the paths of a job's secret files. A container leaves an empty file at each."""
+    return [each.secret_path.removeprefix(f"/{CONTAINER_WORK}/") for each in spec.secret_files]
+
+
 def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:
     """Return the test for written files that exist nowhere else, unlike saved artifacts."""
-    work = f"/{CONTAINER_WORK}/"
     elsewhere = Patterns(
         (
             *(spec.artifacts.paths if spec.artifacts is not None and is_saved else ()),
-            *(each.secret_path.removeprefix(work) for each in spec.secret_files),  # mount points
+            *secret_places(spec),
             RESULT_FILES,
             "**/__pycache__",
         )

@@ -18,5 +18,4 @@ def test_the_user_can_read_it_and_it_is_no_artifact(node, user, mode):
     found = artifacts(
         node, succeeded(node, submit(node, shell, user=user, files=files, artifacts=["*"]))
     )
-    assert not found.pop("pem", b"")  # the engine leaves an empty mount point
     assert found == {"mode": mode + b" 9\n"}

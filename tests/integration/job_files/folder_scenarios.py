@@ -118,6 +118,16 @@ class FolderScenarios:
         assert len(set(kept.pop("places").split())) == 1 and not kept.pop("key", b"")
         assert kept == {"config": b"job\n", "code": b"two", "out/new": b"", "out/epochs": b"\n" * 3}
 
+    def test_the_place_of_a_secret_is_no_artifact(self, node):
+        node.call("PUT", "/secrets/key", b"very-secret", RAW)
+        spec = {"files": [{"secret": "key", "target": "out/"}], "artifacts": ["out"]}
+        jobs = [
+            self.submit(node, "test -s out/key", **spec | keys)
+            for keys in ({}, {"checkpoint": {}}, {"checkpoint": RESUMABLE})
+        ]
+        for job_id in jobs:
+            assert not (found := artifacts(node, succeeded(node, job_id))), found
+
     def test_a_resumable_job_needs_no_files(self, node):
         script = "mkdir -p -m 700 a a/b; echo >>a/b/epochs; test $(wc -l <a/b/epochs) = 2"
         retry = {"max_attempts": 2, "delay": "1ms"}
