@@ -40,7 +40,10 @@ class JobFiles:
             return entry.noun
         job, spec = self._state.get(keys.job(job_id)), self._state.get(keys.spec(job_id))
         if spec is not None and spec.noun.artifacts is None:
-            remedy = "A job keeps files only if its spec has `artifacts`."
+            remedy = (
+                "Its spec has no `artifacts`. If its node still keeps its working directory, "
+                f"`jobctl job download {job_id} --folder` gets that."
+            )
         elif job is not None and job.noun.state not in TERMINAL:
             remedy = (
                 "Wait for the job to finish. If it has a checkpoint, you can also hold it, and "
