@@ -16,7 +16,7 @@ from actors.core.supervisor.volume import volumes_of
 _SHORT_FOR: Final = {"artifacts": "paths", "cache": "ttl", "event": "type", "gpu": "count"}
 _WHOLE: Final = ("args", "command", "cron", "entrypoint", "input", "type")
 _USERS_OWN: Final = ("environment", "input", "input_schema", "labels", "modules", "output_schema")
-_RIVALS: Final = {"shell": ("cmd", "args"), "cmd": ("shell",)}
+_RIVALS: Final = {"shell": ("cmd", "args"), "cmd": ("shell",), "node": ("pool",), "pool": ("node",)}
 
 
 class Setting(NamedTuple):

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from jobd.client.spec_changes import changed
 from tests.unit.cli.jobs import newest, spec_of
 
 SCRIPT = '# /// script\n# dependencies = ["six==%s"]\n# ///\n'
@@ -50,6 +51,11 @@ def test_a_resume_equals_the_whole_command(run, first, then, meant):
     Path("t.py").write_text(SCRIPT % 2)
     Path("requirements.txt").write_text("idna==2")
     assert run(f"--resume j {then}")[0] == run(f"--name j {meant or first}")[0]
+
+
+def test_a_node_and_a_pool_replace_each_other():
+    on_node, in_pool = {"placement": {"node": "pc"}}, {"placement": {"pool": "big"}}
+    assert (changed(on_node, in_pool), changed(in_pool, on_node)) == (in_pool, on_node)
 
 
 def test_a_new_project_replaces_only_the_values_of_the_old_project(run):
