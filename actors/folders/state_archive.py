@@ -2,6 +2,7 @@
 
 The archive has the folder `checkpoint`, and `work` if the job is resumable. It carries the state
 between the holder of a pool and a worker, so this module needs only the standard library.
+Absolute links into these folders have the paths that a container sees, such as `/jobd/work/model`.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from typing import Final, NamedTuple
 
 CHECKPOINT: Final = "checkpoint"
 WORK: Final = "work"
+_LINKED_TOP: Final = "/jobd/"
 _PIECE_BYTES: Final = 256 * 1024
 _TYPES: Final = {
     stat.S_IFREG: tarfile.REGTYPE,
@@ -41,6 +43,22 @@ class StateFile(NamedTuple):
         return len(self.header) + self.member.size + -self.member.size % tarfile.BLOCKSIZE
 
 
+def path_inside(target: str, folders: Mapping[str, Path]) -> str:
+    """Return where a link leads, starting with the name of one of these folders, or ""."""
+    for name, top in folders.items():
+        for prefix in map(str, (top, top.resolve())):
+            if f"{target}/".startswith(f"{prefix}/"):
+                return name + target.removeprefix(prefix)
+    return ""
+
+
+def local_target(target: str, folders: Mapping[str, Path]) -> str:
+    """Return the target of an archive's link, for a job that sees these folders directly."""
+    name, slash, rest = target.removeprefix(_LINKED_TOP).partition("/")
+    is_inside = target.startswith(_LINKED_TOP) and name in folders
+    return f"{folders[name]}{slash}{rest}" if is_inside else target
+
+
 def list_state(folders: Mapping[str, Path], left_out: Collection[str]) -> list[StateFile]:
     """List folders under their names in the archive, each before its contents. Raises OSError."""
     found, todo = [], list(folders.items())
@@ -54,7 +72,9 @@ def list_state(folders: Mapping[str, Path], left_out: Collection[str]) -> list[S
             if member.isdir():
                 todo += [(f"{name}/{each.name}", each) for each in source.iterdir()]
             elif member.issym():
-                member.linkname = os.readlink(source)  # noqa: PTH115 - a Path would normalize it
+                target = os.readlink(source)  # noqa: PTH115 - a Path would normalize it
+                inside = path_inside(target, folders)
+                member.linkname = _LINKED_TOP + inside if inside else target
             else:
                 member.size = status.st_size
             found.append(StateFile(member, source))

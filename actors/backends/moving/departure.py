@@ -36,6 +36,7 @@ from actors.folders.packing import (
     split,
     walk,
 )
+from actors.folders.state_archive import path_inside
 
 
 def parts_of(work: WorkDirectories, folder: str) -> dict[str, Path]:
@@ -158,12 +159,8 @@ class Departure:
         return True
 
     def _link(self, row: Row, target: str) -> Row:
-        for name, top in self._parts.items():
-            for prefix in map(str, (top, top.resolve())):
-                if f"{target}/".startswith(f"{prefix}/"):
-                    inside = name + target.removeprefix(prefix)
-                    return replace(row, target=os.fsencode(inside), is_rebased=True)
-        return replace(row, target=os.fsencode(target))
+        inside = path_inside(target, self._parts)
+        return replace(row, target=os.fsencode(inside or target), is_rebased=bool(inside))
 
     def _held(self, name: str, data: bytes) -> FileEntry:
         chunks = split(io.BytesIO(data).read, len(data), self._in_memory.__setitem__, None)

@@ -1,6 +1,7 @@
 """A copy from a pool replaces the holder's checkpoint whole, or not at all."""
 
 import asyncio
+import io
 import os
 import tarfile
 
@@ -9,6 +10,7 @@ import pytest
 from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.held_state import HeldState
 from actors.backends.job_supervisor.pools.port import Handover
+from actors.backends.ray_gateway.worker.archives import extract
 from actors.core.supervisor.supervisor_protocol import Launch
 from actors.folders.archives import TAR_END
 from actors.folders.state_archive import list_state, state_pieces
@@ -39,6 +41,20 @@ def test_a_copy_keeps_times_modes_and_links(held, tmp_path):
     status = (held / "best").stat()
     assert (status.st_mtime, status.st_mode & 0o777) == (1_500_000_000.25, 0o640)
     assert {each.name for each in held.parent.rglob("*")} == {"checkpoint", "best", model.name}
+
+
+def test_an_absolute_link_into_the_state_follows_it_to_a_worker_and_back(held, tmp_path):
+    (held / "latest").symlink_to(held / "good")
+    (held / "outside").symlink_to(f"{held}-other")
+    sent = b"".join([*state_pieces(list_state({"checkpoint": held}, ())), TAR_END])
+    with tarfile.open(fileobj=io.BytesIO(sent)) as archive:
+        extract(archive, tmp_path / "ray", is_state=True)
+    assert (tmp_path / "ray/checkpoint/latest").readlink() == tmp_path / "ray/checkpoint/good"
+    (tmp_path / "worker/latest").symlink_to(tmp_path / "worker/next")
+    (tmp_path / "ray/checkpoint/outside").rename(tmp_path / "worker/outside")
+    receive(tmp_path)
+    assert (held / "latest").readlink() == held / "next"
+    assert str((held / "outside").readlink()) == f"{held}-other"
 
 
 @pytest.mark.parametrize("name", ["", "checkpoint/link/x", "checkpoint/../x"])

@@ -29,7 +29,7 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.python.variables import ARGUMENT_FILES
 from actors.core.supervisor.supervisor_protocol import InPool, Launch
 from actors.folders.removing import remove_tree
-from actors.folders.state_archive import CHECKPOINT, WORK, StateFile, list_state
+from actors.folders.state_archive import CHECKPOINT, WORK, StateFile, list_state, local_target
 from actors.folders.tar_reader import TarReader
 
 _DRAFT: Final = ".from-pool."
@@ -55,6 +55,7 @@ class HeldState:
         self.left_out = _left_out(launch)
         pool = launch.pool or InPool()
         self.is_elsewhere = pool.is_adopted and pool.continues
+        self._is_container = launch.container is not None
         self._archive = Path(handover.directory, "state.tar")
 
     def files(self) -> list[StateFile]:
@@ -105,6 +106,8 @@ class HeldState:
                 paths = (name, member.linkname) if member.islnk() else (name,)
                 if any(posixpath.dirname(path) not in made for path in paths):
                     raise tarfile.ReadError(f"{name!r} is outside the job's folders")
+                if member.issym() and not self._is_container:
+                    member.linkname = local_target(member.linkname, self.folders)
                 if member.isdir():
                     (draft / name).mkdir()
                     made[name] = member

@@ -15,6 +15,7 @@ from typing import Any, Final, TypeVar
 
 from actors.backends.ray_gateway.wire import PIECE_BYTES, Channel
 from actors.core.files.patterns import Patterns
+from actors.folders.state_archive import CHECKPOINT, WORK, local_target
 
 T = TypeVar("T")
 Unpack = Callable[[tarfile.TarFile, int], None]  # gets an archive and its size
@@ -65,8 +66,10 @@ async def receive_archive(channel: Channel, digest: str, unpack: Unpack) -> None
 def extract(archive: tarfile.TarFile, top: Path, *, is_state: bool = False) -> None:
     """Write an archive of the node, in which nothing lies below a link. State keeps its times."""
     archive.extraction_filter = lambda member, _: member
-    stamped = []
+    stamped, folders = [], {name: top / name for name in (CHECKPOINT, WORK)}
     while (member := archive.next()) is not None:
+        if is_state and member.issym():
+            member.linkname = local_target(member.linkname, folders)
         archive.extract(member, top, set_attrs=False)
         if member.isreg():
             (top / member.name).chmod(member.mode)
