@@ -4,14 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections import Counter
 from itertools import chain, repeat
 from typing import Final, Protocol
 
-from actors.core.files.settling import Stamps, unsettled
+from actors.core.files.settling import Stamps, is_log, unsettled, written
 
 # A save counts as complete after this long without a write. The shorter times are for a job that
 # saves more often than that.
-_QUIET_S: Final = (10.0,) * 6 + (3.0,) * 10 + (1.0,) * 30
+_QUIET_S: Final = (10.0,) * 9 + (3.0,) * 10 + (1.0,) * 30
+# A file with a log's name may be a save, until it has changed in this many of those periods. Only
+# the first periods are that strict, because a job may keep creating new logs.
+_LOG_PERIODS: Final = 3
+_STRICT_PERIODS: Final = 6
 
 
 class RunningState(Protocol):
@@ -48,20 +53,23 @@ async def copy_regularly(state: RunningState, every_s: float, *, at_once: bool =
 async def _copy(state: RunningState, every_s: float) -> Stamps:
     """Make a copy between two saves, and return its stamps. Raises OSError."""
     give_up_at = time.monotonic() + max(every_s, sum(_QUIET_S))
-    for quiet_s in _QUIET_S:
+    periods = Counter[str]()  # in which each file has changed
+    for number, quiet_s in enumerate(_QUIET_S):
         stamps = await state.look()
-        if not (changing := await _try_copy(state, stamps, min(quiet_s, every_s))):
+        await asyncio.sleep(min(quiet_s, every_s))
+        periods.update(paths := written(stamps, await state.look()))
+        changing = [path for path in paths if not is_log(path)]
+        if number < _STRICT_PERIODS:
+            changing += [path for path in paths if periods[path] < _LOG_PERIODS]
+        if not (changing := changing or await _try_copy(state, stamps)):
             return stamps
         if time.monotonic() > give_up_at:
             break
     raise OSError(f"{changing[0]} keeps changing; save less often, or name it *.log if it is a log")
 
 
-async def _try_copy(state: RunningState, before: Stamps, quiet_s: float) -> list[str]:
+async def _try_copy(state: RunningState, before: Stamps) -> list[str]:
     """Make a copy, or return the files that the job is writing."""
-    await asyncio.sleep(quiet_s)
-    if changing := unsettled(before, await state.look()):
-        return changing
     try:
         await state.draft()
     except OSError:

@@ -3,11 +3,13 @@
 import os
 import subprocess
 import sys
+import time
 from functools import partial
 
 import pytest
 
 from actors.core.files.listing import digest_of
+from jobd.api.base.stamp import stamp
 from tests.cluster.cluster import running
 from tests.cluster.files import hidden_worker
 from tests.integration.node_process import until
@@ -138,7 +140,8 @@ def test_a_job_survives_its_machine_and_a_damaged_copy(home):
         job = cloud.submit(shell=script, checkpoint=checkpoint, idempotent=True)
         until(lambda: cloud.job(job)["copies"])
         next(spot.data.glob("work/*/files/step")).write_text("second-save")
-        until(lambda: len(cloud.job(job)["copies"]) == 2)
+        saved_at = stamp(time.time_ns() // 10**6)
+        until(lambda: cloud.job(job)["copies"][0]["taken_at"] > saved_at)
         assert "s old, on n1" in home.jobctl(f"job get {job}")
         spot.lose_power()
         until(lambda: cloud.job(job)["state"] == "pending")

@@ -1,7 +1,8 @@
 """Tell a save in progress from a log that keeps growing.
 
 A copy of a running job's files is good if nothing but logs has changed from a while before the copy
-until its end. Only its name marks a log, because a slow save grows in just the same way.
+until its end. A slow save grows just like a log, so a log also needs a log's name. A table may be
+either, so it first gets some time to settle (`actors/backends/regular_copies.py`).
 """
 
 from __future__ import annotations
@@ -23,7 +24,12 @@ def is_log(path: str) -> bool:
     return _LOG.search(f"/{path.lower()}") is not None
 
 
+def written(before: Stamps, after: Stamps) -> list[str]:
+    """Return the files that were written or deleted between two looks."""
+    paths = before.keys() | after.keys()
+    return sorted(path for path in paths if before.get(path) != after.get(path))
+
+
 def unsettled(before: Stamps, after: Stamps) -> list[str]:
     """Return the files other than logs that were written or deleted between two looks."""
-    changed = (path for path in before.keys() | after.keys() if before.get(path) != after.get(path))
-    return sorted(path for path in changed if not is_log(path))
+    return [path for path in written(before, after) if not is_log(path)]

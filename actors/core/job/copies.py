@@ -2,7 +2,8 @@
 
 Rules:
 P1  A copy is recorded only while its attempt is open, so a late copy never replaces a newer one.
-P2  The last two saves are kept. A copy in which only logs have changed replaces its predecessor.
+P2  The last two saves are kept. A copy in which only logs have changed replaces its predecessor,
+    unless that is the only other copy: the job's saves may all be named like logs.
 P3  An attempt that would otherwise start from scratch awaits the last copy, like a move.
 P4  The copies go when the job succeeds, or its checkpoint is given up.
 """
@@ -50,6 +51,7 @@ def record_copy(view: View, attempt: str, outcome: StateCopy | str, now_ms: int)
         new = replace(old, problem=brief(outcome))
     else:
         earlier = [each for each in old.kept if each.saves != outcome.saves]
+        earlier = earlier or [each for each in old.kept if each.set != outcome.set]
         new = replace(old, kept=(*earlier[-1:], outcome), problem="")
     change = _with_copies(view, work, new)
     return Txn((exists(attempt), *change.checks), change.ops, now_ms=now_ms)

@@ -2,7 +2,7 @@
 
 Invariants:
 late    The preferred copy is the last copy that was recorded while its attempt was open.
-two     The save before it is kept too, however often logs change.
+two     The save before it is kept too, however often logs change, or else the copy before it.
 used    An attempt on a new machine awaits that copy instead of starting from scratch.
 tidy    Only the kept copies have references, and none does after the job's success.
 """
@@ -32,7 +32,7 @@ class SpotTraining(Given):
         self.random = Random(seed)
         self.commit(NEWEST)
         self.id = self.accept(checkpoint=Checkpoint(copy_every_ms=1000))
-        self.saves, self.undecided, self.recorded = 0, [], {}
+        self.saves, self.undecided, self.recorded, self.all = 0, [], {}, []
         self._start()
 
     def play(self):
@@ -44,7 +44,7 @@ class SpotTraining(Given):
             ]
             expected = list(self.recorded.values())
             need(kept[-1:] == expected[-1:], "late", str(kept))
-            need(kept == expected[-2:], "two", str(kept))
+            need(kept == (expected if len(expected) > 1 else self.all)[-2:], "two", str(kept))
             need(self.state.count("fileref") == len(kept), "tidy", "an old copy stays")
         self.finish(self.attempt)
         need(not self.state.count("fileref"), "tidy", "copies outlast the success")
@@ -78,6 +78,7 @@ class SpotTraining(Given):
             attempt, copy, txn = self.undecided.pop(self.random.randrange(len(self.undecided)))
             if not self.conflicts(txn) and attempt == self.attempt:
                 self.recorded[copy.saves] = copy.set
+                self.all.append(copy.set)
 
 
 def _as_a_new_save(view, attempt, copy, now_ms, record=copies.record_copy):

@@ -43,3 +43,19 @@ class Job:
 def test_only_a_copy_without_a_save_in_progress_is_kept(growing, result):
     with pytest.raises(Done, match=result):
         asyncio.run(copy_regularly(Job(growing), 0))
+
+
+class SlowTable(Job):
+    """Beside its growing log, it writes a table until its third look."""
+
+    async def look(self):
+        self.rows = min(looks := next(self.looks), 3)
+        return {self.growing: (looks, 0), "weights.csv": (self.rows, 0)}
+
+    async def draft(self):
+        raise Done(f"copied {self.rows} rows")
+
+
+def test_a_save_that_is_named_like_a_log_gets_time_to_end():
+    with pytest.raises(Done, match="copied 3 rows"):
+        asyncio.run(copy_regularly(SlowTable("train.log"), 0))
