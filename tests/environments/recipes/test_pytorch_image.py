@@ -7,36 +7,26 @@ also has the packages and the model that the recipes would download.
 from __future__ import annotations
 
 import json
-import os
 import re
 import shutil
 import signal
-import subprocess
 import tarfile
 from pathlib import Path
 from urllib.request import Request, urlopen
 
 import pytest
 
-from jobd.system.user_folders import cache_folder
 from tests.docs.pages import ROOT
 from tests.environments.recipes.reader import example, reading
-from tests.environments.recipes.training import PACKAGES, training_python
+from tests.environments.recipes.training import PACKAGES, offline_model, training_python
 from tests.integration.containers.engines import running_engine
 from tests.integration.containers.local_images import import_image
-from tests.support.parts import need
 
 pytestmark = pytest.mark.timeout(1200)
 
 IMAGE = f"pytorch/pytorch:{PACKAGES[0].removeprefix('torch==')}-cuda12.6-cudnn9-runtime"
 FINE_TUNE, JUPYTER = "docs/recipes/fine-tune.md", "docs/recipes/jupyter.md"
 
-DOWNLOAD = """
-import sys
-from huggingface_hub import snapshot_download
-wanted = ["config.json", "tokenizer*", "vocab.json", "merges.txt", "model.safetensors"]
-snapshot_download("distilbert/distilgpt2", allow_patterns=wanted, cache_dir=sys.argv[1])
-"""
 # During a slow first step, the workers put nine batches of 147 MiB into shared memory.
 LOADS_IMAGES = """
 import multiprocessing, os, torch
@@ -62,11 +52,8 @@ torch.save(model.state_dict(), "model/last.pt")
 
 @pytest.fixture(scope="module")
 def engine():
-    python, models = Path(training_python()), cache_folder(os.environ) / "models"
-    quiet = os.environ | {"HF_HUB_DISABLE_TELEMETRY": "1"}
-    download = subprocess.run([python, "-c", DOWNLOAD, models], env=quiet, check=False)
-    need("models", download.returncode == 0, "distilgpt2")
-    offline = {"HF_HUB_CACHE": str(models), "HF_HUB_OFFLINE": "1", "PIP_NO_INDEX": "1"}
+    python, offline = Path(training_python()), offline_model() | {"PIP_NO_INDEX": "1"}
+    models = Path(offline["HF_HUB_CACHE"])
     with running_engine("docker") as started:
         import_image(started, IMAGE, python=python, environment=offline, data=[models])
         yield started

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import subprocess
 from pathlib import Path
@@ -9,6 +10,7 @@ from typing import Any
 
 import yaml
 
+from jobd.system.user_folders import cache_folder
 from tests.bench.environments import interpreter
 from tests.docs.pages import ROOT, files
 from tests.support.parts import need
@@ -18,6 +20,12 @@ PACKAGES = (
     *("torch==2.13.0", "transformers", "datasets", "accelerate"),
     *("trl", "lightning", "jsonargparse[signatures]", "keras", "jupyterlab"),
 )
+_DOWNLOAD = """
+import sys
+from huggingface_hub import snapshot_download
+wanted = ["config.json", "tokenizer*", "vocab.json", "merges.txt", "model.safetensors"]
+snapshot_download("distilbert/distilgpt2", allow_patterns=wanted, cache_dir=sys.argv[1])
+"""
 
 
 def training_python() -> str:
@@ -27,6 +35,15 @@ def training_python() -> str:
     except subprocess.CalledProcessError as error:
         need("models", False, str(error))
         raise
+
+
+def offline_model() -> dict[str, str]:
+    """Download distilgpt2, and return the variables with which an offline job finds it."""
+    models = cache_folder(os.environ) / "models"
+    quiet = os.environ | {"HF_HUB_DISABLE_TELEMETRY": "1"}
+    download = subprocess.run([training_python(), "-c", _DOWNLOAD, models], env=quiet, check=False)
+    need("models", download.returncode == 0, "distilgpt2")
+    return {"HF_HUB_CACHE": str(models), "HF_HUB_OFFLINE": "1"}
 
 
 def set_up_recipe(folder: Path, text: str) -> dict[str, Any]:
