@@ -53,7 +53,10 @@ def _permit_takers(node: Tenancy, answer: NoPlan) -> Iterator[dict[str, Any]]:
 
 
 def _obstacles(node: Tenancy, answer: NoPlan) -> Iterator[dict[str, Any]]:
-    """Yield a reason for each of the fewest obstacles without which the job would have a plan."""
+    """Yield a reason for each of the fewest obstacles without which the job would have a plan.
+
+    Jobs that simply run count only if the other obstacles don't explain the wait.
+    """
     work, spec = answer.asker.work, answer.asker.spec
     loans = {each.lender.key: each for each in node.loans_against(work)}
     booked = {each.work.key: each for each in answer.booked if not may_displace(work, each.work)}
@@ -66,8 +69,10 @@ def _obstacles(node: Tenancy, answer: NoPlan) -> Iterator[dict[str, Any]]:
         taken = [each for key, each in booked.items() if key not in removed]
         return fits(spec, node.beside(node.soon(gone), owed, gone, taken))
 
-    refusing = sorted(answer.refusals, key=lambda key: answer.refusals[key] == "job")
-    if not suffice(obstacles := list(dict.fromkeys([*loans, *booked, *refusing]))):
+    servers = [key for key, refusal in answer.refusals.items() if refusal != "job"]
+    unusual = list(dict.fromkeys([*loans, *booked, *servers]))
+    obstacles = unusual if suffice(unusual) else list(dict.fromkeys([*unusual, *answer.refusals]))
+    if not suffice(obstacles):
         return
     for key in fewest(obstacles, suffice):
         if key in loans:

@@ -238,3 +238,11 @@ def test_the_rest_of_a_sweep_does_not_end_a_chat(node):
     node.settle(300)
     assert _obey(node) == [llm]
     assert list(node.running()) == sweep[:1]
+
+
+def test_loans_are_named_even_if_the_end_of_one_job_would_do_as_well(node):
+    node.submit(gpu=_part(16))
+    for priority, gib in ((10, 8), (50, 8), (90, 4)):  # each interrupts its predecessor
+        node.submit(gpu=_part(gib), priority=priority, preempt=True, **SAVES)
+        _obey(node)
+    assert node.why(node.submit(gpu=_part(4), priority=95)).keys() == {"lent"}
