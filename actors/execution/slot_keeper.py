@@ -87,8 +87,8 @@ class SlotKeeper(StoreActor):
         return self._held.has_holders(executor)
 
     def ahead_of(self, job_id: str, task_index: int) -> int | None:
-        """Return how many entries are ahead of this one, or None if it isn't in the backlog."""
-        return self._waiting.backlog.ahead_of(job_id, task_index, self.clock.now_ms())
+        """Return how many entries are ahead of this one, or None unless it awaits its turn."""
+        return self._waiting.ahead_of(job_id, task_index)
 
     def before_new(self, spec: JobSpec) -> int:
         """Return how many would wait for GPUs before a job that is submitted now."""

@@ -59,6 +59,13 @@ class Blocked:
         queue = self._lines.get(line.hashed, {}).get(line)
         return self._places[queue[0][2:]][0] if queue else None
 
+    def place_of(self, job_id: str, task_index: int) -> tuple[Line, int] | None:
+        """Return an entry's line and the number of entries before it there, or None."""
+        if (place := self._places.get((job_id, task_index))) is None:
+            return None
+        entry, line = place
+        return line, self._lines[line.hashed][line].index(_rank(entry))
+
     def add(self, entry: Pending, line: Line) -> None:
         """Put an entry that stands in no line into a line."""
         self._lines.setdefault(line.hashed, {}).setdefault(line, SortedList()).add(_rank(entry))

@@ -282,7 +282,8 @@ def _eligible(
         is_cause = not is_heard or any(placement.fits(work.spec, node) for node in nodes)
         reasons.insert(0 if is_cause else len(reasons), waits)
     record = work.record
-    if record.reason and record.displaced_by in ("", MACHINE_OWNER):  # else its sentence says so
+    is_requeued = record.state == "pending" and record.reason
+    if is_requeued and record.displaced_by in ("", MACHINE_OWNER):  # else its sentence says so
         text = f"attempt {record.n} was interrupted ({record.detail or record.reason})"
         reasons.append(_reason("interrupted", text))
     reasons += _unsaved(record)

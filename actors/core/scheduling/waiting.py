@@ -318,6 +318,19 @@ class WaitingWork:
 
     # -- behind concurrency keys (the rules are in `blocked.py`)
 
+    def ahead_of(self, job_id: str, task_index: int) -> int | None:
+        """Return how many entries go first, or None unless the entry waits for its turn.
+
+        While a permit is free, the rest of a line follows the entries that compete for it (L3).
+        """
+        now_ms = self._now_ms()
+        if (place := self.blocked.place_of(job_id, task_index)) is None:
+            return self.backlog.ahead_of(job_id, task_index, now_ms)
+        line, before = place
+        rivals = (work for each in self._contenders.of(line.hashed).values() for work in each)
+        places = (self.backlog.ahead_of(*work, now_ms) for work in islice(rivals, _WINDOW))
+        return max((each + 1 + before for each in places if each is not None), default=None)
+
     def set_aside(self, entry: Pending) -> None:
         """Take an entry out of the queue until a permit is free, or a holder of its files is up."""
         self.withdraw(entry.job_id, entry.task_index)

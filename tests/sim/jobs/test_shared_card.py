@@ -10,7 +10,7 @@ from tests.sim.jobs.shared_card import SharedCard
 from tests.sim.outcome import broken_by
 
 
-@pytest.mark.parametrize("seed", [0, 1, 158, 208, 376])
+@pytest.mark.parametrize("seed", [0, 158, 208, 376, 696, 968])
 def test_jobs_and_servers_share_a_gpu(seed):
     SharedCard(seed).run()
 

@@ -246,3 +246,13 @@ def test_loans_are_named_even_if_the_end_of_one_job_would_do_as_well(node):
         node.submit(gpu=_part(gib), priority=priority, preempt=True, **SAVES)
         _obey(node)
     assert node.why(node.submit(gpu=_part(4), priority=95)).keys() == {"lent"}
+
+
+def test_the_second_job_of_a_free_key_is_not_about_to_start(node):
+    key = {"gpu": _part(4), "concurrency": (Concurrency("k", 1),)}
+    holder, _ = node.submit(**key), node.submit(gpu=_part(16))
+    node.submit(gpu=WHOLE, priority=60)
+    *_, second = node.submit(**key), node.submit(**key)
+    node.settle(61)  # the job that needs the whole GPU now keeps what is freed
+    node.end(holder)
+    assert node.why(second) == {"queue": "queued behind 2 jobs by priority or age"}
