@@ -30,6 +30,7 @@ def tenancy_of(
         for work, _ in waiting.reserving(node)
         if work.record.reservation is not None
     ]
+    reserved.sort(key=lambda each: (-each.work.job.priority, each.work.key))
     lenders = [each for each in waiting.displaced() if lends_on(view, each.work) == node]
     return Tenancy(view, holders, room_without, use_of=use_of, reserved=reserved, lenders=lenders)
 
@@ -53,7 +54,6 @@ def askers_on(
 def _entitled(node: Tenancy, waiting: WaitingWork) -> Iterator[Asker]:
     """Yield the work with a reservation, the work with `preempt`, the borrowers and the lenders."""
     reserving, lenders = [e.work for e in node.reserved], [loan.lender for loan in node.loans]
-    reserving.sort(key=lambda work: (-work.job.priority, work.key))
     yield from filter(None, map(waiting.asker, reserving))
     present = [*(each.work for each in node.tenants.values()), *reserving, *lenders]
     yield from _preemptors(

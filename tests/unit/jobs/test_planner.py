@@ -256,3 +256,9 @@ def test_the_second_job_of_a_free_key_is_not_about_to_start(node):
     node.settle(61)  # the job that needs the whole GPU now keeps what is freed
     node.end(holder)
     assert node.why(second) == {"queue": "queued behind 2 jobs by priority or age"}
+
+
+def test_the_queue_lists_reservations_in_the_order_of_the_plan(node):
+    node.submit(gpu=WHOLE, **SAVES)
+    askers = [node.submit(gpu=_part(4), priority=each, preempt=True) for each in (70, 80)]
+    assert list(node.scheduler.list_queue(9).jobs)[1:] == askers[::-1]
