@@ -43,6 +43,7 @@ from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.quantity import duration_text
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED
+from actors.core.text.sizes import size_text
 from actors.model import keys
 from actors.model.job import TERMINAL, Job, Progress, Task
 from actors.model.spec import Concurrency, JobSpec, Retry
@@ -236,7 +237,7 @@ def _fetching(view: View, work: Work) -> Iterable[dict[str, Any]]:
         if is_adopted(view, entry):
             continue  # its files are in its pool
         if size_bytes := lacking_bytes(view, work.spec, node):
-            text = f"node {node} is fetching the job's files, up to {size_bytes / 2**20:,.1f} MiB"
+            text = f"node {node} is fetching the job's files, up to {size_text(size_bytes)}"
             yield _reason("fetching", with_node_names(view, text), node=node, size_bytes=size_bytes)
 
 
