@@ -25,6 +25,7 @@ from actors.core.job.artifacts import (
     is_uncollected,
     keeps_folder,
     may_forget_artifacts,
+    may_return_sent_files,
     with_artifacts,
     work_of,
 )
@@ -244,7 +245,8 @@ class AttemptFiles:
         """Return whether the finish has to wait for `keep`."""
         spec = self._spec
         may_stay = spec.checkpoint is not None or keeps_folder(spec, exit_, ending)
-        may_name = work_of(spec, exit_, ending) > 0 or may_forget_artifacts(spec, ending)
+        may_warn = may_forget_artifacts(spec, ending) or may_return_sent_files(spec, ending)
+        may_name = work_of(spec, exit_, ending) > 0 or may_warn
         return (may_stay or may_name) and not self._is_kept
 
     def keep(self, exit_: ExitRecord, ending: Ending) -> Iterator[Effect]:

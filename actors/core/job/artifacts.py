@@ -172,6 +172,13 @@ def may_forget_artifacts(spec: JobSpec, ending: Ending) -> bool:
     return is_program and is_one_way and ending.outcome == "succeeded" and has_own_folder(spec)
 
 
+def may_return_sent_files(spec: JobSpec, ending: Ending) -> bool:
+    """Return whether the artifacts of a success could be those that an earlier run returned."""
+    has_files = ending.artifacts is not None and ending.artifacts.files > 0
+    is_on_node = has_own_folder(spec) and spec.placement.pool is None
+    return ending.outcome == "succeeded" and has_files and bool(spec.files) and is_on_node
+
+
 def secret_places(spec: JobSpec) -> list[str]:
     """Return the paths of a job's secret files. A container leaves an empty file at each."""
     return [each.secret_path.removeprefix(f"/{CONTAINER_WORK}/") for each in spec.secret_files]
