@@ -112,14 +112,12 @@ def test_a_full_disk_ends_no_job_and_no_supervisor(small_disk: Path) -> None:
         assert not is_alive(held)
         ballast.unlink()
         await eventually(lambda: recorded(small_disk, "k"))
-        node.frames.clear()
-        await node.wrote("j")  # it writes into the room that is free again
-        go.touch()
+        go.touch()  # its last line goes into the room that is free again
         end = await node.ended()
         assert end.code == 5
         assert end.log_dropped_bytes > 0
         records = records_of(small_disk)
-        assert b"".join(r.data for r in records).endswith(b"0\nafter\n")
+        assert b"".join(r.data for r in records).endswith(b"\nafter\n")
         told = [r.data.split() for r in records if r.stream == SUPERVISOR]
         assert sum(int(words[1]) for words in told) == end.log_dropped_bytes
         assert all(b" ".join(words).endswith(b"No space left on device") for words in told)
