@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import signal
 from collections.abc import Callable
@@ -179,13 +180,14 @@ def test_exit_code_255_counts_if_the_engine_saw_the_end(engine: Engine, node: No
     runs_on = running_job(node)  # so the engine comes back without a trace of that
     (other,) = engine.containers()
     for is_seen in (False, True):
-        job_id = running_job(node, "echo up; sleep 2; exit 255")
+        job_id = running_job(node, "trap 'exit 255' USR1; echo up; while :; do sleep 0.1; done")
         (name,) = set(engine.containers()) - {other}
         process = Path("/proc", str(engine.process(name)))
         kill_supervisor(node)
         node.kill()
         if not is_seen:
             engine.halt(signal.SIGKILL)
+        os.kill(int(process.name), signal.SIGUSR1)
         until(partial(is_gone, process))
         engine.start()
         node.start()
