@@ -174,7 +174,7 @@ def may_forget_artifacts(spec: JobSpec, ending: Ending) -> bool:
 
 def may_return_sent_files(spec: JobSpec, ending: Ending) -> bool:
     """Return whether the artifacts of a success could be those that an earlier run returned."""
-    has_files = ending.artifacts is not None and ending.artifacts.files > 0
+    has_files = spec.artifacts is not None and bool(ending.artifacts and ending.artifacts.files)
     is_on_node = has_own_folder(spec) and spec.placement.pool is None
     return ending.outcome == "succeeded" and has_files and bool(spec.files) and is_on_node
 
