@@ -28,6 +28,7 @@ def chatter(write=print):
     while True:
         write("chatter")
         time.sleep(0.005)
+def on_cue(write): GO.wait(); chatter(write)
 def in_thread(text): threading.Thread(target=print, args=[text], daemon=True).start()
 def raw(text): os.write(2, text.encode())
 def natively(text): ctypes.CDLL(None).write(1, text.encode(), len(text))
@@ -130,7 +131,8 @@ def test_calls_with_another_submitter_variable_or_secret_revision_get_another_wo
 def test_threads_cost_no_worker_and_stay_out_of_other_logs(calls):
     pid = calls.value()
     for write in ("print", "in_thread", "raw"):
-        assert "is dropped" in calls.log(f"leave(threading.Thread(target=chatter, args=[{write}]))")
+        assert "is dropped" in calls.log(f"leave(threading.Thread(target=on_cue, args=[{write}]))")
+    assert calls.log("GO.set()") == ""  # not earlier: a write that is under way can't be dropped
     for n in range(2):
         assert calls.log(f"POOL.submit(print, {n}).result(), time.sleep(0.05)") == f"{n}\n"
     assert calls.value() == pid
