@@ -10,7 +10,8 @@ K4  A resumed job or task never starts afresh. It waits without a limit for a no
     With a copy of `copy_every`, K1 applies instead.
 K6  A shutdown of the machine evicts the attempt, as a pause does. An attempt that is lost without
     such a chance requeues its job, unless the job has its own `node_lost`. That counts toward
-    `REQUEUES`, because the job may be what crashes the machine.
+    `REQUEUES`, because the job may be what crashes the machine. The same holds for a container
+    engine that doesn't answer at the start, as after a reboot.
 K7  A job doesn't wait for a node that can send its checkpoint, but is drained or can't run the job.
     After a move has failed, only that node may claim the job for a while.
 """
@@ -32,6 +33,7 @@ from actors.core.job.moves import can_send
 from actors.core.job.work import Work, waits_since_ms
 from actors.core.store.level import level_of
 from actors.core.store.view import View
+from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY
 from actors.model import keys
 from actors.model.job import FRESH_START_SCHEMA, TERMINAL, FreshStart, Job, Summary, Task
 from actors.model.spec import JobSpec
@@ -92,7 +94,8 @@ def survives_loss(spec: JobSpec, summary: Summary) -> bool:
     """Return whether a job is requeued after this attempt because it has a checkpoint (K6)."""
     is_restartable = spec.checkpoint is not None and spec.server is None
     has_vanished = cause_of(summary) in ("vanished", "node_lost", "isolation")
-    return is_restartable and has_vanished and has_default_policy(spec)
+    is_blameless = has_vanished or summary.reason == ENGINE_AWAY
+    return is_restartable and is_blameless and has_default_policy(spec)
 
 
 def fresh_start(view: View, work: Work, node: str, n: int) -> FreshStart | None:

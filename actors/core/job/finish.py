@@ -203,7 +203,8 @@ def after_attempt(
     why: dict[str, Any] = {"reason": summary.reason, "detail": summary.detail, "last": last}
     if summary.outcome == "succeeded":
         return move(record, "succeed", "succeeded", now_ms=now_ms, **why)
-    is_lost = summary.outcome == "lost" or (spec.durable and summary.reason == "signal")
+    survives = survives_loss(spec, summary)
+    is_lost = survives or summary.outcome == "lost" or (spec.durable and summary.reason == "signal")
     if work.stopping and (is_lost or summary.outcome in ("cancelled", "preempted")):
         return stopped(work, now_ms=now_ms, last=last)
     if summary.outcome == "preempted" and spec.server is not None:
@@ -221,7 +222,7 @@ def after_attempt(
             due_ms = now_ms + _UNSTARTED_PAUSE_MS * 2**earlier
             return move(record, "retry", "scheduled", now_ms=now_ms, due_ms=due_ms, **why)
         why["reason"] = LOST.reason
-    if is_lost and (spec.node_lost.then == "requeue" or survives_loss(spec, summary)):
+    if survives or (is_lost and spec.node_lost.then == "requeue"):
         if record.requeues < limits.REQUEUES or spec.batch is not None:
             why |= {"requeues": record.requeues + 1, "eligible_ms": now_ms}
             return move(record, "requeue", "pending", now_ms=now_ms, **why)

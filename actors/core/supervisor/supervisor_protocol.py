@@ -72,6 +72,7 @@ HeldState = Literal["registered", "running", "exited"]
 ExitReason = Literal["exit", "signal", "timeout", "idle_timeout", "oom", "killed", "spawn", "lost"]
 PoolProblem = Literal["", "unreachable", "credential", "fenced", "unusable"]
 NOT_STARTED_IN_TIME: Final = "schedule_timeout"  # the reason of the kill at `start_within_ms`
+ENGINE_AWAY: Final = "engine"  # the obstacle of a container whose engine doesn't answer
 NOT_STARTED: Final = "not_started"  # the obstacle of a lost attempt that is known not to have run
 
 LEAST_SHM_BYTES: Final = 2**30  # for a container without `shm_size`

@@ -57,7 +57,8 @@ def end(request):
             result = with_texts(result, lambda _: "mimsy borogoves")
         given.commit(job.finish(given.state, given.claim(job_id), result, now_ms=given.now, rand=0))
         record = given.job(job_id)
-        assert (encode(record)[0] >= END_CAUSE_SCHEMA) == (request.param == END_CAUSE_SCHEMA)
+        stores_cause = request.param == END_CAUSE_SCHEMA and bool(result.cause)
+        assert (encode(record)[0] >= END_CAUSE_SCHEMA) == stores_cause
         return record, bound_to(given.state, job_id, record, 0, record, spec)
 
     return ended
@@ -70,6 +71,14 @@ def test_a_job_with_a_checkpoint_is_requeued_and_waits_for_its_node(end, cause):
     assert record.requeues == (cause in ("vanished", "isolation"))
     has_deadline = cause in ("gpu_lost", "drain", "vanished", "isolation")
     assert (bound.node, bound.until_ms is not None) == (NODE, has_deadline)
+
+
+def test_an_engine_that_is_slow_to_start_fails_only_jobs_without_a_checkpoint(end):
+    exit_ = ExitRecord(reason="spawn", obstacle="engine")
+    record, bound = end(exit_)
+    assert (record.state, record.fails, record.requeues, bound.node) == ("pending", 0, 1, NODE)
+    record, _ = end(exit_, checkpoint=None)
+    assert (record.state, record.reason) == ("failed", "engine")
 
 
 @pytest.mark.parametrize("spec", [{"checkpoint": None}, {"node_lost": NodeLost(5, "fail")}])

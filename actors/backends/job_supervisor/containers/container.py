@@ -61,7 +61,7 @@ from actors.backends.memory_controller import (
     lacks_memory_controller,
 )
 from actors.core.supervisor.log_record import STDERR
-from actors.core.supervisor.supervisor_protocol import ExitReason
+from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, ExitReason
 from actors.limits import OUTPUT_BYTES
 
 _ENGINE_AWAY_S: Final = 60.0  # a start waits so long for an engine that doesn't answer
@@ -232,7 +232,7 @@ class Container:
                 if self._may_have_run:
                     self._note_absence()
                 elif self.is_given_up or time.monotonic() >= until:
-                    raise CannotStartError(NO_ANSWER, "engine") from None
+                    raise CannotStartError(NO_ANSWER, ENGINE_AWAY) from None
                 time.sleep(_AGAIN_S)
 
     def _note_absence(self) -> None:
