@@ -11,6 +11,8 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
+
 from actors import limits
 from actors.backends.disk import check_room, refusing
 from actors.backends.engine_folders import Connect, has_private_files
@@ -87,10 +89,15 @@ class FolderContents:
         name, patterns = selection.attempt, Patterns(selection.patterns)
         is_resumable = is_job_folder(name) and SENT in self._work.names(name)
         if is_resumable and not any(self._work.checkpoint(name).glob("*")):
-            selection = Selection(name, selection.patterns)  # its folder is its checkpoint
+            selection = replace(selection, checkpoint="")  # its folder is its checkpoint
+        opened: InPlace
         if isinstance(place := self._readable(selection, check), Path):
-            return FolderInPlace(place, patterns, progress)
-        return ArchiveInPlace(place, patterns, progress)
+            opened = FolderInPlace(place, patterns, progress)
+        else:
+            opened = ArchiveInPlace(place, patterns, progress)
+        if not selection.checkpoint:
+            opened.packed = opened.packed.without(selection.secret_places)
+        return opened
 
     @refusing(_WHAT)
     def pack(

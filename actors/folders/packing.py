@@ -85,6 +85,7 @@ class Packed:
         self.summary, self.listing = build_listing(entries)
         self.entries = sorted(entries, key=lambda entry: entry.path)
         self.skipped = skipped
+        self._sources = sources
         self._places = {
             digest: (sources[entry.path], index)
             for entry in entries
@@ -98,9 +99,10 @@ class Packed:
         return Packed(list(entries.values()), self.skipped + other.skipped, {})
 
     def without(self, paths: Collection[str]) -> Packed:
-        """Return a set whose chunks are stored, without the files at some paths."""
+        """Return the set without the files at some paths."""
         entries = [entry for entry in self.entries if entry.path not in paths]
-        return self if len(entries) == len(self.entries) else Packed(entries, self.skipped, {})
+        is_same = len(entries) == len(self.entries)
+        return self if is_same else Packed(entries, self.skipped, self._sources)
 
     def read(self, digest: str) -> bytes:
         """Return a chunk of the listing, or read a chunk of a file again.

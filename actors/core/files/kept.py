@@ -71,6 +71,7 @@ class Selection(msgspec.Struct, frozen=True):
     With `is_artifacts`, these are the job's own patterns, so an archive of its artifacts will do.
     With `checkpoint`, they are in that job's checkpoint directory, as the attempt has left it.
     With the id of a `move`, they are a whole job folder, except for the datasets at `patterns`.
+    The `secret_places` of a working directory are left out.
     """
 
     attempt: str
@@ -78,6 +79,7 @@ class Selection(msgspec.Struct, frozen=True):
     is_artifacts: bool = False
     checkpoint: str = ""
     move: str = ""
+    secret_places: tuple[str, ...] = ()
 
 
 class Source(NamedTuple):

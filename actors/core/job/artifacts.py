@@ -179,9 +179,9 @@ def may_return_sent_files(spec: JobSpec, ending: Ending) -> bool:
     return ending.outcome == "succeeded" and has_files and bool(spec.files) and is_on_node
 
 
-def secret_places(spec: JobSpec) -> list[str]:
+def secret_places(spec: JobSpec) -> tuple[str, ...]:
     """Return the paths of a job's secret files. A container leaves an empty file at each."""
-    return [each.secret_path.removeprefix(f"/{CONTAINER_WORK}/") for each in spec.secret_files]
+    return tuple(e.secret_path.removeprefix(f"/{CONTAINER_WORK}/") for e in spec.secret_files)
 
 
 def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:

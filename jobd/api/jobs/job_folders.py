@@ -16,7 +16,7 @@ from actors.core.cluster.node_names import name_of
 from actors.core.files.bundle import bundle
 from actors.core.files.kept import KeptFolder, Selection, Source, is_job_folder
 from actors.core.files.listing import FileEntry
-from actors.core.job.artifacts import has_own_folder, is_uncollected
+from actors.core.job.artifacts import has_own_folder, is_uncollected, secret_places
 from actors.core.job.checkpoint import custody_of, directory_of, saved
 from actors.core.job.leftovers import left_files
 from actors.core.job.resume import why_not_saved
@@ -174,10 +174,17 @@ async def _source(call: Call[Any, Any], *, is_open: bool = False) -> Source:
 
 async def _recorded_source(call: Call[Any, Any], is_open: bool) -> Source:
     job_id, query = call.path("id"), call.query
-    view, n = await view_of(call.gateway, job_id), query.attempt
-    if query.checkpoint:
-        job_with_task(view, job_id, query.task)
-        return _checkpoint(call, view)
+    view = await view_of(call.gateway, job_id)
+    job_with_task(view, job_id, query.task)
+    node, files = (
+        _checkpoint(call, view) if query.checkpoint else await _folder(call, view, is_open)
+    )
+    return Source(node, replace(files, secret_places=secret_places(spec_of(view, job_id))))
+
+
+async def _folder(call: Call[Any, Any], view: View, is_open: bool) -> Source:
+    """Return the files of a working directory."""
+    job_id, query, n = call.path("id"), call.query, call.query.attempt
     node = node_of_attempt(view, job_id, query.task, n) if is_open else None
     is_running = view.get(keys.attempt(job_id, query.task, n)) is not None
     custody = custody_of(view, directory_of(job_id, find_job(view, job_id).noun))

@@ -116,7 +116,7 @@ class FolderScenarios:
         first = self.submit(node, script, **spec())
         hold(node, first)
         assert "unchanged" not in node.job(first)["detail"]
-        assert not kept_files(node, first, "checkpoint=true").get("key")
+        assert "key" not in kept_files(node, first, "checkpoint=true")
         node.call("POST", f"/jobs/{first}/release")
         assert artifacts(node, succeeded(node, first)) == {"out/epochs": b"\n\n"}
         assert left(node, first) == {"folder": ["places", "config"]}
@@ -126,7 +126,7 @@ class FolderScenarios:
         (warning,) = node.job(second)["file_warnings"]
         assert "the job's own config," in warning and warning in log_of(node, second)
         kept = kept_files(node, second)
-        assert len(set(kept.pop("places").split())) == 1 and not kept.pop("key", b"")
+        assert len(set(kept.pop("places").split())) == 1
         assert kept == {"config": b"job\n", "code": b"two", "out/new": b"", "out/epochs": b"\n" * 3}
 
     def test_the_place_of_a_secret_is_no_artifact(self, node):
@@ -138,6 +138,8 @@ class FolderScenarios:
         ]
         for job_id in jobs:
             assert not (found := artifacts(node, succeeded(node, job_id))), found
+        failed = node.ended(self.submit(node, "touch log; false", **spec))["id"]
+        assert kept_files(node, failed) == {"log": b""}
 
     def test_a_resumable_job_needs_no_files(self, node):
         script = "mkdir -p -m 700 a a/b; echo >>a/b/epochs; test $(wc -l <a/b/epochs) = 2"
