@@ -20,7 +20,6 @@ from actors import addresses
 from actors.core.job.artifacts import (
     Collected,
     has_artifacts,
-    has_own_folder,
     how_to_fetch,
     is_uncollected,
     keeps_folder,
@@ -28,6 +27,7 @@ from actors.core.job.artifacts import (
     may_return_sent_files,
     with_artifacts,
     work_of,
+    works_in_node_folder,
 )
 from actors.core.job.copies import copy_every_ms
 from actors.core.job.finish import LOST, Ending, unmoved
@@ -236,7 +236,7 @@ class AttemptFiles:
             detail = "; ".join(filter(None, (self._changed, ending.detail)))
             ending = replace(ending, outcome="failed", reason="files", detail=detail, output=None)
         if exit_.artifacts_error:
-            is_here = has_own_folder(self._spec) and self._spec.placement.pool is None
+            is_here = works_in_node_folder(self._spec)
             remedy = f"; {how_to_fetch(self._attempt)}" if is_here else ""
             return with_artifacts(ending, Collected(problem=exit_.artifacts_error + remedy))
         return ending if self._collected is None else with_artifacts(ending, self._collected)

@@ -126,6 +126,11 @@ def has_own_folder(spec: JobSpec) -> bool:
     return is_kept and (files == "container" or (files == "directory" and not spec.cwd))
 
 
+def works_in_node_folder(spec: JobSpec) -> bool:
+    """Return whether a job writes directly to a folder of its node, unlike a job in a pool."""
+    return has_own_folder(spec) and spec.placement.pool is None
+
+
 def works_in_job_folder(spec: JobSpec) -> bool:
     """Return whether the attempts of a job share a working directory that belongs to the node."""
     return spec.is_resumable and has_own_folder(spec)
@@ -175,8 +180,8 @@ def may_forget_artifacts(spec: JobSpec, ending: Ending) -> bool:
 def may_return_sent_files(spec: JobSpec, ending: Ending) -> bool:
     """Return whether the artifacts of a success could be those that an earlier run returned."""
     has_files = spec.artifacts is not None and bool(ending.artifacts and ending.artifacts.files)
-    is_on_node = has_own_folder(spec) and spec.placement.pool is None
-    return ending.outcome == "succeeded" and has_files and bool(spec.files) and is_on_node
+    is_sent = bool(spec.files) and works_in_node_folder(spec)
+    return ending.outcome == "succeeded" and has_files and is_sent
 
 
 def secret_places(spec: JobSpec) -> tuple[str, ...]:
