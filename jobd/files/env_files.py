@@ -104,4 +104,8 @@ def with_env_files(spec: Any, start: Path, warn: Callable[[str], object]) -> Any
         rest = {key: item for key, item in job.items() if key != "env_file"}
         return rest | {"environment": read(paths) | own}
 
+    if is_pipeline and "defaults" in spec:
+        from actors.core.pipeline_spec.defaults import with_valid_defaults
+
+        spec = with_valid_defaults(spec, change)
     return map_jobs(spec, change)

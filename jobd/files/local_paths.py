@@ -16,13 +16,24 @@ def has_local_paths(spec: Any) -> bool:
     found: list[object] = []
 
     def look(job: dict[str, Any]) -> dict[str, Any]:
-        found.append(
-            unlisted_module(job) or large_modules(job) or has_project(job) or env_files_of(job)
-        )
+        found.append(unlisted_module(job) or large_modules(job) or has_project(job))
         return map_files(job, lambda _written, _target: found.append(True))
 
     map_jobs(spec, look)
-    return any(found)
+    return any(found) or has_env_files(spec)
+
+
+def has_env_files(spec: Any) -> bool:
+    """Return whether a spec names an env file, also in the `defaults` of a pipeline."""
+    found: list[str] = []
+
+    def look(job: dict[str, Any]) -> dict[str, Any]:
+        for level in (job, job.get("defaults")):
+            found.extend(env_files_of(level) if isinstance(level, dict) else ())
+        return job
+
+    map_jobs(spec, look)
+    return bool(found)
 
 
 def env_files_of(job: dict[str, Any]) -> tuple[str, ...]:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
+
+_VARIABLES: Final = ("env_file", "environment")
 
 
 def read_spec_values(text: bytes, filename: str = "") -> Any:
@@ -19,9 +21,17 @@ def read_spec_values(text: bytes, filename: str = "") -> Any:
 
 
 def with_whole_steps(spec: dict[str, Any]) -> dict[str, Any]:
-    """Return a spec whose steps, if it has any, include the pipeline's `defaults`."""
+    """Return a spec whose steps, if it has any, include the pipeline's `defaults`.
+
+    If there are env files, the variables stay in `defaults` until `with_env_files` has read those.
+    """
     if "defaults" not in spec or "jobs" not in spec:
         return spec
     from actors.core.pipeline_spec.defaults import with_valid_defaults
+    from jobd.files.local_paths import has_env_files
 
-    return with_valid_defaults(spec)
+    if "defaults" in (whole := with_valid_defaults(spec)) or not has_env_files(spec):
+        return whole
+    others = dict(spec["defaults"])
+    variables = {key: others.pop(key) for key in _VARIABLES if key in others}
+    return with_valid_defaults(spec | {"defaults": others}) | {"defaults": variables}

@@ -7,6 +7,7 @@ don't. A step gets only the keys of its job type, so gates and sub-pipelines get
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final
 
@@ -17,6 +18,8 @@ from actors.core.spec.problems import Path, Problems, TooManyProblemsError
 from actors.core.spec.reading import TOO_REPETITIVE, VALUE_BYTES
 from actors.limits import SPEC_REPEATED_BYTES
 from actors.model.json_path import MISSING, follow
+
+Level = Callable[[dict[str, Any]], dict[str, Any]]  # completes the defaults or a step by itself
 
 _SECTIONS: Final = ("jobs", "finally")
 _OF_SOME_TYPES: Final = {key for each in JOB_TYPES.values() for key in each.form} - COMMON.keys()
@@ -34,12 +37,14 @@ _REPLACES: Final = {
 }
 
 
-def with_defaults(pipeline: dict[str, Any], problems: Problems) -> dict[str, Any]:
+def with_defaults(
+    pipeline: dict[str, Any], problems: Problems, level: Level = dict
+) -> dict[str, Any]:
     """Return a pipeline whose steps have its defaults. Raises TooManyProblemsError."""
     defaults = pipeline.get("defaults")
     if type(defaults) is not dict:
         return pipeline
-    whole = {key: item for key, item in pipeline.items() if key != "defaults"}
+    whole = _without(pipeline, {"defaults"})
     sections = {key: whole[key] for key in _SECTIONS if type(whole.get(key)) is dict}
     if _size_bytes(defaults) * sum(map(len, sections.values())) > SPEC_REPEATED_BYTES:
         problems.add(("defaults",), f"the defaults {TOO_REPETITIVE}")
@@ -49,7 +54,9 @@ def with_defaults(pipeline: dict[str, Any], problems: Problems) -> dict[str, Any
         whole[section] = dict(steps)
         for name, step in steps.items():
             if fitting := _fitting(defaults, step):
-                whole[section][name] = _merged(fitting, step)
+                removed = {key for key in fitting if step.get(key, MISSING) is None}
+                far, near = (level(_without(each, removed)) for each in (fitting, step))
+                whole[section][name] = _merged(far, near)
                 unused -= fitting.keys()
     for key in sorted(unused):
         why = "set it on each step" if key in STEP else "no step runs a job that has this key"
@@ -57,11 +64,11 @@ def with_defaults(pipeline: dict[str, Any], problems: Problems) -> dict[str, Any
     return whole
 
 
-def with_valid_defaults(pipeline: dict[str, Any]) -> dict[str, Any]:
+def with_valid_defaults(pipeline: dict[str, Any], level: Level = dict) -> dict[str, Any]:
     """Like `with_defaults`, for a client, which leaves invalid defaults for the node to report."""
     problems, whole = Problems(), pipeline
     with suppress(TooManyProblemsError):
-        whole = with_defaults(pipeline, problems)
+        whole = with_defaults(pipeline, problems, level)
     return pipeline if problems else whole
 
 
@@ -81,12 +88,16 @@ def _fitting(defaults: dict[str, Any], step: Any) -> dict[str, Any]:
     return {key: item for key, item in defaults.items() if key not in foreign and key not in STEP}
 
 
+def _without(values: dict[str, Any], keys: set[str]) -> dict[str, Any]:
+    return {key: item for key, item in values.items() if key not in keys}
+
+
 def _merged(default: Any, own: Any, key: str = "") -> Any:
     if type(default) is not dict or type(own) is not dict or key.endswith("_schema"):
         return own
     if key in _FREE_KEYS:
         removed = {name for name in default if key != "input" and own.get(name, "") is None}
-        return {name: item for name, item in (default | own).items() if name not in removed}
+        return _without(default | own, removed)
     replaced = {_UNIT.sub("", str(name)) for name in own}
     replaced.update(*(_REPLACES.get(name, ()) for name in own if own[name] is not None))
     kept = {name: item for name, item in default.items() if _UNIT.sub("", name) not in replaced}

@@ -56,6 +56,33 @@ def test_steps_get_the_file_beside_their_spec_without_templates(served, jobctl, 
     assert "a.env can't be read" in jobctl("validate", "-f", str(file)).err
 
 
+def test_the_nearer_level_wins_whether_it_has_a_file_or_a_mapping(served, jobctl, tmp_path):
+    (tmp_path / "all.env").write_text("DB=far\nREGION=eu\n")
+    (tmp_path / "staging.env").write_text("DB=staging\n")
+    (file := tmp_path / "p.yaml").write_text("""
+        name: p
+        defaults: {type: command, cmd: a, env_file: all.env, environment: {DB: prod}}
+        jobs:
+          plain: {}
+          staging: {env_file: staging.env}
+          own: {env_file: staging.env, environment: {DB: own}}
+          no-file: {env_file: null}
+          no-mapping: {environment: null}
+          gate: {gate: {}}
+    """)
+    done = jobctl("apply", "-f", str(file))
+    assert done.code == 0, done.err
+    steps = served.api("GET", "/pipelines/p").json["spec"]["jobs"]
+    assert {name: step.get("environment") for name, step in steps.items()} == {
+        "plain": {"DB": "prod", "REGION": "eu"},
+        "staging": {"DB": "staging", "REGION": "eu"},
+        "own": {"DB": "own", "REGION": "eu"},
+        "no-file": {"DB": "prod"},
+        "no-mapping": {"DB": "far", "REGION": "eu"},
+        "gate": None,
+    }
+
+
 def test_each_variable_becomes_a_secret(served, jobctl, env):
     env.write_bytes(b'export DB_PASSWORD="hunter2"\r\n')
     done = jobctl("secret", "put", "--env-file", str(env))
