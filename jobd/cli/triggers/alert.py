@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
+from typing import Final
 
 import click
 
@@ -13,6 +15,8 @@ from jobd.cli.base.output import note
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.triggers.hook import send_test
 from jobd.client.endpoints import Ops
+
+_WITHOUT_CHAT: Final = re.compile(r"tgram://[^/?]*/*(?!.*[?&]to=[^&])(\?.*)?", re.IGNORECASE)
 
 
 @click.group()
@@ -34,9 +38,7 @@ def add_alert(session: Session, name: str, url: str) -> None:
     alert-NAME. Use `-` to read it from stdin, which keeps a password out of the process list.
     """
     url = (sys.stdin.read() if url == "-" else url).strip()
-    if "://" not in url:
-        remedy = "Give an Apprise URL, such as ntfys://ntfy.example.org/jobs."
-        raise Failure("the URL has no scheme", remedy=remedy, exit_code=USAGE)
+    _check(url)
     client, to = session.client, {"secret": f"alert-{name}"}
     stored = client.find(Ops.get_hook(name))
     if stored is not None and (stored["spec"].get("alert") or {}).get("to") != to:
@@ -51,3 +53,17 @@ def add_alert(session: Session, name: str, url: str) -> None:
             raise
     note(f"hook/{name} {'created' if stored is None else 'updated'}")
     send_test(session, name)
+
+
+def _check(url: str) -> None:
+    if "://" not in url:
+        remedy = "Give an Apprise URL, such as ntfys://ntfy.example.org/jobs."
+        raise Failure("the URL has no scheme", remedy=remedy, exit_code=USAGE)
+    if _WITHOUT_CHAT.fullmatch(url):
+        raise Failure(
+            "the URL names no chat, and Telegram can suggest one only for a day after you have "
+            "written to your bot",
+            remedy="Use tgram://BOT_TOKEN/CHAT_ID. To find the id, write to your bot, open "
+            "https://api.telegram.org/botBOT_TOKEN/getUpdates, and copy the `id` of `chat`.",
+            exit_code=USAGE,
+        )
