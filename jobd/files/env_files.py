@@ -72,8 +72,9 @@ def plain_variables(
         found = read_env_file(start / os.path.expanduser(path))  # noqa: PTH111 - Path's may raise
         if names := [name for name, value in found.items() if _is_credential(name, value)]:
             warn(
-                f"anyone who can read the job can read {some_of(names)} from {path}; store "
-                "credentials with `jobctl secret put --env-file FILE`"
+                f"anyone who can read the job can read {some_of(names)} from {path}; move only "
+                "such credentials to a file of their own, and store it with "
+                "`jobctl secret put --env-file FILE --prefix PROJECT`"
             )
         variables |= found
     return variables

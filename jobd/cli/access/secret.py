@@ -8,6 +8,7 @@ from typing import Final
 
 import click
 
+from actors.errors import PreconditionFailed
 from actors.model.ids import NAME_RE
 from jobd.cli.base.complete import SECRET
 from jobd.cli.base.failure import USAGE, Failure
@@ -15,7 +16,7 @@ from jobd.cli.base.options import (
     create_option,
     if_match_option,
 )
-from jobd.cli.base.output import Column, age, note
+from jobd.cli.base.output import Column, age, is_attended, note
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
@@ -54,6 +55,13 @@ _common.add_delete(
     help="Instead of NAME, store each variable of this file, such as DB_PASSWORD as db-password, "
     "and print the `environment` that uses them.",
 )
+@click.option(
+    "--prefix",
+    default="",
+    metavar="PROJECT",
+    help="With --env-file, begin each name with PROJECT and a hyphen, so that projects don't "
+    "replace each other's secrets.",
+)
 @if_match_option
 @create_option
 @pass_session
@@ -62,6 +70,7 @@ def put_secret(
     name: str | None,
     file: str | None,
     env_file: Path | None,
+    prefix: str,
     if_match: int | None,
     create: bool,
 ) -> None:
@@ -72,8 +81,10 @@ def put_secret(
     trailing newline in the file or on stdin becomes part of the value.
     """
     if env_file is not None and (name, file, if_match) == (None, None, None):
-        _put_variables(session, env_file, create=create)
+        _put_variables(session, env_file, prefix, create=create)
         return
+    if prefix and env_file is None:
+        raise click.UsageError("--prefix needs --env-file")
     if name is None or env_file is not None:
         raise click.UsageError("give NAME, or --env-file without NAME, --from-file and --if-match")
     value = _value(name, file)
@@ -83,7 +94,7 @@ def put_secret(
         note("the trailing newline was stored as part of the secret; use `printf %s` to avoid it")
 
 
-def _put_variables(session: Session, file: Path, *, create: bool) -> None:
+def _put_variables(session: Session, file: Path, prefix: str, *, create: bool) -> None:
     from jobd.files.env_files import read_env_file
 
     values = read_env_file(file)
@@ -91,21 +102,42 @@ def _put_variables(session: Session, file: Path, *, create: bool) -> None:
         raise Failure(f"{file} has no variables", exit_code=USAGE)
     variables: dict[str, str] = {}
     for variable in values:
-        name = variable.lower().strip("_").replace("_", "-")
+        own = variable.lower().strip("_").replace("_", "-")
+        name = f"{prefix.removesuffix('-')}-{own}" if prefix else own
         if not NAME_RE.fullmatch(name) or variables.setdefault(name, variable) != variable:
             raise Failure(
                 f"{variable} would become the secret {name!r}, which is invalid or appears twice",
-                remedy="Nothing was stored. Rename the variable, or store it separately.",
+                remedy="Nothing was stored. Change the prefix, or rename the variable.",
                 exit_code=USAGE,
             )
+    secrets = {name: values[each].encode() for name, each in variables.items() if values[each]}
+    _put_all(session, secrets, create=create)
     click.echo("environment:")
     for name, variable in variables.items():
-        if value := values[variable].encode():
-            session.client.call(Ops.put_secret(name, body=value).only_if(None, is_new=create))
+        if name in secrets:
             click.echo(f"  {variable}: {{secret: {name}}}")
         else:
             note(f"{variable} is empty, so it was not stored")
             click.echo(f'  {variable}: ""')
+
+
+def _put_all(session: Session, secrets: dict[str, bytes], *, create: bool) -> None:
+    """Store the new secrets, and then replace the others. A token may be unable to list them."""
+    existing = []
+    for name, value in secrets.items():
+        try:
+            session.client.call(Ops.put_secret(name, body=value).only_if(is_new=True))
+        except PreconditionFailed:
+            if create:
+                raise
+            existing.append(name)
+    if existing and is_attended():
+        note(f"these secrets exist, and other projects may use them: {', '.join(existing)}")
+        note("to keep them, answer no and repeat this command with --prefix PROJECT")
+        click.confirm("Replace them?", abort=True, err=True)
+    for name in existing:
+        session.client.call(Ops.put_secret(name, body=secrets[name]))
+        note(f"secret/{name} replaced")
 
 
 def _value(name: str, file: str | None) -> bytes:

@@ -160,6 +160,11 @@ def write_bytes(data: bytes) -> None:
     sys.stdout.buffer.flush()
 
 
+def is_attended() -> bool:
+    """Return whether somebody at a terminal sees a question, and can answer it."""
+    return sys.stdin.isatty() and sys.stderr.isatty()
+
+
 def note(*lines: str) -> None:
     """Print a message on stderr. A line break within a line is escaped."""
     click.echo("\n".join(one_line(with_options(line)) for line in lines), err=True)

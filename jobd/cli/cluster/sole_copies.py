@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import sys
 import time
 from typing import Any, Final
 
 import click
 
 from actors.core.text.sizes import size_text
-from jobd.cli.base.output import note
+from jobd.cli.base.output import is_attended, note
 from jobd.cli.base.session import Session
 from jobd.client.endpoints import Ops
 
@@ -58,7 +57,7 @@ def confirm_removal(session: Session, node_id: str) -> None:
     if node is None or node["state"] == "up":  # which is at most demoted
         return
     found = session.client.find(Ops.get_sole_copies(node_id))
-    if note_sole_copies(node["name"], found) and sys.stdin.isatty() and sys.stderr.isatty():
+    if note_sole_copies(node["name"], found) and is_attended():
         click.confirm("Remove the node and lose this data?", abort=True, err=True)
 
 

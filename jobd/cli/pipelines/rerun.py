@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from typing import Any, Final
 
 import click
@@ -11,6 +10,7 @@ from jobd.cli.base.complete import RUN
 from jobd.cli.base.options import no_cache_option
 from jobd.cli.base.output import (
     Column,
+    is_attended,
     note,
     output_option,
     print_one,
@@ -102,5 +102,5 @@ def _announce(plan: dict[str, Any], since: str) -> None:
         note(line)
     if since == "failed" and any(step["changed"] for step in plan["steps"]):
         note("to keep the steps before your fix although they changed, add --from STEP")
-        if sys.stdin.isatty() and sys.stderr.isatty():
+        if is_attended():
             click.confirm("Repeat the changed steps?", abort=True, err=True)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import io
+
 import pytest
 
 from actors.core.dag.template import fill
@@ -90,3 +92,24 @@ def test_each_variable_becomes_a_secret(served, jobctl, env):
     env.write_text("DB_PASSWORD=first\ndb_password=second\n")
     assert jobctl("secret", "put", "--env-file", str(env)).code == 64
     assert served.do(served.node.vault.open, "db-password") == "hunter2"
+
+
+def test_a_project_replaces_no_secret_unnoticed(served, jobctl, env, monkeypatch):
+    def put(text, *flags):
+        env.write_text(text)
+        done = jobctl("secret", "put", "--env-file", str(env), *flags)
+        return done, served.do(served.node.vault.open, "db-password")
+
+    assert put("DB_PASSWORD=first")[0].err == ""
+    done, value = put("DB_PASSWORD=other", "--prefix", "shop")
+    assert b"DB_PASSWORD: {secret: shop-db-password}" in done.out and value == "first"
+    done, value = put("DB_PASSWORD=other", "--create")
+    assert done.code and value == "first"
+    done, value = put("NEW=new\nDB_PASSWORD=second")
+    assert (done.err, value) == ("secret/db-password replaced\n", "second")
+
+    monkeypatch.setattr("jobd.cli.access.secret.is_attended", lambda: True)
+    for answer, expected in (("n", "second"), ("y", "third")):
+        monkeypatch.setattr("sys.stdin", io.StringIO(f"{answer}\n"))
+        done, value = put("DB_PASSWORD=third")
+        assert "other projects may use them: db-password" in done.err and value == expected
