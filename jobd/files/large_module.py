@@ -14,11 +14,21 @@ _INLINE_BYTES: Final = SPEC_BYTES * 2 // 3  # the rest is for schemas and other 
 def without_large_code(spec: dict[str, Any], file: Path) -> dict[str, Any]:
     """Return a spec whose `code`, which was read from a file, is among its `files` if it is large.
 
-    The node can't see the script block of a file, so the block's keys move into the spec.
     Raises InvalidInput for a malformed block.
     """
     if len(spec["code"].encode()) <= _INLINE_BYTES or spec.get("cwd") is not None:
         return spec
+    keys = without_code(spec, file)
+    if isinstance(files := spec.get("files") or (), list | tuple):
+        keys["files"] = [*files, {"source": str(file.absolute()), "target": spec["module"]}]
+    return keys
+
+
+def without_code(spec: dict[str, Any], file: Path) -> dict[str, Any]:
+    """Return a spec whose `code` comes from a file instead. Raises InvalidInput.
+
+    The node can't see the script block of a file, so the block's keys move into the spec.
+    """
     from actors.core.spec.job_types.requirements import script_needs
 
     try:
@@ -28,8 +38,6 @@ def without_large_code(spec: dict[str, Any], file: Path) -> dict[str, Any]:
     keys = needs.as_keys() | {key: value for key, value in spec.items() if key != "code"}
     if isinstance(listed := spec.get("dependencies"), list | tuple):
         keys["dependencies"] = [*needs.dependencies, *listed]
-    if isinstance(files := spec.get("files") or (), list | tuple):
-        keys["files"] = [*files, {"source": str(file.absolute()), "target": spec["module"]}]
     return keys
 
 

@@ -1,4 +1,4 @@
-"""Find out which files a Git repository tracks, and where its ignore rules are.
+"""Find out which files a Git repository tracks, and where its ignore rules and remotes are.
 
 The `git` program knows every format and setting, so it is asked first. If it is missing or refuses,
 as it does in the repository of another user, the repository's files are read instead. Neither way
@@ -119,12 +119,7 @@ def _read_files(top: Path, cause: str) -> Repository:
     from dulwich.index import Index
     from dulwich.object_format import get_object_format
 
-    own = top / ".git"
-    if own.is_file():
-        own = top / os.fsdecode(own.read_bytes().removeprefix(b"gitdir:").strip())
-    common = own
-    with suppress(FileNotFoundError):
-        common = own / os.fsdecode((own / "commondir").read_bytes().strip())
+    own, common = _directories(top)
     config = _read_config(own, common)
 
     def setting(section: tuple[bytes], name: bytes, default: str) -> str:
@@ -144,6 +139,24 @@ def _read_files(top: Path, cause: str) -> Repository:
     mine = os.path.expanduser(setting(_CORE, b"excludesFile", _default_excludes()))  # noqa: PTH111
     ignores_case = bool(config.get_boolean(_CORE, b"ignoreCase"))
     return Repository(tracked, [common / "info/exclude", top / mine], ignores_case, warning)
+
+
+def remotes_of(top: Path) -> list[str]:
+    """Return the URLs from which a repository fetches. Raises OSError, ValueError."""
+    config = _read_config(*_directories(top))
+    sections = (each for each in config.sections() if each[0] == b"remote")
+    return [os.fsdecode(url) for each in sections for url in config.get_multivar(each, b"url")]
+
+
+def _directories(top: Path) -> tuple[Path, Path]:
+    """Return a worktree's own Git directory, and the directory that all worktrees share."""
+    own = top / ".git"
+    if own.is_file():
+        own = top / os.fsdecode(own.read_bytes().removeprefix(b"gitdir:").strip())
+    common = own
+    with suppress(FileNotFoundError):
+        common = own / os.fsdecode((own / "commondir").read_bytes().strip())
+    return own, common
 
 
 def _read_config(own: Path, common: Path) -> Config:

@@ -3,7 +3,7 @@
 Existing files are included, along with their relative imports. Missing files are left for the node
 to report, because only the node knows whether the job needs them. A module that imports packages is
 replaced by its bundle (`bundle.py`). Large modules and WebAssembly modules are sent among the job's
-files instead (`jobd/files/sources.py`).
+files instead (`jobd/files/sources.py`). A module that the job gets from Git isn't sent at all.
 """
 
 from __future__ import annotations
@@ -17,7 +17,8 @@ from typing import Any, Final
 from actors.core.supervisor.module_names import names_of
 from actors.errors import InvalidInput
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
-from jobd.files.large_module import without_large_code
+from jobd.cli.base.output import note, warn
+from jobd.files.large_module import without_code, without_large_code
 
 _DIRECTORY: Final = "modules"  # beside a spec, where it may keep its modules
 _IMPORT: Final = re.compile(r"""\b(?:from|import)\s*\(?\s*["'](\.{1,2}/[^"'\n]+)["']""")
@@ -31,7 +32,7 @@ def with_module_files(spec: Any, start: Path) -> Any:
     if not isinstance(spec, dict):
         return spec
     if "jobs" in spec:
-        return map_steps(spec, lambda step: _with_files(step, start))
+        return map_steps(spec, lambda step: _with_files(step, start, spec.get("files")))
     for key in ("js", "job"):
         job = {"module": spec[key]} if isinstance(spec.get(key), str) else spec.get(key)
         if isinstance(job, dict) and (whole := _with_files(job, start)) != job:
@@ -50,21 +51,59 @@ def map_steps(pipeline: dict[str, Any], change: Callable[[dict[str, Any]], Any])
     }
 
 
-def _with_files(spec: dict[str, Any], start: Path) -> dict[str, Any]:
+def _with_files(spec: dict[str, Any], start: Path, shared: Any = None) -> dict[str, Any]:
     module = spec.get("module")
     if isinstance(module, str) and spec.get("code") is None and spec.get("type") != "wasm":
         for file in (start / module, start / _DIRECTORY / module):
             if file.is_file():
-                if spec.get("type") == "python":
-                    return python_spec(spec | python_file(module, file), file)
-                return spec | module_files(file)
+                return _with_module(spec, file, shared)
     return spec
+
+
+def _with_module(spec: dict[str, Any], file: Path, shared: Any) -> dict[str, Any]:
+    """Return a job with a local module, or with its place in Git. `shared` are pipeline files."""
+    from jobd.files.clones import git_entries, place_in_commit
+
+    is_python = spec.get("type") == "python"
+    gets_shared = is_python and spec.get("cwd") is None
+    entries = git_entries(shared if gets_shared else None) + git_entries(spec.get("files"))
+    can_stay = bool(entries) and not spec.get("project") and (is_python or not _package_of(file))
+    place = place_in_commit(file, entries) if can_stay else ""
+    if place:
+        note(f"jobctl: {spec['module']} comes from Git, so the job gets only pushed changes")
+    elif entries:
+        warn(
+            f"the job runs this machine's {spec['module']}, and ignores later pushes to it; only a "
+            "tracked file in a clone of the job's repository comes from Git, unless it needs "
+            "`project` or npm packages"
+        )
+    if not is_python:
+        return spec | ({"module": place} if place else module_files(file))
+    spec = spec | python_file(spec["module"], file)
+    if place:
+        return python_spec(spec, file, without_code) | {"module": place}
+    return python_spec(spec, file)
 
 
 def module_files(file: Path) -> dict[str, Any]:
     """Return the keys of a spec for a module: its name, its code, and the modules it imports."""
     from jobd.cli.specs.bundle import bundled, first_package
 
+    sources = _sources(file)
+    if (package := first_package(file, sources)) is not None:
+        return {"module": file.name, "code": bundled(file, package)}
+    code = sources.pop(file.name)
+    return {"module": file.name, "code": code} | ({"modules": sources} if sources else {})
+
+
+def _package_of(file: Path) -> str | None:
+    from jobd.cli.specs.bundle import first_package
+
+    return first_package(file, _sources(file))
+
+
+def _sources(file: Path) -> dict[str, str]:
+    """Return the code of a module and of its relative imports, by name."""
     sources: dict[str, str] = {}
     names = [file.name]
     while names:
@@ -75,20 +114,21 @@ def module_files(file: Path) -> dict[str, Any]:
         for specifier in _IMPORT.findall(sources[name]):
             wanted = names_of(name, specifier)
             names += [each for each in wanted if (file.parent / each).is_file()][:1]
-    if (package := first_package(file, sources)) is not None:
-        return {"module": file.name, "code": bundled(file, package)}
-    code = sources.pop(file.name)
-    return {"module": file.name, "code": code} | ({"modules": sources} if sources else {})
+    return sources
 
 
-def python_spec(spec: dict[str, Any], file: Path) -> dict[str, Any]:
+def python_spec(
+    spec: dict[str, Any],
+    file: Path,
+    place_code: Callable[[dict[str, Any], Path], dict[str, Any]] = without_large_code,
+) -> dict[str, Any]:
     """Return the spec to send for the `code` of a Python file. Raises Failure."""
     from jobd.files.project import with_script_lock
 
     if not isinstance(spec.get("code"), str):  # `--set` has changed it
         return spec
     try:
-        return without_large_code(with_script_lock(spec, file), file)
+        return place_code(with_script_lock(spec, file), file)
     except InvalidInput as error:
         raise Failure(error.message, remedy=error.remedy, exit_code=INVALID_SPEC) from None
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 import math
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -127,3 +129,32 @@ def test_a_run_keeps_its_commit_across_a_push_and_a_restart(repository, tmp_path
         again = "/runs/" + node.call("POST", f"{run}/rerun", {"latest": True})["run_id"]
         until(lambda: node.call("GET", again)["state"] == "succeeded")
     assert seen.read_text() == "112"
+
+
+@pytest.mark.slow
+def test_a_module_that_was_applied_from_a_clone_follows_the_branch(repository, tmp_path):
+    (repository.folder / "jobs").mkdir()
+    seen, clone = tmp_path / "seen", tmp_path / "clone"
+    python = f"open({str(seen)!r}, 'a').write('%s ')"
+    repository.commit({"jobs/train.py": python % "old", "jobs/a.js": "export default () => 'old'"})
+    url = repository.url.replace("localhost", "127.0.0.1")
+    repository.git("clone", url, str(clone))
+    (clone / "jobs/untracked.py").write_text(python % "local")
+    files = [{"git": url, "ref": "main"}]
+    jobs = {
+        "train": {"type": "python", "module": "train.py"},
+        "local": {"type": "python", "module": "untracked.py", "needs": "train"},
+        "script": {"type": "js", "module": "a.js", "files": files},
+    }
+    spec = {"name": "p", "files": files, "jobs": jobs, "outputs": {"js": "${steps.script.output}"}}
+    (file := clone / "jobs/p.json").write_text(json.dumps(spec))
+    allowed = {"JOBD_CFG_EXECUTION__DOWNLOAD_NETWORKS": LOOPBACK[0]}
+    with running(tmp_path / "data", environment=allowed) as node:
+        apply = [sys.executable, "-m", "jobd.cli", "--data", node.data, "apply", "-f", file]
+        said = subprocess.run(apply, capture_output=True, text=True, check=True).stderr
+        assert "this machine's untracked.py" in said and "train.py comes from Git" in said
+        repository.commit({"jobs/train.py": python % "new", "jobs/a.js": "export default () => 1"})
+        run = "/runs/" + node.call("POST", "/pipelines/p/trigger", {})["run_id"]
+        until(lambda: node.call("GET", run)["state"] in ("succeeded", "failed"))
+        assert node.call("GET", run)["outputs"] == {"js": 1}
+    assert seen.read_text() == "new local "

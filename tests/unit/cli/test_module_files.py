@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -63,3 +64,24 @@ def test_final_steps_and_hooks_take_their_files_too(directory: Path) -> None:
         assert with_module_files({"on": "e", key: given}, directory)[key] == whole
     stored = {"on": "e", "js": "none.js"}
     assert with_module_files(stored, directory) == stored
+
+
+@pytest.mark.parametrize(
+    ("remote", "is_clone"),
+    [
+        ("git@Example.org:me/app.git", True),
+        ("ssh://git@example.org:2222/me/app", True),
+        ("https://me@example.org/me/app/", True),
+        ("https://example.org/you/app.git", False),
+    ],
+)
+def test_a_clone_is_recognized_by_any_url_of_its_repository(tmp_path, remote, is_clone):
+    (tmp_path / "a.py").write_text('# /// script\n# dependencies = ["rich"]\n# ///\n')
+    for command in (["init"], ["add", "a.py"], ["remote", "add", "upstream", remote]):
+        subprocess.run(["git", *command], cwd=tmp_path, check=True, capture_output=True)
+    files = [{"git": "https://example.org/me/app.git", "target": "src/"}]
+    job = with_module_files({"type": "python", "module": "a.py", "files": files}, tmp_path)
+    if is_clone:
+        assert (job["module"], job["dependencies"], job.get("code")) == ("src/a.py", ["rich"], None)
+    else:
+        assert job["module"] == "a.py" and "rich" in job["code"]

@@ -1,0 +1,43 @@
+"""Recognize a local file that a job also gets from Git, because it lies in a clone."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final
+
+from actors.errors import InvalidInput
+from jobd.files.repository import is_repository, read_repository, remotes_of
+
+_HOST_AND_PATH: Final = re.compile(
+    r"(?:\w+://)?(?:[^/@]*@)?([^/:]*)(?::\d+)?[:/]+(.*?)(?:\.git)?/*"
+)
+
+
+def git_entries(files: Any) -> list[dict[str, Any]]:
+    """Return the entries of a written `files` that name a repository."""
+    entries = files if isinstance(files, list) else ()
+    return [each for each in entries if isinstance(each, dict) and isinstance(each.get("git"), str)]
+
+
+def place_in_commit(file: Path, entries: Iterable[Mapping[str, Any]]) -> str:
+    """Return the path at which these entries give a job a tracked file, or an empty text."""
+    file = file.resolve()
+    if (top := next(filter(is_repository, file.parents), None)) is None:
+        return ""
+    path = file.relative_to(top).as_posix()
+    with suppress(OSError, ValueError, InvalidInput):
+        remotes = set(map(_identity, remotes_of(top)))
+        found = [each for each in entries if _identity(each["git"]) in remotes]
+        if found and read_repository(top, path).tracks(path):
+            return posixpath.normpath(f"{found[-1].get('target') or '.'}/{path}")
+    return ""
+
+
+def _identity(url: str) -> tuple[str, ...]:
+    """Return a value that is the same for a repository's HTTPS and SSH URLs."""
+    found = _HOST_AND_PATH.fullmatch(url.lower())
+    return found.groups() if found else (url,)
