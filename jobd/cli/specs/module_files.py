@@ -62,27 +62,37 @@ def _with_files(spec: dict[str, Any], start: Path, shared: Any = None) -> dict[s
 
 def _with_module(spec: dict[str, Any], file: Path, shared: Any) -> dict[str, Any]:
     """Return a job with a local module, or with its place in Git. `shared` are pipeline files."""
-    from jobd.files.clones import git_entries, place_in_commit
-
-    is_python = spec.get("type") == "python"
-    gets_shared = is_python and spec.get("cwd") is None
-    entries = git_entries(shared if gets_shared else None) + git_entries(spec.get("files"))
-    can_stay = bool(entries) and not spec.get("project") and (is_python or not _package_of(file))
-    place = place_in_commit(file, entries) if can_stay else ""
-    if place:
-        note(f"jobctl: {spec['module']} comes from Git, so the job gets only pushed changes")
-    elif entries:
-        warn(
-            f"the job runs this machine's {spec['module']}, and ignores later pushes to it; only a "
-            "tracked file in a clone of the job's repository comes from Git, unless it needs "
-            "`project` or npm packages"
-        )
-    if not is_python:
+    if spec.get("type") != "python":
+        place = _place_in_git(spec, file, None)
         return spec | ({"module": place} if place else module_files(file))
+    place = _place_in_git(spec, file, shared if spec.get("cwd") is None else None)
     spec = spec | python_file(spec["module"], file)
     if place:
         return python_spec(spec, file, without_code) | {"module": place}
     return python_spec(spec, file)
+
+
+def _place_in_git(spec: dict[str, Any], file: Path, shared: Any) -> str:
+    """Return where a job gets its module from Git, if it does, and tell the user either way."""
+    from jobd.cli.specs.bundle import first_package
+    from jobd.files.clones import git_entries, place_in_commit
+
+    if not (entries := git_entries(shared) + git_entries(spec.get("files"))):
+        return ""
+    is_script = spec.get("type") != "python"
+    if not (place := place_in_commit(file, entries)):
+        why = "it isn't a tracked file in a clone of the job's repository"
+    elif spec.get("project"):
+        why = "the job has a `project`"
+    elif is_script and "/" in place:
+        why = "a JavaScript module can come only from the top of the job's files"
+    elif is_script and (package := first_package(file, _sources(file))):
+        why = f"it has to be bundled with {package}"
+    else:
+        note(f"jobctl: {spec['module']} comes from Git, so the job gets only pushed changes")
+        return place
+    warn(f"the job runs this machine's {spec['module']} even after a push, because {why}")
+    return ""
 
 
 def module_files(file: Path) -> dict[str, Any]:
@@ -94,12 +104,6 @@ def module_files(file: Path) -> dict[str, Any]:
         return {"module": file.name, "code": bundled(file, package)}
     code = sources.pop(file.name)
     return {"module": file.name, "code": code} | ({"modules": sources} if sources else {})
-
-
-def _package_of(file: Path) -> str | None:
-    from jobd.cli.specs.bundle import first_package
-
-    return first_package(file, _sources(file))
 
 
 def _sources(file: Path) -> dict[str, str]:

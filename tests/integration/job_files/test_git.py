@@ -136,24 +136,24 @@ def test_a_module_that_was_applied_from_a_clone_follows_the_branch(repository, t
     (repository.folder / "jobs").mkdir()
     seen, clone = tmp_path / "seen", tmp_path / "clone"
     python = f"open({str(seen)!r}, 'a').write('%s ')"
-    repository.commit({"jobs/train.py": python % "old", "jobs/a.js": "export default () => 'old'"})
+    repository.commit({"jobs/train.py": python % "old", "a.js": "export const run = () => 0"})
     url = repository.url.replace("localhost", "127.0.0.1")
     repository.git("clone", url, str(clone))
-    (clone / "jobs/untracked.py").write_text(python % "local")
+    (clone / "untracked.py").write_text(python % "local")
     files = [{"git": url, "ref": "main"}]
     jobs = {
-        "train": {"type": "python", "module": "train.py"},
+        "train": {"type": "python", "module": "jobs/train.py"},
         "local": {"type": "python", "module": "untracked.py", "needs": "train"},
         "script": {"type": "js", "module": "a.js", "files": files},
     }
     spec = {"name": "p", "files": files, "jobs": jobs, "outputs": {"js": "${steps.script.output}"}}
-    (file := clone / "jobs/p.json").write_text(json.dumps(spec))
+    (file := clone / "p.json").write_text(json.dumps(spec))
     allowed = {"JOBD_CFG_EXECUTION__DOWNLOAD_NETWORKS": LOOPBACK[0]}
     with running(tmp_path / "data", environment=allowed) as node:
         apply = [sys.executable, "-m", "jobd.cli", "--data", node.data, "apply", "-f", file]
         said = subprocess.run(apply, capture_output=True, text=True, check=True).stderr
         assert "this machine's untracked.py" in said and "train.py comes from Git" in said
-        repository.commit({"jobs/train.py": python % "new", "jobs/a.js": "export default () => 1"})
+        repository.commit({"jobs/train.py": python % "new", "a.js": "export const run = () => 1"})
         run = "/runs/" + node.call("POST", "/pipelines/p/trigger", {})["run_id"]
         until(lambda: node.call("GET", run)["state"] in ("succeeded", "failed"))
         assert node.call("GET", run)["outputs"] == {"js": 1}
