@@ -15,6 +15,7 @@ from weakref import WeakValueDictionary
 
 from actors.core.files.work_port import Check
 from actors.core.job.commits import commit_of, pin_commit
+from actors.core.job.late_lookup import look_up_late
 from actors.core.store.view import View
 from actors.errors import InvalidInput
 from actors.files.node_files import NodeFiles
@@ -22,6 +23,7 @@ from actors.files.threads import Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys
 from actors.model.job_files import FileSource
+from actors.model.spec import JobSpec
 
 # Takes a URL, a ref and an empty folder, and returns the commit and its files. It blocks.
 FetchCommit = Callable[[str, str, Path, Store, Check], tuple[str, Packed]]
@@ -50,6 +52,16 @@ class GitFiles:
             if digest is None or not files.holdings.is_held(digest):
                 _, digest = await self._fetch(attempt, source.git, commit, files)
             return digest
+
+    async def is_cached(self, attempt: str, spec: JobSpec, files: NodeFiles) -> bool:
+        """Decide the commits of a job with `cache`, and return whether its attempt has ended."""
+        refs = [each for each in spec.files if each.follows_ref]
+        if spec.cache is None or not refs:
+            return False
+        for source in refs:
+            await self.set_of(attempt, source, files)
+        await files.holdings.commit(partial(look_up_late, self._view, attempt))
+        return self._view.get(attempt) is None
 
     async def _fetch(self, attempt: str, url: str, ref: str, files: NodeFiles) -> tuple[str, str]:
         """Return a ref's commit, and the digest of its set."""

@@ -147,8 +147,11 @@ class Workspaces:
     async def prepare(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
         """Fetch an attempt's files and lay them out. Return why that failed, or an empty text."""
         try:
-            if not await self.may_have_run(attempt, files):
-                await _patiently(attempt, partial(self._prepare, attempt, spec, files))
+            if await self.may_have_run(attempt, files):
+                return ""
+            if await _patiently(attempt, partial(self._git.is_cached, attempt, spec, files)):
+                return "its result is cached"
+            await _patiently(attempt, partial(self._prepare, attempt, spec, files))
         except Exception as error:
             return _not_prepared(error)
         return ""

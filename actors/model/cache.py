@@ -1,4 +1,4 @@
-"""A spec's `cache` setting, the outcome of its lookup, and the results that the cache holds."""
+"""A spec's `cache` setting, and the results that the cache holds."""
 
 from __future__ import annotations
 
@@ -19,14 +19,6 @@ class Cache(msgspec.Struct, frozen=True, array_like=True):
     ttl_ms: int
     version: str = ""
     refresh: bool = False
-
-
-class CacheLookup(msgspec.Struct, frozen=True, array_like=True):
-    """A job's cache key, and the outcome of looking it up when the job was accepted."""
-
-    parts: dict[str, str]  # the digest of each part of the key
-    origin: str = ""  # after a hit: the job that produced the result
-    miss: str = ""  # otherwise: why the job has to run
 
 
 class CachedResult(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

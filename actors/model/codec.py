@@ -55,6 +55,7 @@ SCHEMA: Final = 8  # the newest that this node reads
 
 _SHARED_FIELDS_OF_7: Final = ("place_ms", "reservation", "displaced_by", "unsaved", "metrics")
 _TASK_FIELDS_OF_7: Final = attrgetter(*_SHARED_FIELDS_OF_7)
+_JOB_FIELDS_OF_8: Final = attrgetter("stop_cause", "fresh_start", "callers", "cache_lookup")
 _JOB_FIELDS_OF_7: Final = attrgetter(
     "is_awaited",
     "child_inputs",
@@ -117,7 +118,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     HookRecord: lambda hook: HEALTH_SCHEMA if hook.alert else 1,
     Job: lambda job: (
         8
-        if job.stop_cause or job.fresh_start or job.callers or _has_shared_fields_of_8(job)
+        if any(_JOB_FIELDS_OF_8(job)) or _has_shared_fields_of_8(job)
         else 7
         if any(_JOB_FIELDS_OF_7(job))
         else 6

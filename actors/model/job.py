@@ -6,6 +6,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from actors.model.cache_lookup import CacheLookup
 from actors.model.call import ChildInputs
 from actors.model.cause import Cause
 from actors.model.end_cause import EndCause
@@ -131,6 +132,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     fresh_start: FreshStart | None = None  # the latest, of any task
     left: Leftovers | None = None  # the files that exist only on its nodes
     callers: tuple[str, ...] = ()  # the first `CALLERS` jobs for which a server's job `is_awaited`
+    cache_lookup: CacheLookup | None = None  # replaces that of its spec once its commits are known
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):

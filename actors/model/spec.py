@@ -11,7 +11,8 @@ from typing import Annotated, Any, Final, Literal
 
 import msgspec
 
-from actors.model.cache import Cache, CacheLookup
+from actors.model.cache import Cache
+from actors.model.cache_lookup import CacheLookup
 from actors.model.gpu import GpuRequest
 from actors.model.job_files import Artifacts, FileSource, without_origins
 from actors.model.key_facts import UNCACHED, CachePart, Requires

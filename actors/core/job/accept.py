@@ -168,7 +168,7 @@ def _through_cache(
         record,
         state=first(Job, "reuse", "succeeded"),
         reason=CACHED,
-        detail=f"reused the cached result of job {lookup.origin}",
+        detail=cache.hit_detail(lookup),
     )
     work = Work(job_id, 0, keys.job(job_id), 0, record, record, 0, spec)
     record, reused = cache.reuse(view, work, lookup, now_ms)

@@ -12,6 +12,8 @@ K5  Once there are `CACHED_RESULTS` records, each new one deletes the oldest of 
 K6  `cachename/<name>` points to the newest record of a job name, and is deleted with that record.
     It serves only to explain a miss.
 K7  A hit also checks the inputs of the original job's descendants (`child_inputs.py`).
+K8  The key has the commit of each Git ref. If that is undecided when the job is accepted, its
+    attempt looks it up before the start (`late_lookup.py`). Without a key, no result is stored.
 """
 
 from __future__ import annotations
@@ -26,6 +28,7 @@ from actors.core.files.references import drop, gain, holders_of
 from actors.core.job import child_inputs
 from actors.core.job.artifact_records import keep_artifacts
 from actors.core.job.cache_key import differences, key_of, parts_of, secret_revisions
+from actors.core.job.commits import with_commits
 from actors.core.job.files import is_up
 from actors.core.job.inheritance import kept_datasets
 from actors.core.job.output import keep_output
@@ -34,7 +37,8 @@ from actors.core.records.content import Change, combined, hold_again, release
 from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import Entry, View
 from actors.model import keys
-from actors.model.cache import CachedResult, CacheLookup
+from actors.model.cache import CachedResult
+from actors.model.cache_lookup import CacheLookup
 from actors.model.call import ChildInputs
 from actors.model.job import Job, Output
 from actors.model.job_files import ArtifactRecord
@@ -54,7 +58,10 @@ def refreshing(spec: JobSpec) -> JobSpec:
 
 def look_up(view: View, spec: JobSpec, job: Job) -> CacheLookup:
     """Return the key of a job with `cache`, and either the origin of its result or why it runs."""
+    spec = with_commits(view, spec, job)
     assert spec.cache is not None, "only a job with `cache` is looked up"
+    if any(each.follows_ref for each in spec.files):
+        return CacheLookup({}, miss="its Git commit was unknown until a node had fetched it")
     parts = parts_of(view, spec)
     entry = view.get(key_of(parts))
     if spec.cache.refresh:
@@ -66,6 +73,21 @@ def look_up(view: View, spec: JobSpec, job: Job) -> CacheLookup:
     elif not (miss := _why_unusable(view, entry.noun, spec, job)):
         return CacheLookup(parts, origin=entry.noun.job)
     return CacheLookup(parts, miss=miss)
+
+
+def lookup_of(spec: JobSpec, job: Job) -> CacheLookup | None:
+    """Return the outcome of a job's last lookup, or None if it has no `cache`."""
+    return job.cache_lookup or spec.cache_lookup
+
+
+def awaits_commits(spec: JobSpec, job: Job) -> bool:
+    """Return whether a job with `cache` has no key yet (K8)."""
+    return (lookup := lookup_of(spec, job)) is not None and not lookup.parts
+
+
+def hit_detail(lookup: CacheLookup) -> str:
+    """Return the detail of a job that has taken its result from the cache."""
+    return f"reused the cached result of job {lookup.origin}"
 
 
 def _why_absent(view: View, name: str, parts: dict[str, str]) -> str:
@@ -127,9 +149,11 @@ def store(
     descendants.
     """
     spec, accepted = work.spec, view.get(keys.spec(work.job_id))
-    assert accepted and spec.cache and spec.cache_lookup, "the job was looked up"
-    parts = spec.cache_lookup.parts
-    if spec.secret_names and parts_of(view, spec) != parts:
+    lookup = lookup_of(spec, work.job)
+    assert accepted and spec.cache and lookup, "the job was looked up"
+    if not (parts := lookup.parts):
+        return Change(), "its Git commit wasn't known before it started"  # K8
+    if spec.secret_names and parts_of(view, with_commits(view, spec, work.job)) != parts:
         return Change(), "a secret changed after the job was submitted"  # K3
     key, blob = key_of(parts), _blob(output)
     old = view.get(key)

@@ -113,7 +113,8 @@ def _own_inputs(view: View, spec: JobSpec, accepted_revision: float = math.inf) 
     versions: dict[str, str] = {keys.dataset(each.dataset): each.set for each in spec.datasets}
     for key, revision in secret_revisions(view, spec).items():
         versions[key] = str(revision) if revision < accepted_revision else _MIXED
-    return ChildInputs(versions, "" if spec.cache else next(unseen_inputs(asdict(spec)), ""))
+    has_version = spec.cache is not None and bool(spec.cache.version)
+    return ChildInputs(versions, "" if has_version else next(unseen_inputs(asdict(spec)), ""))
 
 
 def mixture_warning(inputs: ChildInputs) -> str:

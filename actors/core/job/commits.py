@@ -16,8 +16,10 @@ from actors.core.store.view import Entry, View
 from actors.errors import NotFound, TooLarge
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.job import Job
 from actors.model.job_files import FileSource
 from actors.model.run import Run
+from actors.model.spec import JobSpec
 
 
 def commit_of(view: View, job_id: str, source: FileSource) -> str:
@@ -26,6 +28,16 @@ def commit_of(view: View, job_id: str, source: FileSource) -> str:
         return source.ref
     commits: dict[str, str] = _owner(view, job_id)[1].noun.commits or {}
     return commits.get(ref_name(source), "")
+
+
+def with_commits(view: View, spec: JobSpec, job: Job) -> JobSpec:
+    """Return the spec of a job, which may be new, with commits instead of the decided refs."""
+    if not any(each.follows_ref for each in spec.files):
+        return spec
+    above = _owner_above(view, job)
+    commits: dict[str, str] = (above[1].noun if above else job).commits or {}
+    files = (replace(e, ref=commits.get(ref_name(e), e.ref)) if e.git else e for e in spec.files)
+    return replace(spec, files=tuple(files))
 
 
 def pin_commit(view: View, job_id: str, source: FileSource, commit: str, now_ms: int) -> Txn | None:
@@ -59,10 +71,14 @@ def _owner(view: View, job_id: str) -> tuple[str, Entry[Any]]:
     job = view.get(keys.job(job_id))
     if job is None:
         raise NotFound(f"job {job_id} has been deleted")
-    if job.noun.parent and view.get(keys.job(job.noun.parent)):
-        return _owner(view, job.noun.parent)
-    owner: tuple[str, Entry[Any]] = keys.job(job_id), job
-    run_id = job.noun.run
+    return _owner_above(view, job.noun) or (keys.job(job_id), job)
+
+
+def _owner_above(view: View, job: Job) -> tuple[str, Entry[Any]] | None:
+    if job.parent and view.get(keys.job(job.parent)):
+        return _owner(view, job.parent)
+    owner: tuple[str, Entry[Any]] | None = None
+    run_id = job.run
     while run_id and (run := view.get(keys.run(run_id))):
         owner, run_id = (keys.run(run_id), run), run.noun.of_run
     return owner

@@ -58,6 +58,7 @@ from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.model import keys
+from actors.model.cache_lookup import CacheLookup
 from actors.model.call import SUSPENDED, ChildInputs
 from actors.model.end_cause import EndCause
 from actors.model.event import EventDraft
@@ -99,6 +100,7 @@ class Ending(msgspec.Struct, frozen=True):
     cause: EndCause = ""
     left: Leftovers | None = None
     percent: int = 0
+    lookup: CacheLookup | None = None  # the hit that spares the attempt its start
 
 
 LOST = Ending("lost", "node_lost")
@@ -363,7 +365,10 @@ def _with_children(view: View, job_id: str, job: Job) -> tuple[Job | Task, Child
 def _cached(
     view: View, work: Work, record: Job | Task, ending: Ending, inputs: ChildInputs | None
 ) -> tuple[Job | Task, Change]:
-    """Cache the result of a job that has succeeded, or say in its record why that failed."""
+    """Give a job its hit, or else cache its result, or say in its record why that failed."""
+    if ending.lookup is not None and isinstance(record, Job):
+        hit = replace(work, job=replace(record, cache_lookup=ending.lookup))
+        return cache.reuse(view, hit, ending.lookup, record.since_ms)
     artifacts = ending.artifacts and replace(ending.artifacts, node=record.last[-1].node)
     change, obstacle = cache.store(
         view, work, ending.output, ending.data, artifacts, inputs, record.since_ms

@@ -22,6 +22,7 @@ from actors.core.cluster.restore import is_former
 from actors.core.gpu.outlook import Holder, outlook
 from actors.core.job import permits, rates
 from actors.core.job.accept import first_due_ms, first_state
+from actors.core.job.cache import lookup_of
 from actors.core.job.calls import awaited_child
 from actors.core.job.checkpoint_wait import bound_to, unsaved_warning
 from actors.core.job.copies import fallback
@@ -110,7 +111,7 @@ def explain(
     timer = due_at(view, keys.job(job_id))
     if timer is not None:
         answer["next_due_ms"] = max(timer, now_ms)
-    return answer | {"reasons": [*reasons, *_cache(work.spec)]}
+    return answer | {"reasons": [*reasons, *_cache(work)]}
 
 
 def _facts(job_id: str, job: Job) -> dict[str, Any]:
@@ -154,9 +155,9 @@ def _reason(code: str, message: str, **data: Any) -> dict[str, Any]:
     return {"code": code, "message": message, **data}
 
 
-def _cache(spec: JobSpec) -> Iterable[dict[str, Any]]:
+def _cache(work: Work) -> Iterable[dict[str, Any]]:
     """The outcome of the lookup, for a job with `cache`."""
-    if (lookup := spec.cache_lookup) is None:
+    if (lookup := lookup_of(work.spec, work.job)) is None:
         return
     if lookup.origin:
         text = f"cache hit: nothing changed since job {lookup.origin}, which has the log"

@@ -53,7 +53,7 @@ def check_cache(values: Values, problems: Problems) -> None:
         return
     if kind := _uncacheable(values):
         problems.add(("cache",), f"{kind} can't be cached")
-    elif not values["cache"].version and (unseen := next(unseen_inputs(values), "")):
+    elif not values["cache"].version and (unseen := next(_outside_key(values), "")):
         problems.add(
             ("cache",),
             f"JobD can't tell when {unseen} changes; set cache.version (--cache-version), and "
@@ -61,9 +61,21 @@ def check_cache(values: Values, problems: Problems) -> None:
         )
 
 
+def never_cached(written: Values) -> Iterator[tuple[Path, str]]:
+    """Warn of `cache` on a job whose input is an event or a request."""
+    if written.get("cache"):
+        yield (
+            ("cache",),
+            "the cache can never hit, because the input of each job has a unique id; start a "
+            "pipeline instead, and cache its steps",
+        )
+
+
 def cache_warnings(written: Values) -> Iterator[tuple[Path, str]]:
-    """Warn if the command of a cached job seems to use a file of its node, without a version."""
-    cache, args = written.get("cache"), written.get("args")
+    """Warn if a cache can't hit, or seems to depend on a file of the node without a version."""
+    cache, args, trigger = written.get("cache"), written.get("args"), written.get("trigger")
+    if isinstance(trigger, dict) and any(trigger.get(e) is not None for e in ("event", "webhook")):
+        yield from never_cached(written)
     if not cache or (isinstance(cache, dict) and cache.get("version") is not None):
         return
     words = (written.get("cmd"), written.get("shell"), *(args if isinstance(args, list) else ()))
@@ -84,6 +96,13 @@ def _uncacheable(values: Values) -> str:
 
 
 def unseen_inputs(values: Values) -> Iterator[str]:
+    """Yield the inputs of a job whose changes the cached result of its parent can't notice."""
+    yield from _outside_key(values)
+    if any(each and each.follows_ref for each in values.get("files") or ()):
+        yield "a Git repository whose ref isn't a commit"
+
+
+def _outside_key(values: Values) -> Iterator[str]:
     """Yield the things that a spec names, but whose contents can't be a part of its key."""
     own = values["backend"]
     image = own.get("image")
@@ -95,8 +114,6 @@ def unseen_inputs(values: Values) -> Iterator[str]:
         yield "the content of cwd"
     if any(each and each.url and not each.sha256 for each in values.get("files") or ()):
         yield "a URL without sha256"
-    if any(each and each.follows_ref for each in values.get("files") or ()):
-        yield "a Git repository whose ref isn't a commit"
     if any("@" in str(each) and "#sha256=" not in each for each in own.get("dependencies", ())):
         yield "a dependency's URL without #sha256"
     if (artifacts := values.get("artifacts")) is not None and artifacts.uploads:

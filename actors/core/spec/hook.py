@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from actors.core.security.url_policy import parse_url
+from actors.core.spec.cache import never_cached
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import event_warnings
 from actors.core.spec.form import AS_WRITTEN, SecretName
@@ -223,7 +224,7 @@ def hook_warnings(written: dict[str, Any]) -> Iterator[tuple[Path, str]]:
     for action in ("job", "js"):
         if isinstance(job := written.get(action), dict):
             for path, message in chain(
-                job_warnings(job), unfilled_in_job(job), hidden_failures(job)
+                job_warnings(job), never_cached(job), unfilled_in_job(job), hidden_failures(job)
             ):
                 yield (action, *path), message
 

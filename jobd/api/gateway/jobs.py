@@ -16,7 +16,7 @@ from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict, NotFound
 from actors.model import keys
-from actors.model.cache import CacheLookup
+from actors.model.cache_lookup import CacheLookup
 from actors.model.call import CallRecord
 from actors.model.cause import Cause
 from actors.model.idempotency import hash_key

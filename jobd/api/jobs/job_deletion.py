@@ -6,10 +6,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from actors.core.job.cache import lookup_of
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.txn import EXISTS
 from actors.errors import NotFound, PreconditionFailed
 from jobd.api.history.past_jobs import view_of
+from jobd.api.view_builders.jobs import find_job
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -41,7 +43,7 @@ async def _erase_from_store(gateway: Gateway, job_id: str, if_match: int | None)
             raise
         await files.delete(job_id)  # they have outlived the job's history
         return
-    lookup = spec_of(view, job_id).cache_lookup
+    lookup = lookup_of(spec_of(view, job_id), find_job(view, job_id).noun)
     if view is gateway.view:
         await gateway.jobs.delete(job_id, if_match)
     elif if_match not in (None, EXISTS, view.revision):

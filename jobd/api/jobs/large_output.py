@@ -6,13 +6,14 @@ from collections.abc import AsyncGenerator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from actors.core.job.cache import lookup_of
 from actors.core.records.content import text_of
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys
 from jobd.api.history.past_jobs import view_of
-from jobd.api.view_builders.jobs import node_of_attempt, progress_of
+from jobd.api.view_builders.jobs import find_job, node_of_attempt, progress_of
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -26,7 +27,8 @@ async def large_output(
     A cache hit has no attempt. Its output comes from the store, or else from the original job.
     Pieces begin at the `offset`, whereas a path has the whole file.
     """
-    output, lookup = view.get(keys.output(job_id, task)), spec_of(view, job_id).cache_lookup
+    output = view.get(keys.output(job_id, task))
+    lookup = lookup_of(spec_of(view, job_id), find_job(view, job_id).noun)
     digest = output.noun.digest if output is not None else None
     if lookup is None or not lookup.origin:
         progress = progress_of(view, job_id, task)

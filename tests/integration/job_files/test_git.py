@@ -15,6 +15,7 @@ from actors.backends.fetch.git import fetch_commit, resolve_ref
 from actors.backends.fetch.session import Allowed
 from actors.core.security.url_policy import parse_networks
 from actors.errors import InvalidInput
+from tests.integration.job_files.conftest import artifacts
 from tests.integration.job_files.repository import served_repository
 from tests.integration.node_process import running, until
 
@@ -158,3 +159,32 @@ def test_a_module_that_was_applied_from_a_clone_follows_the_branch(repository, t
         until(lambda: node.call("GET", run)["state"] in ("succeeded", "failed"))
         assert node.call("GET", run)["outputs"] == {"js": 1}
     assert seen.read_text() == "new local "
+
+
+@pytest.mark.slow
+def test_a_cached_result_lasts_until_the_next_push(repository, tmp_path):
+    repository.commit({"a": "1"})
+    seen, url = tmp_path / "seen", repository.url.replace("localhost", "127.0.0.1")
+    files = [{"git": url, "ref": "main"}]
+    step = {"type": "command", "shell": f"cat a >> {seen}", "artifacts": ["a"], "cache": "7d"}
+    jobs = {"one": step, "two": step | {"needs": "one", "cache": {"ttl": "7d", "version": 1}}}
+    allowed = {"JOBD_CFG_EXECUTION__DOWNLOAD_NETWORKS": LOOPBACK[0]}
+    with running(tmp_path / "data", environment=allowed) as node:
+
+        def after_a_run():
+            run = "/runs/" + node.call("POST", "/pipelines/p/trigger", {})["run_id"]
+            until(lambda: node.call("GET", run)["state"] == "succeeded")
+            return seen.read_text()
+
+        node.call("PUT", "/pipelines/p", {"name": "p", "files": files, "jobs": jobs})
+        assert (after_a_run(), after_a_run()) == ("11", "11")
+        repository.commit({"a": "2"})
+        assert (after_a_run(), after_a_run()) == ("1122", "1122")
+
+        first, hit = (node.ended(node.submit(name="j", **step, files=files)) for _ in range(2))
+        assert (first["reason"], hit["reason"]) == ("exit", "cached")
+        assert artifacts(node, hit["id"]) == {"a": b"2"}
+        assert first["id"] in str(node.call("GET", f"/jobs/{hit['id']}/explain")["reasons"])
+        until(lambda: not list(node.data.glob(f"work/{hit['id']}*")))
+        node.call("DELETE", f"/jobs/{first['id']}")
+        assert node.ended(node.submit(name="j", **step, files=files))["reason"] == "exit"

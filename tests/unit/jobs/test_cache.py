@@ -12,11 +12,14 @@ from actors.core import job
 from actors.core.files.references import is_referenced
 from actors.core.job import cache
 from actors.core.job.artifact_records import delete_artifacts
+from actors.core.job.commits import pin_commit
+from actors.core.job.late_lookup import look_up_late
 from actors.core.job.output import value_of_output
 from actors.core.scheduling.explain import explain
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.cache import Cache
+from actors.model.cache_lookup import LATE_LOOKUP_SCHEMA
 from actors.model.codec import SCHEMA, encode
 from actors.model.dataset import Dataset
 from actors.model.ids import make_id
@@ -83,6 +86,27 @@ def test_a_hit_is_born_succeeded_even_without_an_output(given):
     assert (hit.state, hit.reason, hit.n) == ("succeeded", "cached", 0)
     assert f"hit: nothing changed since job {first}" in why(given)
     assert given.job(given.accept()).state == "pending", "a job without `cache` always runs"
+
+
+@pytest.mark.parametrize("level", [LATE_LOOKUP_SCHEMA - 1, SCHEMA])
+def test_a_result_belongs_to_the_commit_that_its_attempt_resolved(level):
+    given, branch = Given(), FileSource(git="https://example.org/app.git", ref="main")
+    given.set_level(level)
+
+    def reason_at(commit):
+        attempt = given.claim(job_id := given.accept(cache=HOUR, files=(branch,)))
+        given.commit(pin_commit(given.state, job_id, branch, commit * 40, given.now))
+        if txn := look_up_late(given.state, attempt, given.now):
+            given.commit(txn)
+        assert look_up_late(given.state, attempt, given.now) is None
+        if given.job(job_id).state == "running":
+            given.finish(attempt)
+        assert (encode(given.job(job_id))[0] >= LATE_LOOKUP_SCHEMA) == (level == SCHEMA)
+        assert ("was not cached" in given.job(job_id).detail) == (level < SCHEMA)
+        return given.job(job_id).reason
+
+    hits = [reason_at(commit) == "cached" for commit in "aaba"]
+    assert hits == [False, level == SCHEMA, False, level == SCHEMA]
 
 
 def test_a_failed_or_interrupted_job_is_not_cached(given):

@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from actors.core.job.cache_key import differences, parts_of
+from actors.core.spec.hook import hook_warnings
 from actors.core.spec.job import job_from_mapping, job_warnings
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.state import State
@@ -155,6 +156,14 @@ def test_malformed_keys_beside_the_setting_are_reported(bad):
     for job in (python, PINNED | dict.fromkeys(("image", "files", "artifacts", "trigger"), bad)):
         with pytest.raises(InvalidSpec):
             read(job, "1h")
+
+
+def test_a_cache_that_cannot_hit_gets_a_warning():
+    job = COMMAND | {"cache": "1h"}
+    for trigger in ({"event": "order:made"}, {"webhook": {}}, {"every": "1h"}):
+        found = [text for _, text in job_warnings(job | {"trigger": trigger})]
+        assert ("can never hit" in str(found)) == ("every" not in trigger)
+    assert [path for path, _ in hook_warnings({"job": job})] == [("job", "cache")]
 
 
 def test_a_path_on_the_node_gets_a_warning_unless_there_is_a_version():
