@@ -4,19 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections import Counter
 from itertools import chain, repeat
 from typing import Final, Protocol
 
-from actors.core.files.settling import Stamps, is_log, unsettled, written
+from actors.core.files.settling import LONGEST_SAVE_S, Settling, Stamps, have_grown, is_log
 
 # A save counts as complete after this long without a write. The shorter times are for a job that
 # saves more often than that.
 _QUIET_S: Final = (10.0,) * 9 + (3.0,) * 10 + (1.0,) * 30
-# A file with a log's name may be a save, until it has changed in this many of those periods. Only
-# the first periods are that strict, because a job may keep creating new logs.
-_LOG_PERIODS: Final = 3
-_STRICT_PERIODS: Final = 6
 
 
 class RunningState(Protocol):
@@ -38,44 +33,49 @@ class RunningState(Protocol):
 async def copy_regularly(state: RunningState, every_s: float, *, at_once: bool = False) -> None:
     """Keep copying until this is cancelled."""
     copied: Stamps = {}
-    has_complained = False
+    settling, has_complained = Settling(), False
     for pause_s in chain([0] * at_once, repeat(every_s)):
         await asyncio.sleep(pause_s)
         try:
             if await state.look() != copied:
-                copied, has_complained = await _copy(state, every_s), False
+                copied, has_complained = await _copy(state, settling, every_s), False
         except OSError as error:
             if not has_complained:
                 state.note(f"the checkpoint can't be copied for now: {error}")
             has_complained = True
 
 
-async def _copy(state: RunningState, every_s: float) -> Stamps:
+async def _copy(state: RunningState, settling: Settling, every_s: float) -> Stamps:
     """Make a copy between two saves, and return its stamps. Raises OSError."""
-    give_up_at = time.monotonic() + max(every_s, sum(_QUIET_S))
-    periods = Counter[str]()  # in which each file has changed
-    for number, quiet_s in enumerate(_QUIET_S):
-        stamps = await state.look()
-        await asyncio.sleep(min(quiet_s, every_s))
-        periods.update(paths := written(stamps, await state.look()))
-        changing = [path for path in paths if not is_log(path)]
-        if number < _STRICT_PERIODS:
-            changing += [path for path in paths if periods[path] < _LOG_PERIODS]
-        if not (changing := changing or await _try_copy(state, stamps)):
-            return stamps
-        if time.monotonic() > give_up_at:
-            break
-    raise OSError(f"{changing[0]} keeps changing; save less often, or name it *.log if it is a log")
+    give_up_at, tries = time.monotonic() + max(every_s, sum(_QUIET_S)), 0
+    while True:
+        began_s, before = time.monotonic(), await state.look()
+        await asyncio.sleep(min(_QUIET_S[min(tries, len(_QUIET_S) - 1)], every_s))
+        if not settling.unsettled(before, after := await state.look()):
+            after = await _draft(state, settling, before)
+        if not (changing := settling.unsettled(before, after)):
+            await state.keep()
+            settling.note_copy(before, after)
+            return before
+        now_s = time.monotonic()
+        if saves := [path for path in changing if not is_log(path)]:
+            tries += 1
+            is_hopeless = tries >= len(_QUIET_S) or now_s > give_up_at
+        else:
+            settling.note_wait(changing, now_s - began_s)
+            tries += not have_grown(changing, before, after)
+            is_hopeless = now_s > give_up_at + LONGEST_SAVE_S
+        if is_hopeless:
+            remedy = "save less often, or name it *.log if it is a log"
+            raise OSError(f"{(saves or changing)[0]} keeps changing; {remedy}")
 
 
-async def _try_copy(state: RunningState, before: Stamps) -> list[str]:
-    """Make a copy, or return the files that the job is writing."""
+async def _draft(state: RunningState, settling: Settling, before: Stamps) -> Stamps:
+    """Make a draft, and return the stamps after it. Raises OSError unless a save disturbed it."""
     try:
         await state.draft()
     except OSError:
-        if changing := unsettled(before, await state.look()):
-            return changing
+        if settling.unsettled(before, after := await state.look()):
+            return after
         raise
-    if not (changing := unsettled(before, await state.look())):
-        await state.keep()
-    return changing
+    return await state.look()
