@@ -1,9 +1,10 @@
-"""Jobs that 0.4.0 has held or started finish with their checkpoints, at the same paths."""
+"""Jobs that 0.4.0 has held or started finish with their checkpoints, there or on another node."""
 
 from __future__ import annotations
 
 import pytest
 
+from tests.cluster.cluster import Cluster
 from tests.docs.pages import ROOT
 from tests.environments.upgrade.releases import Installation, checkout_of
 from tests.integration.job_files.conftest import artifacts, kept_files, succeeded
@@ -41,3 +42,29 @@ def test_checkpoints_outlast_an_upgrade(tmp_path):
         until(lambda: not any(node.data.glob("checkpoints/*")))
     finally:
         node.end()
+
+
+@pytest.mark.timeout(900)
+def test_checkpoints_of_a_release_move_to_another_node(tmp_path):
+    installation = Installation(tmp_path / "python", checkout_of("0.4.0"))
+    cluster = Cluster([tmp_path / "old"], "--slots=2")
+    (node,) = cluster.nodes
+    node.use_python(installation.python)
+    script = f"""cd $JOBD_CHECKPOINT; test -s step && exit; test $JOBD_ATTEMPT = 1 || exit 1
+    echo 900 > step; {WAITS}"""
+    try:
+        cluster.start()
+        held, running = (node.submit(shell=script, checkpoint={}) for _ in range(2))
+        hold(node, held)
+        until(lambda: node.logs(running))
+        node.stop()
+        installation.install(ROOT)
+        node.start()
+        with cluster.worker("new") as worker:
+            node.call("POST", f"/nodes/{node.job(running)['node']}/drain", {"mode": "requeue"})
+            node.call("POST", f"/jobs/{held}/release")
+            for job_id in (held, running):
+                succeeded(node, job_id)
+                assert (worker.checkpoint(job_id) / "step").read_text() == "900\n"
+    finally:
+        cluster.end()
