@@ -32,7 +32,7 @@ class MoveProgress(msgspec.Struct, frozen=True):
 
 
 class TakeState(msgspec.Struct, frozen=True):
-    """Fetch the saved state of a task that isn't running. Answered like CopySet."""
+    """Fetch a saved state that no attempt is using. Answered like CopySet."""
 
     move: Move
 

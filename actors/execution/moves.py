@@ -56,6 +56,9 @@ class Arrival(Protocol):
     def install(self, keeps_old: bool) -> None:
         """Replace the state in the job folder."""
 
+    def set_aside(self) -> None:
+        """Add earlier states to the job folder, in which an attempt may be running."""
+
     def discard(self) -> None:
         """Delete the incomplete or the replaced state."""
 
@@ -135,13 +138,15 @@ class Moves:
         return ""
 
     async def fetch(self, move: Move) -> None:
-        """Return once this node has the newest state of a task. Raises JobdError."""
+        """Return once this node has the state that a move names. Raises JobdError."""
         self._check(move)
         work = load(self._view, move.job_id, move.task)
         assert work is not None, "a current move has its task"
         spec, attempt = work.spec, keys.attempt(move.job_id, move.task, move.n)
         folder, datasets = job_folder_of(self._view, attempt), (e.folder for e in spec.datasets)
-        selection = Selection(folder, tuple(datasets), move=secrets.token_hex(8))
+        selection = Selection(
+            folder, tuple(datasets), move=secrets.token_hex(8), is_aside=move.earlier == "aside"
+        )
         is_container = JOB_TYPES[spec.type].files == "container"
         arrival = self._arrival(folder, Recipient(is_container, spec.user))
         self.fetches.add(fetch := Fetch(move, Source(move.source, selection)))
@@ -229,12 +234,19 @@ class Moves:
             keeps_old = is_protected or is_abandoned(view, node, creator, move.task)
             await self._threads.run(arrival.install, keeps_old or bool(move.copy))
 
+        if move.earlier:
+            await self._threads.run(arrival.set_aside)
+            await self._record(move)
+            return
         async with self._kept.replacing(folder, attempt if move.is_awaited else "", install):
-            while txn := arrive(view, move, node, self._clock.now_ms()):
-                with suppress(JobdError):  # the view will show whether it has committed
-                    await self._submit(txn)
-                if is_current(view, move):
-                    await asyncio.sleep(_AGAIN_S)
+            await self._record(move)
+
+    async def _record(self, move: Move) -> None:
+        while txn := arrive(self._view, move, self._node, self._clock.now_ms()):
+            with suppress(JobdError):  # the view will show whether it has committed
+                await self._submit(txn)
+            if is_current(self._view, move):
+                await asyncio.sleep(_AGAIN_S)
 
 
 def _batches(sizes: Mapping[str, int]) -> Iterator[list[str]]:

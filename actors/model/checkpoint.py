@@ -41,3 +41,4 @@ class Custody(msgspec.Struct, frozen=True, array_like=True):
     elsewhere: TasksByNode = {}  # newest states that aren't on the node of the last attempt
     abandoned: TasksByNode = {}  # states without which their tasks have started
     copies: Copies = Copies()
+    aside: TasksByNode = {}  # abandoned states that have left the place where an attempt finds them

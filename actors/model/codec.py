@@ -18,7 +18,7 @@ from actors.model.broadcast import Broadcast
 from actors.model.cache import CachedResult
 from actors.model.call import CallRecord
 from actors.model.certificate import LOCAL_SCHEMA, Authority, NodeCertificate
-from actors.model.checkpoint import CUSTODY_SCHEMA, MOVES_SCHEMA, Copies, Custody
+from actors.model.checkpoint import CUSTODY_SCHEMA, MOVES_SCHEMA, Custody
 from actors.model.client_key import ClientKey
 from actors.model.content import Content
 from actors.model.dataset import Dataset
@@ -97,7 +97,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Content: lambda _: 2,
     Cursor: lambda cursor: 5 if cursor.metadata else 4,
     Custody: lambda its: (
-        MOVES_SCHEMA if its.elsewhere or its.abandoned or its.copies != Copies() else CUSTODY_SCHEMA
+        CUSTODY_SCHEMA if its == Custody(its.owner, its.inherited, its.freed) else MOVES_SCHEMA
     ),
     Dataset: lambda _: 6,
     Definition: lambda head: max(

@@ -1,6 +1,7 @@
 """Saved state follows its job between two workers that nobody can dial."""
 
 import os
+import shutil
 import subprocess
 import sys
 import time
@@ -159,6 +160,34 @@ def test_a_job_survives_its_machine_and_a_damaged_copy(home):
     job = home.jobctl(f"job retry {job} --resume --older-copy").split()[0]
     assert "is damaged" in cloud.ended(job)["detail"]
     assert "from first-save" in home.jobctl(f"run --resume {job}", code=3)
+
+
+def test_an_evacuation_takes_the_state_that_a_job_has_continued_without(home):
+    script = "echo $JOBD_ATTEMPT | tee -a step; echo saved; sleep 600"
+    job = home.start_on_rented(script, checkpoint={"folder": True, "wait": "1s"})
+    home.cloud.call("POST", f"/jobs/{job}/hold")
+    until(lambda: home.cloud.job(job)["state"] != "running")
+    home.rented.stop()
+    home.cloud.call("POST", f"/jobs/{job}/release")
+    until(lambda: "2" in home.log(job))
+    home.rented.start()
+    home.tell(home.cloud.name, "drain", mode="finish")
+
+    def steps(node, path):
+        return {each.read_text() for each in node.data.glob(f"work/{job}.*/{path}/step")}
+
+    assert "the earlier saved state of" in home.jobctl("node drain rented --wait")
+    assert "Only node" not in home.jobctl("node drain rented --evacuate")
+    assert (steps(home.pc, "files"), steps(home.pc, "abandoned-*/files")) == ({"2\n"}, {"1\n"})
+    assert home.cloud.job(job)["warning"].endswith("; the earlier state is on node pc")
+
+    shutil.rmtree(next(home.rented.data.glob(f"work/{job}.*")))
+    home.cloud.call("POST", f"/jobs/{job}/cancel")
+    home.tell("rented", "uncordon")
+    assert "Only node" not in home.jobctl("node drain pc --evacuate")
+    for path in ("files", "abandoned-*/files"):
+        assert steps(home.rented, path) == steps(home.pc, path)
+    home.cloud.call("DELETE", f"/jobs/{job}")
 
 
 def test_an_evacuated_machine_can_be_returned(home):

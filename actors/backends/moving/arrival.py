@@ -6,6 +6,7 @@ It is built in `<data>/work/.arriving/`, and replaces nothing until it is comple
 from __future__ import annotations
 
 import os
+import re
 import stat
 import time
 from collections import defaultdict
@@ -25,13 +26,14 @@ from actors.backends.syncfs import sync_file_system
 from actors.backends.work_directories import WorkDirectories, hand_over
 from actors.core.files.bundle import Chunk
 from actors.core.files.listing import FileEntry, Read
-from actors.core.files.saved_state import CHECKPOINT, Recipient, Row
+from actors.core.files.saved_state import ASIDE, CHECKPOINT, Recipient, Row
 from actors.core.files.work_port import FILES, FROM_IMAGE, Check
 from actors.errors import Corrupt, JobdError
 from actors.folders.removing import remove_tree
 
 _WHAT: Final = "the job's saved state"
 _ARRIVING: Final = ".arriving"
+_PART: Final = re.compile("|".join((CHECKPOINT, FILES, SENT, FROM_IMAGE, rf"{ASIDE}\d+")))
 _KEPT_BITS: Final = 0o1777  # a file may get another owner, so it loses set-user-ID
 
 
@@ -139,17 +141,33 @@ class ArrivingFolder:
         """Replace the state in the job folder, unless the source had none."""
         if not (new := list(self._top.iterdir())):
             return
-        directory = self._work.create(self._folder)
-        if self._recipient.is_container:  # its files may be open to all users
-            directory.chmod(0o700)
-        aside = (directory if keeps_old else self._top) / f"abandoned-{time.time_ns()}"
+        directory = self._directory()
+        aside = (directory if keeps_old else self._top) / f"{ASIDE}{time.time_ns()}"
         for name, old in parts_of(self._work, self._folder).items():
             aside.mkdir(0o700, exist_ok=True)
             old.rename(aside / name)
         for part in new:
             part.rename(directory / part.name)
-        for each in filter(Path.exists, (aside, directory, *directory.parents[:2])):
-            sync_path(each)
+        _sync(aside, directory)
+
+    @refusing(_WHAT)
+    def set_aside(self) -> None:
+        """Add earlier states to the job folder, in which an attempt may be running."""
+        directory = self._directory()
+        aside = directory / f"{ASIDE}{time.time_ns()}"
+        for part in list(self._top.iterdir()):
+            if not part.name.startswith(ASIDE):
+                aside.mkdir(0o700, exist_ok=True)
+                part.rename(aside / part.name)
+            elif not (directory / part.name).exists():  # else it has been here before
+                part.rename(directory / part.name)
+        _sync(aside, directory)
+
+    def _directory(self) -> Path:
+        directory = self._work.create(self._folder)
+        if self._recipient.is_container:  # its files may be open to all users
+            directory.chmod(0o700)
+        return directory
 
     @refusing(_WHAT)
     def discard(self) -> None:
@@ -158,6 +176,11 @@ class ArrivingFolder:
             remove_tree(self._top)
         except OSError:  # a sweep also reaches the folders of a container's user
             _to_trash(self._work, self._top)
+
+
+def _sync(aside: Path, directory: Path) -> None:
+    for each in filter(Path.exists, (aside, directory, *directory.parents[:2])):
+        sync_path(each)
 
 
 def _give(path: Path, row: Row) -> bool:
@@ -173,10 +196,9 @@ def _rows_of(manifest: bytes) -> list[Row]:
     """Decode a manifest, and check that only its own folders lead to each entry."""
     rows = msgspec.msgpack.decode(manifest, type=list[Row])
     kinds: dict[bytes, int] = {}
-    parts = CHECKPOINT, FILES, SENT, FROM_IMAGE
     for row in rows:
         parent, _, name = row.path.rpartition(b"/")
-        is_part = os.fsdecode(row.path) in parts and not stat.S_ISLNK(row.mode)
+        is_part = _PART.fullmatch(os.fsdecode(row.path)) and not stat.S_ISLNK(row.mode)
         is_inside = kinds.get(parent) == stat.S_IFDIR and name not in (b"", b".", b"..")
         is_hard_link = row.target and not stat.S_ISLNK(row.mode)
         if not (is_part or is_inside) or (is_hard_link and kinds.get(row.target) != stat.S_IFREG):

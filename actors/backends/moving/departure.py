@@ -19,7 +19,7 @@ from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import Selection
 from actors.core.files.listing import FileEntry, check_size
 from actors.core.files.patterns import Patterns
-from actors.core.files.saved_state import CHECKPOINT, MANIFEST, Row
+from actors.core.files.saved_state import ASIDE, CHECKPOINT, MANIFEST, Row
 from actors.core.files.settling import Stamps, is_log
 from actors.core.files.work_port import FILES, FROM_IMAGE, Check
 from actors.errors import InvalidInput, Unavailable
@@ -85,11 +85,13 @@ class Departure:
         store: Store | None = None,
     ) -> None:
         self._connect, self._progress = connect, progress
+        self._directory = work.path(selection.attempt)
         self._parts = parts_of(work, selection.attempt)
-        self._sent = read_sent(work.path(selection.attempt))
+        if selection.is_aside:
+            self._parts = {each.name: each for each in self._directory.glob(f"{ASIDE}*")}
+        self._sent = read_sent(self._directory)
         self._in_memory: dict[str, bytes] = {}
         self._in_archive: dict[str, ArchiveInPlace] = {}
-        self._directory = work.path(selection.attempt)
         rows, files = self._describe(selection.patterns)
         entries = [self._held(MANIFEST, msgspec.msgpack.encode(rows))]
         readable, private = [], {}

@@ -71,6 +71,7 @@ class Selection(msgspec.Struct, frozen=True):
     With `is_artifacts`, these are the job's own patterns, so an archive of its artifacts will do.
     With `checkpoint`, they are in that job's checkpoint directory, as the attempt has left it.
     With the id of a `move`, they are a whole job folder, except for the datasets at `patterns`.
+    With `is_aside`, that move takes only the states that are set aside in the job folder.
     The `secret_places` of a working directory are left out.
     """
 
@@ -79,6 +80,7 @@ class Selection(msgspec.Struct, frozen=True):
     is_artifacts: bool = False
     checkpoint: str = ""
     move: str = ""
+    is_aside: bool = False
     secret_places: tuple[str, ...] = ()
 
 

@@ -12,6 +12,7 @@ import msgspec
 
 MANIFEST: Final = "manifest"
 CHECKPOINT: Final = "checkpoint"
+ASIDE: Final = "abandoned-"  # begins the name of each state that is set aside in a job folder
 
 
 class Row(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -9,18 +9,22 @@ M3  A `Move` names the state by its owner and its attempt. If either has changed
     outdated, and is neither installed nor recorded.
 M4  A start without the newest state *abandons* that state. It may hold more work than any later
     state, so a move to its node sets it aside instead of replacing it.
+M5  An evacuation also moves such *earlier* states, even while their task is running. The new node
+    sets them aside, and they don't become the newest state.
 """
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from msgspec.structs import replace
 
+from actors.core.cluster.node_names import name_of
 from actors.core.job.checkpoint import (
     change_custody,
     custody_of,
     directory_of,
+    is_kept,
     node_with,
     same_custody,
     saved_on,
@@ -33,8 +37,8 @@ from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.checkpoint import MOVES_SCHEMA, TasksByNode
-from actors.model.job import TERMINAL
+from actors.model.checkpoint import MOVES_SCHEMA, Custody, TasksByNode
+from actors.model.job import TERMINAL, Job
 from actors.model.spec import JobSpec
 
 
@@ -47,6 +51,7 @@ class Move(NamedTuple):
     source: str
     is_awaited: bool
     copy: str = ""  # the set that the attempt gets instead of the source's state
+    earlier: Literal["", "abandoned", "aside"] = ""  # which of the source's earlier states (M5)
 
 
 def why_immovable(view: View, spec: JobSpec) -> str:
@@ -95,6 +100,36 @@ def move_of(view: View, job_id: str, index: int) -> Move | None:
     return Move(job_id, index, work.record.n, source, is_running, copy) if source else None
 
 
+def earlier_move(view: View, job_id: str, index: int, source: str) -> Move | None:
+    """Return the next move that takes earlier states of a task off a node, or None (M5)."""
+    if (work := load(view, job_id, index)) is None:
+        return None
+    custody = custody_of(view, directory := directory_of(job_id, work.job))
+    if custody.owner != job_id or not is_kept(view, source, directory, index):
+        return None
+    move = Move(job_id, index, 0, source, is_awaited=False)
+    if index in custody.aside.get(source, ()):
+        return move._replace(earlier="aside")
+    has_newest = saved_on(view, job_id, work.job, index, work.record) == source
+    if is_abandoned(view, source, directory, index) and not has_newest:
+        return move._replace(earlier="abandoned")
+    return None
+
+
+def where_earlier(view: View, job_id: str, job: Job) -> str:
+    """Name the nodes that have the state without which a job has started, or ""."""
+    if job.fresh_start is None:
+        return ""
+    custody, index = custody_of(view, directory_of(job_id, job)), job.fresh_start.task
+    nodes = (
+        name_of(view, node)
+        for node in sorted({*custody.abandoned, *custody.aside})
+        if view.get(keys.node(node)) and earlier_move(view, custody.owner, index, node)
+    )
+    names = " and ".join(f"node {name}" for name in nodes)
+    return names and f"the earlier state is on {names}"
+
+
 def awaited_by(view: View, attempt: str) -> Move | None:
     """Return the move without which an open attempt must not start (M1)."""
     job_id, index, n = keys.attempt_parts(attempt)
@@ -103,7 +138,9 @@ def awaited_by(view: View, attempt: str) -> Move | None:
 
 
 def is_current(view: View, move: Move) -> bool:
-    """Return whether a move still brings the newest state (M3)."""
+    """Return whether a move still brings the state that it names (M3)."""
+    if move.earlier:
+        return earlier_move(view, move.job_id, move.task, move.source) == move
     return move_of(view, move.job_id, move.task) == move
 
 
@@ -113,23 +150,34 @@ def is_abandoned(view: View, node: str, directory: str, index: int) -> bool:
 
 
 def arrive(view: View, move: Move, node: str, now_ms: int) -> Txn | None:
-    """Return the transaction by which a node has the newest state, or None if it hasn't (M3)."""
+    """Return the transaction by which a node has a move's state, or None if it hasn't (M3)."""
     work = load(view, move.job_id, move.task)
     if work is None or not is_current(view, move):
         return None
     old = custody_of(view, directory := directory_of(move.job_id, work.job))
+    new = (_with_earlier if move.earlier else _with_newest)(old, move, node)
+    ops = [put(keys.custody(directory), new)]
+    if not (move.is_awaited or move.earlier) and work.record.state not in TERMINAL:
+        ops.append(put(work.key, work.record))  # so that a claim conflicts, and queues notice
+    return Txn((*work.checks(), same_custody(view, directory)), tuple(ops), now_ms=now_ms)
+
+
+def _with_newest(old: Custody, move: Move, node: str) -> Custody:
     if move.copy:
         abandoned = _with(old.abandoned, move.source, move.task)
         old = replace(old, abandoned=abandoned, copies=restored(old.copies))
-    new = replace(
-        old,
-        elsewhere=_only_on(old.elsewhere, "" if move.is_awaited else node, move.task),
-        abandoned=_without(old.abandoned, node, move.task),
-    )
-    ops = [put(keys.custody(directory), new)]
-    if not move.is_awaited and work.record.state not in TERMINAL:
-        ops.append(put(work.key, work.record))  # so that a claim conflicts, and queues notice
-    return Txn((*work.checks(), same_custody(view, directory)), tuple(ops), now_ms=now_ms)
+    if move.task in old.abandoned.get(node, ()):
+        abandoned = _without(old.abandoned, node, move.task)
+        old = replace(old, abandoned=abandoned, aside=_with(old.aside, node, move.task))
+    elsewhere = _only_on(old.elsewhere, "" if move.is_awaited else node, move.task)
+    return replace(old, elsewhere=elsewhere)
+
+
+def _with_earlier(old: Custody, move: Move, node: str) -> Custody:
+    aside = _with(old.aside, node, move.task)
+    if move.earlier == "aside":
+        return replace(old, aside=_without(aside, move.source, move.task))
+    return replace(old, abandoned=_without(old.abandoned, move.source, move.task), aside=aside)
 
 
 def _with(tasks: TasksByNode, node: str, index: int) -> TasksByNode:

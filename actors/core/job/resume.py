@@ -62,7 +62,7 @@ def take_checkpoint(
         checks += (exists(first_task),)
     before = custody_of(view, directory)
     copies = _with_older(view, old_id, before.copies) if older_copy else Copies(before.copies.kept)
-    custody = Custody(new_id, tasks, abandoned=before.abandoned, copies=copies)
+    custody = Custody(new_id, tasks, abandoned=before.abandoned, copies=copies, aside=before.aside)
     return directory, Change(checks, (put(keys.custody(directory), custody),))
 
 

@@ -12,6 +12,7 @@ from actors.core.files.datasets import dataset_of
 from actors.core.files.holders import record_of
 from actors.core.files.references import is_referenced
 from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_of_task
+from actors.core.job.moves import earlier_move
 from actors.core.job.work import Work, load, load_job
 from actors.core.store.view import View
 from actors.model import keys
@@ -58,10 +59,10 @@ def of_task(view: View, node: str, job_id: str, index: int, now_ms: int) -> Iter
     if owner.spec.checkpoint is None or custody.owner != job_id or node in custody.freed:
         return
     may_continue = is_kept(view, node, directory, index)
-    if node_of_task(view, owner, index) == node:
-        if may_continue or (owner.job.state == "succeeded" and owner.spec.server is None):
-            yield SoleCopy("checkpoint", job_id, task=index)
-    elif may_continue and index in custody.abandoned.get(node, ()):
+    is_result = owner.job.state == "succeeded" and owner.spec.server is None
+    if node_of_task(view, owner, index) == node and (may_continue or is_result):
+        yield SoleCopy("checkpoint", job_id, task=index)
+    if earlier_move(view, job_id, index, node):
         yield SoleCopy("abandoned", job_id, task=index)
 
 
@@ -90,7 +91,7 @@ def takers(
 ) -> Sequence[str]:
     """Return the nodes to try: first those that could continue the job, and then the voters."""
     order = sorted(nodes, key=lambda node: (node not in voters, node))
-    if item.kind != "checkpoint" or (work := load_job(view, item.name)) is None:
+    if item.kind not in ("checkpoint", "abandoned") or (work := load_job(view, item.name)) is None:
         return order
     freed = custody_of(view, directory_of(item.name, work.job)).freed
     able = (node for node in order if node not in freed)

@@ -20,7 +20,7 @@ from actors.core.cluster.node_state import is_draining, running_on
 from actors.core.cluster.peers import Peers
 from actors.core.files.holders import awaits_copy
 from actors.core.job.display_name import named
-from actors.core.job.moves import is_current, move_of, why_immovable
+from actors.core.job.moves import earlier_move, is_current, move_of, why_immovable
 from actors.core.job.work import load_job
 from actors.core.retention.sole_copies import SoleCopy, may_have_folder, of_set, of_task, takers
 from actors.core.store.view import View
@@ -45,10 +45,9 @@ _TEXTS: Final = {
     "folder": "the files that attempt {n} of {job} wrote",
     "logs": "logs and large outputs of jobs",
 }
-_IMMOVABLE: Final = {
-    "abandoned": "the job has continued without it; it stays until the job succeeds or is deleted",
-    "logs": "only a worker that is up copies them; save those that you need with `jobctl job logs`",
-}
+_LOGS_STAY: Final = (
+    "only a worker that is up copies them; save those that you need with `jobctl job logs`"
+)
 
 
 class Evacuations:
@@ -80,7 +79,7 @@ class Evacuations:
                 files = await self._folders.ask(node, AskSending(), addresses.MOVES)
                 has_answered = True
         if logs.has_more or node in self._peers.voters():
-            problem = None if logs.has_more else _IMMOVABLE["logs"]
+            problem = None if logs.has_more else _LOGS_STAY
             views.append(self._shown(SoleCopy("logs"), logs.has_more, problem))
         progress = logs.progress + files.progress if has_answered else None
         return SoleCopies(views, omitted, is_evacuating, progress)
@@ -170,8 +169,10 @@ class Evacuations:
         if item.kind == "folder":
             return TakeFolder(node, keys.attempt(item.name, item.task, item.n))
         work, move = load_job(self._view, item.name), move_of(self._view, item.name, item.task)
-        if item.kind != "checkpoint" or work is None or move is None:
-            return _IMMOVABLE.get(item.kind, "its task has yet to be queued")
+        if item.kind == "abandoned":
+            move = earlier_move(self._view, item.name, item.task, node)
+        if work is None or move is None:
+            return "its task has yet to be queued" if item.kind == "checkpoint" else ""
         return why_immovable(self._view, work.spec) or (
             TakeState(move) if move.source == node else ""
         )

@@ -20,6 +20,7 @@ from actors.core.job.copies import copies_of, copy_every_ms
 from actors.core.job.display_name import display_name
 from actors.core.job.finish import adoption_note
 from actors.core.job.leftovers import left_files
+from actors.core.job.moves import where_earlier
 from actors.core.job.sentence import sentence_of
 from actors.core.job.work import Work, load
 from actors.core.python.unset_fields import without_marks
@@ -70,6 +71,8 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
     ports = spec.noun.backend.get("ports", ()) if spec is not None else ()
     node = view.get(keys.node(shown["node"])) if ports and job.state == "running" else None
     kept = {} if isinstance(view, PastJob) else saved(view, job_id)
+    if not isinstance(view, PastJob) and (earlier := where_earlier(view, job_id, job)):
+        shown["warning"] += f"; {earlier}"
     with_files = _with_leftovers(view, job_id, job)
     return JobDetail(
         **shown,

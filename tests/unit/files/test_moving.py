@@ -34,8 +34,8 @@ def write(disk, script):
     return top
 
 
-def receive(source, target, datasets=()):
-    sent = Departure(source, None, Selection(FOLDER, datasets, move="m"), bool)
+def receive(source, target, datasets=(), is_aside=False):
+    sent = Departure(source, None, Selection(FOLDER, datasets, move="m", is_aside=is_aside), bool)
     files = {entry.path: entry for entry in sent.packed.entries}
     manifest = b"".join(sent.read(each, bool) for each in files.pop(MANIFEST).chunks)
     arrival = ArrivingFolder(target, FOLDER, Recipient(False, None))
@@ -92,6 +92,16 @@ def test_an_abandoned_state_is_set_aside(disks):
     write(disks[0], "touch step-1")
     write(disks[1], "touch step-900")
     assert any(move(*disks, keeps_old=True).parent.glob("abandoned-*/files/step-900"))
+
+
+def test_earlier_states_travel_back_and_forth_beside_the_newest(disks):
+    older, newest = write(disks[0], "touch step-900"), write(disks[1], "touch step-1")
+    receive(*disks).set_aside()
+    for source, target in (disks[::-1], disks):
+        receive(source, target, is_aside=True).set_aside()
+        (aside,) = target.path(FOLDER).glob("abandoned-*/files")
+        assert facts(aside) == facts(older)
+    assert set(facts(newest)) == {"step-1"}
 
 
 def test_neither_a_crash_nor_a_full_disk_touches_the_older_copy(disks, tmp_path, monkeypatch):

@@ -9,6 +9,7 @@ from actors.core.job import moves
 from actors.core.job.checkpoint import saved
 from actors.core.job.checkpoint_wait import checkpoint_warning
 from actors.core.job.work import load
+from actors.core.retention.sole_copies import of_task
 from actors.core.scheduling.waiting import as_placed
 from actors.model import keys
 from actors.model.checkpoint import Custody
@@ -68,6 +69,32 @@ def test_a_start_from_scratch_abandons_the_state_even_beyond_a_resume():
     given.finish(given.claim_on("n1"), "failed")
     resume(given, given.id)
     assert moves.is_abandoned(given.state, NODE, given.id, 0)
+
+
+def test_an_evacuation_moves_an_abandoned_state_on_without_making_it_the_newest():
+    given = Drained()
+    given.lose_node()
+    given.claim_on("n1")
+    for source, taker in ((NODE, "n1"), ("n1", "n2")):
+        move = moves.earlier_move(given.state, given.id, 0, source)
+        given.commit(moves.arrive(given.state, move, taker, given.now))
+        assert moves.arrive(given.state, move, taker, given.now) is None
+    given.finish(keys.attempt(given.id, 0, 2), "failed")
+    owner = resume(given, given.id)
+    assert kinds_on(given, owner) == {NODE: [], "n1": ["checkpoint"], "n2": ["abandoned"]}
+
+
+def test_a_state_that_a_move_has_set_aside_is_still_listed():
+    given = Drained()
+    given.lose_node()
+    given.finish(given.claim_on("n1"), "failed")
+    given.commit(moves.arrive(given.state, moves.move_of(given.state, given.id, 0), NODE, 0))
+    assert kinds_on(given, given.id) == {NODE: ["checkpoint", "abandoned"], "n1": [], "n2": []}
+
+
+def kinds_on(given, job_id):
+    found = {node: of_task(given.state, node, job_id, 0, given.now) for node in (NODE, "n1", "n2")}
+    return {node: [each.kind for each in items] for node, items in found.items()}
 
 
 def test_the_released_form_of_a_custody_is_read_and_still_written():
