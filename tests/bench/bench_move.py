@@ -2,11 +2,14 @@
 
 Run: scripts/bench move [--mib N] [--rounds N]. The two take turns, and the figures are medians.
 A move is timed from the resume until the job has ended. Memory is the growth of a node's peak.
+Both read from the page cache and sync what they write, and neither encrypts. rsync checks a file
+with xxHash, whereas a move takes its SHA-256 on each node.
 """
 
 from __future__ import annotations
 
 import argparse
+import hashlib
 import re
 import shutil
 import statistics
@@ -24,6 +27,13 @@ def _peak_mib(node: ClusterNode) -> float:
     return (
         int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{node.pid}/status").read_text())[0]) / 1024
     )
+
+
+def _sha256_s(mib: int) -> float:
+    chunk, began_s = bytes(2**20), time.process_time()
+    for _ in range(mib):
+        hashlib.sha256(chunk)
+    return time.process_time() - began_s
 
 
 def measure(report: Report, nodes: tuple[ClusterNode, ClusterNode], mib: int, rounds: int) -> None:
@@ -49,6 +59,7 @@ def measure(report: Report, nodes: tuple[ClusterNode, ClusterNode], mib: int, ro
     move_s, copy_s = statistics.median(moves_s), statistics.median(copies_s)
     report.add(f"move of {mib} MiB", move_s, "s")
     report.add("rsync", copy_s, "s")
+    report.add("CPU time of one SHA-256 pass", _sha256_s(mib), "s")
     report.add("move / rsync", move_s / copy_s, "times", at_most=1.5)
     grown = max(_peak_mib(node) - peak for node, peak in zip(nodes, before, strict=True))
     report.add("memory", grown, "MiB", at_most=100)
