@@ -14,6 +14,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
+from actors.backends.copy_report import read_report
 from actors.backends.disk import check_room, refusing
 from actors.backends.engine_folders import Connect, has_private_files
 from actors.backends.job_supervisor.work_files import write_files
@@ -25,7 +26,7 @@ from actors.core.files.kept import Selection, WrittenFile, is_job_folder
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.patterns import Patterns, names_of
 from actors.core.files.settling import Stamps
-from actors.core.files.work_port import ARCHIVE, FILES, IN_ENGINE, MOUNTED, Check
+from actors.core.files.work_port import ARCHIVE, FILES, IN_ENGINE, MOUNTED, Check, CopyReport
 from actors.errors import Corrupt, NotFound, Unavailable
 from actors.folders.archives import pack_tar
 from actors.folders.collecting import (
@@ -132,6 +133,10 @@ class FolderContents:
     def snapshot(self, selection: Selection, store: Store, check: Check) -> Packed:
         """Store the saved state of a running job, in the form in which it moves."""
         return Departure(self._work, self._connect, selection, lambda _: check(), store).packed
+
+    def report(self, folder: str) -> CopyReport | None:
+        """Return the latest report on the copies that a pool sends to a job folder."""
+        return read_report(self._work.checkpoint(folder))
 
     def written(self, selection: Selection, check: Check) -> Iterator[WrittenFile]:
         """Yield the selected files that the job has created or changed."""

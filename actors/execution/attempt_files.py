@@ -29,10 +29,9 @@ from actors.core.job.artifacts import (
     work_of,
     works_in_node_folder,
 )
-from actors.core.job.copies import copy_every_ms
 from actors.core.job.finish import LOST, Ending, unmoved
 from actors.core.job.launch import with_checkpoint
-from actors.core.job.moves import awaited_by
+from actors.core.job.moves import awaited_by, keeps_copies
 from actors.core.job.reuse import without_worker_files, worker_files
 from actors.core.job.value_files import may_have_result_files
 from actors.core.job.work import load
@@ -190,7 +189,7 @@ class AttemptFiles:
             if is_running:
                 await self._workspaces.folders.copies.run(self._attempt, self._spec, files)
 
-        if copy_every_ms(self._spec) and is_running != self._is_copying:
+        if is_running != self._is_copying and keeps_copies(self._view, self._spec):
             self._is_copying = is_running
             yield Tell(addresses.FILES, RunFileTask(f"{self._attempt}/copies", work))
 

@@ -1,6 +1,7 @@
 """Copy the saved state of a running attempt to another node (`actors/core/job/copies.py`).
 
-A draft goes into this node's chunk store, so the job may save again during a slow upload.
+A draft goes into this node's chunk store, so the job may save again during a slow upload. A pool
+chooses the moments itself, and sends its copies to the job folder. They then stay in that store.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from actors.core.files.kept import Selection
 from actors.core.files.listing import digest_of
 from actors.core.files.references import holders_of
 from actors.core.files.settling import Stamps, is_log
-from actors.core.files.work_port import Check
+from actors.core.files.work_port import Check, CopyReport
 from actors.core.job.copies import copy_every_ms, record_copy
 from actors.core.job.folders import job_folder_of
 from actors.core.job.moves import awaited_by
@@ -34,6 +35,7 @@ from actors.model.spec import JobSpec
 from actors.runtime import Clock
 
 _AGAIN_S: Final = 0.2
+_LOOKS: Final = 30  # for a pool's report, between two of its copies
 
 
 class LiveFolders(Protocol):
@@ -44,6 +46,9 @@ class LiveFolders(Protocol):
 
     def snapshot(self, selection: Selection, store: Store, check: Check) -> Packed:
         """Store the saved state of a running job, in the form in which it moves."""
+
+    def report(self, folder: str) -> CopyReport | None:
+        """Return the latest report on the copies that a pool sends to a job folder."""
 
 
 class StateCopies(NamedTuple):
@@ -59,7 +64,8 @@ class StateCopies(NamedTuple):
     async def run(self, attempt: str, spec: JobSpec, files: NodeFiles) -> None:
         """Keep copying until this is cancelled."""
         state = LiveState(self, attempt, spec, files)
-        await together((self.regularly(state, copy_every_ms(spec) / 1000), state.record_notes()))
+        copy = LiveState.follow_pool if spec.placement.pool else self.regularly
+        await together((copy(state, copy_every_ms(spec) / 1000), state.record_notes()))
 
 
 class LiveState:
@@ -100,13 +106,16 @@ class LiveState:
         await self._drop_draft()
         if not self._takers():
             raise OSError("the cluster has no other node that is up and not drained")
-        snapshot, now_ms = self._parts.folders.snapshot, self._parts.clock.now_ms()
+        self._draft = await self._take(self._parts.clock.now_ms())
+
+    async def _take(self, taken_ms: int) -> StateCopy:
+        snapshot = self._parts.folders.snapshot
         with self._failing():
             packed = await self._files.take_from(
                 "disk", lambda store, worker: snapshot(self._selection, store, worker.check)
             )
         saves = await self._files.threads.run(_saves_of, self._stamps)
-        self._draft = StateCopy(packed.summary.digest, now_ms, saves)
+        return StateCopy(packed.summary.digest, taken_ms, saves)
 
     async def keep(self) -> None:
         """Have another node fetch the draft, and record it."""
@@ -121,6 +130,36 @@ class LiveState:
         await self._drop_draft()  # so the other node has the last copy, and can't evict it
         if problem:
             raise OSError(problem)
+
+    async def follow_pool(self, every_s: float) -> None:
+        """Record each copy that a pool sends, or why it sends none, until this is cancelled."""
+        seen = None
+        while True:
+            await asyncio.sleep(every_s / _LOOKS)
+            if (report := await self._report()) is not None and report != seen:
+                if problem := report.problem or await self._keep_arrived(report):
+                    self.note(problem)
+                seen = report
+
+    async def _report(self) -> CopyReport | None:
+        report = await self._files.threads.run(self._parts.folders.report, self._folder)
+        return report if report is not None and report.attempt == self._attempt else None
+
+    async def _keep_arrived(self, report: CopyReport) -> str:
+        """Record the job folder, unless it is replaced meanwhile. Return why that failed, or ""."""
+        try:
+            await self.look()
+            self._draft = await self._take(report.at_ms)
+            if await self._report() == report:
+                with self._failing(), self._files.using(self._draft.set):
+                    await self._record(self._draft)
+                self._draft = None
+        except OSError as error:
+            if await self._report() == report:
+                return f"its node has the latest save, but can't keep it as a copy: {error}"
+        finally:
+            await self._drop_draft()
+        return ""
 
     def _takers(self) -> list[str]:
         voters, nodes = self._parts.peers.voters(), self._parts.others.staying() - {self._node}

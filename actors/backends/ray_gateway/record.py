@@ -47,7 +47,8 @@ class Record:
         self.artifacts = Blob()
         self.state = Blob()  # the latest copy of its saved state
         self.copies = 0
-        self.note = ""  # the latest sentence for its log
+        self.has_last_copy = False  # which its job has left when it ended
+        self.note = ""  # why there is no newer copy
         self._draft = Blob()
         self.end: Message | None = None  # the fields of the port's `End`
         self.has_ended = asyncio.Event()
@@ -98,6 +99,7 @@ class Record:
             case "keep" if self._draft.error:
                 self.note = f"the checkpoint can't be copied out of the pool: {self._draft.error}"
             case "keep":
+                self.has_last_copy, self.note = message["is_last"], ""
                 self.keep_state(self._draft)
             case "note":
                 self.note = message["text"]

@@ -68,10 +68,10 @@ class Reporter:
             post("waiting", key=key, text=record.waits_for)
         if reported.copies != record.copies:
             reported.copies = record.copies
-            post("copied", key=key, is_initial=record.copies == 1)
-        if reported.note != record.note:
-            reported.note = record.note
+            post("copied", key=key, is_initial=record.copies == 1, is_last=record.has_last_copy)
+        if record.note not in ("", reported.note):
             post("noted", key=key, text=record.note)
+        reported.note = record.note
         if reported.position < record.log.end:
             for position, stream, data in record.log.read(reported.position):
                 post("wrote", data, key=key, position=position, stream=stream)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Callable
-from typing import Final, Literal
+from typing import Final, Literal, NamedTuple
 
 from actors import limits
 
@@ -27,6 +27,14 @@ Check = Callable[[], None]
 
 # Yields the body at a URL, within the URL policy. Raises InvalidInput, which says what went wrong.
 Download = Callable[[str], AsyncGenerator[bytes, None]]
+
+
+class CopyReport(NamedTuple):
+    """A job folder got a regular copy from an attempt in a pool, or a `problem` prevented that."""
+
+    attempt: str
+    at_ms: int
+    problem: str
 
 
 def is_costly(ran_ms: int, *, has_checkpoint: bool, has_gpu: bool) -> bool:

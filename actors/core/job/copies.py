@@ -6,9 +6,13 @@ P2  The last two saves are kept. A copy in which only logs have changed replaces
     unless that is the only other copy: the job's saves may all be named like logs.
 P3  An attempt that would otherwise start from scratch awaits the last copy, like a move.
 P4  The copies go when the job succeeds, or its checkpoint is given up.
+P5  A job in a pool has copies by default. They stay on the pool's holder, which isn't the machine
+    that runs the job.
 """
 
 from __future__ import annotations
+
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -23,10 +27,14 @@ from actors.model.checkpoint import Copies, StateCopy
 from actors.model.job import Job
 from actors.model.spec import JobSpec
 
+_POOL_COPY_MS: Final = 15 * 60_000
+
 
 def copy_every_ms(spec: JobSpec) -> int:
-    """Return how often a job's node copies its state, or 0. A pool copies it to its holder."""
-    return spec.checkpoint.copy_every_ms if spec.checkpoint and not spec.placement.pool else 0
+    """Return how often the state of a running job is copied off its machine, or 0 (P5)."""
+    if spec.checkpoint is None:
+        return 0
+    return spec.checkpoint.copy_every_ms or (_POOL_COPY_MS if spec.placement.pool else 0)
 
 
 def copies_of(view: View, job_id: str, job: Job) -> Copies:

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.job.checkpoint import CHECKPOINT_GONE
+from actors.core.job.copies import copy_every_ms
 from actors.core.job.end_causes import released_cause
 from actors.core.job.finish import LOST, Ending, with_cause
 from actors.core.job.retry import may_retry
@@ -52,7 +53,6 @@ from actors.model.spec import Checkpoint, JobSpec
 from actors.model.spec_needs import capabilities_of_spec
 from actors.model.trace import SpanContext
 
-_POOL_COPY_MS: Final = 15 * 60_000
 _ENCODER: Final = msgspec.json.Encoder()
 _CURRENT_CAPABILITIES: Final = frozenset(CAPABILITIES)
 
@@ -188,7 +188,6 @@ def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: 
     work = load(view, *keys.attempt_parts(attempt)[:2])
     assert work is not None, "an attempt has its job and spec (I-h)"
     gpu, timeout_ms = work.spec.gpu, work.spec.schedule_timeout_ms
-    checkpoint = work.spec.checkpoint
     left_ms = waits_since_ms(work.record, work.job) + timeout_ms - now_ms
     pool = replace(
         launched.pool or InPool(),
@@ -197,7 +196,7 @@ def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: 
         is_adopted=adopts,
         has_other_secrets=adopts and has_newer_secret(view, attempt),
         level=level_of(view),
-        copy_every_ms=(checkpoint.copy_every_ms or _POOL_COPY_MS) if checkpoint else 0,
+        copy_every_ms=copy_every_ms(work.spec),
         continues=keys.attempt_parts(attempt)[2] > 1 or bool(work.job.resumes),
         secret_paths=tuple([each.secret_path for each in work.spec.secret_files]),
         datasets=tuple(

@@ -29,7 +29,7 @@ from actors.core.job.checkpoint import (
     same_custody,
     saved_on,
 )
-from actors.core.job.copies import fallback, restored
+from actors.core.job.copies import copy_every_ms, fallback, restored
 from actors.core.job.work import Work, load, put
 from actors.core.records.content import Change
 from actors.core.spec.job_types import JOB_TYPES
@@ -61,6 +61,11 @@ def why_immovable(view: View, spec: JobSpec) -> str:
     if spec.is_resumable and spec.cwd and JOB_TYPES[spec.type].files == "directory":
         return "the job saves its progress in its own `cwd`"
     return ""
+
+
+def keeps_copies(view: View, spec: JobSpec) -> bool:
+    """Return whether a job's copies are recorded. If not, a pool's holder has only the latest."""
+    return bool(copy_every_ms(spec)) and spec.tasks == 1 and not why_immovable(view, spec)
 
 
 def can_send(view: View, node: str, spec: JobSpec) -> bool:

@@ -69,9 +69,7 @@ def take_checkpoint(
 def _with_older(view: View, old_id: str, copies: Copies) -> Copies:
     """Choose the older of a job's copies. Raises Conflict."""
     if not (held := [each for each in copies.kept if holders_of(view, each.set)]):
-        remedy = (
-            "Leave out --older-copy. Only a job with `checkpoint.copy_every` on a node has any."
-        )
+        remedy = "Leave out --older-copy. A job has copies once it has run for its `copy_every`."
         raise Conflict(f"job {old_id} has no copies of its checkpoint", remedy=remedy)
     return Copies(copies.kept, restores=min(held, key=lambda e: e.taken_ms).set, is_chosen=True)
 

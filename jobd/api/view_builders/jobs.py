@@ -20,7 +20,7 @@ from actors.core.job.copies import copies_of, copy_every_ms
 from actors.core.job.display_name import display_name
 from actors.core.job.finish import adoption_note
 from actors.core.job.leftovers import left_files
-from actors.core.job.moves import where_earlier
+from actors.core.job.moves import keeps_copies, where_earlier
 from actors.core.job.sentence import sentence_of
 from actors.core.job.work import Work, load
 from actors.core.python.unset_fields import without_marks
@@ -96,8 +96,9 @@ def _copies(view: View, job_id: str, job: Job, spec: JobSpec) -> dict[str, Any]:
     held = ((each, list(holders_of(view, each.set))) for each in reversed(copies.kept))
     shown = [CheckpointCopyView(stamp(each.taken_ms), nodes) for each, nodes in held if nodes]
     problem = copies.problem
-    if not (shown or problem) and job.state not in TERMINAL and (every_ms := copy_every_ms(spec)):
-        problem = f"no save has been copied yet; its node looks every {duration_text(every_ms)}"
+    if not (shown or problem) and job.state not in TERMINAL and keeps_copies(view, spec):
+        place, every = "pool" if spec.placement.pool else "node", duration_text(copy_every_ms(spec))
+        problem = f"no save has been copied yet; its {place} looks every {every}"
     return {"copies": shown, "copy_problem": problem or None}
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+from actors.backends.copy_report import read_report
+from jobd.api.base.stamp import stamp
 from tests.environments.pools.pool_node import POOL
 from tests.integration.job_files.conftest import artifacts, fetch, succeeded, upload
 from tests.integration.node_process import until
@@ -23,6 +25,15 @@ fi
 
 def numbers(first, last):
     return "".join(f"{number}\n" for number in range(first, last + 1)).encode()
+
+
+def is_copied(node, job, save):
+    """Return whether a job's last copy is that of its folder, whose model is `save`."""
+    model = next(node.data.glob(f"work/{job}*/files/model"), None)
+    if model is None or model.read_text() != save:
+        return False
+    report, copies = read_report(model.parents[1] / "checkpoint"), node.job(job)["copies"]
+    return bool(report and copies) and copies[0]["taken_at"] == stamp(report.at_ms)
 
 
 class Jobs:
@@ -46,9 +57,14 @@ class Jobs:
     def test_a_secret_file_is_masked_and_is_no_artifact(self, node):
         node.put_secret("key", "swordfish-43")
         files = [{"secret": "key", "target": "keys/api"}]
-        job = node.run("cat keys/api; wc -c < keys/api > keys/size", files=files, artifacts=["."])
-        assert node.written(succeeded(node, job)).strip() == b"***"
-        assert artifacts(node, job) == {"keys/size": b"12\n"}
+        script = "cat keys/api; wc -c < keys/api > keys/size"
+        for job in [
+            node.run(script, files=files, artifacts=["."], **keys)
+            for keys in ({}, {"checkpoint": {}}, {"checkpoint": {"folder": True}})
+        ]:
+            assert node.written(succeeded(node, job)).strip() == b"***"
+            assert artifacts(node, job) == {"keys/size": b"12\n"}
+        assert not list(node.data.glob("work/**/api"))
 
     def test_the_artifacts_of_a_held_attempt_are_kept(self, node):
         script = (
@@ -182,6 +198,25 @@ class Faults:
         node.await_line(job, b"saving")
         node.engine.vanish()
         assert artifacts(node, succeeded(node, job)) == {"model": b"whole\n"}
+
+    def test_a_resume_can_choose_the_older_of_two_copies(self, node):
+        node.put_secret("key", "swordfish-45")
+        script = (
+            "[ ! -e model ] || exec cp model found; echo first > model; "
+            f"until [ -e {node.engine.shared}/again ]; do sleep 0.1; done; "
+            f"echo second > model; {FOREVER}"
+        )
+        checkpoint, files = {"folder": True, "copy_every": "1s"}, [{"secret": "key"}]
+        job = node.run(script, checkpoint=checkpoint, files=files, artifacts=["found", "key"])
+        assert "no save has been copied yet" in node.job(job)["copy_problem"]
+        for save in ("first\n", "second\n"):
+            until(lambda save=save: is_copied(node, job, save), 180)
+            (node.engine.shared / "again").touch()
+        node.call("POST", f"/jobs/{job}/cancel", {})
+        assert len(node.ended(job)["copies"]) == 2
+        resumed = node.call("POST", f"/jobs/{job}/retry?resume=true&older_copy=true")["id"]
+        assert artifacts(node, succeeded(node, resumed)) == {"found": b"first\n"}
+        assert not node.job(resumed)["copies"] and not list(node.data.glob("work/**/key"))
 
     def test_a_lost_worker_is_a_lost_node(self, node):
         job = node.run(f"echo ready; {FOREVER}", node_lost="fail", **node.engine.on_worker())

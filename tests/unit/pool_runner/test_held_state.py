@@ -7,6 +7,7 @@ import tarfile
 
 import pytest
 
+from actors.backends.copy_report import read_report
 from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.held_state import HeldState
 from actors.backends.job_supervisor.pools.port import Handover
@@ -25,22 +26,29 @@ def held(tmp_path):
     return tmp_path / "job/checkpoint"
 
 
-def receive(top, end=TAR_END):
+def receive(top, end=TAR_END, *, is_last=False):
     launch = Launch(argv=(), checkpoint=str(top / "job/checkpoint"))
     state = HeldState(Handover("a", launch, str(top), 0, may_start=False, instance=""))
     with state.receiving() as archive:
         archive.writelines([*state_pieces(list_state({"checkpoint": top / "worker"}, ())), end])
-    asyncio.run(state.replace())
+    asyncio.run(state.replace(is_last=is_last))
 
 
 def test_a_copy_keeps_times_modes_and_links(held, tmp_path):
     (model := tmp_path / "worker" / os.fsdecode(b"\xff" + b"m" * 200)).touch(0o640)
     os.utime(model, (0, 1_500_000_000.25))
     (tmp_path / "worker/best").symlink_to(model.name)
-    receive(tmp_path)
+    receive(tmp_path, is_last=True)
     status = (held / "best").stat()
     assert (status.st_mtime, status.st_mode & 0o777) == (1_500_000_000.25, 0o640)
     assert {each.name for each in held.parent.rglob("*")} == {"checkpoint", "best", model.name}
+
+
+def test_the_node_is_not_offered_what_a_killed_job_has_left(held, tmp_path):
+    receive(tmp_path)
+    assert read_report(held)[::2] == ("a", "")
+    receive(tmp_path, is_last=True)
+    assert read_report(held) is None
 
 
 def test_an_absolute_link_into_the_state_follows_it_to_a_worker_and_back(held, tmp_path):

@@ -20,6 +20,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import BinaryIO, Final
 
+from actors.backends.copy_report import delete_report, write_report
 from actors.backends.disk import check_room, sync_path
 from actors.backends.job_supervisor.incoming import incoming
 from actors.backends.job_supervisor.pools.copying import CopyError
@@ -55,6 +56,7 @@ class HeldState:
         self.left_out = _left_out(launch)
         pool = launch.pool or InPool()
         self.is_elsewhere = pool.is_adopted and pool.continues
+        self._key = handover.key
         self._is_container = launch.container is not None
         self._archive = Path(handover.directory, "state.tar")
 
@@ -68,13 +70,21 @@ class HeldState:
         """Open the file for an archive from the pool."""
         return incoming(self._archive, keeps_reserve=True)
 
-    async def replace(self) -> None:
+    def report(self, problem: str) -> None:
+        """Tell the node why there is no new regular copy, or with "" that one has arrived."""
+        if CHECKPOINT in self.folders:
+            write_report(self.folders[CHECKPOINT], self._key, problem)
+
+    async def replace(self, *, is_last: bool) -> None:
         """Replace the folders with the received archive, unless cancelled. Raises CopyError."""
         try:
             draft = await asyncio.to_thread(self._unpack)
+            delete_report(self.folders[CHECKPOINT])
             for name, folder in self.folders.items():
                 _exchange(draft / name, folder)
                 sync_path(folder.parent)
+            if not is_last:
+                self.report("")
         except (tarfile.TarError, OverflowError, ValueError) as error:
             raise CopyError(f"the copy is damaged: {error}") from None
         except OSError as error:

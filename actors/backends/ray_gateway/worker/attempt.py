@@ -288,7 +288,7 @@ class Attempt:
         try:
             if self._home.state is not None:
                 await self._home.state.draft()
-                await self._home.state.keep()
+                await self._home.state.keep(is_last=True)
         except OSError as error:
             return str(error)
         return ""

@@ -36,10 +36,10 @@ class SavedState:
         while piece := await asyncio.to_thread(next, pieces, b""):
             await self._channel.send("state", piece)
 
-    async def keep(self) -> None:
+    async def keep(self, *, is_last: bool = False) -> None:
         """Let the gateway pass that copy on."""
-        self._channel.post("keep")
+        self._channel.post("keep", is_last=is_last)
 
     def note(self, text: str) -> None:
-        """Add a sentence to the job's log."""
+        """Say why there is no new copy."""
         self._channel.post("note", text=text)

@@ -60,10 +60,11 @@ class PodState:
     async def keep(self) -> None:
         """Replace the holder's folders with that copy."""
         with _as_os_error():
-            await self._held.replace()
+            await self._held.replace(is_last=False)
 
     def note(self, text: str) -> None:
-        """Add a sentence to the job's log."""
+        """Tell the node and the job's log why there is no new copy."""
+        self._held.report(text)
         self._events.noted(self._handover.key, text)
 
     async def _fetch(self) -> None:
@@ -76,7 +77,7 @@ class PodState:
         if not self._is_fetched:
             try:
                 await repeated(self._fetch)
-                await self._held.replace()
+                await self._held.replace(is_last=True)
                 self._error = None
             except (CopyError, OSError) as error:
                 self._error = error

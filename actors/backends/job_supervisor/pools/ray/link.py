@@ -79,7 +79,8 @@ class Link:
         self._uploads = asyncio.Semaphore(_TRANSFERS)
         self._downloads = asyncio.Semaphore(_TRANSFERS)
         self._broken_uploads: dict[str, list[str]] = {}  # the causes, by attempt
-        self._newer_states: set[str] = set()  # the attempts whose latest copy isn't here yet
+        # The attempts whose latest copy isn't here yet, and whether that is their last.
+        self._newer_states: dict[str, bool] = {}
         self._failure: BaseException | None = None  # of the transfer that has ended the link
 
     def attach(self, handover: Handover) -> None:
@@ -107,7 +108,7 @@ class Link:
         """Ask the gateway to remove an attempt."""
         self._attached.pop(key, None)
         self._broken_uploads.pop(key, None)
-        self._newer_states.discard(key)
+        self._newer_states.pop(key, None)
         self.channel.post("forget", key=key)
 
     async def run(self) -> None:
@@ -140,9 +141,9 @@ class Link:
             case "want" if message["digest"] not in self._transfers:
                 self._transfer(message["digest"], self._upload(handover, message["digest"]))
             case "noted":
-                self._events.noted(key, message["text"])
+                self._note(handover, message["text"])
             case "copied" if not message["is_initial"] or HeldState(handover).is_elsewhere:
-                self._newer_states.add(key)
+                self._newer_states[key] = message["is_last"]
                 if key not in self._transfers or self._transfers[key].done():
                     self._transfer(key, self._follow_state(handover))
             case "ended":
@@ -181,18 +182,22 @@ class Link:
         try:
             await self._store_state(handover)
         except CopyError as error:
-            self._events.noted(handover.key, f"the node can't store the checkpoint: {error}")
+            self._note(handover, f"the node can't store the checkpoint: {error}")
+
+    def _note(self, handover: Handover, problem: str) -> None:
+        HeldState(handover).report(problem)
+        self._events.noted(handover.key, problem)
 
     async def _store_state(self, handover: Handover) -> None:
         """Fetch the latest copy of an attempt's saved state. Raises as `_download` does."""
         key, state = handover.key, HeldState(handover)
         while key in self._newer_states and state.folders:
-            self._newer_states.remove(key)
+            is_last = self._newer_states.pop(key)
             try:
                 await self._download(key, "state", state.receiving)
-                await state.replace()
+                await state.replace(is_last=self._newer_states.get(key, is_last))
             except BaseException:
-                self._newer_states.add(key)
+                self._newer_states.setdefault(key, is_last)
                 raise
 
     async def _collect(
