@@ -82,6 +82,7 @@ class StopRequest(NamedTuple):
     first: int  # the job's first process
     is_container: bool = False  # it ends with that process
     has_trap: bool = False  # JobD has made the container's shell wait for all other processes
+    is_pod: bool = False  # it has no such trap, but the custom for a shell line is the same (P5)
 
 
 def stop_plan(table: Iterable[ProcessRow], request: StopRequest) -> StopPlan | None:
@@ -191,7 +192,8 @@ class _Planner:
         """Return whether a process would get the signal in a job without a checkpoint (P5)."""
         if self._request.is_container:
             parent = self._rows.get(self._parent(row))
-            return self._request.has_trap and parent is not None and parent.is_shell
+            is_custom = self._request.has_trap or self._request.is_pod
+            return is_custom and parent is not None and parent.is_shell
         return row.group == self._request.first and (self._catches(row) or not row.is_torch_worker)
 
     def _is_blocking(self, row: ProcessRow, owner: ProcessRow) -> bool:

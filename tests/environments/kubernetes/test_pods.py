@@ -5,6 +5,7 @@ import json
 import pytest
 
 from actors.core.supervisor.supervisor_protocol import SecretValues
+from tests.environments.kubernetes.holder import launch_of
 from tests.integration.node_process import until
 
 pytestmark = pytest.mark.timeout(400)
@@ -57,6 +58,40 @@ def test_a_kill_gives_the_programs_behind_a_shell_their_grace(holder):
     for name in ("trap", "nested", "chosen"):
         assert holder.logs[keys[name]].endswith(b"saving\nsaved\n")
     assert b"next" not in holder.logs[keys["plain"]]
+
+
+def saving(tmp_path):
+    """Return the fields of a job with a checkpoint, whose program $S needs its data loader."""
+    program = (
+        "mkfifo /tmp/idle; { printf pt_data_worker >/proc/self/comm; read -r _ </tmp/idle; } & "
+        "trap 'sleep 1; $CHECK && echo saved | tee /checkpoint/step; kill $!; exit' TERM; "
+        "echo ready; while :; do sleep 0.1; done"
+    )
+    (saved := tmp_path / "checkpoint").mkdir()
+    variables = {"JOBD_CHECKPOINT": "/checkpoint", "S": program, "CHECK": "true"}
+    return {"checkpoint": str(saved), "environment": variables, "kill_grace_ms": 100_000}
+
+
+@pytest.mark.parametrize("is_evicted", [False, True])
+def test_a_job_with_a_checkpoint_saves_below_any_wrapper(holder, cluster, tmp_path, is_evicted):
+    fields = saving(tmp_path)
+    fields["environment"]["CHECK"] = "pidof pt_data_worker"
+    holder.await_log(key := holder.run('echo | xargs sh -c "$S"; echo next', **fields), "ready")
+    cluster.evict() if is_evicted else holder.pool.kill(key, "by me", 100)
+    assert holder.end_of(key).reason == ("lost" if is_evicted else "killed")
+    assert (tmp_path / "checkpoint/step").read_text() == "saved\n"
+    assert b"next" not in holder.logs[key]
+
+
+def test_an_evicted_job_saves_while_its_holder_is_away(hold, cluster, tmp_path):
+    holder, fields = hold(), saving(tmp_path)
+    holder.await_log(key := holder.run('sh -c "$S"; echo next', **fields), "ready")
+    holder.close()
+    cluster.evict()
+    listing = ["exec", holder.pod(key), "-c", "jobd", "--", "ls", "/carried"]
+    until(lambda: "stopped" in cluster.kubectl(*listing), 90)
+    holder.end_of(holder.open(known=[key]).attach(key, launch_of("", is_adopted=True, **fields)))
+    assert (tmp_path / "checkpoint/step").read_text() == "saved\n"
 
 
 def test_a_signal_reaches_the_job(holder):

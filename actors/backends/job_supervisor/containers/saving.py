@@ -7,51 +7,22 @@ supervisor or the engine dies. An image without a shell gets the engine's own si
 
 from __future__ import annotations
 
-import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.containers.shell import sending
-from actors.backends.job_supervisor.process_tree import row_of
-from actors.core.supervisor.stop_plan import LINGER_S, ProcessRow, StopPlan, StopRequest, stop_plan
+from actors.backends.job_supervisor.stop_scripts import LISTING, script_of, table_of
+from actors.core.supervisor.stop_plan import StopRequest, stop_plan
 
 # Runs a command in a container, and returns its output, or None if it fails.
 RunInside = Callable[[list[str]], bytes | None]
 
 NO_TRAP: Final = "-"  # the `SHELL_LABEL` of a container that has a checkpoint but runs no shell
-# Prints FLAGS:WRITERS:STAT for each process.
-_LIST: Final = r"""
+_LIST: Final = f"""
 [ "$JOBD_CHECKPOINT" ] || exit 1
-cd /proc && for p in [0-9]*; do
-    [ $p != 1 ] && [ $p != $$ ] && read -r stat <$p/stat || continue
-    flags= writers=
-    for shell in $$/exe /bin/sh /bin/bash; do [ $p/exe -ef $shell ] && flags=S; done
-    for file in $p/task/*/wchan; do
-        place=; read -r place <$file; [ "$place" = do_wait ] && flags=${flags}W
-    done
-    [ -p $p/fd/0 ] && for w in [0-9]*; do
-        [ $p/fd/0 -ef $w/fd/1 ] || [ $p/fd/0 -ef $w/fd/2 ] && writers="$writers $w"
-    done
-    printf '%s\n' "$flags:$writers:$stat"
-done 2>/dev/null
-exit 0
-"""
-_TURN: Final = r"""
-exec </dev/null >/dev/null 2>&1
-lives() {
-    for p; do read -r stat </proc/$p/stat && case ${stat##*) } in [!Z]*) return ;; esac; done
-    return 1
-}
-turn() { # PIDS TENTHS AFTER
-    left=$2
-    while [ $left -gt 0 ] && lives $1; do
-        [ -z "$3" ] || lives $3 || [ $left -le $linger ] || left=$linger
-        if sleep 0.1; then left=$((left - 1)); else sleep 1; left=$((left - 10)); fi
-    done
-    kill -$number $1
-    kill -CONT $1
-}
-"""
+is_listed() {{ [ $1 != 1 ] && [ $1 != $$ ]; }}
+is_shell() {{ [ $1/exe -ef $$/exe ] || [ $1/exe -ef /bin/sh ] || [ $1/exe -ef /bin/bash ]; }}
+{LISTING}"""
 
 
 class ContainerStop(NamedTuple):
@@ -82,7 +53,7 @@ def follow_plan(run: RunInside, stop: ContainerStop, *, is_first_told: bool = Fa
     has_trap = stop.label != NO_TRAP
     shell = stop.label if has_trap else "sh"
     for is_last_try in (False, True):
-        table = _table(run([shell, "-c", _LIST]) or b"")
+        table = table_of(run([shell, "-c", _LIST]) or b"")
         first = min((row for row in table if row.parent == stop.parent), default=None)
         if first is None or (is_first_told and not first.is_shell):
             return False
@@ -93,42 +64,8 @@ def follow_plan(run: RunInside, stop: ContainerStop, *, is_first_told: bool = Fa
             return False
         told = first.pid if is_first_told and first.pid not in plan.paused else None
         # If a process has exited since the listing, its shell may have started the next program.
-        pids = _words(row.pid for row in table)
+        pids = " ".join(str(row.pid) for row in table)
         check = "" if is_last_try else f"for p in {pids}; do [ -e /proc/$p ] || exit 1; done"
-        if run([shell, "-c", check + _script(plan, stop.number, told)]) is not None:
+        if run([shell, "-c", check + script_of(plan, stop.number, told)]) is not None:
             return True
     return False
-
-
-def _table(listing: bytes) -> list[ProcessRow]:
-    table = []
-    for line in listing.split(b"\n"):
-        flags, _, rest = line.partition(b":")
-        writers, _, stat = rest.partition(b":")
-        if row := row_of(stat):
-            table.append(
-                row._replace(
-                    is_shell=row.is_shell or b"S" in flags,
-                    awaits_child=b"W" in flags,
-                    writers=tuple(int(pid) for pid in writers.split() if pid.isdigit()),
-                )
-            )
-    return table
-
-
-def _script(plan: StopPlan, number: int, told: int | None) -> str:
-    lines = [_TURN, f"number={number} linger={_tenths(LINGER_S)}"]
-    if plan.paused:
-        lines.append(f"kill -STOP {_words(plan.paused)}")
-    for pids, at_s, after in sorted(plan.turns, key=lambda turn: turn.at_s):
-        untold = _words(pid for pid in pids if pid != told)
-        lines.append(f"turn '{untold}' {_tenths(at_s)} '{_words(after)}' {'&' if at_s else ''}")
-    return "\n".join([*lines, "exit 0"])
-
-
-def _tenths(seconds: float) -> int:
-    return math.ceil(seconds * 10)
-
-
-def _words(pids: Iterable[int]) -> str:
-    return " ".join(map(str, pids))

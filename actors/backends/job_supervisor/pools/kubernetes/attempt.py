@@ -8,7 +8,7 @@ The task looks at the Pod and takes the next step, so any holder can continue at
     waiting                  report why, and copy the files in; delete it if it can never start
     running                  follow its log, and pass on a kill
     its job has ended        read the rest of the log, fetch output and artifacts, report the result
-    being evicted            fetch its saved state, once its job has stopped
+    being evicted            send its stop plan, and fetch its saved state once its job has stopped
     deleted, evicted, gone   the attempt is lost; `witness.py` says whether its job never ran
 
 Invariants
@@ -89,7 +89,7 @@ class PodAttempt:
         self._handover = handover
         self._key, self._launch = handover.key, handover.launch
         self._may_create = handover.may_start
-        self._is_created = self._is_released = self._has_files = False
+        self._is_created = self._is_released = self._has_files = self._has_plan = False
         self._stop: _Stop | None = None
         self._sent_stop: _Stop | None = None
         self._expire_at = NEVER  # then the kubelet has to stop the job
@@ -171,6 +171,7 @@ class PodAttempt:
         if outcome.has_result(pod):
             return await self._collect(pod)
         if self._state is not None and outcome.is_leaving(pod, self._cluster.api.now()):
+            await self._send_plan(pod, self._launch.kill_grace_ms / 1000)
             await self._state.rescue()
             return _RESCUE_S
         if outcome.awaits_cause(pod) and self._stop is None:
@@ -328,8 +329,13 @@ class PodAttempt:
             await self._cluster.holding.confirm()
             cause = outcome.cause_of_kill(stop.reason)
             await self._cluster.sidecars.stop(pod, self._launch, cause, stop.grace_s)
+            await self._send_plan(pod, stop.grace_s)
             self._sent_stop = stop
         return self._expire_at - now
+
+    async def _send_plan(self, pod: Pod, grace_s: float) -> None:
+        if self._state is not None and not self._has_plan:
+            self._has_plan = await self._cluster.sidecars.send_plan(pod, self._launch, grace_s)
 
     async def _expire(self, pod: Pod, end: End) -> None:
         await self._cluster.holding.confirm()

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import io
 import posixpath
 import re
 import signal
@@ -27,11 +28,13 @@ from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyEr
 from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api, Take
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, SIDECAR, Pod
+from actors.backends.job_supervisor.stop_scripts import LISTING, script_of, table_of
 from actors.backends.job_supervisor.work_files import archive_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.settling import Stamps
+from actors.core.supervisor.stop_plan import StopRequest, stop_plan
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_size
 from actors.folders.collecting import stand_in
@@ -57,6 +60,7 @@ _SUMMARY: Final = re.compile(r"log (\d{1,16}) ")
 _STAMP: Final = re.compile(r"(?m)^(\d{1,20}) (-?\d{1,20}) (.*)$")
 _LISTING_BYTES: Final = 64 * 1024 * 1024
 _FOLLOW_S: Final = 120.0  # twice as long as the script follows a silent log
+_ADOPTER: Final = 1  # the process that gets a Pod's orphans
 _FAILED: Final = 3  # the exit code of a copy that would fail again
 _PIECE_BYTES: Final = 256 * 1024
 _COMMAND_BYTES: Final = 64 * 1024
@@ -73,6 +77,21 @@ def command(*arguments: object) -> list[str]:
 def stopping(launch: Launch, grace_s: float) -> tuple[int, str]:
     """Return the arguments that tell the script how to stop a job."""
     return signal.Signals[f"SIG{launch.kill_signal}"].value, f"{grace_s:.3f}"
+
+
+def plan_for(listing: bytes, number: int, grace_s: float) -> str | None:
+    """Return the argument of `plan` for the output of `processes`, or None if that is too early."""
+    first, _, rest = listing.partition(b"\n")
+    if not first.isdigit():
+        return None
+    rows = table_of(rest)
+    table = [row for row in rows if row.pid == int(first) or row.parent == _ADOPTER]
+    for parent in table:  # it grows meanwhile, but not by the hook or another visitor
+        table += [row for row in rows if row.parent == parent.pid]
+    plan = stop_plan(
+        table, StopRequest(number, grace_s, int(first), is_container=True, is_pod=True)
+    )
+    return script_of(plan, number) if plan else ""
 
 
 def secret_targets(launch: Launch) -> list[str]:
@@ -164,6 +183,15 @@ class Sidecars:
     async def stop(self, pod: Pod, launch: Launch, cause: str, grace_s: float) -> None:
         """Send the kill signal, and SIGKILL after the grace period. The sidecar keeps `cause`."""
         await self._run(pod, ("stop", cause, *stopping(launch, grace_s)))
+
+    async def send_plan(self, pod: Pod, launch: Launch, grace_s: float) -> bool:
+        """Say who gets the signal of a job with a checkpoint, unless it isn't being stopped yet."""
+        listing = io.BytesIO()
+        await self._run(pod, ("processes", LISTING), take=_into(listing))
+        script = plan_for(listing.getvalue(), stopping(launch, grace_s)[0], grace_s)
+        if script is not None:
+            await self._run(pod, ("plan", script))
+        return script is not None
 
     async def signal(self, pod: Pod, number: int) -> None:
         """Send a signal to the job's first process."""

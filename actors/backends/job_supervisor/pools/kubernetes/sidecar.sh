@@ -34,9 +34,13 @@ runs() { # PID
     read -r stat 2>/dev/null <"/proc/$1/stat" && set -- ${stat##*) } && [ "$1" != Z ]
 }
 
+is_listed() { # PID: whether it runs in the job's container
+    grep -qs ' /jobd ' "/proc/$1/mountinfo"
+}
+
 first_process() {
     for pid in $(children 0 | sort -n); do
-        grep -qs ' /jobd ' "/proc/$pid/mountinfo" && echo "$pid" && return
+        is_listed "$pid" && echo "$pid" && return
     done
     return 1
 }
@@ -50,8 +54,8 @@ catches() { # PID SIGNAL
     [ $((0x${mask:-0} >> ($2 - 1) & 1)) = 1 ]
 }
 
-# A shell doesn't pass a signal on, and its death would end the container. So its programs get the
-# signal too, and a shell without a trap is paused until they have exited.
+# For a job without a stop plan. A shell doesn't pass a signal on, and its death would end the
+# container. So its programs get the signal too, and a shell without a trap is paused meanwhile.
 signal_tree() { # PID SIGNAL
     below=
     if is_shell "$1" && ! catches "$1" "$2"; then
@@ -76,12 +80,30 @@ stop_job() { # CAUSE SIGNAL GRACE_S: for the process $job
     { sleep "$3"; kill -KILL "$job"; } </dev/null >/dev/null 2>&1 &
     (set -C && printf '%s\n' "$1" >$TOP/cause) 2>/dev/null || return 0
     {
+        [ ! -e $TOP/unsaved ] || await_plan "${3%.*}"
+        [ ! -s $TOP/plan ] || exec sh $TOP/plan
         signal_tree "$job" "$2"
         for pid in $signalled; do
             while runs "$pid"; do sleep 0.1; done
         done
         [ -z "$paused" ] || { kill "-$2" $paused; kill -CONT $paused; }
     } </dev/null >/dev/null 2>&1 &
+}
+
+# JobD may be away, so a job with a checkpoint waits for a fifth of its grace period, or 5 s at most.
+await_plan() { # GRACE_S
+    for _ in $(seq $(($1 < 25 ? $1 * 2 : 50))); do
+        [ -e $TOP/plan ] || sleep 0.1
+    done
+}
+
+processes() { # LISTING: once the job is being stopped, prints its first process and then all
+    [ -e $TOP/cause ] && first_process || return 0
+    eval "$1"
+}
+
+plan() { # SCRIPT: it is empty if the job has no plan
+    printf %s "$1" >$TOP/plan.part && mv $TOP/plan.part $TOP/plan
 }
 
 send() { # SIGNAL
