@@ -2,28 +2,35 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Callable, Iterator
 
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from actors import addresses
+from actors.history.recorder import History
+from actors.homes.evictor import Evictor
 from actors.runtime import Clock
 from jobd.node.processes.history_process import HistoryProcess
 
 
 class HistoryMetrics(Collector):
-    """What `/metrics` says of the history. `actors` are the present ones, by address."""
+    """What `/metrics` says of the history. The callables return the current actors."""
 
-    def __init__(self, clock: Clock, process: HistoryProcess, actors: Mapping[str, Any]) -> None:
+    def __init__(
+        self,
+        clock: Clock,
+        process: HistoryProcess,
+        history: Callable[[], History],
+        evictor: Callable[[], Evictor],
+    ) -> None:
         self._clock = clock
         self._process = process
-        self._actors = actors
+        self._history = history
+        self._evictor = evictor
 
     def collect(self) -> Iterator[Metric]:
         """Read the gauges and counters."""
-        history = self._actors[addresses.HISTORY]
+        history = self._history()
         yield GaugeMetricFamily(
             "jobd_history_lag_seconds",
             "How long the oldest finished job or run has waited to be recorded in the history",
@@ -38,5 +45,5 @@ class HistoryMetrics(Collector):
         yield CounterMetricFamily(
             "jobd_history_unrecorded",
             "Finished jobs and runs dropped unrecorded while the history process was down",
-            sum(self._actors[addresses.EVICTOR].gates[kind].unrecorded for kind in ("job", "run")),
+            sum(self._evictor().gates[kind].unrecorded for kind in ("job", "run")),
         )

@@ -3,28 +3,28 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from collections.abc import Callable, Iterator
+from typing import Final
 
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from actors import addresses
+from actors.homes.hooks import Hooks
 
 _SENT: Final = ("delivered", "failed")
 _TAKEN: Final = ("taken", "replayed", "filtered", "refused")
 
 
 class HookMetrics(Collector):
-    """`actors` has the present actors by address; `taken` counts webhooks by their result."""
+    """`hooks` returns the current actor, and `taken` counts webhooks by their result."""
 
-    def __init__(self, actors: Mapping[str, Any], taken: Counter[str]) -> None:
-        self._actors = actors
+    def __init__(self, hooks: Callable[[], Hooks], taken: Counter[str]) -> None:
+        self._hooks = hooks
         self._taken = taken
 
     def collect(self) -> Iterator[Metric]:
         """Read the counters."""
-        hooks = self._actors[addresses.HOOKS]
+        hooks = self._hooks()
         yield _by_result(
             "jobd_hook_attempts", "Hook delivery attempts by this node", hooks.outcomes, _SENT
         )

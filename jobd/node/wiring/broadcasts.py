@@ -8,6 +8,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.history.history_port import ReduceQuery
 from actors.core.store.view import View
 from actors.errors import InvalidInput, TooLarge
+from actors.execution.scheduler import Scheduler
 from actors.history.store import QUERIES
 from actors.homes.broadcasts import BroadcastHome, QueryAnswer
 from actors.runtime import LoopHost
@@ -34,6 +35,6 @@ def start_broadcasts(
     actors.spawn(
         addresses.BROADCASTS,
         lambda: BroadcastHome(
-            view, peers, rooms=lambda: actors[addresses.SCHEDULER].rooms, query=query
+            view, peers, rooms=lambda: actors.get(addresses.SCHEDULER, Scheduler).rooms, query=query
         ),
     )

@@ -17,6 +17,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.consensus.group import Group
 from actors.core.timing.cluster_clock import ClusterClock
 from actors.errors import StorageFailed
+from actors.execution.scheduler import Scheduler
 from actors.homes.wanted_nodes import WantedNodes
 from actors.model.event import Event
 from actors.runtime import LoopHost
@@ -134,7 +135,9 @@ def start_cluster(
     )
     actors.spawn(
         addresses.WANTED_NODES,
-        lambda: WantedNodes(state, peers, lambda: actors[addresses.SCHEDULER].samples),
+        lambda: WantedNodes(
+            state, peers, lambda: actors.get(addresses.SCHEDULER, Scheduler).samples
+        ),
     )
     actors.spawn(addresses.DIALLER, lambda: Dialler(state, links.follow))
     actors.spawn(addresses.FORMATION, lambda: Teller(directory.node_id, lambda: group.epoch))

@@ -11,6 +11,7 @@ from actors import addresses, limits
 from actors.core.scheduling.pool_report import PoolReport
 from actors.core.security.recovery import Recoverability
 from actors.errors import Unavailable
+from actors.execution.supervisor_link import SupervisorLink
 from jobd.api.gateway.own_node import NodeDisk
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLogLine
@@ -45,7 +46,7 @@ class NodeDiagnostics:
     async def diagnose(self, node: NodeView, cluster: ClusterView) -> Diagnosis:
         """Run the checks in a thread. Raises Unavailable if they hang."""
         if self._examining is None or self._examining.done():
-            cgroups = self._actors[addresses.supervisor("command")].cgroups
+            cgroups = self._actors.get(addresses.supervisor("command"), SupervisorLink).cgroups
             running = Running(node, cluster, cgroups, self._pools(), self._recovery())
             subject = Subject(self._config, dict(os.environ), running)
             self._examining = asyncio.ensure_future(asyncio.to_thread(examine, subject))

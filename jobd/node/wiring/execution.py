@@ -37,6 +37,7 @@ from actors.execution.device_watch import DeviceWatch
 from actors.execution.keep_awake import KeepAwake
 from actors.execution.parent import Execution
 from actors.execution.pool_link import PoolLink
+from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, Reach, SupervisorLink
 from actors.execution.trees import Trees
@@ -179,8 +180,9 @@ def _is_unused(data: Path, job_type: JobType[Any, Any]) -> bool:
 
 def _keep_awake(actors: PinnedActors, executors: Iterable[str], lock: LogindLock | None) -> None:
     def has_jobs() -> bool:
-        links = (actors[addresses.supervisor(executor)] for executor in executors)
-        return actors[addresses.SCHEDULER].has_attempts or any(link.is_running for link in links)
+        links = (actors.get(addresses.supervisor(each), SupervisorLink) for each in executors)
+        scheduler = actors.get(addresses.SCHEDULER, Scheduler)
+        return scheduler.has_attempts or any(link.is_running for link in links)
 
     actors.spawn(addresses.KEEP_AWAKE, lambda: KeepAwake(lock, has_jobs))
 

@@ -15,6 +15,7 @@ from actors.core.security.url_policy import parse_networks
 from actors.core.store.state import State
 from actors.errors import JobdError
 from actors.homes.consumers import Consumers
+from actors.homes.home import Home
 from actors.homes.hooks import Answer, Hooks, StopSending
 from actors.homes.registrations import RegistrationHome
 from actors.homes.triggers import Triggers
@@ -82,8 +83,8 @@ async def finish_deliveries(host: LoopHost, alerts: AlertSender) -> None:
 
 def repairs_of(actors: PinnedActors) -> int:
     """Return what only the reconcile passes of homes have found."""
-    found: int = sum(
-        actors[address].repairs
+    return sum(
+        actors.get(address, Home).repairs
         for address in (
             addresses.HOME,
             addresses.SCHEDULES,
@@ -95,4 +96,3 @@ def repairs_of(actors: PinnedActors) -> int:
             addresses.HOOKS,
         )
     )
-    return found

@@ -21,6 +21,8 @@ from actors.execution.pool_link import PoolLink
 from actors.execution.scheduler import Scheduler
 from actors.model.spec import JobSpec
 from actors.runtime import Clock
+from actors.store.replica import ConsensusReplica
+from actors.topics.partitions import Partitions
 from jobd import __version__
 from jobd.api.gateway.node_view import condition_details, node_view
 from jobd.api.views.node_views import NodeStatus, NodeView
@@ -60,8 +62,16 @@ class NodeInspector:
     @property
     def scheduler(self) -> Scheduler:
         """The present scheduler."""
-        scheduler: Scheduler = self._actors[addresses.SCHEDULER]
-        return scheduler
+        return self._actors.get(addresses.SCHEDULER, Scheduler)
+
+    @property
+    def read_only(self) -> str | None:
+        """Why the node can't write, or None."""
+        return self._actors.get(addresses.REPLICA, ConsensusReplica).read_only
+
+    @property
+    def _waits_for(self) -> str:
+        return self._actors.get(addresses.AGENT, NodeAgent).waits_for
 
     def status(self) -> NodeStatus:
         """Return what `jobctl status` shows."""
@@ -77,14 +87,14 @@ class NodeInspector:
             slots_free=capacity.slots_free,
             jobs=self._state.jobs.counts(),
             storage={"engine": self._engine, **self._store.stats()},
-            read_only=self._actors[addresses.REPLICA].read_only,
+            read_only=self.read_only,
             role=group.role,
             epoch=group.epoch.number,
             nodes_alive=len(self._peers.alive()),
             isolated_ms=self._isolated_ms(),
             zone_data=ZONE_DATA,
             zone_data_of_others=self._peers.other_zone_data(),
-            damaged_partitions=self._actors[addresses.PARTITIONS].damaged,
+            damaged_partitions=self._actors.get(addresses.PARTITIONS, Partitions).damaged,
         )
 
     def _isolated_ms(self) -> int:
@@ -101,8 +111,8 @@ class NodeInspector:
             self.scheduler.room.capacity,
             incarnation=self._directory.incarnation,
             uptime_s=time.monotonic() - self._began,
-            waits_for=self._actors[addresses.AGENT].waits_for,
-            read_only=self._actors[addresses.REPLICA].read_only,
+            waits_for=self._waits_for,
+            read_only=self.read_only,
             addresses=self.addresses,
             role="voter" if peers.node in group.epoch.nodes else "worker",
             executed=group.index,
@@ -112,8 +122,7 @@ class NodeInspector:
 
     def details(self) -> dict[str, str]:
         """Return the `details` for this node's heartbeats."""
-        agent, replica = self._actors[addresses.AGENT], self._actors[addresses.REPLICA]
-        return condition_details(agent.waits_for, replica.read_only, self._reported())
+        return condition_details(self._waits_for, self.read_only, self._reported())
 
     def _reported(self) -> dict[str, str]:
         return {**self.scheduler.room.conditions, **self.conditions}
@@ -128,21 +137,19 @@ class NodeInspector:
 
     def pool_waits(self, pool: str) -> Iterator[tuple[str, str]]:
         """Yield the attempts that wait in a pool of this node, each with what it waits for."""
-        link: PoolLink = self._actors[addresses.pool(pool)]
+        link = self._actors.get(addresses.pool(pool), PoolLink)
         for attempt in attempts_in(self._state, pool):
             if (text := link.waits_for(attempt)) is not None:
                 yield attempt, text
 
     def group(self) -> GroupStatus:
         """Return the status of its consensus."""
-        status: GroupStatus = self._actors[addresses.REPLICA].group_status()
-        return status
+        return self._actors.get(addresses.REPLICA, ConsensusReplica).group_status()
 
     def health(self) -> tuple[bool, str]:
         """Return whether it takes work, and what it waits for if not."""
-        agent: NodeAgent = self._actors[addresses.AGENT]
-        if agent.waits_for:
-            return False, f"waits for {agent.waits_for}"
+        if self._waits_for:
+            return False, f"waits for {self._waits_for}"
         isolated_ms = self._isolated_ms()
         if isolated_ms:
             return (

@@ -11,7 +11,9 @@ import msgspec
 from actors import addresses
 from actors.core.job.local_stops import LocalStops
 from actors.core.store.view import View
+from actors.execution.agent import NodeAgent
 from actors.execution.local_stop_keeper import LocalStopKeeper
+from actors.execution.supervisor_link import SupervisorLink
 from actors.model import keys
 from jobd.node.wiring.actors import PinnedActors
 from jobd.system.atomic_file import write_atomically
@@ -29,7 +31,7 @@ def start_local_stops(actors: PinnedActors, view: View, node: str, data: Path) -
             node,
             read_stops(file),
             save=lambda stops: write_atomically(file, msgspec.json.encode(stops), sync=True),
-            is_ready=lambda: not actors[addresses.AGENT].waits_for,
+            is_ready=lambda: _is_ready(actors),
         ),
     )
 
@@ -52,13 +54,16 @@ def read_stops(file: Path) -> LocalStops:
 
 def local_stops(actors: PinnedActors) -> LocalStops:
     """Return the node's unrecorded decisions."""
-    keeper: LocalStopKeeper = actors[addresses.LOCAL_STOPS]
-    return keeper.stops
+    return actors.get(addresses.LOCAL_STOPS, LocalStopKeeper).stops
 
 
 def has_ended_unrecorded(actors: PinnedActors, view: View, attempt: str) -> bool:
     """Return whether an attempt has ended while the node can't record that."""
     spec = view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-    if spec is None or spec.noun.placement.pool or not actors[addresses.AGENT].waits_for:
+    if spec is None or spec.noun.placement.pool or _is_ready(actors):
         return False
-    return bool(actors[addresses.supervisor(spec.noun.executor)].has_ended(attempt))
+    return actors.get(addresses.supervisor(spec.noun.executor), SupervisorLink).has_ended(attempt)
+
+
+def _is_ready(actors: PinnedActors) -> bool:
+    return not actors.get(addresses.AGENT, NodeAgent).waits_for

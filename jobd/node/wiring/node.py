@@ -51,7 +51,9 @@ from actors.history.audit_trail import AuditTrail
 from actors.history.load_series import LoadSeries
 from actors.history.recorder import History
 from actors.homes.evictor import Evictor
+from actors.homes.group_lags import GroupLags
 from actors.homes.health import HealthWatch
+from actors.homes.hooks import Hooks
 from actors.homes.jobs import JobHome
 from actors.homes.schedules import ScheduleHome
 from actors.homes.task_set import TaskSet
@@ -403,8 +405,7 @@ class Node:
 
     @property
     def _gpus(self) -> Gpus:
-        gpus: Gpus = self._actors[addresses.GPUS]
-        return gpus
+        return self._actors.get(addresses.GPUS, Gpus)
 
     def _report(self) -> NodeReport:
         room = self._inspector.scheduler.room
@@ -412,7 +413,7 @@ class Node:
             incarnation=self._directory.incarnation,
             capacity=room.capacity,
             executed=self._group.index,
-            recorded=self._actors[addresses.HISTORY].recorded,
+            recorded=self._actors.get(addresses.HISTORY, History).recorded,
             addresses=self.addresses,
             version=__version__,
             gpus=tuple([each.card for each in room.cards]),
@@ -479,19 +480,22 @@ class Node:
             lambda: self._inspector.scheduler.queue_depth,
             lambda: repairs_of(actors),
         )
-        register(HistoryMetrics(self.host.clock, self._history, actors.present))
+        history = partial(actors.get, addresses.HISTORY, History)
+        evictor = partial(actors.get, addresses.EVICTOR, Evictor)
+        register(HistoryMetrics(self.host.clock, self._history, history, evictor))
         usage = partial(disk_usage, self._directory.path)
-        register(DiskMetrics(usage, lambda: actors[addresses.REPLICA].read_only))
+        register(DiskMetrics(usage, lambda: self._inspector.read_only))
         register(
             GpuMetrics(
                 lambda: self._inspector.scheduler.room.cards, lambda: self._gpus.meter.readings
             )
         )
-        register(HookMetrics(actors.present, self.gateway.webhooks.outcomes))
+        hooks = partial(actors.get, addresses.HOOKS, Hooks)
+        register(HookMetrics(hooks, self.gateway.webhooks.outcomes))
         register(HealthMetrics(self.state))
         register(PoolMetrics(self._inspector.pools))
         register(FileMetrics(self.files))
-        register(GroupMetrics(lambda: actors[addresses.GROUP_LAGS].lags))
+        register(GroupMetrics(lambda: actors.get(addresses.GROUP_LAGS, GroupLags).lags))
         register(ClusterMetrics(self.gateway.cluster.view))
 
     # -- what it says of itself

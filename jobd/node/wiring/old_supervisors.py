@@ -22,7 +22,8 @@ from actors.backends.job_supervisor.origin import is_from_elsewhere
 from actors.backends.job_supervisor.spool import attempt_of
 from actors.core.spec.job_types import JOB_TYPES
 from actors.execution.pool_link import PoolLink
-from actors.execution.supervisor_link import LinkLost, Reach, Unreached
+from actors.execution.scheduler import Scheduler
+from actors.execution.supervisor_link import LinkLost, Reach, SupervisorLink, Unreached
 from actors.runtime import LoopHost
 from jobd.node.wiring.actors import PinnedActors
 from jobd.system.process_tree import holds
@@ -35,9 +36,12 @@ _SETTLE_S: Final = 0.5
 async def replace_old_supervisors(host: LoopHost, actors: PinnedActors, data: Path) -> None:
     """Connect again to each idle supervisor from elsewhere, which makes the client replace it."""
 
+    def scheduler() -> Scheduler:
+        return actors.get(addresses.SCHEDULER, Scheduler)
+
     def idle_pid(executor: str) -> int | None:
-        link, scheduler = actors[addresses.supervisor(executor)], actors[addresses.SCHEDULER]
-        return None if scheduler.has_holders(executor) else link.idle_pid
+        link = actors.get(addresses.supervisor(executor), SupervisorLink)
+        return None if scheduler().has_holders(executor) else link.idle_pid
 
     while True:
         await asyncio.sleep(_LOOK_S)
@@ -49,12 +53,12 @@ async def replace_old_supervisors(host: LoopHost, actors: PinnedActors, data: Pa
             # A claim names the supervisor's instance, so none may be under way when that ends.
             host.tell(addresses.SCHEDULER, Unreached(executor))
             await asyncio.sleep(_SETTLE_S)
-            may_claim = actors[addresses.SCHEDULER].may_claim_for(executor)
+            may_claim = scheduler().may_claim_for(executor)
             is_safe = idle_pid(executor) == pid and not may_claim
             message = LinkLost() if is_safe else Reach(is_reached=True)
             host.tell(addresses.supervisor(executor), message)
-        for address, link in list(actors.present.items()):
-            pid = link.standby_pid if isinstance(link, PoolLink) else None
+        for address, link in actors.of_kind(PoolLink).items():
+            pid = link.standby_pid
             if pid and await asyncio.to_thread(is_from_elsewhere, pid) and link.standby_pid:
                 host.tell(address, LinkLost())
 
@@ -63,7 +67,7 @@ async def _kill_if_silent(actors: PinnedActors, executor: str, data: Path) -> No
     """Kill a supervisor from elsewhere that doesn't answer, unless it has attempts."""
 
     def is_silent() -> bool:
-        return actors[addresses.supervisor(executor)].instance is None
+        return actors.get(addresses.supervisor(executor), SupervisorLink).instance is None
 
     pid = await asyncio.to_thread(_without_attempts, data) if is_silent() else None
     if pid is not None and is_silent():

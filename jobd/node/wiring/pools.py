@@ -21,7 +21,7 @@ def start_pool_leases(
     def standing(name: str) -> Standing:
         if name not in pools:
             return Standing(node, None)
-        link: PoolLink = actors[addresses.pool(name)]
+        link = actors.get(addresses.pool(name), PoolLink)
         return Standing(node, pools[name].place, bool(link.problem), link.is_handing_over)
 
     actors.spawn(addresses.POOL_LEASES, lambda: PoolLeases(view, pools, standing))

@@ -56,7 +56,7 @@ def job_ports(actors: PinnedActors, view: View) -> JobPorts:
     """Return what connects to the ports of this node's jobs."""
 
     def container(attempt: str) -> Held | None:
-        link: SupervisorLink | None = actors.present.get(addresses.supervisor("container"))
-        return link.held(attempt) if link is not None else None
+        link = addresses.supervisor("container")
+        return actors.get(link, SupervisorLink).held(attempt) if link in actors else None
 
     return JobPorts(view, ProcListeners(), container)

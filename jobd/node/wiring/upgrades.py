@@ -17,7 +17,7 @@ from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.core.supervisor import supervisor_protocol
 from actors.errors import ConfigError
-from actors.execution.agent import RecordChanged
+from actors.execution.agent import NodeAgent, RecordChanged
 from actors.execution.keep_awake import StayAwake
 from actors.model.codec import SCHEMA
 from actors.runtime import LoopHost
@@ -81,8 +81,9 @@ class NodeUnderChange:
     @property
     def waits_for(self) -> str:
         """What the node waits for before it takes work, or an empty string."""
-        agent = self._actors.present.get(addresses.AGENT)
-        return "its session" if agent is None else str(agent.waits_for)
+        if addresses.AGENT not in self._actors:
+            return "its session"
+        return self._actors.get(addresses.AGENT, NodeAgent).waits_for
 
     def stay_awake(self) -> None:
         """Ask the machine not to sleep for a while."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 from functools import partial
+from types import SimpleNamespace
 from typing import Any, cast
 
 from actors import addresses
@@ -50,9 +51,11 @@ from actors.model.codec import SCHEMA
 from actors.model.gpu import Card
 from actors.model.health import HEALTH_SCHEMA
 from actors.model.node import NodeRecord
+from actors.runtime.engine.actor import Behaviour
 from actors.store.event_bus import EventBus
 from actors.store.wakeups import Wakeups
 from jobd.config import Config
+from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.inspector import NodeInspector
 from tests.sim.cluster.door import Door
 from tests.sim.cluster.host import ClusterHost, at
@@ -143,10 +146,11 @@ class Process:
         self.machine = machine
         self.name = name = machine.name
         self.host = host = machine.host
+        self._actors = PinnedActors(cast(Any, SimpleNamespace(spawn=self._spawn_here)))
+        self._spawn = self._actors.spawn
         self.state, self._bus, self._start_order = self._order()
         self.peers = Peers(name)
         self._clock = ClusterClock(machine.clock, name, wait_ms=TIMEOUT_MS)
-        self._actors: dict[str, Any] = {}
         self.served: dict[str, Served] = {}
         host.set_clock(name, self._clock)
         self._port = SimPort(
@@ -165,7 +169,7 @@ class Process:
 
     def actor(self, address: str) -> Any:
         """The present instance of an actor."""
-        return self._actors[address]
+        return self._actors.get(address, Behaviour)
 
     @property
     def is_ready(self) -> bool:
@@ -247,7 +251,7 @@ class Process:
     def _open_door(self) -> Door:
         machine = self.machine
         inspector = NodeInspector(
-            cast(Any, self._actors),
+            self._actors,
             self.state,
             cast(Any, None),
             cast(Any, machine),  # which knows its incarnation
@@ -354,8 +358,8 @@ class Process:
 
     def _cards(self) -> tuple[Card, ...]:
         """The machine's fixed cards, unless a test has spawned the actor that measures them."""
-        gpus = self._actors.get(addresses.GPUS)
-        return self.machine.cards if gpus is None else gpus.cards
+        is_measured = addresses.GPUS in self._actors
+        return self.actor(addresses.GPUS).cards if is_measured else self.machine.cards
 
     def _detector(self) -> Detector:
         order = self.machine.order
@@ -388,11 +392,7 @@ class Process:
     def _sample(self, now_ms: int) -> NodeSample:
         return NodeSample(now_ms, self.name, 0, SLOTS, 0, 0, 0.0, 0)
 
-    def _spawn(self, address: str, factory: Callable[[], Any], parent: str | None = None) -> None:
-        def make() -> Any:
-            actor = self._actors[address] = factory()
-            return actor
-
+    def _spawn_here(self, make: Callable[[], Any], address: str, parent: str | None) -> None:
         above = None if parent is None else at(self.name, parent)
         self.host.spawn(make, at(self.name, address), parent=above)
 

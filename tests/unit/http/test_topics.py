@@ -22,6 +22,7 @@ from actors.core.topic.json_form import CAUSE_HEADER
 from actors.errors import Busy
 from actors.model import keys
 from actors.model.codec import encode
+from actors.topics.router import TopicRouter
 from jobd.api.base.audit import Origin
 from jobd.api.routing.call import Reply
 from jobd.api.routing.principal import LOCAL
@@ -301,7 +302,7 @@ def test_a_read_waits_for_a_record(shared: tuple[Facade, PinnedActors], topic: T
 
 def asked_of(shared: tuple[Facade, PinnedActors], topic: Topic) -> set[int]:
     """Return the partitions of which the router waits for an answer."""
-    open_: list[str] = shared[0].do(list, shared[1][addresses.TOPIC_ROUTER]._calls)
+    open_: list[str] = shared[0].do(list, shared[1].get(addresses.TOPIC_ROUTER, TopicRouter)._calls)
     return {int(partition[-3:]) for partition in open_ if partition.startswith(topic.id)}
 
 

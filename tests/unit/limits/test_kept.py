@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from actors import addresses, limits
+from actors.homes.jobs import JobHome
 from tests.integration.node_process import Refused
 from tests.unit.limits.kept import DAY_S, HOUR_S, half_failed, ran, rerun
 from tests.unit.limits.node import STEP
@@ -77,7 +78,7 @@ def test_a_rescan_reads_only_the_tasks_of_unfinished_jobs(node, monkeypatch) -> 
     node.call("POST", f"/jobs/{finished}/cancel", {})
     node.pass_time(DAY_S)
     assert len(node.stored("task")) == 4
-    state, home, read = node.node.state, node.actors[addresses.HOME], set()
+    state, home, read = node.node.state, node.actors.get(addresses.HOME, JobHome), set()
 
     def rescan() -> None:
         with monkeypatch.context() as patch:

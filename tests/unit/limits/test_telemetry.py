@@ -9,7 +9,6 @@ from types import SimpleNamespace
 import pytest
 from opentelemetry.sdk.trace.export import SpanExportResult
 
-from actors import addresses
 from actors.core.topic.requests import Lag
 from jobd.config import Config
 from jobd.node.telemetry.group_metrics import GroupMetrics
@@ -55,6 +54,6 @@ def test_checks_that_hang(tmp_path, monkeypatch) -> None:
 
     responds = threading.Event()
     monkeypatch.setattr(diagnostics, "examine", lambda _: responds.wait(60))
-    links = {addresses.supervisor("command"): SimpleNamespace(cgroups=None)}
+    links = SimpleNamespace(get=lambda *_: SimpleNamespace(cgroups=None))
     doctor = diagnostics.NodeDiagnostics(Config(), tmp_path, links, list, None, lambda: None)
     asyncio.run(scenario())

@@ -6,7 +6,6 @@ import asyncio
 import os
 import signal
 import subprocess
-from collections import defaultdict
 from types import SimpleNamespace
 
 import pytest
@@ -22,14 +21,11 @@ from tests.support.waiting import eventually
 from tests.unit.pools.holder import Holder
 
 
-class Actors(defaultdict):
-    present = property(dict)
-
-
 async def look_once(data, host=None, instance="1", pools=()):
     looks = []
     actor = SimpleNamespace(instance=instance, idle_pid=None, has_holders=looks.append)
-    work = module.replace_old_supervisors(host, Actors(lambda: actor, pools), data)
+    actors = SimpleNamespace(get=lambda *_: actor, of_kind=lambda _: dict(pools))
+    work = module.replace_old_supervisors(host, actors, data)
     task = asyncio.create_task(work)
     await eventually(lambda: looks.count("command") > 1 or task.done())
     assert task.cancel()
