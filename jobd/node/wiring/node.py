@@ -25,7 +25,6 @@ from actors.cluster.certificates import Certificates
 from actors.cluster.detector import NodeReport
 from actors.cluster.peer_door import PeerDoor
 from actors.cluster.seal_keys import SealKeys
-from actors.core.cluster.joining import reachable
 from actors.core.cluster.peers import Peers
 from actors.core.consensus.chain import Chain
 from actors.core.ownership.homes import Homes
@@ -35,7 +34,6 @@ from actors.core.security.recovery import recoverability
 from actors.core.security.sealing import Vault
 from actors.core.server.stopping import Served
 from actors.core.storage.disk_users import DiskUser
-from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.core.timing.ageing import Ageing
 from actors.core.timing.cluster_clock import ClusterClock
@@ -60,7 +58,6 @@ from actors.homes.task_set import TaskSet
 from actors.model import keys
 from actors.model.epoch import Epoch
 from actors.model.event import Event
-from actors.model.node import NodeRecord
 from actors.runtime import LoopHost
 from actors.runtime.hosts.clock import SystemClock
 from actors.runtime.link.link import Link
@@ -74,7 +71,6 @@ from jobd.api.gateway.gateway import Gateway
 from jobd.api.gateway.own_node import OwnNode
 from jobd.api.gateway.secrets import ready_key, ready_secrets
 from jobd.config import Config
-from jobd.config_sections.kafka import KAFKA_SCHEMA
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.identities import Identities
 from jobd.node.data.invite_note import Contacts
@@ -101,6 +97,7 @@ from jobd.node.wiring.broadcasts import start_broadcasts
 from jobd.node.wiring.capacity import own_capacity
 from jobd.node.wiring.cluster import Callbacks, start_cluster, start_replica
 from jobd.node.wiring.cluster_switch import ClusterSwitch
+from jobd.node.wiring.description import NodeDescription
 from jobd.node.wiring.diagnostics import NodeDiagnostics
 from jobd.node.wiring.disk import open_disk
 from jobd.node.wiring.disk_space import DiskSpace, set_floor
@@ -110,7 +107,6 @@ from jobd.node.wiring.gpus import gpu_probe
 from jobd.node.wiring.groups import start_groups
 from jobd.node.wiring.hooks import finish_deliveries, open_fetch, repairs_of, start_hooks
 from jobd.node.wiring.inspector import NodeInspector
-from jobd.node.wiring.invited import is_out_of_reach
 from jobd.node.wiring.job_logs import start_job_logs
 from jobd.node.wiring.links import NodeLinks
 from jobd.node.wiring.local_stops import has_ended_unrecorded, local_stops
@@ -316,7 +312,7 @@ class Node:
             settings=self._config.execution,
             own=self._config.node,
             vault=self._vault,
-            describe=self._describe,
+            describe=self._description().record,
             cards=self._execution.cards,
             executors=self._ports,
         )
@@ -426,37 +422,18 @@ class Node:
             warm_servers=self._execution.servers().warm,
         )
 
-    def _describe(self) -> NodeRecord:
-        settings, doors = self._config.cluster, self.addresses
-        return NodeRecord(
-            self._capacity.name,
-            # The session opens before the ports do, and a node alone says nothing more of itself:
-            # who then joins it by a snapshot must know where to dial.
-            address=self._advertised(doors.get("cluster", settings.bind)),
+    def _description(self) -> NodeDescription:
+        return NodeDescription(
+            node=self._directory.node_id,
+            name=self._capacity.name,
             key=self.keys.own.public if self.keys is not None else b"",
-            http=doors.get("http", ""),
-            seal_key=self._vault.public_key,
-            level=self.machine.schema,
-            worker=settings.role == "worker",
-            kafka=self._kafka_url(),
-            version=__version__,
-            remote_upgrades=not self.machine.status().refusal,
+            config=self._config,
+            view=self.state,
+            epoch=lambda: self._group.epoch,
+            addresses=self.addresses,
+            vault=self._vault,
+            machine=self.machine,
         )
-
-    def _kafka_url(self) -> str:
-        bound = self.addresses.get("kafka")
-        if bound is None or level_of(self.state) < KAFKA_SCHEMA:
-            return ""
-        return self._config.streams.kafka.url(bound, self._config.cluster.advertise)
-
-    def _advertised(self, bound: str) -> str:
-        """Return where other nodes dial this node. A node that only dials out stays so."""
-        settings, known = self._config.cluster, self.state.get(keys.node(self._directory.node_id))
-        if known is not None and not known.noun.address:
-            others = [each.address for each in reachable(self.state, self._group.epoch)]
-            if is_out_of_reach(settings, bound, others):
-                return ""
-        return settings.advertised(bound)
 
     def _has_arrived(self) -> None:
         if not self.arrived.done():
