@@ -536,6 +536,8 @@ def _holders(view: View, node: str, what: str) -> list[str]:
 
 def _names(view: View, jobs: Sequence[str]) -> str:
     """Name the first three jobs, and count their namesakes and the rest."""
-    names = dict.fromkeys(named(view, job_id) for job_id in jobs[:3])
-    shown, rest = ", ".join(names) or "none", len(jobs) - len(names)
-    return f"{shown} and {rest} more" if rest else shown
+    names = list(dict.fromkeys(named(view, job_id) for job_id in jobs[:3]))
+    if rest := len(jobs) - len(names):
+        names.append(f"{rest} more")
+    *first, last = names or ["none"]
+    return f"{', '.join(first)} and {last}" if first else last

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from actors.core import job
 from actors.core.job import task_set
 from actors.core.placement import NodeCapacity, NodeRoom
@@ -215,3 +217,22 @@ def test_a_container_whose_engine_does_not_answer() -> None:
     assert "is not responding" in said
     given.commit(job.cancel(given.state, job_id, "user", given.now))
     assert said in _messages(_explain(given, job_id))
+
+
+@pytest.mark.parametrize(
+    ("names", "told"),
+    [
+        ("a", "job a"),
+        ("ab", "job a and job b"),
+        ("abc", "job a, job b and job c"),
+        ("aab", "job a, job b and 1 more"),
+        ("abcde", "job a, job b, job c and 2 more"),
+    ],
+)
+def test_the_holders_of_a_key_are_listed_as_in_a_sentence(names: str, told: str) -> None:
+    given, key = Given(), (Concurrency("k", len(names)),)
+    for name in names:
+        given.now += 1
+        given.claim(given.accept(name=name, concurrency=key))
+    (message,) = _messages(_explain(given, given.accept(concurrency=key)))
+    assert message.endswith(f"in use by {told}")
