@@ -159,7 +159,7 @@ class RoomKeeper(SlotKeeper):
 
     def explain(self, job_id: str) -> dict[str, Any]:
         """Explain the state of a job that is in the view."""
-        rooms, now_ms, ahead = self.rooms, self.clock.now_ms(), self.ahead_of(job_id, 0)
+        rooms, now_ms, ahead = self.rooms, self.clock.now_ms(), self.ahead_of
         found = explain(self.view, job_id, rooms, now_ms, ahead=ahead, planned=self._reasons)
         work = load_job(self.view, job_id)
         assert found is not None and work is not None, "the caller has seen the job in this turn"

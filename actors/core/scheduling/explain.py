@@ -7,6 +7,7 @@ the due index and the slots would decide now. `forecast` does the same for an un
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from itertools import islice
 from typing import Any, Final
 
@@ -50,6 +51,8 @@ from actors.model.job import TERMINAL, Job, Progress, Task
 from actors.model.spec import Concurrency, JobSpec, Retry
 
 Planned = Callable[[Work], list[dict[str, Any]]]
+Ahead = Callable[[str, int], int | None]
+_Obstacles = tuple[list[dict[str, Any]], list[dict[str, Any]]]  # reasons, and what each node lacks
 
 _TASKS_TOLD: Final = 5  # of those that failed
 _SILENCES: Final = {
@@ -65,14 +68,14 @@ def explain(
     nodes: Sequence[NodeRoom],
     now_ms: int,
     *,
-    ahead: int | None = None,
+    ahead: Ahead = lambda *_: None,
     planned: Planned = lambda _: [],
 ) -> dict[str, Any] | None:
     """Return why a job is not running, or what it does; None when it is not in the view.
 
     The `reasons` are in the order in which a person would look at them, and `nodes` lists what each
-    node lacks. `ahead` is the number of better entries in the queue. Times are Unix milliseconds.
-    `planned` returns the planner's reasons for a waiting job or task.
+    node lacks. Times are Unix milliseconds. For a waiting job or task, `ahead` returns the number
+    of better entries in the queue, and `planned` the planner's reasons.
     """
     work = load_job(view, job_id)
     if work is None:
@@ -87,6 +90,7 @@ def explain(
     if job.is_held and job.state not in TERMINAL:
         text = f"the job is on hold; to continue, run `jobctl job release {job_id}`"
         return answer | {"reason": "", "detail": "", "reasons": [_reason("held", text)]}
+    eligible = partial(_eligible, view, nodes=nodes, ahead=ahead, planned=planned, now_ms=now_ms)
     match job.state:
         case "scheduled" | "waiting" if job.awaits:
             reasons = [_suspended(view, work)]
@@ -95,10 +99,10 @@ def explain(
         case "waiting" if permits.first_full(view, work.spec):
             reasons = list(_concurrency(view, work.spec))
         case "pending" | "waiting" if not work.spec.fanned_out:
-            reasons, answer["nodes"] = _eligible(view, work, nodes, ahead, planned, now_ms)
+            reasons, answer["nodes"] = eligible(work)
             answer |= {"reason": "", "detail": ""}  # these describe the last attempt
         case "running" if work.spec.fanned_out:
-            reasons, answer["nodes"] = _fan_out(view, work, nodes, ahead, planned, now_ms)
+            reasons, answer["nodes"] = _fan_out(view, work, eligible)
             reasons += [*islice(_lost(view, work), 1), *_no_more_sets(view, work.spec)]
         case "pending":
             reasons = [_reason("fan_out", "its first tasks are about to be created")]
@@ -254,17 +258,12 @@ def _no_more_sets(view: View, spec: JobSpec) -> Iterable[dict[str, Any]]:
 
 
 def _eligible(
-    view: View,
-    work: Work,
-    nodes: Sequence[NodeRoom],
-    ahead: int | None,
-    planned: Planned,
-    now_ms: int,
-) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
+    view: View, work: Work, nodes: Sequence[NodeRoom], ahead: Ahead, planned: Planned, now_ms: int
+) -> _Obstacles:
     """Why a job or a task doesn't start, which may wait for the node that has its checkpoint."""
     bound = bound_to(view, work.job_id, work.job, work.task_index, work.record, work.spec)
-    ahead = None if lends_on(view, work) else ahead
-    reasons, lacking = _pending(view, as_placed(view, work, now_ms), nodes, ahead)
+    before = None if lends_on(view, work) else ahead(work.job_id, work.task_index)
+    reasons, lacking = _pending(view, as_placed(view, work, now_ms), nodes, before)
     if bound is not None and bound.holds(now_ms) and reasons[0]["code"] != "starting":
         session = view.get(keys.session(bound.node))
         name = session.noun.name if session is not None and session.noun.name else bound.node
@@ -299,9 +298,7 @@ def _eligible(
     return reasons, lacking
 
 
-def _pending(
-    view: View, spec: JobSpec, nodes: Sequence[NodeRoom], ahead: int | None
-) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
+def _pending(view: View, spec: JobSpec, nodes: Sequence[NodeRoom], ahead: int | None) -> _Obstacles:
     reasons = [*_concurrency(view, spec), *_files_away(view, spec)]
     lacking: list[dict[str, Any]] = []
     if spec.placement.pool is None:
@@ -322,9 +319,7 @@ def _first_step(spec: JobSpec) -> str:
     return "start the job" if pool is None else f"hand the job over to pool {pool}"
 
 
-def _on_nodes(
-    view: View, spec: JobSpec, nodes: Sequence[NodeRoom]
-) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
+def _on_nodes(view: View, spec: JobSpec, nodes: Sequence[NodeRoom]) -> _Obstacles:
     """Why no node can start a job now, if that is so, and what each node lacks."""
     reasons = []
     heard = [_node(view, spec, node) for node in nodes]
@@ -381,14 +376,7 @@ def _awaited(view: View, nodes: Sequence[dict[str, Any]]) -> dict[str, Any]:
     return _reason("node_away", text, nodes=[node["node"] for node in nodes])
 
 
-def _fan_out(
-    view: View,
-    work: Work,
-    nodes: Sequence[NodeRoom],
-    ahead: int | None,
-    planned: Planned,
-    now_ms: int,
-) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
+def _fan_out(view: View, work: Work, eligible: Callable[[Work], _Obstacles]) -> _Obstacles:
     """What its tasks do, and why the first one that waits for a slot does."""
     members = census(view, work.job_id)
     states = {state: count for state, count in sorted(members.states.items()) if count}
@@ -399,7 +387,7 @@ def _fan_out(
         if entry.noun.state == "pending":
             task = load(view, work.job_id, int(keys.last(key)))
             assert task is not None, "a task in the view has its job"
-            more, lacking = _eligible(view, task, nodes, ahead, planned, now_ms)
+            more, lacking = eligible(task)
             return reasons + more, lacking
     return reasons, []
 

@@ -92,8 +92,8 @@ class GpuNode:
         return job_id
 
     def end(self, job_id: str, outcome: Outcome = "succeeded", **ending: Any) -> None:
-        """End the attempt of a job."""
-        attempt = keys.attempt(job_id, 0, self.given.job(job_id).n)
+        """End the attempt of a job, or of its first task."""
+        attempt = keys.attempt(job_id, 0, self.given.record(job_id).n)
         entry = self.given.state.get(attempt)
         assert entry is not None
         self.given.finish(attempt, outcome, **ending)

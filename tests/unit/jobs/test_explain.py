@@ -70,7 +70,9 @@ def test_pending_for_each_reason() -> None:
     holder = given.accept(resources=Resources(2000))
     given.claim(holder)
     big = given.accept(resources=Resources(4000))
-    told = _explain(given, big, IDLE._replace(cpu_milli_free=2000, slots_free=3), ahead=12)
+    told = _explain(
+        given, big, IDLE._replace(cpu_milli_free=2000, slots_free=3), ahead=lambda *_: 12
+    )
     assert _messages(told) == [
         "no node has enough free capacity right now",
         "queued behind 12 jobs by priority or age",

@@ -4,7 +4,7 @@ import pytest
 
 from actors import addresses
 from actors.core import placement
-from actors.core.job import steering
+from actors.core.job import steering, task_set
 from actors.core.job.work import load_job
 from actors.execution.servers import MakeRoom
 from actors.model.cause import Cause
@@ -262,3 +262,13 @@ def test_the_queue_lists_reservations_in_the_order_of_the_plan(node):
     node.submit(gpu=WHOLE, **SAVES)
     askers = [node.submit(gpu=_part(4), priority=each, preempt=True) for each in (70, 80)]
     assert list(node.scheduler.list_queue(9).jobs)[1:] == askers[::-1]
+
+
+def test_a_later_task_of_a_fan_out_has_a_place_in_the_queue(node):
+    fan_out = node.submit(gpu=_part(4), tasks=2, concurrency=(Concurrency("k", 1),))
+    node.given.commit(task_set.advance(node.given.state, fan_out, node.given.now))
+    node.submit(gpu=_part(16))
+    node.submit(gpu=WHOLE, priority=60)
+    node.settle(61)  # the job that needs the whole GPU now keeps what is freed
+    node.end(fan_out)
+    assert list(node.why(fan_out)) == ["tasks", "queue"]
