@@ -17,7 +17,7 @@ from actors import limits
 from actors.core import placement
 from actors.core.cluster.absence import checkpoint_patience_ms, obstacles, recorded_room
 from actors.core.cluster.heartbeat import NOT_READY
-from actors.core.cluster.node_names import with_node_names
+from actors.core.cluster.node_names import name_of, with_node_names
 from actors.core.cluster.pool_lease import is_adopted, node_of
 from actors.core.cluster.restore import is_former
 from actors.core.gpu.outlook import Holder, outlook
@@ -25,7 +25,8 @@ from actors.core.job import permits, rates
 from actors.core.job.accept import first_due_ms, first_state
 from actors.core.job.cache import lookup_of
 from actors.core.job.calls import awaited_child
-from actors.core.job.checkpoint_wait import bound_to, unsaved_warning
+from actors.core.job.checkpoint import resumed_on
+from actors.core.job.checkpoint_wait import Bound, bound_to, unsaved_warning
 from actors.core.job.copies import fallback
 from actors.core.job.displace import MACHINE_OWNER
 from actors.core.job.display_name import named
@@ -265,23 +266,12 @@ def _eligible(
     before = None if lends_on(view, work) else ahead(work.job_id, work.task_index)
     reasons, lacking = _pending(view, as_placed(view, work, now_ms), nodes, before)
     if bound is not None and bound.holds(now_ms) and reasons[0]["code"] != "starting":
-        session = view.get(keys.session(bound.node))
-        name = session.noun.name if session is not None and session.noun.name else bound.node
-        text = f"waiting for node {name}, which has the job's checkpoint; " + (
-            f"a {'displaced' if work.record.displaced_by else 'resumed'} job runs nowhere else"
-            if bound.until_ms is None
-            else "if the wait times out, the job takes its checkpoint to another node"
-            if can_send(view, bound.node, work.spec)
-            else "if the wait times out, the job continues from its last copy"
-            if fallback(view, work.job_id, work.job, bound.node)
-            else "if the wait times out, the job starts from scratch on any node"
-        )
-        waits = _reason("checkpoint", text, node=bound.node)
-        if bound.until_ms is not None:
-            waits["due_ms"] = bound.until_ms
-        is_heard = any(node.node == bound.node and not node.capacity.cordoned for node in nodes)
-        is_cause = not is_heard or any(placement.fits(work.spec, node) for node in nodes)
-        reasons.insert(0 if is_cause else len(reasons), waits)
+        own = next((node.capacity for node in nodes if node.node == bound.node), None)
+        lacks = [placement.feasible(work.spec, node) for node in nodes if node.node != bound.node]
+        if own is None or (own.cordoned and lacks) or not all(lacks):
+            reasons.insert(0, _checkpoint_wait(view, work, bound))
+        elif not all(any(each.permanent for each in lack) for lack in lacks):
+            reasons.append(_checkpoint_wait(view, work, bound))
     record = work.record
     is_requeued = record.state == "pending" and record.reason
     if is_requeued and record.displaced_by in ("", MACHINE_OWNER):  # else its sentence says so
@@ -296,6 +286,22 @@ def _eligible(
         )
         reasons = [*of_planner, *(each for each in reasons if each["code"] not in hidden)]
     return reasons, lacking
+
+
+def _checkpoint_wait(view: View, work: Work, bound: Bound) -> dict[str, Any]:
+    if bound.until_ms is None and work.record.displaced_by:
+        then = "a displaced job runs nowhere else"
+    elif bound.until_ms is None and resumed_on(view, work.job, work.task_index):
+        then = "a resumed job runs nowhere else"
+    elif can_send(view, bound.node, work.spec):
+        then = "if the wait times out, the job takes its checkpoint to another node"
+    elif fallback(view, work.job_id, work.job, bound.node):
+        then = "if the wait times out, the job continues from its last copy"
+    else:
+        then = "if the wait times out, the job starts from scratch on any node"
+    text = f"waiting for node {name_of(view, bound.node)}, which has the job's checkpoint; {then}"
+    due = {} if bound.until_ms is None else {"due_ms": bound.until_ms}
+    return _reason("checkpoint", text, node=bound.node, **due)
 
 
 def _pending(view: View, spec: JobSpec, nodes: Sequence[NodeRoom], ahead: int | None) -> _Obstacles:

@@ -228,8 +228,15 @@ def test_the_remedy_depends_on_whether_the_job_had_time_to_start(node, ran_ms, i
     assert ("polls a server" in unsaved_warning(node.given.job(job_id))) == is_brief
 
 
-def test_jobctl_can_explain_a_wait_without_a_limit(node):
+def test_a_wait_for_the_checkpoint_is_told_only_if_another_node_could_run_the_job(node):
     holder, _ = node.submit(gpu=WHOLE, **SAVES), node.submit(gpu=WHOLE, **ASKS)
     node.end(holder, "preempted")
-    why = explain(node.given.state, holder, node.scheduler.rooms, node.given.now)
-    assert any(line.endswith("a displaced job runs nowhere else") for line in why_lines(why))
+    room = node.scheduler.room
+    with_gpu = room._replace(capacity=room.capacity._replace(node="n1"))
+
+    def is_told(*others):
+        why = explain(node.given.state, holder, [room, *others], node.given.now)
+        return any(line.endswith("a displaced job runs nowhere else") for line in why_lines(why))
+
+    assert is_told(with_gpu)
+    assert not is_told() and not is_told(with_gpu._replace(cards=()))

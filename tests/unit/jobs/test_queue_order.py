@@ -93,7 +93,7 @@ def test_the_explanation_of_an_interrupted_job_leads_with_the_present():
     node.end(job_id, "preempted", reason="evicted", detail="a game is using it")
     why = explain(node.given.state, job_id, node.scheduler.rooms, node.given.now)
     assert (why["reason"], why["detail"]) == ("", "")
-    assert [each["code"] for each in why["reasons"]] == ["no_room", "checkpoint", "interrupted"]
+    assert [each["code"] for each in why["reasons"]] == ["no_room", "interrupted"]
     assert why["reasons"][-1]["message"] == "attempt 1 was interrupted (a game is using it)"
 
 
