@@ -173,7 +173,9 @@ class RoomKeeper(SlotKeeper):
 
     def forecast(self, spec: JobSpec) -> dict[str, Any]:
         """Return what would happen to a job with this spec."""
-        rooms = self.rooms if spec.preempt else self._open_rooms(self.rooms)
+        rooms = self.rooms
+        if self._waiting.has_booked_room:
+            rooms = [self._tenancy(each).room_for_new(spec) for each in rooms]
         return forecast(self.view, spec, rooms, self.clock.now_ms(), ahead=self.before_new(spec))
 
     def _reasons(self, work: Work) -> list[dict[str, Any]]:

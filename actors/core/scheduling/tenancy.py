@@ -23,6 +23,7 @@ from actors.core.scheduling.waiting import Asker, work_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.gpu import GpuGrant
+from actors.model.job import Job
 from actors.model.spec import JobSpec
 
 
@@ -140,6 +141,15 @@ class Tenancy:
         """Return the room that a job could have once some tenants are gone."""
         booked = [each for each in booked if not may_displace(work, each.work)]
         return self.beside(self.soon(gone), self.loans_against(work), gone, booked)
+
+    def room_for_new(self, spec: JobSpec) -> NodeRoom:
+        """Return the room that a job could take at once, if it were submitted now."""
+        job = Job(
+            state="pending", since_ms=0, name="", type="", submitted_ms=0, priority=spec.priority
+        )
+        work = Work("", 0, "", 0, job, job, 0, spec)
+        booked = [each for each in self.reserved if not may_displace(work, each.work)]
+        return self.beside(self.room, self.loans_against(work), (), booked)
 
     def open_room(self, booked: Sequence[Booking] = ()) -> NodeRoom:
         """Return the room that any job may take now, beside the reservations and other bookings."""

@@ -9,7 +9,7 @@ from actors.core.job.work import load_job
 from actors.execution.servers import MakeRoom
 from actors.model.cause import Cause
 from actors.model.gpu import GpuRequest
-from actors.model.spec import Checkpoint, Concurrency, Resources
+from actors.model.spec import Checkpoint, Concurrency, JobSpec, Resources
 from actors.model.trigger import ServeSource
 from tests.sim.jobs.serving_node import ServingNode
 from tests.unit.jobs.gpu_node import GIB
@@ -272,3 +272,13 @@ def test_a_later_task_of_a_fan_out_has_a_place_in_the_queue(node):
     node.settle(61)  # the job that needs the whole GPU now keeps what is freed
     node.end(fan_out)
     assert list(node.why(fan_out)) == ["tasks", "queue"]
+
+
+@pytest.mark.parametrize(("priority", "code"), [(50, "no_room"), (70, "starting")])
+def test_a_dry_run_with_preempt_counts_only_on_the_room_that_it_may_borrow(node, priority, code):
+    node.submit(resources=Resources(8000), **SAVES)
+    _idle_server(node, "llm", resources=Resources(2000), **URGENT)
+    spec = JobSpec(
+        name="new", type="command", resources=Resources(2000), priority=priority, preempt=True
+    )
+    assert node.scheduler.forecast(spec)["reasons"][0]["code"] == code
