@@ -85,10 +85,8 @@ async def explain_job(call: Call[ReadQuery, None]) -> Reply:
     words: dict[str, Any] = {"display_name": job.display_name, "sentence": job.sentence}
     if view is not gateway.view:  # it ended long ago, and waits for nothing
         return Reply(words | (explain(view, job_id, (), call.clock()) or {}))
-    found = words | gateway.explain(job_id)
+    found = words | explanation_of(gateway, job_id)
     _mark_irrelevant(found.get("nodes", []))
-    if found["state"] in _WAITING:
-        found["reasons"] = _held_by_the_node(gateway) or found["reasons"]
     found["home"] = gateway.cluster.home_of(keys.job(job_id))
     if found["state"] == "running":
         found["reasons"] += await _waiting_in_pool(gateway, job_id)
@@ -96,6 +94,14 @@ async def explain_job(call: Call[ReadQuery, None]) -> Reply:
         found["reasons"] += await _waiting_for_state(gateway, job_id)
         found["sentence"] = (await with_pool_waits(gateway, [job]))[0].sentence
     return Reply(found)
+
+
+def explanation_of(gateway: Gateway, job_id: str) -> dict[str, Any]:
+    """Explain a job that is in the store, for `job why` and the queue alike."""
+    found = gateway.explain(job_id)
+    if found["state"] in _WAITING:
+        found["reasons"] = _held_by_the_node(gateway) or found["reasons"]
+    return found
 
 
 def _mark_irrelevant(nodes: list[dict[str, Any]]) -> None:

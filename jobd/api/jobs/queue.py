@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 from functools import partial
-from itertools import count
-from typing import Annotated, Any, Final
+from itertools import count, islice
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
 from msgspec import Meta
 
 from actors import limits
 from actors.core.job import steering
+from actors.core.job.work import is_queued
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms, duration_text
+from actors.core.store.view import View
 from actors.errors import InvalidInput
+from actors.model.job import Standing
 from jobd.api.gateway.jobs import Steering
 from jobd.api.history.past_jobs import check_present
+from jobd.api.jobs.job_details import explanation_of
 from jobd.api.jobs.job_metrics import with_progress
 from jobd.api.jobs.pools import with_pool_waits
 from jobd.api.routing.call import Call, Reply
@@ -23,7 +27,11 @@ from jobd.api.routing.route import Route
 from jobd.api.view_builders.jobs import detail_of, find_job, job_view
 from jobd.api.views.job_views import JobDetail, QueuedJob, QueueView
 
+if TYPE_CHECKING:
+    from jobd.api.gateway.gateway import Gateway
+
 _EXPLAINED: Final = 5  # an explanation looks at every node and every attempt
+_NO_OBSTACLES: Final = frozenset(("cache_miss", "interrupted", "tasks", "unsaved"))
 
 
 class QueueQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -46,15 +54,31 @@ async def get_queue(call: Call[QueueQuery, None]) -> Reply:
     """
     state, positions, items = call.gateway.view, count(1), []
     listing = call.gateway.list_queue(call.query.limit)
+    waiting = (
+        each for each, standing in listing.jobs.items() if _awaits_turn(state, each, standing)
+    )
+    obstacles = {each: _obstacle(call.gateway, each) for each in islice(waiting, _EXPLAINED)}
     for job_id, standing in listing.jobs.items():
         job = msgspec.structs.asdict(job_view(state, job_id, find_job(state, job_id)))
         position = next(positions) if standing == "queued" else None
-        is_explained = position is not None and position <= _EXPLAINED
-        reasons = call.gateway.explain(job_id)["reasons"] if is_explained else ()
-        obstacle = reasons[0]["message"] if reasons else None
+        obstacle = obstacles.get(job_id)
         items.append(QueuedJob(**job, standing=standing, position=position, obstacle=obstacle))
     items = await with_pool_waits(call.gateway, items)
     return Reply(QueueView(await with_progress(call.gateway, items), listing.total))
+
+
+def _awaits_turn(view: View, job_id: str, standing: Standing) -> bool:
+    if standing == "waiting":
+        return is_queued(find_job(view, job_id).noun)
+    return standing == "queued"
+
+
+def _obstacle(gateway: Gateway, job_id: str) -> str | None:
+    """Return a job's obstacles. Its position shows the queue, unless nothing else is in its way."""
+    found = explanation_of(gateway, job_id)["reasons"]
+    reasons = [each for each in found if each["code"] not in _NO_OBSTACLES]
+    others = [each for each in reasons if each["code"] != "queue"]
+    return "; ".join(each["message"] for each in others or reasons) or None
 
 
 async def start_job_next(call: Call[ChangeQuery, None]) -> Reply:

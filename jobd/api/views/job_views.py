@@ -94,7 +94,7 @@ class QueuedJob(JobView, frozen=True, kw_only=True):
     """An unfinished job. If it is `queued` for capacity, it has a `position`, counted from 1.
 
     A `waiting` job waits for something else, such as its start time or a concurrency key.
-    The first few queued jobs have an `obstacle`, which is the first reason of their explanation.
+    The first five jobs that wait for capacity or a key have an `obstacle`, from their explanation.
     """
 
     standing: Standing

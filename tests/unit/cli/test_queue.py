@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from jobd.api.jobs import job_details
 from jobd.api.jobs.job_details import _mark_irrelevant
 from jobd.cli.base.job_text import display_name, sentence
 from jobd.cli.base.progress import why_lines
@@ -96,3 +97,26 @@ def test_a_display_name_refers_to_its_job(served, jobctl):
     assert name in jobctl("job", "why", name).out.decode()
     assert "2 jobs that have not finished" in jobctl("job", "hold", "train lr=1").err
     assert "no job has" in jobctl("job", "hold", "train lr=3").err
+
+
+def test_the_queue_names_every_obstacle_that_why_names(served, jobctl):
+    def obstacles():
+        return [job["obstacle"] for job in served.api("GET", "/queue").json["items"]]
+
+    def submit(*keys):
+        spec = {"name": "j", "type": "command", "cmd": "true"}
+        return served.api("POST", "/jobs", spec | {"concurrency": list(keys)}).json["id"]
+
+    keys = [{"key": name, "max": 1} for name in "ab"]
+    served.do(served.node.start, submit(*keys))
+    submit(*keys)
+    both = [f"concurrency key {name}: 1 of 1 in use by job j" for name in "ab"]
+    assert obstacles() == [None, "; ".join(both)]
+
+
+def test_the_queue_names_the_condition_of_the_only_node(served, jobctl, monkeypatch):
+    held = [{"code": "read_only", "message": "the disk is full"}]
+    monkeypatch.setattr(job_details, "_held_by_the_node", lambda _: held)
+    jobctl("job", "create", "train", "-t", "command", "true")
+    assert b"the disk is full" in jobctl("job", "why", "train").out
+    assert b"queued; the disk is full" in jobctl("queue").out
