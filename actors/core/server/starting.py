@@ -5,7 +5,8 @@ V1  A job is accepted only if the trigger's last job has ended, in a transaction
     `at(trigger)` and names the new job as the last. Simultaneous requests therefore start one job.
 V2  A job that hasn't started yet is cancelled in that transaction if the definition has changed.
 V3  After a failed start, no job is accepted until the backoff of the spec's `retry` has passed. A
-    changed definition ends the backoff.
+    changed definition ends the backoff. It lasts the whole `max_delay` while the server could
+    displace work that has started on its node since, such as the job that it had interrupted.
 V4  A request fails with the start for which it has waited, instead of causing start after start.
 V5  A server's job holds a concurrency key, so it can't overlap with the job of a deleted trigger
     of the same name, which may listen on the same port.
@@ -73,8 +74,9 @@ def next_step(
             current.job_id, is_starting=True
         )
     has_failed = current is not None and current.job_id == awaited and has_given_up(current.job)
-    if has_failed or now_ms < server.next_start_ms:
-        return failed_start(server, now_ms)
+    left_ms = server.next_start_ms(view) - now_ms
+    if has_failed or left_ms > 0:
+        return failed_start(server, left_ms)
     return _start(view, server, new_id(), now_ms)
 
 

@@ -6,7 +6,8 @@ from typing import Final, NamedTuple
 from zlib import crc32
 
 from actors.core.job import retry
-from actors.core.job.work import Work, load_job
+from actors.core.job.work import Work, load, load_job
+from actors.core.scheduling.precedence import may_displace
 from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys
@@ -56,15 +57,29 @@ class Server(NamedTuple):
             return None
         return work if has_given_up(work.job) else None
 
-    @property
-    def next_start_ms(self) -> int:
-        """When the backoff after a failed start ends, or 0. Every node computes the same time."""
+    def next_start_ms(self, view: View) -> int:
+        """Return when the backoff after a failed start ends, or 0. All nodes agree on that time."""
         if (work := self.failed_start) is None:
             return 0
         policy, fails = work.spec.retry, self.record.failed_starts + 1
+        if _has_successor(view, work):
+            return work.job.since_ms + policy.max_delay_ms
         before_ms = retry.backoff_ms(policy, fails - 1) if fails > 1 else 0
         rand = crc32(work.job_id.encode()) / 2**32
         return work.job.since_ms + retry.delay_ms(policy, fails, before_ms, rand)
+
+
+def _has_successor(view: View, failed: Work) -> bool:
+    """Return whether a server could displace work that has started on its node since it failed."""
+    if not (failed.spec.preempt and failed.job.last):
+        return False
+    end = failed.job.last[-1]
+    later = (
+        load(view, *keys.attempt_parts(key)[:2])
+        for key, entry in view.scan(keys.ATTEMPTS)
+        if entry.noun.node == end.node and entry.noun.started_ms >= end.ended_ms
+    )
+    return any(may_displace(failed, each) for each in later if each is not None)
 
 
 def find_server(view: View, name: str) -> Server | None:

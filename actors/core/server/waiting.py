@@ -35,13 +35,14 @@ class Refusal(NamedTuple):
     remedy: str = ""
 
 
-def failed_start(server: Server, now_ms: int) -> Refusal:
-    """Return the refusal for a server whose last job has ended instead of serving."""
+def failed_start(server: Server, left_ms: int) -> Refusal:
+    """Return the refusal for a server whose last job has failed, with `left_ms` of its backoff."""
     assert server.work is not None, "that job is in the view"
     job_id, job = server.work.job_id, server.work.job
     remedy = f"Read its log with `jobctl job logs {job_id}`."
-    if (left_ms := server.next_start_ms - now_ms) > 0:
-        remedy += f" The server can start again in {duration_text(left_ms + -left_ms % 1000)}."
+    if left_ms > 0:
+        left = duration_text(left_ms + -left_ms % 1000)
+        remedy += f" The server can start again in {left} at the earliest."
     message = f"the server {server.name} did not start: job {job_id} {_how(job)}"
     return Refusal(message, job.detail, remedy)
 

@@ -268,7 +268,7 @@ def _always_hopeful(patch):
 
 
 def _no_backoff(patch):
-    patch.setattr(Server, "next_start_ms", 0)
+    patch.setattr(Server, "next_start_ms", lambda *_: 0)
 
 
 @pytest.mark.slow

@@ -47,6 +47,7 @@ class ServingNode(GpuNode):
 
     def __init__(self) -> None:
         self.served: dict[str, Served] = {}
+        self.probe_problem = ""
         self.gpu_load: GpuLoad = "none"
         self.committed: Callable[[list[str]], None] = lambda _: None
         super().__init__(card(0, 24))
@@ -72,7 +73,9 @@ class ServingNode(GpuNode):
             local_stops=LocalStops,
             new_slot=lambda **_: _Slot(),
             served=self.served,
-            probe=lambda served: self.host.tell(addresses.SERVERS, Probed(served.attempt, "")),
+            probe=lambda served: self.host.tell(
+                addresses.SERVERS, Probed(served.attempt, self.probe_problem)
+            ),
             free_port=int,
         ).scheduler()
 

@@ -1,14 +1,20 @@
 """Jobs and servers share a node, under the wiring of production."""
 
+from functools import partial
+
 import pytest
 
 from actors import addresses
 from actors.core import placement
 from actors.core.job import steering, task_set
 from actors.core.job.work import load_job
+from actors.core.server.starting import next_step
+from actors.core.server.status import server_named
+from actors.core.store.txn import Txn
 from actors.execution.servers import MakeRoom
 from actors.model.cause import Cause
 from actors.model.gpu import GpuRequest
+from actors.model.ids import make_id
 from actors.model.spec import Checkpoint, Concurrency, JobSpec, Resources
 from actors.model.trigger import ServeSource
 from tests.sim.jobs.serving_node import ServingNode
@@ -282,3 +288,33 @@ def test_a_dry_run_with_preempt_counts_only_on_the_room_that_it_may_borrow(node,
         name="new", type="command", resources=Resources(2000), priority=priority, preempt=True
     )
     assert node.scheduler.forecast(spec)["reasons"][0]["code"] == code
+
+
+def _request_after_a_crash(node, after_s):
+    node.end(server_named(node.given.state, "llm").record.last, "failed", exit_code=1)
+    node.settle(after_s)
+    server = server_named(node.given.state, "llm")
+    return next_step(
+        node.given.state,
+        server,
+        awaited="",
+        new_id=partial(make_id, node.given.now, 0),
+        now_ms=node.given.now,
+        caller="",
+    )
+
+
+def test_a_server_that_crashes_while_loading_spares_the_training_for_five_minutes(node):
+    node.probe_problem = "it is loading"
+    train, _ = _interrupted_training(node)
+    assert "can start again in 270s" in _request_after_a_crash(node, 30).remedy
+    node.settle(271)
+    node.start("llm")
+    assert _leaving(node) == [train]
+
+
+def test_a_crashed_server_waits_no_longer_for_a_training_that_runs_beside_it(node):
+    node.probe_problem = "it is loading"
+    node.submit(gpu=_part(8), **SAVES)
+    _idle_server(node, "llm", gpu=_part(8), **URGENT)
+    assert isinstance(_request_after_a_crash(node, 6), Txn)
