@@ -59,7 +59,7 @@ async def why_run(call: Call[ReadQuery, None]) -> Reply:
     """Return the chain of causes that led to a pipeline run, and the outcome of its steps."""
     run_id, gateway = call.path("id"), call.gateway
     run = await summary_of(gateway, run_id)
-    graph = run_detail(gateway.view, run).graph
+    graph = run_detail(gateway.view, run, is_narrow=call.principal.is_narrow).graph
     failed = [step.job for step in graph if step.state == "failed" and step.job][:SHOWN]
     lines = await asyncio.gather(*(_last_line_of_job(gateway, job_id) for job_id in failed))
     said: dict[str | None, _Line] = dict(zip(failed, lines, strict=True))

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
 from actors.core.dag.layers import layers_of
 from actors.model import keys
-from actors.model.run import RUN_TERMINAL, RunState
+from actors.model.run import RUN_TERMINAL, RunState, RunSummary
 from jobd.api.history.callers import own_run
 from jobd.api.history.past_runs import check_present, summary_of
 from jobd.api.pipelines import reruns
@@ -81,12 +81,16 @@ async def get_run(call: Call[RunGet, None]) -> Reply:
     if call.query.wait is not None and run.run.state not in RUN_TERMINAL:
         await call.gateway.pipelines.wait(run_id, wait_seconds(call.query.wait))
         run = await summary_of(call.gateway, run_id)
-    return Reply(run_detail(call.gateway.view, run), etag=run.revision)
+    return Reply(_detail(call, run), etag=run.revision)
+
+
+def _detail(call: Call[Any, Any], run: RunSummary) -> RunDetail:
+    return run_detail(call.gateway.view, run, is_narrow=call.principal.is_narrow)
 
 
 async def draw_run(call: Call[ReadQuery, None]) -> Reply:
     """Draw a run's graph as an SVG image, with each step colored by its state."""
-    run = run_detail(call.gateway.view, await summary_of(call.gateway, call.path("id")))
+    run = _detail(call, await summary_of(call.gateway, call.path("id")))
     layers = layers_of({step.name: step.needs for step in run.graph})
     return Reply(draw(run, layers).encode())
 
@@ -106,7 +110,7 @@ async def cancel_run(call: Call[ChangeQuery, StopBody]) -> Reply:
             run_id, call.body.reason, if_match=call.if_match, is_narrow=call.principal.is_narrow
         )
     run = await summary_of(call.gateway, run_id)
-    return Reply(run_detail(call.gateway.view, run), etag=run.revision)
+    return Reply(_detail(call, run), etag=run.revision)
 
 
 async def answer_gate(call: Call[ChangeQuery, GateBody]) -> Reply:
@@ -120,9 +124,7 @@ async def answer_gate(call: Call[ChangeQuery, GateBody]) -> Reply:
         comment=call.body.comment,
         principal=call.principal.token_id,
     )
-    return Reply(
-        run_detail(call.gateway.view, await summary_of(call.gateway, run_id)), revision=revision
-    )
+    return Reply(_detail(call, await summary_of(call.gateway, run_id)), revision=revision)
 
 
 ROUTES: Final = (

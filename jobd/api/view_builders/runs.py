@@ -11,11 +11,14 @@ import msgspec
 from actors.core import dag
 from actors.core.dag.rerun import is_outdated
 from actors.core.dag.resumed_steps import steps_with_checkpoints
+from actors.core.job.sentence import sentence_of
+from actors.core.job.work import load_job
 from actors.core.pipeline_spec import written_form
 from actors.core.records.names import unknown
 from actors.core.store.view import Entry, View
 from actors.errors import NotFound
 from actors.model import keys
+from actors.model.job import TERMINAL
 from actors.model.pipeline import Pipeline
 from actors.model.run import RUN_TERMINAL, STEP_TERMINAL, Run, RunSummary, Step, StepSummary
 from jobd.api.base.stamp import stamp, stamp_or_none
@@ -30,11 +33,6 @@ from jobd.api.views.run_views import (
     WaitingGate,
 )
 
-_WAITS: Final = {
-    "pending": "its job is waiting for a node",
-    "waiting": "its job is waiting for a concurrency key or a child",
-    "scheduled": "its job is waiting for its next attempt",
-}
 _LISTED_GATES: Final = 3
 _VALUE_CHARS: Final = 48
 _TEXT_CHARS: Final = 240
@@ -91,11 +89,13 @@ def ended_run_view(view: View, summary: RunSummary) -> RunView:
     return RunView(**_run(view, summary.id, summary.run, summary.revision, _count(_graph(summary))))
 
 
-def run_detail(view: View, summary: RunSummary) -> RunDetail:
-    """Return a run with its steps."""
+def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail:
+    """Return a run with its steps. A narrow token doesn't learn what their jobs wait for."""
     run = summary.run
     graph = [
-        _with_texts(view, run, step if step.kind == "gate" else _with_wait(view, step))
+        _with_texts(
+            view, run, step if step.kind == "gate" else _with_wait(view, step, is_narrow=is_narrow)
+        )
         for step in _graph(summary)
     ]
     has_failures = run.state in RUN_TERMINAL and run.state != "succeeded"
@@ -166,11 +166,13 @@ def _with_texts(view: View, run: Run, step: StepView) -> StepView:
     )
 
 
-def _with_wait(view: View, step: StepView) -> StepView:
+def _with_wait(view: View, step: StepView, *, is_narrow: bool) -> StepView:
     """Return a step whose detail says so if the step is running but its job is not."""
-    job = view.get(keys.job(step.job)) if step.job and step.state == "running" else None
-    wait = _WAITS.get(job.noun.state) if job is not None else None
-    return msgspec.structs.replace(step, detail=wait) if wait else step
+    work = load_job(view, step.job) if step.job and step.state == "running" else None
+    if work is None or work.job.state in (*TERMINAL, "running"):
+        return step
+    text = work.job.state if is_narrow else sentence_of(view, work.job_id, work.job, work.spec)
+    return msgspec.structs.replace(step, detail=f"its job is {text}")
 
 
 def _graph(summary: RunSummary) -> list[StepView]:

@@ -125,6 +125,15 @@ def test_it_cannot_skip_a_step_by_cancelling_its_sub_run(shop):
     assert shop.call("GET", sub_run, token=shop.narrow)["state"] == "cancelled"
 
 
+def test_it_does_not_learn_what_a_step_waits_for(shop):
+    shop.define("embed", a=STEP | {"placement": {"node": "pc"}})
+    run_id = shop.trigger(shop.narrow)
+    shop.pass_time(0)
+    for token, text in ((shop.token, "queued for node pc"), (shop.narrow, "pending")):
+        (step,) = shop.call("GET", f"/runs/{run_id}", token=token)["graph"]
+        assert step["detail"] == f"its job is {text}"
+
+
 def test_it_lists_only_the_jobs_of_one_of_its_runs(shop):
     shop.define("embed", each=STEP | {"map": {"over": [1, 2]}})
     run, other = shop.finished_run(shop.narrow), shop.finished_run(shop.token)

@@ -56,4 +56,6 @@ def test_a_step_says_that_its_job_is_still_waiting(served, jobctl):
     run = jobctl("pipeline", "trigger", "p").out.decode().strip()
     served.do(advance, served, run)
     for command in ("get", "graph"):
-        assert b"its job is waiting for a node" in jobctl("runs", command, run).out
+        assert b"its job is queued" in jobctl("runs", command, run).out
+    jobctl("job", "hold", served.api("GET", f"/runs/{run}").json["graph"][0]["job"])
+    assert b"its job is on hold" in jobctl("runs", "get", run).out
