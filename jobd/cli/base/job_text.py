@@ -33,3 +33,8 @@ def short_sentence(job: dict[str, Any]) -> str:
     """Return as much of the sentence as suits a table."""
     text = sentence(job)
     return text if len(text) <= _CELL_CHARS else f"{text[: _CELL_CHARS - 1]}…"
+
+
+def beyond_state(job: dict[str, Any]) -> str:
+    """Return the short sentence, or "" if it only repeats the job's state."""
+    return "" if (text := short_sentence(job)) == job["state"] else text

@@ -20,7 +20,7 @@ import click
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.gpu_text import GPU_COLUMNS, use_lines
-from jobd.cli.base.job_text import display_name, short_sentence
+from jobd.cli.base.job_text import beyond_state, display_name, short_sentence
 from jobd.cli.base.output import age, heard, table_lines
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.shown import one_line
@@ -190,14 +190,15 @@ def _gpus(gpus: list[dict[str, Any]]) -> list[Text]:
 
 
 def _running(jobs: list[dict[str, Any]]) -> Table:
-    table = _table("RUNNING", "FOR", "ATTEMPT", "TASKS", "ID")
+    table = _table("RUNNING", "FOR", "ATTEMPT", "TASKS", "ID", "STATUS")
     for job in jobs:
         states = job.get("task_states") or {}
         over = sum(count for state, count in states.items() if state not in ("running", *_QUEUED))
         tasks = f"{over} of {job['tasks']}" if job["tasks"] > 1 else ""
         attempt = str(job["attempt"] or "")  # a fan-out's tasks have each their own
         name, since = one_line(display_name(job)), age(job["started_at"])
-        table.add_row(name, since, attempt, tasks, job["id"], style="cyan")
+        status = one_line(beyond_state(job))
+        table.add_row(name, since, attempt, tasks, job["id"], status, style="cyan")
     return table
 
 

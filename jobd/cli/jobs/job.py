@@ -12,7 +12,7 @@ import click
 
 from jobd.cli.base.complete import JOB, RUN
 from jobd.cli.base.gpu_text import use_text
-from jobd.cli.base.job_text import display_name, short_sentence
+from jobd.cli.base.job_text import beyond_state, display_name
 from jobd.cli.base.namesakes import mention_starter
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
@@ -76,13 +76,9 @@ _WIDE: Final[tuple[Column, ...]] = (
 )
 
 
-def _status(job: dict[str, Any]) -> str:
-    return "" if (text := short_sentence(job)) == job["state"] else text
-
-
 def _optional(page: dict[str, Any]) -> list[Column]:
     """Return the columns that appear only if a job on the page has a value for them."""
-    columns: list[Column] = [("PROGRESS", progress_text), ("STATUS", _status)]
+    columns: list[Column] = [("PROGRESS", progress_text), ("STATUS", beyond_state)]
     return [(title, cell) for title, cell in columns if any(map(cell, page["items"]))]
 
 

@@ -120,3 +120,10 @@ def test_the_queue_names_the_condition_of_the_only_node(served, jobctl, monkeypa
     jobctl("job", "create", "train", "-t", "command", "true")
     assert b"the disk is full" in jobctl("job", "why", "train").out
     assert b"queued; the disk is full" in jobctl("queue").out
+
+
+def test_top_says_how_a_running_job_stands(served, jobctl):
+    job_id = jobctl("job", "create", "train", "-t", "command", "true").out.decode().strip()
+    served.do(served.node.start, job_id)
+    served.api("POST", f"/jobs/{job_id}/cancel", {})
+    assert b"stopping" in jobctl("top").out
