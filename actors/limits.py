@@ -476,6 +476,9 @@ HEALTH_VOTER_AWAY_S: Final = 120
 HEALTH_NEXT_RUN_S: Final = 3600
 # The length of a problem's description. The rest is cut off.
 HEALTH_DETAIL_CHARS: Final = 300
+# Failed runs of one definition that its health lists, and that a message links to. Older ones are
+# only counted.
+HEALTH_FAILED_RUNS: Final = 10
 # URLs of all alerts together. A further alert is rejected with Busy (429).
 ALERT_DESTINATIONS: Final = 16
 # The highest `log_lines` of an alert. More are rejected with InvalidSpec.

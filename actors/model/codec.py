@@ -23,7 +23,7 @@ from actors.model.client_key import ClientKey
 from actors.model.content import Content
 from actors.model.dataset import Dataset
 from actors.model.file_set import FileSet
-from actors.model.health import HEALTH_SCHEMA, HealthRecord
+from actors.model.health import HEALTH_SCHEMA, SEPARATE_SCHEMA, HealthRecord
 from actors.model.hook import Delivery, HookRecord
 from actors.model.idempotency import IdempotencyKey
 from actors.model.invite import Invite
@@ -114,7 +114,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Group: lambda group: max(
         [6 if each.seat.rejoin_ms else 5 for each in group.members if each.seat], default=4
     ),
-    HealthRecord: lambda _: HEALTH_SCHEMA,
+    HealthRecord: lambda health: SEPARATE_SCHEMA if health.separate else HEALTH_SCHEMA,
     HookRecord: lambda hook: HEALTH_SCHEMA if hook.alert else 1,
     Job: lambda job: (
         8

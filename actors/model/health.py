@@ -7,6 +7,7 @@ from typing import Final, Literal
 import msgspec
 
 HEALTH_SCHEMA: Final = 7
+SEPARATE_SCHEMA: Final = 8
 
 
 class HealthFinding(msgspec.Struct, frozen=True, array_like=True):
@@ -22,6 +23,14 @@ class HealthFinding(msgspec.Struct, frozen=True, array_like=True):
     job: str = ""
     task: int = 0
     node: str = ""
+
+
+class SeparateFailure(msgspec.Struct, frozen=True, array_like=True):
+    """A failure that the next run doesn't make up for. `input` is like `event 42-0`, or empty."""
+
+    finding: HealthFinding
+    input: str
+    in_a_row: int
 
 
 class Announced(msgspec.Struct, frozen=True, array_like=True):
@@ -45,3 +54,10 @@ class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     counted: int = 0  # the revision of the newest of those
     unstarted_ms: int = 0  # missed and skipped runs have been counted up to this time
     announced: dict[str, Announced] = {}  # by `<alert>/<secret>`
+    separate: tuple[SeparateFailure, ...] = ()  # the newest, oldest first
+    separate_count: int = 0  # including those that are no longer listed
+    untold: dict[str, int] = {}  # how many of the newest a destination hasn't heard of
+
+    def is_separate(self, finding: HealthFinding | None) -> bool:
+        """Return whether a finding is the newest separate failure."""
+        return bool(self.separate) and self.separate[-1].finding == finding

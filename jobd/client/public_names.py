@@ -51,7 +51,7 @@ from jobd.api.views.group_views import (
     MemberView,
     Redriven,
 )
-from jobd.api.views.health_views import WorkHealth
+from jobd.api.views.health_views import FailedWork, WorkHealth
 from jobd.api.views.hook_views import (
     DeliveryView,
     HookDetail,
@@ -216,6 +216,7 @@ __all__ = [
     "Emitted",
     "EventView",
     "FailedItemView",
+    "FailedWork",
     "Finding",
     "FireView",
     "Fired",

@@ -10,6 +10,8 @@ A4  A node claims a message in the store before it sends it. While the claim las
     anything else to that destination, so a new owner neither repeats nor overtakes the message.
 A5  A retry skips the recipients that have the news. If the service didn't respond, or a claim ended
     without a result, nobody can know whether they have it, so the retry is marked as a follow-up.
+A6  Separate failures can keep coming, so their pauses grow sooner. While a destination has pending
+    deliveries, they leave half of the alert's room to other news, and wait in their health record.
 """
 
 from __future__ import annotations
@@ -21,8 +23,8 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.alert.message import Notice, may_have_arrived
-from actors.core.alert.news import news_for
+from actors.core.alert.message import FAILED, Notice, may_have_arrived
+from actors.core.alert.news import failures_for, news_for
 from actors.core.health.record import record_health
 from actors.core.health.subjects import subject_name
 from actors.core.store.txn import Txn, at
@@ -38,6 +40,7 @@ CLAIM_MS: Final = 2 * limits.ALERT_SEND_S * 1000
 _GATHER_MS: Final = 2_000
 _PAUSES_MS: Final = (0, 5_000, 20_000, 60_000, 300_000)  # by the number of recent messages
 _RECENT_MS: Final = 1_200_000
+_FAILURES_EACH: Final = 16  # are listed in one delivery, which must fit into a record
 
 
 def destinations(view: View) -> dict[str, HookRecord]:
@@ -54,6 +57,7 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
     """Return the transaction that records the health of subjects and queues their news (A1)."""
     known = {subject: health for subject, health in found.items() if health is not None}
     announced: dict[str, dict[str, Announced]] = {subject: {} for subject in known}
+    untold: dict[str, dict[str, int]] = {subject: {} for subject in known}
     messages: dict[str, list[OwnMessage]] = {}
     for destination, hook in destinations(view).items() if known else ():
         name, secret = destination.split("/")
@@ -65,11 +69,18 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
                 notices.append(_notice(view, subject, health, last := news))
             if last is not None:
                 announced[subject][destination] = last
-        if notices:
-            data = {"notices": msgspec.to_builtins(notices)}
-            message = OwnMessage(ALERT_NEWS, secret, data, _due_ms(view, name, secret, now_ms))
+        failures, left = _failure_news(view, destination, hook, known)
+        for subject, count in left.items():
+            untold[subject][destination] = count
+        if notices or failures:
+            data = {"notices": msgspec.to_builtins(notices + failures)}
+            due_ms = _due_ms(view, name, secret, now_ms, is_patient=not notices)
+            message = OwnMessage(ALERT_NEWS, secret, data, due_ms)
             messages.setdefault(name, []).append(message)
-    updated = {key: replace(health, announced=announced[key]) for key, health in known.items()}
+    updated = {
+        key: replace(health, announced=announced[key], untold=untold[key])
+        for key, health in known.items()
+    }
     txn = record_health(view, {**found, **updated}, now_ms)
     for name, own in messages.items():
         assert txn is not None, "news changes its subject's record"
@@ -105,12 +116,46 @@ def _ledger(view: View, name: str, secret: str) -> dict[Key[Delivery], Delivery]
     }
 
 
-def _due_ms(view: View, name: str, secret: str, now_ms: int) -> int:
+def _failure_news(
+    view: View, destination: str, hook: HookRecord, known: Mapping[str, HealthRecord]
+) -> tuple[list[Notice], dict[str, int]]:
+    """Return a destination's notices of separate failures, and how many stay untold (A6)."""
+    left = {
+        subject: count
+        for subject, health in known.items()
+        if (count := _untold(view, subject, health, destination))
+    }
+    notices: list[Notice] = []
+    room = _FAILURES_EACH if left and _takes_failures(view, *destination.split("/")) else 0
+    for subject in list(left):
+        failures = tuple(failures_for(hook, known[subject], left[subject]))
+        if 0 < len(failures) <= room:
+            room -= len(failures)
+            name, count = subject_name(view, subject), left.pop(subject)
+            notices.append(Notice(subject, name, FAILED, failures=count, separate=failures))
+    return notices, left
+
+
+def _untold(view: View, subject: str, health: HealthRecord, destination: str) -> int:
+    stored = view.get(keys.health(subject))
+    is_same = stored is not None and stored.noun.created_ms == health.created_ms
+    counted = stored.noun.separate_count if stored and is_same else 0
+    return health.untold.get(destination, 0) + health.separate_count - counted
+
+
+def _takes_failures(view: View, name: str, secret: str) -> bool:
+    is_waiting = any(each.state == "pending" for each in _ledger(view, name, secret).values())
+    return room_of(view, name) > (limits.HOOK_PENDING // 2 if is_waiting else 0)
+
+
+def _due_ms(view: View, name: str, secret: str, now_ms: int, *, is_patient: bool) -> int:
     times = {each.last_ms or each.due_ms for each in _ledger(view, name, secret).values()}
     last_ms = max(times, default=0)
     if last_ms > now_ms:
         return last_ms
     recent = sum(now_ms - at_ms < _RECENT_MS for at_ms in times)
+    if recent and is_patient:
+        recent += 1
     return max(now_ms + _GATHER_MS, last_ms + _PAUSES_MS[min(recent, len(_PAUSES_MS) - 1)])
 
 

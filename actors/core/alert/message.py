@@ -1,18 +1,24 @@
-"""Write the message for an alert's pending deliveries. Later news replaces earlier news."""
+"""Write the message for an alert's pending deliveries.
+
+Later news about a subject replaces earlier news, but its separate failures add up.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, Literal, NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
 from actors import limits
+from actors.core.health.results import listed
 from actors.core.spec.quantity import duration_text
-from actors.model.health import HealthFinding
+from actors.model.health import HealthFinding, SeparateFailure
 from actors.model.hook import Delivery
 
+FAILED: Final = "failed"  # the news of separate failures
 _FOLLOW_UP: Final = "An earlier message was not confirmed, so you may know this already."
 _VERBS: Final = {
     "cancelled": "was cancelled",
@@ -24,7 +30,11 @@ _VERBS: Final = {
 
 
 class Notice(msgspec.Struct, frozen=True):
-    """The news about one subject, as a delivery stores it."""
+    """The news about one subject, as a delivery stores it.
+
+    `failures` are those in a row. For the news `failed`, they are those since the last message, and
+    `separate` lists the newest of them.
+    """
 
     subject: str
     name: str
@@ -32,16 +42,33 @@ class Notice(msgspec.Struct, frozen=True):
     finding: HealthFinding | None = None
     failures: int = 0
     is_flapping: bool = False
+    separate: tuple[SeparateFailure, ...] = ()
+
+    @property
+    def is_list(self) -> bool:
+        """Whether it reports several separate failures."""
+        return self.news == FAILED and self.failures > 1
 
 
 class AlertMessage(NamedTuple):
-    """`lines` may quote a job. `page` is a path in the UI, and `log` has the job to quote."""
+    """`lines` may quote a job. `page` is a path in the UI, and `log` has the job to quote.
+
+    `pages` has the paths to which single lines link, by their index.
+    """
 
     title: str
     lines: list[str]
     tone: Literal["info", "success", "failure"] = "info"
     page: str = "/"
     log: HealthFinding | None = None
+    pages: Mapping[int, str] = {}
+
+    def linked_lines(self, origin: str) -> list[str]:
+        """Return the lines with their links to the UI at this origin."""
+        return [
+            f"{line} {origin}{self.pages[i]}" if i in self.pages else line
+            for i, line in enumerate(self.lines)
+        ]
 
 
 def may_have_arrived(delivery: Delivery) -> bool:
@@ -61,21 +88,26 @@ def messages_by_recipients(deliveries: Sequence[Delivery]) -> dict[tuple[str, ..
 
 def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
     """Return one message for these deliveries, which are in order. A test has no notices."""
-    latest: dict[str, Notice] = {}
-    unconfirmed: dict[str, bool] = {}
+    latest: dict[tuple[str, bool], Notice] = {}
+    unconfirmed: dict[tuple[str, bool], bool] = {}
     for delivery in deliveries:
         for notice in msgspec.convert(delivery.event.data.get("notices", ()), list[Notice]):
-            replaced = latest.get(notice.subject, notice)
-            finding = notice.finding or replaced.finding
-            latest[notice.subject] = msgspec.structs.replace(notice, finding=finding)
-            unconfirmed[notice.subject] = may_have_arrived(delivery)
+            adds_up = notice.news == FAILED
+            key = notice.subject, adds_up
+            latest[key] = _merged(latest.get(key), notice)
+            unconfirmed[key] = may_have_arrived(delivery) or (
+                adds_up and unconfirmed.get(key, False)
+            )
     if not latest:
         return AlertMessage("Test message from JobD", ["This alert works."])
-    notices = sorted(latest.values(), key=_is_good)
-    first, counts = notices[0], Counter(each.news for each in notices)
+    notices = sorted(_without_repeats(list(latest.values())), key=_is_good)
+    first, counts = notices[0], Counter[str]()
+    for each in notices:
+        counts[each.news] += each.failures if each.separate else 1
     totals = ", ".join(f"{count} {news}" for news, count in counts.items())
     title = _headline(first) if len(notices) == 1 else f"JobD: {totals}"
-    lines = [_line(each) for each in notices]
+    rows = [row for each in notices for row in _rows(each)]
+    lines = [line for line, _ in rows]
     if any(unconfirmed.values()):
         title, lines[0] = f"Follow-up: {title}", f"{lines[0]} {_FOLLOW_UP}"
     return AlertMessage(
@@ -84,7 +116,49 @@ def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
         "success" if _is_good(first) else "failure",
         _page(first) if len(notices) == 1 else "/",
         None if first.news == "recovered" else first.finding,
+        {i: _page_of(work) for i, (_, work) in enumerate(rows) if work and len(rows) > 1},
     )
+
+
+def _merged(earlier: Notice | None, notice: Notice) -> Notice:
+    if notice.news != FAILED:
+        return replace(notice, finding=notice.finding or (earlier or notice).finding)
+    both = (earlier, notice) if earlier else (notice,)
+    separate = listed([failure for each in both for failure in each.separate])
+    count = sum(each.failures for each in both)
+    return replace(notice, finding=separate[0].finding, failures=count, separate=separate)
+
+
+def _without_repeats(notices: list[Notice]) -> list[Notice]:
+    """Leave out the end of watched work whose failure is also the news of its definition."""
+    named = {failure.finding.work for each in notices for failure in each.separate}
+    named |= {
+        each.finding.work
+        for each in notices
+        if each.news == "broken" and each.finding and each.finding.state == "failed"
+    }
+    return [each for each in notices if each.news != "ended" or each.subject not in named]
+
+
+def _rows(notice: Notice) -> Iterator[tuple[str, str]]:
+    """Yield a notice's lines, each with the work to which it links, if any."""
+    if not notice.separate:
+        yield _line(notice), ""
+        return
+    if notice.is_list:
+        shown = len(notice.separate)
+        rest = f" These are the last {shown}." if shown < notice.failures else ""
+        yield f"{_headline(notice)} since the last message.{rest}", ""
+    for failure in notice.separate:
+        finding = failure.finding
+        head = f"- {finding.state.capitalize()}" if notice.is_list else _headline(notice)
+        given = f" for {failure.input}" if failure.input else ""
+        yield f"{head}{given}{_cause(finding)}", finding.work
+
+
+def _cause(finding: HealthFinding) -> str:
+    where = f" on {finding.node}" if finding.node else ""
+    return f"{where}: {finding.detail.rstrip('.')}."
 
 
 def _is_good(notice: Notice) -> bool:
@@ -94,6 +168,8 @@ def _is_good(notice: Notice) -> bool:
 
 def _headline(notice: Notice) -> str:
     kind, _, *condition = notice.subject.split("/")
+    if notice.is_list:
+        return f"{kind.capitalize()} {notice.name}: {notice.failures} runs failed"
     if notice.news == "recovered" or notice.finding is None:
         verb = "has recovered"
     else:
@@ -107,10 +183,9 @@ def _line(notice: Notice) -> str:
     line, finding = _headline(notice), notice.finding
     if finding is None:
         return f"{line}."
-    cause = finding.detail.rstrip(".")
     if notice.news == "recovered":
-        return f"{line}. The problem was: {cause}."
-    line += f" on {finding.node}: {cause}." if finding.node else f": {cause}."
+        return f"{line}. The problem was: {finding.detail.rstrip('.')}."
+    line += _cause(finding)
     if notice.failures > 1:
         line += f" That makes {notice.failures} failures in a row."
     if notice.is_flapping:
@@ -120,6 +195,10 @@ def _line(notice: Notice) -> str:
 
 
 def _page(notice: Notice) -> str:
-    work = notice.finding.work if notice.finding else ""
-    kind, name, *_ = (work or notice.subject).split("/")
+    work = notice.finding.work if notice.finding and not notice.is_list else ""
+    return _page_of(work or notice.subject)
+
+
+def _page_of(key: str) -> str:
+    kind, name, *_ = key.split("/")
     return f"/{kind}?{'id' if kind in ('job', 'run', 'node') else 'name'}={name}"

@@ -5,15 +5,19 @@ N1  A destination hears once of a break and once of the recovery, apart from rem
 N2  A subject that breaks `ALERT_FLAP_BREAKS` times, each soon after a recovery, is flapping. Its
     recovery is reported only once it has lasted for `ALERT_FLAP_S`.
 N3  A watched job doesn't recover, but ends. An alert ignores jobs that ended before it existed.
+N4  A separate failure is news by itself, once `after` runs have failed in a row. It counts as a
+    break only if it is still the problem when a reminder is due.
 """
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 from actors import limits
 from actors.core.health.assess import FAILURES
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.health import Announced, HealthRecord
+from actors.model.health import Announced, HealthRecord, SeparateFailure
 from actors.model.hook import HookRecord
 
 
@@ -44,11 +48,21 @@ def news_for(
         return None
     if health.problem.state in FAILURES and health.failures < hook.alert.after:
         return None
+    is_reminded = 0 < hook.alert.remind_ms <= now_ms - health.problem.at_ms
+    if health.is_separate(health.problem) and not is_reminded:
+        return None
     breaks = before.breaks if before is not None and now_ms - before.at_ms < flap_ms else 0
     return Announced("broken", now_ms, breaks + 1)
+
+
+def failures_for(hook: HookRecord, health: HealthRecord, untold: int) -> Sequence[SeparateFailure]:
+    """Return the listed ones of the newest `untold` separate failures, if they are news (N4)."""
+    assert hook.alert is not None, "only alerts get news"
+    newest = health.separate[-untold:] if untold else ()
+    return newest if any(each.in_a_row >= hook.alert.after for each in newest) else ()
 
 
 def may_have_news(subject: str, health: HealthRecord) -> bool:
     """Return whether news may arise while the health stays the same."""
     is_open = any(each.news == "broken" for each in health.announced.values())
-    return is_open or health.problem is not None or subject.startswith(keys.JOBS)
+    return is_open or bool(health.problem or health.separate) or subject.startswith(keys.JOBS)

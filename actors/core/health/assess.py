@@ -2,33 +2,37 @@
 
 Rules:
 H1  Each finished job or run counts once, in the order of the commits. Steps don't count, and a
-    cancel neither breaks nor repairs anything. Nor does a rerun that had nothing to repeat.
+    cancel neither breaks nor repairs anything. Nor does a rerun that had nothing to repeat, or
+    a failed batch whose records get further jobs.
 H2  A skipped run counts as a failure, unless the earlier run was held up by a node that slept.
     Sleep excuses a run only for `HEALTH_AWAY_S`, or nightly sleep would hide a hang for ever.
 H3  A run that couldn't start counts as a failure. A run that was missed during an outage counts
     only if no other run has taken its place, or will within `HEALTH_NEXT_RUN_S`.
 H4  A failure is a problem until the next success. A delay is a problem while it lasts.
+H5  Separate failures (`origin.py`) are also listed and counted, and no success takes them back.
+    Work with its own input neither repairs nor replaces the failure of a schedule's regular run.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
-from operator import attrgetter
 from typing import Final
 
 from msgspec.structs import replace
 
 from actors import limits
 from actors.core.health.delays import delay_of, has_slept
-from actors.core.health.results import is_empty_rerun, result_of, with_log
+from actors.core.health.origin import REGULAR, SEPARATE, Origin, origin_of
+from actors.core.health.results import is_inconclusive, listed, result_of, shortened, with_log
 from actors.core.health.subjects import subject_of
 from actors.core.health.work_index import SubjectWork
 from actors.core.placement import NodeRoom
 from actors.core.recurrence.times import due_ms
+from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.health import HealthFinding, HealthRecord
+from actors.model.health import SEPARATE_SCHEMA, HealthFinding, HealthRecord, SeparateFailure
 from actors.model.job import Job
 from actors.model.run import Run
 from actors.model.schedule import Schedule
@@ -37,6 +41,9 @@ from actors.model.trigger import TriggerRecord
 FAILURES: Final = frozenset(("failed", "expired", "missed", "skipped"))
 _INTENDED: Final = ("paused", "changed", "duplicate")
 _LATE: Final = ("catchup", "starting_deadline")
+_COMMIT_MS: Final = 60_000  # by which a failure's time may precede results that were counted first
+
+_Result = tuple[HealthFinding, Origin]
 
 
 def assess(
@@ -49,12 +56,18 @@ def assess(
     health = blank = HealthRecord(created_ms=getattr(defined.noun, "created_ms", 0))
     if stored is not None and stored.noun.created_ms == blank.created_ms:
         health = stored.noun
-    health, results = _new_results(view, health, work)
-    after_ms = health.unstarted_ms
-    if unstarted := list(_unstarted(view, rooms, subject, work, after_ms)):
-        health = replace(health, unstarted_ms=max(each.at_ms for each in unstarted))
-        results = sorted(results + unstarted, key=attrgetter("at_ms"))
-    health = _counted(health, results)
+    health, results = _new_results(view, subject, health, work)
+    after_ms, schedule = health.unstarted_ms, _schedule_of(view, subject)
+    unstarted = [(each, SEPARATE) for each in _refused(view, subject, after_ms)]
+    if schedule is not None:
+        findings = _unstarted(view, rooms, keys.last(subject), schedule, work, after_ms)
+        unstarted += [(each, REGULAR) for each in findings]
+    if unstarted:
+        health = replace(health, unstarted_ms=max(each.at_ms for each, _ in unstarted))
+        results = sorted(results + unstarted, key=lambda result: result[0].at_ms)
+    if isinstance(defined.noun, Job) or level_of(view) < SEPARATE_SCHEMA:
+        results = [(each, REGULAR) for each, _ in results]
+    health = _counted(health, results, is_scheduled=schedule is not None)
     is_serving = isinstance(defined.noun, TriggerRecord) and defined.noun.is_ready and work.open
     if is_serving or isinstance(defined.noun, Job):
         health = replace(health, failures=0)
@@ -70,66 +83,89 @@ def with_problem(health: HealthRecord, problem: HealthFinding | None, now_ms: in
     """Set or clear the problem, and note the time of a break or a recovery."""
     has_turned = (problem is None) != (health.problem is None)
     since_ms = now_ms if has_turned else health.since_ms
-    return replace(health, problem=_shortened(problem) if problem else None, since_ms=since_ms)
-
-
-def _shortened(finding: HealthFinding) -> HealthFinding:
-    if len(finding.detail) <= limits.HEALTH_DETAIL_CHARS:
-        return finding
-    return replace(finding, detail=finding.detail[: limits.HEALTH_DETAIL_CHARS - 1] + "…")
+    return replace(health, problem=shortened(problem) if problem else None, since_ms=since_ms)
 
 
 def _new_results(
-    view: View, health: HealthRecord, work: SubjectWork
-) -> tuple[HealthRecord, list[HealthFinding]]:
+    view: View, subject: str, health: HealthRecord, work: SubjectWork
+) -> tuple[HealthRecord, list[_Result]]:
     """Take the uncounted results. A revision can't tell alone, since a rerun rewrites its run."""
-    known = {each.work for each in health.recent}
-    from_ms = health.created_ms
-    if len(known) == limits.SCHEDULE_RECENT:
+    known = {each.work for each in (*health.recent, *(each.finding for each in health.separate))}
+    from_ms = failed_from_ms = health.created_ms
+    if len(health.recent) == limits.SCHEDULE_RECENT:
         from_ms = min(each.at_ms for each in health.recent)
+        failed_from_ms = max(failed_from_ms, from_ms - _COMMIT_MS)
     new = {
         key: entry
         for key, entry in work.finished.items()
-        if entry.revision > health.counted and key not in known and entry.noun.since_ms >= from_ms
+        if entry.revision > health.counted
+        and key not in known
+        and entry.noun.since_ms >= (failed_from_ms if entry.noun.state in FAILURES else from_ms)
     }
     results = [
-        result_of(view, key, entry.noun)
+        (result_of(view, key, entry.noun), origin_of(view, key, entry.noun.cause))
         for key, entry in new.items()
-        if not is_empty_rerun(view, entry.noun)
+        if key == subject or not is_inconclusive(view, key, entry.noun)
     ]
     recent = (
         *health.recent,
-        *(HealthFinding(each.state, each.at_ms, work=each.work) for each in results),
+        *(HealthFinding(each.state, each.at_ms, work=each.work) for each, _ in results),
     )
     counted = max((entry.revision for entry in new.values()), default=health.counted)
     return replace(health, recent=recent[-limits.SCHEDULE_RECENT :], counted=counted), results
 
 
-def _counted(health: HealthRecord, results: Iterable[HealthFinding]) -> HealthRecord:
-    for result in map(_shortened, results):
+def _counted(
+    health: HealthRecord, results: Iterable[_Result], *, is_scheduled: bool
+) -> HealthRecord:
+    for finding, origin in results:
+        result = shortened(finding)
+        is_broken = is_scheduled and health.failures and not health.is_separate(health.last)
+        is_aside = is_broken and origin.input
         if result.state in FAILURES:
-            health = replace(health, last=result, failures=health.failures + 1)
-        elif result.state == "succeeded":
+            health = replace(health, failures=health.failures + 1)
+            if not (is_broken and origin.is_separate):
+                health = replace(health, last=result)
+            if origin.is_separate:
+                failure = SeparateFailure(result, origin.input, health.failures)
+                separate = listed((*health.separate, failure))
+                health = replace(
+                    health, separate=separate, separate_count=health.separate_count + 1
+                )
+        elif result.state == "succeeded" and not is_aside:
             health = replace(health, last=result, failures=0, success_ms=result.at_ms)
         elif not health.failures:
             health = replace(health, last=result)
     return health
 
 
-def _unstarted(
-    view: View, rooms: Sequence[NodeRoom], subject: str, work: SubjectWork, after_ms: int
-) -> Iterator[HealthFinding]:
-    """Yield the runs after a time that should have started, but didn't (H2, H3)."""
-    name = keys.last(subject)
-    trigger, schedule = view.get(keys.trigger(name)), view.get(keys.schedule(name))
-    if trigger and trigger.noun.events and subject_of(view, keys.trigger(name)) == subject:
+def _schedule_of(view: View, subject: str) -> Schedule | None:
+    key = keys.schedule(keys.last(subject))
+    entry = view.get(key)
+    return entry.noun if entry is not None and subject_of(view, key) == subject else None
+
+
+def _refused(view: View, subject: str, after_ms: int) -> Iterator[HealthFinding]:
+    """Yield the last event that couldn't start a run, if that was after a time (H3)."""
+    key = keys.trigger(keys.last(subject))
+    trigger = view.get(key)
+    if trigger and trigger.noun.events and subject_of(view, key) == subject:
         refusal, at_ms = trigger.noun.refusal, trigger.noun.refused_ms
         if at_ms > after_ms and not refusal.startswith(_INTENDED):
             yield HealthFinding("missed", at_ms, f"an event could not start a run ({refusal})")
-    if schedule is None or subject_of(view, keys.schedule(name)) != subject:
-        return
-    yield from (each for each in _missed(schedule.noun) if each.at_ms > after_ms)
-    running, fires = {keys.last(key): key for key in work.open}, schedule.noun.recent
+
+
+def _unstarted(
+    view: View,
+    rooms: Sequence[NodeRoom],
+    name: str,
+    schedule: Schedule,
+    work: SubjectWork,
+    after_ms: int,
+) -> Iterator[HealthFinding]:
+    """Yield a schedule's runs after a time that should have started, but didn't (H2, H3)."""
+    yield from (each for each in _missed(schedule) if each.at_ms > after_ms)
+    running, fires = {keys.last(key): key for key in work.open}, schedule.recent
     for before, fire in pairwise(fires):
         if (
             fire.outcome != "skipped_overlap"
@@ -137,7 +173,7 @@ def _unstarted(
             or fire.detail not in running
         ):
             continue
-        late_ms = fire.at_ms - due_ms(schedule.noun.recurrence, name, fire.nominal_ms)
+        late_ms = fire.at_ms - due_ms(schedule.recurrence, name, fire.nominal_ms)
         was_asleep = (
             late_ms > limits.SCHEDULE_ON_TIME_S * 1000  # the cluster itself slept
             or "catchup" in before.reason

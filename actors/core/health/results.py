@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from datetime import timedelta
+from typing import Final
 
 from msgspec.structs import replace
 
+from actors import limits
 from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
 from actors.core.dag.standing import standing_of
@@ -14,9 +17,11 @@ from actors.core.job.end_causes import released_cause
 from actors.core.job.failure_text import failure_text
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.health import HealthFinding
+from actors.model.health import HealthFinding, SeparateFailure
 from actors.model.job import Job, Progress
 from actors.model.run import RUN_SUCCEEDED, Run
+
+_OLDER_CHARS: Final = 100  # so that a full list fits into a message
 
 
 def result_of(view: View, key: str, work: Job | Run) -> HealthFinding:
@@ -33,9 +38,29 @@ def result_of(view: View, key: str, work: Job | Run) -> HealthFinding:
     return with_log(view, HealthFinding(state, work.since_ms, detail, key))
 
 
-def is_empty_rerun(view: View, work: Job | Run) -> bool:
-    """Return whether a run has only repeated the failed steps of a run that had none."""
-    if not isinstance(work, Run) or work.rerun_from != "failed" or work.latest:
+def shortened(finding: HealthFinding, chars: int = limits.HEALTH_DETAIL_CHARS) -> HealthFinding:
+    """Cut off the end of a long detail."""
+    if len(finding.detail) <= chars:
+        return finding
+    return replace(finding, detail=finding.detail[: chars - 1] + "…")
+
+
+def listed(failures: Sequence[SeparateFailure]) -> tuple[SeparateFailure, ...]:
+    """Return the newest failures. Only the last one keeps its whole detail."""
+    *older, last = failures[-limits.HEALTH_FAILED_RUNS :]
+    return (*(replace(each, finding=shortened(each.finding, _OLDER_CHARS)) for each in older), last)
+
+
+def is_inconclusive(view: View, key: str, work: Job | Run) -> bool:
+    """Return whether finished work says nothing about its definition.
+
+    That is a failed batch whose records get further jobs, or a rerun that had nothing to repeat.
+    """
+    if isinstance(work, Job):
+        spec = view.get(keys.spec(keys.last(key))) if work.state != "succeeded" else None
+        batch = spec.noun.batch if spec else None
+        return batch is not None and batch.end - batch.offset > 1
+    if work.rerun_from != "failed" or work.latest:
         return False
     earlier = view.get(keys.run(work.parent_run))
     return earlier is not None and earlier.noun.state == work.state == "succeeded"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from actors import limits
 from actors.core.cluster.node_names import name_of
+from actors.core.health.origin import first_cause
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.cause import Cause
@@ -53,19 +53,14 @@ def subject_of_run(view: View, run: Run) -> str:
 
 def _starter(view: View, cause: Cause | None) -> str:
     """Return the schedule or trigger that started a job, or the job that it retries."""
-    for _ in range(limits.CAUSE_DEPTH):
-        match cause:
-            case Cause("schedule" | "backfill", fire):
-                return keys.schedule(fire.rpartition("@")[0])
-            case Cause("event" | "stream", via=(*_, trigger)):
-                return trigger
-            case Cause("request", server) if server.startswith(keys.TRIGGERS):
-                return server
-            case Cause("webhook", request):
-                owner = view.get(keys.webhook(request.partition("/")[0]))
-                return keys.trigger(owner.noun) if owner else ""
-            case Cause("retry", job_id) if original := view.get(keys.job(job_id)):
-                cause = original.noun.cause
-            case _:
-                break
+    match first_cause(view, cause):
+        case Cause("schedule" | "backfill", fire):
+            return keys.schedule(fire.rpartition("@")[0])
+        case Cause("event" | "stream", via=(*_, trigger)):
+            return trigger
+        case Cause("request", server) if server.startswith(keys.TRIGGERS):
+            return server
+        case Cause("webhook", request):
+            owner = view.get(keys.webhook(request.partition("/")[0]))
+            return keys.trigger(owner.noun) if owner else ""
     return ""

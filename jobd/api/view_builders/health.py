@@ -6,7 +6,7 @@ from actors.core.health.subjects import subject_of
 from actors.core.store.view import View
 from actors.model import keys
 from jobd.api.base.stamp import stamp, stamp_or_none
-from jobd.api.views.health_views import WorkHealth
+from jobd.api.views.health_views import FailedWork, WorkHealth
 
 
 def health_view(view: View, key: str) -> WorkHealth | None:
@@ -24,6 +24,15 @@ def health_view(view: View, key: str) -> WorkHealth | None:
         last_result_at=stamp(last.at_ms) if last else None,
         last_success_at=stamp_or_none(health.success_ms),
         failures=health.failures,
+        failed_work=[
+            FailedWork(
+                work=each.finding.work or None,
+                input=each.input or None,
+                problem=each.finding.detail,
+                at=stamp(each.finding.at_ms),
+            )
+            for each in reversed(health.separate)
+        ],
     )
 
 

@@ -12,6 +12,8 @@ def _state(item: dict[str, Any]) -> str:
     if not health:
         return ""
     state, failures = str(health["state"]), health["failures"]
+    if state == "healthy" and (failed := health.get("failed_work")):
+        return f"{state} (last failure {age(failed[0]['at'])} ago)"
     return f"{state} ({failures} in a row)" if failures > 1 else state
 
 

@@ -83,11 +83,12 @@ class AlertSender:
     async def _complete(
         self, to: tuple[str, ...], message: AlertMessage, log_lines: int
     ) -> AppriseMessage:
+        origin = self._origin()
         return AppriseMessage(
             title=message.title,
-            lines=message.lines,
+            lines=message.linked_lines(origin),
             log=await self._log_tail(message.log, log_lines),
-            link=self._origin() + message.page,
+            link=origin + message.page,
             tone=message.tone,
             to=to,
         )

@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from functools import partial
 from itertools import count
 from pathlib import Path
 
@@ -19,21 +20,22 @@ from tests.integration.doors.conftest import Jobctl
 from tests.integration.faults.full_disk import fill
 from tests.integration.hooks.mail_server import receiving_mail
 from tests.integration.hooks.receiver import Answer, receiving
-from tests.integration.node_process import NodeProcess, running, until
+from tests.integration.node_process import NodeProcess, Refused, running, until
 
-SCRIPT = 'grep -q fixed "$JOBD_INPUT" || { echo "No space left for $KEY"; exit 11; }'
-
-
-def run_sync(node: NodeProcess, given: str) -> None:
-    job = node.call("POST", "/schedules/sync/fire", {"input": given})["id"]
-    until(lambda: node.call("GET", f"/jobs/{job}")["state"] in ("failed", "succeeded"), 60)
+SCRIPT = 'grep -q broken "$JOBD_INPUT" || exit 0; echo "No space left for $KEY"; exit 11'
 
 
 def ledger(node: NodeProcess, hook: str) -> list[str]:
     return [each["state"] for each in node.call("GET", f"/hooks/{hook}/deliveries")["items"]]
 
 
-def test_ten_failures_and_a_recovery_make_two_messages_though_a_voter_dies(
+def is_emitted(node: NodeProcess, event: dict[str, object], key: str) -> bool:
+    with suppress(Refused):
+        return bool(node.call("POST", "/events", event, {"Idempotency-Key": key}))
+    return False
+
+
+def test_seven_failures_among_a_thousand_events_are_all_named_though_a_voter_dies(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("JOBD_CFG_HOOKS__ALLOWED_NETWORKS", "127.0.0.1/32")
@@ -61,31 +63,40 @@ def test_ten_failures_and_a_recovery_make_two_messages_though_a_voter_dies(
             "PUT", f"/hooks/{hook}", {"alert": {"to": [{"secret": "web"}, {"secret": "mail"}]}}
         )
         spec = {
-            "name": "sync",
+            "name": "ship",
             "type": "command",
             "shell": SCRIPT,
             "placement": {"node": name},
             "environment": {"KEY": {"secret": "key"}},
-            "trigger": {"cron": "0 0 29 2 *"},
+            "trigger": {"event": "order"},
         }
         node.call("POST", "/jobs", spec)
 
-        for number in range(10):
-            if number == 5:
-                until(lambda: ledger(node, hook) == ["delivered"] * 2, 60)
+        for number in range(1000):
+            if number == 100:
+                until(lambda: set(ledger(node, hook)) == {"delivered"}, 60)
                 cluster.nodes[numbers[victim]].kill()
-            run_sync(node, "broken")
-        until(lambda: node.call("GET", "/schedules/sync")["health"]["failures"] == 10, 60)
-        run_sync(node, "fixed")
-        until(lambda: ledger(node, hook) == ["delivered"] * 4, 60)
+            state = "broken" if number in (3, 4, 9, 101, 105, 106, 120) else "fine"
+            event = {"type": "order", "data": {"state": state}}
+            until(partial(is_emitted, node, event, f"order-{number}"), 60)
 
+        def counted() -> bool:
+            trigger = node.call("GET", "/triggers/ship")
+            last = node.call("GET", f"/jobs/{trigger['last']}")
+            return bool(trigger["fires"] == 1000 and last["state"] == "succeeded")
+
+        until(counted, 120)
+        until(lambda: set(ledger(node, hook)) == {"delivered"}, 120)
+        failed = [each["id"] for each in node.call("GET", "/jobs?state=failed")["items"]]
+
+    assert len(failed) == 7
     posted = [json.loads(came.body) for came in receiver.came]
     for messages in (mailbox.messages, [(each["title"], each["message"]) for each in posted]):
-        assert [title for title, _ in messages] == [
-            "Schedule sync failed",
-            "Schedule sync has recovered",
-        ]
-        for part in (f"on {name}: exit code 11", "No space left for ***", "/job?id="):
+        text = "".join(body for _, body in messages)
+        assert sum("ship" in title and "Follow-up" not in title for title, _ in messages) <= 3
+        assert [each for each in failed if f"/job?id={each}" not in text] == []
+        assert "Trigger ship has recovered" not in text
+        for part in (f"on {name}: exit code 11", "No space left for ***"):
             assert part in messages[0][1]
 
 

@@ -7,58 +7,17 @@ from typing import Any
 import pytest
 
 from actors import limits
-from actors.core.alert.announce import announce, sent_together
+from actors.core.alert.announce import announce
 from actors.core.alert.body import write_alert
-from actors.core.alert.message import AlertMessage, message_of, messages_by_recipients
-from actors.core.store.txn import Txn
-from actors.core.trigger import Sent, sent
+from actors.core.alert.message import messages_by_recipients
 from actors.core.trigger.deliveries import RETRIES_MS
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.event import Event
 from actors.model.health import HealthFinding, HealthRecord
-from actors.model.hook import Alert, Delivery, HookRecord
-from actors.model.trigger import EventSource
-from tests.unit.health.watched import Watched
+from tests.unit.health.watched import Alerted
 
 BROKEN, RECOVERED = "Schedule nightly failed", "Schedule nightly has recovered"
-
-
-class Alerted(Watched):
-    def __init__(self, **settings: Any) -> None:
-        super().__init__()
-        hook = HookRecord(
-            principal="t",
-            created_ms=0,
-            updated_ms=0,
-            events=EventSource(()),
-            alert=Alert(to=("url",), **settings),
-        )
-        self.commit(Txn((), ((keys.hook("phone"), encode(hook)),)))
-
-    def deliver(self, after_ms: int = 300_000) -> list[AlertMessage]:
-        self.now += after_ms
-        for key, entry in self.state.scan(keys.DELIVERIES):
-            if entry.noun.state == "pending" and entry.noun.due_ms <= self.now:
-                parts = sent_together(self.state, key, entry.noun)
-                for part in parts:
-                    self.commit(sent(self.state, part, Sent(200, "", 1), now_ms=self.now))
-                return [message_of(parts.values())]
-        return []
-
-    def ledger(self) -> list[Delivery]:
-        return [entry.noun for _, entry in self.state.scan(keys.DELIVERIES)]
-
-    def fail_delivery(self, **result: Any) -> None:
-        key, _ = next(self.state.scan(keys.DELIVERIES))
-        self.commit(sent(self.state, key, Sent(0, "no", 1, **result), now_ms=self.now))
-
-    def titles(self, *exit_codes: int) -> list[str]:
-        found = []
-        for code in exit_codes:
-            self.run(code)
-            found += [message.title for message in self.deliver()]
-        return found
 
 
 def test_after_ignores_a_single_failure_and_its_recovery() -> None:

@@ -4,19 +4,24 @@ from __future__ import annotations
 
 from typing import Any
 
-from actors.core.alert.announce import announce
+from actors.core.alert.announce import announce, sent_together
+from actors.core.alert.message import AlertMessage, message_of
 from actors.core.cluster import session
 from actors.core.cluster.absence import recorded_room
 from actors.core.health.assess import assess
 from actors.core.health.work_index import WorkIndex
 from actors.core.store.txn import Txn
+from actors.core.trigger import Sent, sent
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.health import HealthRecord
+from actors.model.hook import Alert, Delivery, HookRecord
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from actors.model.spec import JobSpec
+from actors.model.trigger import EventSource
 from tests.unit.jobs.given import NODE
+from tests.unit.jobs.resuming import NEWEST
 from tests.unit.schedule.scheduled import KEY, NAME, Scheduled
 
 HOUR_MS = 3_600_000
@@ -38,7 +43,7 @@ class Watched(Scheduled):
     def look(self, subject: str = KEY) -> HealthRecord:
         index, room = WorkIndex(self.state), recorded_room(self.state, NODE)
         assert room is not None
-        for key, _ in self.state.scan(keys.JOBS):
+        for key, _ in (*self.state.scan(keys.JOBS), *self.state.scan(keys.RUNS)):
             index.read(key)
         health = assess(self.state, [room], subject, index.work_of(subject), self.now)
         if txn := announce(self.state, {subject: health}, self.now):
@@ -60,3 +65,41 @@ class Watched(Scheduled):
             )
             self.look()
         return self.look()
+
+
+class Alerted(Watched):
+    def __init__(self, **settings: Any) -> None:
+        super().__init__()
+        hook = HookRecord(
+            principal="t",
+            created_ms=0,
+            updated_ms=0,
+            events=EventSource(()),
+            alert=Alert(to=("url",), **settings),
+        )
+        self.commit(Txn((), ((keys.hook("phone"), encode(hook)),)))
+        self.commit(NEWEST)
+
+    def deliver(self, after_ms: int = 300_000) -> list[AlertMessage]:
+        self.now += after_ms
+        for key, entry in self.state.scan(keys.DELIVERIES):
+            if entry.noun.state == "pending" and entry.noun.due_ms <= self.now:
+                parts = sent_together(self.state, key, entry.noun)
+                for part in parts:
+                    self.commit(sent(self.state, part, Sent(200, "", 1), now_ms=self.now))
+                return [message_of(parts.values())]
+        return []
+
+    def ledger(self) -> list[Delivery]:
+        return [entry.noun for _, entry in self.state.scan(keys.DELIVERIES)]
+
+    def fail_delivery(self, **result: Any) -> None:
+        key, _ = next(self.state.scan(keys.DELIVERIES))
+        self.commit(sent(self.state, key, Sent(0, "no", 1, **result), now_ms=self.now))
+
+    def titles(self, *exit_codes: int) -> list[str]:
+        found = []
+        for code in exit_codes:
+            self.run(code)
+            found += [message.title for message in self.deliver()]
+        return found

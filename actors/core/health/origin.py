@@ -1,0 +1,60 @@
+"""Tell regular work, which its next run replaces, from work that stands for itself."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from actors import limits
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.cause import Cause
+
+
+class Origin(NamedTuple):
+    """Work is separate if a person has started it, or if it has its own `input`."""
+
+    is_separate: bool
+    input: str = ""
+
+
+REGULAR: Final = Origin(is_separate=False)
+SEPARATE: Final = Origin(is_separate=True)
+
+
+def first_cause(view: View, cause: Cause | None) -> Cause | None:
+    """Follow retries and reruns back to the cause of their original, while that is stored."""
+    for _ in range(limits.CAUSE_DEPTH):
+        if cause is None or cause.kind != "retry":
+            break
+        original = view.get(keys.job(cause.id)) or view.get(keys.run(cause.id))
+        if original is None:
+            break
+        cause = original.noun.cause
+    return cause
+
+
+def origin_of(view: View, key: str, cause: Cause | None) -> Origin:
+    """Return the origin of a job or a run. Only a schedule's runs and servers are regular."""
+    match cause:
+        case Cause("request", server) if server.startswith(keys.TRIGGERS):
+            return REGULAR
+        case Cause("schedule", fire):
+            schedule = view.get(keys.schedule(fire.rpartition("@")[0]))
+            fires = schedule.noun.recent if schedule else ()
+            by_hand = {each.started for each in fires if each.reason == "manual"}
+            return SEPARATE if keys.last(key) in by_hand else REGULAR
+    return Origin(is_separate=True, input=_input_of(first_cause(view, cause)))
+
+
+def _input_of(cause: Cause | None) -> str:
+    match cause:
+        case Cause("backfill", fire):
+            return fire.rpartition("@")[2]
+        case Cause("event" | "hook", event):
+            return f"event {event}"
+        case Cause("webhook", request):
+            return f"request {request}"
+        case Cause("stream", records):
+            topic, partition, offsets, *_ = records.split("/")
+            return f"record {offsets.partition('-')[0]} of {topic}/{partition}"
+    return ""
