@@ -85,7 +85,7 @@ class HealthWatch(StoreActor):
         self._node_problems: dict[str, str] = {}
 
     def _stored_keys(self) -> Iterator[str]:
-        for prefix in (keys.HEALTH, keys.SCHEDULES, keys.TRIGGERS, keys.RUNS):
+        for prefix in (keys.HEALTH, keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.RUNS):
             after = ""
             while row := next(self.view.scan(str(prefix), after), None):
                 yield (after := row[0])
@@ -121,7 +121,7 @@ class HealthWatch(StoreActor):
             subjects = self._due_subjects(self.clock.now_ms())
             yield from self._record(subjects, self.clock.now_ms())
             is_busy = len(subjects) == _SUBJECTS_PER_TURN
-        recurs = any(map(self.view.count, (*DEFINED_KINDS, "hook")))
+        recurs = any(map(self.view.count, DEFINED_KINDS))
         yield After(_PAUSE_S if is_busy else _LOOK_S if recurs else _IDLE_S, _Look(), key="look")
 
     def _should_own(self) -> bool:

@@ -1,4 +1,4 @@
-"""The health of a schedule, a trigger, a pipeline, a watched job or a node."""
+"""The health of a schedule, a trigger, a pipeline, a hook, a watched job or a node."""
 
 from __future__ import annotations
 

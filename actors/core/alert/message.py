@@ -22,6 +22,7 @@ FAILED: Final = "failed"  # the news of separate failures
 _FOLLOW_UP: Final = "An earlier message was not confirmed, so you may know this already."
 _VERBS: Final = {
     "cancelled": "was cancelled",
+    "disabled": "is disabled",
     "missed": "missed a run",
     "overdue": "is overdue",
     "skipped": "skipped a run",

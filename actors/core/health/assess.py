@@ -1,4 +1,4 @@
-"""Derive the health of a schedule, a trigger, a pipeline or a watched job.
+"""Derive the health of a schedule, a trigger, a pipeline, a hook or a watched job.
 
 Rules:
 H1  Each finished job or run counts once, in the order of the commits. Steps don't count, and a
@@ -11,6 +11,7 @@ H3  A run that couldn't start counts as a failure. A run that was missed during 
 H4  A failure is a problem until the next success. A delay is a problem while it lasts.
 H5  Separate failures (`origin.py`) are also listed and counted, and no success takes them back.
     Work with its own input neither repairs nor replaces the failure of a schedule's regular run.
+H6  A hook has a problem while it is disabled. Older nodes don't know that hooks have health.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import SEPARATE_SCHEMA, HealthFinding, HealthRecord, SeparateFailure
+from actors.model.hook import HookRecord
 from actors.model.job import Job
 from actors.model.run import Run
 from actors.model.schedule import Schedule
@@ -51,7 +53,8 @@ def assess(
 ) -> HealthRecord | None:
     """Return a subject's health, or None if there is nothing to record."""
     defined, stored = view.get(subject), view.get(keys.health(subject))
-    if defined is None:
+    is_older = level_of(view) < SEPARATE_SCHEMA
+    if defined is None or (is_older and isinstance(defined.noun, HookRecord)):
         return None
     health = blank = HealthRecord(created_ms=getattr(defined.noun, "created_ms", 0))
     if stored is not None and stored.noun.created_ms == blank.created_ms:
@@ -65,14 +68,17 @@ def assess(
     if unstarted:
         health = replace(health, unstarted_ms=max(each.at_ms for each, _ in unstarted))
         results = sorted(results + unstarted, key=lambda result: result[0].at_ms)
-    if isinstance(defined.noun, Job) or level_of(view) < SEPARATE_SCHEMA:
+    if isinstance(defined.noun, Job) or is_older:
         results = [(each, REGULAR) for each, _ in results]
     health = _counted(health, results, is_scheduled=schedule is not None)
     is_serving = isinstance(defined.noun, TriggerRecord) and defined.noun.is_ready and work.open
     if is_serving or isinstance(defined.noun, Job):
         health = replace(health, failures=0)
     delays = (delay_of(view, rooms, key, each, now_ms) for key, each in work.open.items())
-    if delay := next(filter(None, delays), None):
+    if isinstance(defined.noun, HookRecord) and (why := defined.noun.disabled):
+        disabled = health.problem or HealthFinding("disabled", now_ms, why)
+        health = with_problem(health, disabled, now_ms)
+    elif delay := next(filter(None, delays), None):
         health = with_problem(health, with_log(view, delay), now_ms)
     else:
         health = with_problem(health, health.last if health.failures else None, now_ms)

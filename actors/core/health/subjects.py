@@ -9,19 +9,20 @@ from actors.core.health.origin import first_cause
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.cause import Cause
+from actors.model.hook import HookRecord
 from actors.model.job import Job
 from actors.model.run import Run
 from actors.model.schedule import Schedule
 from actors.model.spec import JobSpec
 from actors.model.trigger import TriggerRecord
 
-DEFINED_KINDS: Final = ("schedule", "trigger", "pipeline")
+DEFINED_KINDS: Final = ("schedule", "trigger", "pipeline", "hook")
 
 
 def subject_of(view: View, key: str) -> str:
-    """Return a definition's subject. A pipeline shares its health with its schedule or trigger."""
+    """Return a definition's subject. A pipeline shares its health with whatever starts it."""
     entry = view.get(key)
-    if entry is not None and isinstance(entry.noun, Schedule | TriggerRecord):
+    if entry is not None and isinstance(entry.noun, Schedule | TriggerRecord | HookRecord):
         target = entry.noun.target
         if target is not None and target.kind == "pipeline":
             return keys.pipeline(target.name)
@@ -52,12 +53,12 @@ def subject_of_run(view: View, run: Run) -> str:
 
 
 def _starter(view: View, cause: Cause | None) -> str:
-    """Return the schedule or trigger that started a job, or the job that it retries."""
+    """Return the schedule, trigger or hook that started a job, or the job that it retries."""
     match first_cause(view, cause):
         case Cause("schedule" | "backfill", fire):
             return keys.schedule(fire.rpartition("@")[0])
-        case Cause("event" | "stream", via=(*_, trigger)):
-            return trigger
+        case Cause("event" | "stream" | "hook", via=(*_, starter)):
+            return starter
         case Cause("request", server) if server.startswith(keys.TRIGGERS):
             return server
         case Cause("webhook", request):

@@ -24,6 +24,7 @@ from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
 from jobd.api.triggers.source_warnings import with_pipeline_warnings
 from jobd.api.triggers.triggers import name_of, shown
+from jobd.api.view_builders.health import health_view
 from jobd.api.views.hook_views import (
     DeliveryPage,
     DeliveryView,
@@ -151,6 +152,7 @@ def _fields(view: View, name: str, entry: Entry[HookRecord]) -> dict[str, Any]:
         "pending": sum(delivery.state == "pending" for delivery in deliveries),
         "failure": _failure(record, deliveries),
         "waits": (shortage(view, target) if target is not None else backlog(view, name)) or None,
+        "health": health_view(view, keys.hook(name)),
         "fires": record.fires,
         "refused": record.refused,
         "last": record.last or None,

@@ -10,7 +10,7 @@ from jobd.api.views.health_views import FailedWork, WorkHealth
 
 
 def health_view(view: View, key: str) -> WorkHealth | None:
-    """Return the health of a schedule, a trigger or a pipeline, or None if it isn't known yet."""
+    """Return the health of a schedule, trigger, pipeline or hook, or None if it isn't known yet."""
     entry = view.get(keys.health(subject_of(view, key)))
     if entry is None:
         return None

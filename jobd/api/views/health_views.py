@@ -1,4 +1,4 @@
-"""The health of schedules, triggers and pipelines as the API returns it."""
+"""The health of schedules, triggers, pipelines and hooks as the API returns it."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ class FailedWork(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class WorkHealth(msgspec.Struct, frozen=True, kw_only=True):
-    """The health of a schedule, a trigger or a pipeline.
+    """The health of a schedule, a trigger, a pipeline or a hook.
 
-    `state` is `healthy`, `failed`, `expired`, `missed`, `skipped`, `stuck` or `overdue`. Unless it
-    is `healthy`, `problem` gives the cause and `work` the job or run, as in `job/ID`. `since` is
-    the last break or recovery, and `failures` counts the failed, missed and skipped runs in a row.
-    `failed_work` has the last failures of work that had its own input or that a person started,
-    newest first.
+    `state` is `healthy`, `failed`, `expired`, `missed`, `skipped`, `stuck`, `overdue` or
+    `disabled`. Unless it is `healthy`, `problem` gives the cause and `work` the job or run, as in
+    `job/ID`. `since` is the last break or recovery, and `failures` counts the failed, missed and
+    skipped runs in a row. `failed_work` has the last failures of work that had its own input or
+    that a person started, newest first.
     """
 
     state: str

@@ -8,6 +8,7 @@ import msgspec
 
 from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
+from jobd.api.views.health_views import WorkHealth
 from jobd.api.views.page import Page
 from jobd.api.views.trigger_views import SourceView
 
@@ -36,6 +37,7 @@ class HookView(msgspec.Struct, frozen=True, kw_only=True):
     revision: int
     failure: str | None = None
     waits: str | None = None
+    health: WorkHealth | None = None
 
 
 class HookDetail(HookView, frozen=True, kw_only=True):

@@ -1,4 +1,4 @@
-"""The columns that show the health of schedules, triggers and pipelines."""
+"""The columns that show the health of schedules, triggers, pipelines and hooks."""
 
 from __future__ import annotations
 
@@ -22,4 +22,5 @@ def _last_success(item: dict[str, Any]) -> str:
     return f"{age(at)} ago" if at else ""
 
 
-HEALTH_COLUMNS: Final[tuple[Column, ...]] = (("HEALTH", _state), ("SUCCEEDED", _last_success))
+HEALTH_COLUMN: Final[Column] = ("HEALTH", _state)
+HEALTH_COLUMNS: Final[tuple[Column, ...]] = (HEALTH_COLUMN, ("SUCCEEDED", _last_success))

@@ -10,6 +10,7 @@ import click
 from actors import limits
 from jobd.cli.base.complete import HOOK
 from jobd.cli.base.failure import Failure
+from jobd.cli.base.health_columns import HEALTH_COLUMN
 from jobd.cli.base.options import (
     cursor_option,
     limit_option,
@@ -45,6 +46,7 @@ _HOOKS: Final[tuple[Column, ...]] = (
     ("PENDING", _pending),
     ("LAST", _last),
     ("DISABLED", lambda item: item["disabled"]),
+    HEALTH_COLUMN,
 )
 _DELIVERIES: Final[tuple[Column, ...]] = (
     ("ID", lambda item: item["id"]),

@@ -118,12 +118,14 @@ def test_whole_runs_and_triggered_jobs_are_reported_but_steps_are_not(tmp_path: 
     }
     with alerting(tmp_path / "data") as (node, text):
         node.call("POST", "/jobs", fails | {"name": "ship", "trigger": {"event": "order"}})
+        node.call("PUT", "/hooks/clean", {"on": "order", "job": fails | {"name": "clean"}})
         node.call("POST", "/events", {"type": "order"})
         for name, spec in pipelines.items():
             node.call("PUT", f"/pipelines/{name}", {"name": name, **spec})
             Jobctl(node.data)("pipeline", "trigger", name)
         news = ("Trigger ship failed", "Pipeline late failed", "Pipeline slow is overdue")
-        until(lambda: all(each in text() for each in news), 90)
+        until(lambda: all(each in text() for each in (*news, "Hook clean failed")), 90)
+        assert b" failed" in Jobctl(node.data)("hook", "list").out
         assert node.call("GET", "/pipelines/tolerant")["health"]["state"] == "healthy"
         assert "tolerant" not in text()
 

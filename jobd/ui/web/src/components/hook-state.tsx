@@ -1,8 +1,8 @@
 import type { HookView } from "@/lib/schema";
 import { State } from "./state";
 
-export function HookState({ disabled, failure, pending }: HookView) {
+export function HookState({ disabled, failure, health, pending }: HookView) {
   if (disabled) return <State state="disabled" />;
-  if (failure) return <State state="failing" />;
+  if (failure || (health && health.state !== "healthy")) return <State state="failing" />;
   return pending ? <State state="pending">{pending} pending</State> : <State state="active" />;
 }

@@ -21,7 +21,7 @@ export interface Warning {
   text: string;
   detail?: string | null;
   at?: string | null;
-  /** The state of an unhealthy schedule, trigger or pipeline. */
+  /** The state of an unhealthy schedule, trigger, pipeline or hook. */
   health?: string;
 }
 
@@ -96,7 +96,7 @@ const sparingly = (name: string, queryFn: () => Promise<Warning[]>) =>
 
 async function hooks(): Promise<Warning[]> {
   const items = await readAll("/hooks");
-  return items
+  const senders = items
     .filter(({ disabled, failure }) => disabled || failure)
     .map(({ name, disabled, failure }) => ({
       name,
@@ -105,12 +105,19 @@ async function hooks(): Promise<Warning[]> {
       text: disabled ? "hook is disabled" : "hook is failing",
       detail: disabled ?? failure,
     }));
+  const starters = items.filter(({ starts }) => starts);
+  return [...senders, ...unhealthyAmong("hook", starters)];
 }
 
-/** A pipeline shares its health with its schedule or trigger, so only the pipeline is listed. */
-async function unhealthy(kind: "schedule" | "trigger" | "pipeline"): Promise<Warning[]> {
-  const items: { name: string; starts?: string | null; health?: WorkHealth | null }[] =
-    await readAll(`/${kind}s`);
+type Defined = "schedule" | "trigger" | "pipeline";
+
+const unhealthy = async (kind: Defined) => unhealthyAmong(kind, await readAll(`/${kind}s`));
+
+/** A pipeline shares its health with whatever starts it, so only the pipeline is listed. */
+function unhealthyAmong(
+  kind: Defined | "hook",
+  items: { name: string; starts?: string | null; health?: WorkHealth | null }[],
+): Warning[] {
   return items.flatMap(({ name, starts, health }) =>
     health && health.state !== "healthy" && !starts?.startsWith("pipeline")
       ? {

@@ -99,6 +99,11 @@ export default function Hook() {
               <p>The latest delivery attempt failed: {hook.failure}</p>
             </div>
           )}
+          {hook.health?.problem && !hook.disabled && (
+            <div className="notice bad">
+              <p>This hook is unhealthy: {hook.health.problem}</p>
+            </div>
+          )}
           {hook.waits && !hook.disabled && (
             <div className="notice ask">
               <p>New events may have to wait: {hook.waits}</p>
