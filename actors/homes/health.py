@@ -18,6 +18,7 @@ from actors.core.alert.news import may_have_news
 from actors.core.cluster.heartbeat import CLOCK_SKEW
 from actors.core.cluster.peers import Peers
 from actors.core.health.assess import assess
+from actors.core.health.gates import assess_gate, gates_of
 from actors.core.health.nodes import assess_node, node_problems
 from actors.core.health.subjects import DEFINED_KINDS, subject_of
 from actors.core.health.work_index import WorkIndex
@@ -30,6 +31,7 @@ from actors.core.store.view import Change
 from actors.core.timing.due import DueIndex
 from actors.model import keys
 from actors.model.health import HEALTH_SCHEMA, HealthRecord
+from actors.model.run import Run
 from actors.runtime import After, Context, Effect, Effects, handles
 from actors.store.store_actor import RETRY_FAILED_MS, StoreActor
 
@@ -76,7 +78,8 @@ class HealthWatch(StoreActor):
 
     def needed(self) -> tuple[str, ...]:
         """Read more kinds than those that wake the actor."""
-        return (*self.follows, *DEFINED_KINDS, "job", "run") if self._is_owner else self.follows
+        work = (*DEFINED_KINDS, "job", "run", "step") if self._is_owner else ()
+        return (*self.follows, *work)
 
     def rescan(self) -> None:
         """Start a new index, which reads the state over the next turns."""
@@ -89,6 +92,8 @@ class HealthWatch(StoreActor):
             after = ""
             while row := next(self.view.scan(str(prefix), after), None):
                 yield (after := row[0])
+                if isinstance(run := row[1].noun, Run):
+                    yield from gates_of(self.view, keys.last(after), run)
         yield from self._state.jobs.unfinished()
         yield from [key for _, key in self._state.jobs.finished()]
 
@@ -97,6 +102,8 @@ class HealthWatch(StoreActor):
         key = change.key
         if not self._is_owner:
             return
+        if key.startswith((keys.RUNS, keys.STEPS)) and self._has_own_news(key):
+            self._due.set(key, 0)
         if self._index.is_open(key) or key.startswith((keys.RUNS, *_DEFINED)):
             self._unread.append(key)
         elif key.startswith(keys.SPECS):
@@ -105,6 +112,13 @@ class HealthWatch(StoreActor):
                 self._unread.append(job)
             elif self.view.get(keys.health(job)) is not None:
                 self._due.set(job, 0)
+
+    def _has_own_news(self, key: str) -> bool:
+        """Return whether a run or a step has a health record, or is a gate that may need one."""
+        if self.view.get(keys.health(key)) is not None:
+            return True
+        step = self.view.get(key) if keys.is_under(key, keys.STEPS) else None
+        return step is not None and step.noun.state == "waiting"
 
     def decide(self) -> None:
         """Leave all decisions to the next look."""
@@ -173,6 +187,8 @@ class HealthWatch(StoreActor):
     def _assess(self, subject: str, rooms: Sequence[NodeRoom], now_ms: int) -> HealthRecord | None:
         if subject.startswith(keys.NODES):
             return assess_node(self.view, subject, self._node_problems.get(subject, ""), now_ms)
+        if subject.startswith(keys.STEPS):
+            return assess_gate(self.view, subject)
         return assess(self.view, rooms, subject, self._index.work_of(subject), now_ms)
 
     def _settle(self) -> None:

@@ -1,4 +1,4 @@
-"""The health of a schedule, a trigger, a pipeline, a hook, a watched job or a node."""
+"""The health of a schedule, a trigger, a pipeline, a hook, watched work or a node."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class SeparateFailure(msgspec.Struct, frozen=True, array_like=True):
 class Announced(msgspec.Struct, frozen=True, array_like=True):
     """The last news that a destination got. `breaks` counts the breaks in quick succession."""
 
-    news: Literal["broken", "recovered", "ended"]
+    news: Literal["broken", "recovered", "ended", "waiting"]
     at_ms: int
     breaks: int = 0
 

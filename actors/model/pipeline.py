@@ -75,6 +75,7 @@ class PipelineSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     trigger: Any = None  # likewise, in trigger/<name> or schedule/<name>
     warn_after_ms: int = 0
     description: str = ""
+    notify: bool = False
 
 
 def scheduled_inputs(schedule: Any) -> dict[str, Any]:

@@ -101,7 +101,7 @@ def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
             )
     if not latest:
         return AlertMessage("Test message from JobD", ["This alert works."])
-    notices = sorted(_without_repeats(list(latest.values())), key=_is_good)
+    notices = sorted(_without_repeats(list(latest.values())), key=_rank)
     first, counts = notices[0], Counter[str]()
     for each in notices:
         counts[each.news] += each.failures if each.separate else 1
@@ -114,7 +114,7 @@ def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
     return AlertMessage(
         title,
         lines,
-        "success" if _is_good(first) else "failure",
+        "success" if _is_good(first) else "info" if first.news == "waiting" else "failure",
         _page(first) if len(notices) == 1 else "/",
         None if first.news == "recovered" else first.finding,
         {i: _page_of(work) for i, (_, work) in enumerate(rows) if work and len(rows) > 1},
@@ -144,7 +144,10 @@ def _without_repeats(notices: list[Notice]) -> list[Notice]:
 def _rows(notice: Notice) -> Iterator[tuple[str, str]]:
     """Yield a notice's lines, each with the work to which it links, if any."""
     if not notice.separate:
-        yield _line(notice), ""
+        yield (
+            _line(notice),
+            notice.finding.work if notice.finding and notice.news == "waiting" else "",
+        )
         return
     if notice.is_list:
         shown = len(notice.separate)
@@ -162,6 +165,10 @@ def _cause(finding: HealthFinding) -> str:
     return f"{where}: {finding.detail.rstrip('.')}."
 
 
+def _rank(notice: Notice) -> tuple[bool, bool]:
+    return _is_good(notice), notice.news == "waiting"
+
+
 def _is_good(notice: Notice) -> bool:
     finding = notice.finding
     return notice.news == "recovered" or finding is None or finding.state == "succeeded"
@@ -169,6 +176,8 @@ def _is_good(notice: Notice) -> bool:
 
 def _headline(notice: Notice) -> str:
     kind, _, *condition = notice.subject.split("/")
+    if notice.news == "waiting":
+        return f"Run {notice.name} waits for approval ({condition[0]})"
     if notice.is_list:
         return f"{kind.capitalize()} {notice.name}: {notice.failures} runs failed"
     if notice.news == "recovered" or notice.finding is None:
@@ -184,6 +193,9 @@ def _line(notice: Notice) -> str:
     line, finding = _headline(notice), notice.finding
     if finding is None:
         return f"{line}."
+    if notice.news == "waiting":
+        command = f"To approve, run `jobctl runs approve {notice.subject.partition('/')[2]}`."
+        return f"{line}{_cause(finding) if finding.detail else '.'} {command}"
     if notice.news == "recovered":
         return f"{line}. The problem was: {finding.detail.rstrip('.')}."
     line += _cause(finding)

@@ -4,7 +4,8 @@ Rules:
 N1  A destination hears once of a break and once of the recovery, apart from reminders.
 N2  A subject that breaks `ALERT_FLAP_BREAKS` times, each soon after a recovery, is flapping. Its
     recovery is reported only once it has lasted for `ALERT_FLAP_S`.
-N3  A watched job doesn't recover, but ends. An alert ignores jobs that ended before it existed.
+N3  A watched job or run doesn't recover, but ends. An alert ignores those that ended before it
+    existed. A destination hears once of a gate that waits.
 N4  A separate failure is news by itself, once `after` runs have failed in a row. It counts as a
     break only if it is still the problem when a reminder is due.
 """
@@ -12,6 +13,7 @@ N4  A separate failure is news by itself, once `after` runs have failed in a row
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Final
 
 from actors import limits
 from actors.core.health.assess import FAILURES
@@ -19,6 +21,8 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import Announced, HealthRecord, SeparateFailure
 from actors.model.hook import HookRecord
+
+_WATCHED: Final = (keys.JOBS, keys.RUNS, keys.STEPS)
 
 
 def news_for(
@@ -32,9 +36,12 @@ def news_for(
     """Return the news that follows `before`, or None if there is none."""
     assert hook.alert is not None, "only alerts get news"
     flap_ms = limits.ALERT_FLAP_S * 1000
-    if subject.startswith(keys.JOBS) and health.last is not None:
+    if subject.startswith(keys.STEPS):
+        return None if before else Announced("waiting", now_ms)
+    if subject.startswith(_WATCHED) and health.last is not None:
         spec = view.get(keys.spec(keys.last(subject)))
-        is_asked = spec is not None and spec.noun.notify and health.last.at_ms >= hook.created_ms
+        notifies = spec.noun.notify if spec else subject.startswith(keys.RUNS)
+        is_asked = notifies and health.last.at_ms >= hook.created_ms
         is_owed = before.news != "ended" if before else is_asked
         return Announced("ended", now_ms) if is_owed else None
     if before is not None and before.news == "broken":
@@ -65,4 +72,4 @@ def failures_for(hook: HookRecord, health: HealthRecord, untold: int) -> Sequenc
 def may_have_news(subject: str, health: HealthRecord) -> bool:
     """Return whether news may arise while the health stays the same."""
     is_open = any(each.news == "broken" for each in health.announced.values())
-    return is_open or bool(health.problem or health.separate) or subject.startswith(keys.JOBS)
+    return is_open or bool(health.problem or health.separate) or subject.startswith(_WATCHED)

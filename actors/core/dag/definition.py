@@ -30,6 +30,7 @@ from actors.model.pipeline import Definition, PipelineSpec
 
 _CACHED: Final = 128
 _FIELDS_OF_6: Final = 9
+_FIELDS_OF_7: Final = 11
 _PLAIN_BYTES: Final = 512 * 1024  # a larger one is compressed, so that a transaction takes it
 _ENCODER: Final = msgspec.msgpack.Encoder()
 _DECODER: Final = msgspec.msgpack.Decoder(PipelineSpec)
@@ -74,8 +75,8 @@ def _encoded(spec: PipelineSpec) -> bytes:
     if (limit := spec.concurrency) is not None and not limit.shared:
         spec = replace(spec, concurrency=(limit.max, limit.key, limit.on_limit))
     fields = msgspec.structs.astuple(replace(spec, steps=tuple(steps)))
-    has_newer = any(fields[_FIELDS_OF_6:])
-    return _ENCODER.encode(fields if has_newer else fields[:_FIELDS_OF_6])
+    counts = (_FIELDS_OF_6, _FIELDS_OF_7, len(fields))
+    return _ENCODER.encode(next(fields[:count] for count in counts if not any(fields[count:])))
 
 
 def refer(view: View, digest: str) -> tuple[Check, Op] | None:

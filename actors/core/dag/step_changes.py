@@ -27,7 +27,17 @@ GIT_REF: Final = "possibly its Git commit"  # the node that began the rerun coul
 MIN_SUCCESS: Final = "`min_success`"
 # These keys can't alter the result of a step that has succeeded.
 _HARMLESS: Final = frozenset(
-    ("description", "labels", "poll", "priority", "retry", "timeout", "timeout_ms", "warn_after")
+    (
+        "description",
+        "labels",
+        "notify",
+        "poll",
+        "priority",
+        "retry",
+        "timeout",
+        "timeout_ms",
+        "warn_after",
+    )
 )
 
 

@@ -30,13 +30,14 @@ def schema_of_pipeline(spec: PipelineSpec) -> int:
         spec.concurrency is not None and spec.concurrency.shared,
         any(ref == Ref("run", part="date") for _, ref in refs),
     )
-    return max([7 if any(needs_7) else 1, *map(schema_of_step, spec.steps)])
+    own = 8 if spec.notify else 7 if any(needs_7) else 1
+    return max([own, *map(schema_of_step, spec.steps)])
 
 
 def schema_of_step(step: StepSpec) -> int:
     """Return the schema version that a valid step needs."""
     if step.gate is not None:
-        return 5 if step.gate.description else 1
+        return 8 if step.job.get("notify") else 5 if step.gate.description else 1
     job = step.job
     schemas = [1, *_of_named(keys_with_needs(job.get("type", "")), fields_as_written(job))]
     if isinstance(job.get("concurrency"), dict):  # older parsers accept only a list

@@ -1,4 +1,4 @@
-"""Derive the health of a schedule, a trigger, a pipeline, a hook or a watched job.
+"""Derive the health of a schedule, a trigger, a pipeline, a hook or a watched job or run.
 
 Rules:
 H1  Each finished job or run counts once, in the order of the commits. Steps don't count, and a
@@ -56,7 +56,9 @@ def assess(
     is_older = level_of(view) < SEPARATE_SCHEMA
     if defined is None or (is_older and isinstance(defined.noun, HookRecord)):
         return None
-    health = blank = HealthRecord(created_ms=getattr(defined.noun, "created_ms", 0))
+    is_watched = isinstance(defined.noun, Job | Run)
+    created_ms = 0 if is_watched else getattr(defined.noun, "created_ms", 0)
+    health = blank = HealthRecord(created_ms=created_ms)
     if stored is not None and stored.noun.created_ms == blank.created_ms:
         health = stored.noun
     health, results = _new_results(view, subject, health, work)
@@ -68,13 +70,14 @@ def assess(
     if unstarted:
         health = replace(health, unstarted_ms=max(each.at_ms for each, _ in unstarted))
         results = sorted(results + unstarted, key=lambda result: result[0].at_ms)
-    if isinstance(defined.noun, Job) or is_older:
+    if is_watched or is_older:
         results = [(each, REGULAR) for each, _ in results]
     health = _counted(health, results, is_scheduled=schedule is not None)
     is_serving = isinstance(defined.noun, TriggerRecord) and defined.noun.is_ready and work.open
-    if is_serving or isinstance(defined.noun, Job):
+    if is_serving or is_watched:
         health = replace(health, failures=0)
-    delays = (delay_of(view, rooms, key, each, now_ms) for key, each in work.open.items())
+    unfinished = {} if isinstance(defined.noun, Run) else work.open  # its pipeline has its delays
+    delays = (delay_of(view, rooms, key, each, now_ms) for key, each in unfinished.items())
     if isinstance(defined.noun, HookRecord) and (why := defined.noun.disabled):
         disabled = health.problem or HealthFinding("disabled", now_ms, why)
         health = with_problem(health, disabled, now_ms)

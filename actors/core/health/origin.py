@@ -26,10 +26,12 @@ def first_cause(view: View, cause: Cause | None) -> Cause | None:
     for _ in range(limits.CAUSE_DEPTH):
         if cause is None or cause.kind != "retry":
             break
-        original = view.get(keys.job(cause.id)) or view.get(keys.run(cause.id))
-        if original is None:
+        if job := view.get(keys.job(cause.id)):
+            cause = job.noun.cause
+        elif run := view.get(keys.run(cause.id)):
+            cause = run.noun.cause
+        else:
             break
-        cause = original.noun.cause
     return cause
 
 

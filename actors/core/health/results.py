@@ -31,6 +31,8 @@ def result_of(view: View, key: str, work: Job | Run) -> HealthFinding:
     if state == "succeeded":
         took_s = max(0, work.since_ms - (work.started_ms or work.since_ms)) // 1000
         detail = f"it took {timedelta(seconds=took_s)}"
+        if work.state == "succeeded_with_warnings":
+            detail += ", and it has warnings"
     elif state == "cancelled" and (work.stop_cause or released_cause(state, detail)) == "next_run":
         state, detail = "failed", "it was still unfinished when the next run was due"
     elif isinstance(work, Job) and state == "failed":

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Final
 
 from actors.core.cluster.node_names import name_of
+from actors.core.dag.definition import plan_of
 from actors.core.health.origin import first_cause
 from actors.core.store.view import View
 from actors.model import keys
@@ -34,22 +36,41 @@ def subject_name(view: View, subject: str) -> str:
     if keys.is_under(subject, keys.JOBS) and (job := view.get(subject)):
         return job.noun.name
     name = subject.split("/")[1]
+    if subject.startswith((keys.RUNS, keys.STEPS)) and (run := view.get(keys.run(name))):
+        return run.noun.pipeline
     return name_of(view, name) if subject.startswith(keys.NODES) else name
 
 
 def subjects_of_job(view: View, key: str, job: Job, spec: JobSpec) -> tuple[str, ...]:
     """Return a job's subjects. An ordinary one-off job has none."""
     run = view.get(keys.run(job.run)) if job.run else None
-    starter = subject_of_run(view, run.noun) if run else _starter(view, job.cause)
+    starter = _outermost(view, run.noun) if run else _starter(view, job.cause)
     own = (key,) if spec.notify or (spec.warn_after_ms and not starter) else ()
     return (starter, *own) if starter else own
 
 
-def subject_of_run(view: View, run: Run) -> str:
-    """Return the outermost pipeline of a run."""
+def subjects_of_run(view: View, key: str, run: Run) -> tuple[str, ...]:
+    """Return a run's subjects."""
+    pipeline = _outermost(view, run)
+    return (pipeline, key) if notifies(view, run) else (pipeline,)
+
+
+def notifies(view: View, run: Run) -> bool:
+    """Return whether a run's own definition asks to notify."""
+    plan = plan_of(view, run.definition)
+    return plan is not None and plan.spec.notify
+
+
+def runs_around(view: View, run: Run) -> Iterator[Run]:
+    """Yield a run, and then the runs of which it is a step."""
+    yield run
     while run.of_run and (parent := view.get(keys.run(run.of_run))):
-        run = parent.noun
-    return keys.pipeline(run.pipeline)
+        yield (run := parent.noun)
+
+
+def _outermost(view: View, run: Run) -> str:
+    *_, outermost = runs_around(view, run)
+    return keys.pipeline(outermost.pipeline)
 
 
 def _starter(view: View, cause: Cause | None) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import islice
 from typing import Final, NamedTuple
 
-from actors.core.health.subjects import subject_of_run, subjects_of_job
+from actors.core.health.subjects import subjects_of_job, subjects_of_run
 from actors.core.job.work import peek_spec
 from actors.core.store.state import State
 from actors.core.store.view import Entry
@@ -92,7 +92,7 @@ class WorkIndex:
 
     def _find(self, key: str, work: Job | Run) -> tuple[str, ...]:
         if isinstance(work, Run):
-            return (subject_of_run(self._state, work),)
+            return subjects_of_run(self._state, key, work)
         spec = peek_spec(self._state, keys.job(keys.last(key)))
         return subjects_of_job(self._state, key, work, spec)
 

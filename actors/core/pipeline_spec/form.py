@@ -191,6 +191,9 @@ PIPELINE: Final[dict[str, Field]] = {
     **durations(
         "warn_after", "warn_after_ms", "the pipeline is unhealthy while a run takes longer"
     ),
+    "notify": COMMON["notify"]._replace(
+        doc="whether your alerts report the end of each run, and each gate at which it waits"
+    ),
 }
 STEP: Final[dict[str, Field]] = {
     "needs": Field("needs", _needs(), "steps that must succeed first", "[]"),

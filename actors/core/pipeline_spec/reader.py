@@ -303,7 +303,7 @@ class _Reader:
             if step.gate is not None and step.pipeline:
                 problems.add((*path, "gate"), "a step is a gate or a pipeline, not both")
             for key in job:
-                if key == "description":
+                if key == "description" or (key, kind) == ("notify", "gate"):
                     PIPELINE[key].kind.read(job[key], (*path, key), problems)
                 elif key not in allowed:
                     problems.add(

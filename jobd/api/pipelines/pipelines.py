@@ -10,6 +10,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core import dag
+from actors.core.alert.announce import destinations
 from actors.core.dag import narrow
 from actors.core.dag.limit import sharing_warning
 from actors.core.dag.risky_templates import risky_templates
@@ -196,6 +197,9 @@ async def _warnings(view: View, read: ReadPipeline) -> list[Place]:
         if (message := unknown(view, "pipeline", child.name))
     ]
     own = [Place(*warning) for warning in read.warnings]
+    gates = (step.job.get("notify") for step in read.spec.steps if step.gate)
+    if (read.spec.notify or any(gates)) and not destinations(view):
+        own.append(Place("$", 0, 0, "nobody will be notified until you run `jobctl alert add`"))
     return [*own, *children, *_risks(view, read), *await _unshared_key(view, read.spec)]
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from functools import partial
 from itertools import count
@@ -29,12 +30,19 @@ def ledger(node: NodeProcess, hook: str) -> list[str]:
     return [each["state"] for each in node.call("GET", f"/hooks/{hook}/deliveries")["items"]]
 
 
-def is_emitted(node: NodeProcess, event: dict[str, object], key: str) -> bool:
-    with suppress(Refused):
-        return bool(node.call("POST", "/events", event, {"Idempotency-Key": key}))
-    return False
+def emit_orders(node: NodeProcess, numbers: range) -> None:
+    def is_emitted(number: int) -> bool:
+        state = "broken" if number in (3, 4, 9, 21, 25, 26, 40) else "fine"
+        event = {"type": "order", "data": {"state": state}}
+        with suppress(Refused):
+            return bool(node.call("POST", "/events", event, {"Idempotency-Key": f"order-{number}"}))
+        return False
+
+    with ThreadPoolExecutor(16) as pool:
+        list(pool.map(lambda number: until(partial(is_emitted, number)), numbers))
 
 
+@pytest.mark.timeout(400)
 def test_seven_failures_among_a_thousand_events_are_all_named_though_a_voter_dies(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -72,20 +80,13 @@ def test_seven_failures_among_a_thousand_events_are_all_named_though_a_voter_die
         }
         node.call("POST", "/jobs", spec)
 
-        for number in range(1000):
-            if number == 100:
-                until(lambda: set(ledger(node, hook)) == {"delivered"}, 60)
-                cluster.nodes[numbers[victim]].kill()
-            state = "broken" if number in (3, 4, 9, 101, 105, 106, 120) else "fine"
-            event = {"type": "order", "data": {"state": state}}
-            until(partial(is_emitted, node, event, f"order-{number}"), 60)
-
-        def counted() -> bool:
-            trigger = node.call("GET", "/triggers/ship")
-            last = node.call("GET", f"/jobs/{trigger['last']}")
-            return bool(trigger["fires"] == 1000 and last["state"] == "succeeded")
-
-        until(counted, 120)
+        emit_orders(node, range(20))
+        until(lambda: set(ledger(node, hook)) == {"delivered"}, 60)
+        cluster.nodes[numbers[victim]].kill()
+        emit_orders(node, range(20, 1000))
+        until(lambda: node.call("GET", "/triggers/ship")["fires"] == 1000, 120)
+        for state in ("pending", "running"):
+            until(lambda at=state: not node.call("GET", f"/jobs?state={at}&limit=1")["items"], 120)
         until(lambda: set(ledger(node, hook)) == {"delivered"}, 120)
         failed = [each["id"] for each in node.call("GET", "/jobs?state=failed")["items"]]
 
@@ -115,6 +116,8 @@ def test_whole_runs_and_triggered_jobs_are_reported_but_steps_are_not(tmp_path: 
         "tolerant": {"jobs": {"a": fails | {"map": {"over": [1, 2]}, "continue_on_failure": True}}},
         "late": {"timeout": "1s", "jobs": {"a": hangs}},
         "slow": {"warn_after": "1s", "jobs": {"a": hangs}},
+        "tells": {"notify": True, "jobs": {"a": {"type": "command", "cmd": "true"}}},
+        "asks": {"notify": True, "jobs": {"a": {"gate": {}}}},
     }
     with alerting(tmp_path / "data") as (node, text):
         node.call("POST", "/jobs", fails | {"name": "ship", "trigger": {"event": "order"}})
@@ -125,6 +128,8 @@ def test_whole_runs_and_triggered_jobs_are_reported_but_steps_are_not(tmp_path: 
             Jobctl(node.data)("pipeline", "trigger", name)
         news = ("Trigger ship failed", "Pipeline late failed", "Pipeline slow is overdue")
         until(lambda: all(each in text() for each in (*news, "Hook clean failed")), 90)
+        until(lambda: "Run asks waits for approval (a)" in text(), 60)
+        until(lambda: "Run tells succeeded" in text(), 60)
         assert b" failed" in Jobctl(node.data)("hook", "list").out
         assert node.call("GET", "/pipelines/tolerant")["health"]["state"] == "healthy"
         assert "tolerant" not in text()

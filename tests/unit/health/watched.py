@@ -20,7 +20,7 @@ from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from actors.model.spec import JobSpec
 from actors.model.trigger import EventSource
-from tests.unit.jobs.given import NODE
+from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST
 from tests.unit.schedule.scheduled import KEY, NAME, Scheduled
 
@@ -43,7 +43,7 @@ class Watched(Scheduled):
     def look(self, subject: str = KEY) -> HealthRecord:
         index, room = WorkIndex(self.state), recorded_room(self.state, NODE)
         assert room is not None
-        for key, _ in (*self.state.scan(keys.JOBS), *self.state.scan(keys.RUNS)):
+        for key, _ in self.state.scan(keys.JOBS):
             index.read(key)
         health = assess(self.state, [room], subject, index.work_of(subject), self.now)
         if txn := announce(self.state, {subject: health}, self.now):
@@ -67,9 +67,8 @@ class Watched(Scheduled):
         return self.look()
 
 
-class Alerted(Watched):
-    def __init__(self, **settings: Any) -> None:
-        super().__init__()
+class WithAlert(Given):
+    def add_alert(self, **settings: Any) -> None:
         hook = HookRecord(
             principal="t",
             created_ms=0,
@@ -96,6 +95,12 @@ class Alerted(Watched):
     def fail_delivery(self, **result: Any) -> None:
         key, _ = next(self.state.scan(keys.DELIVERIES))
         self.commit(sent(self.state, key, Sent(0, "no", 1, **result), now_ms=self.now))
+
+
+class Alerted(Watched, WithAlert):
+    def __init__(self, **settings: Any) -> None:
+        super().__init__()
+        self.add_alert(**settings)
 
     def titles(self, *exit_codes: int) -> list[str]:
         found = []

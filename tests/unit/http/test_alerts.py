@@ -55,3 +55,10 @@ def test_notify_warns_while_there_is_no_alert(served: Facade) -> None:
     assert "jobctl alert add" in served.api("POST", "/jobs", job).json["warnings"][0]["message"]
     put(served, "a", {})
     assert not served.api("POST", "/jobs", job).json.get("warnings")
+
+
+def test_a_pipeline_that_notifies_warns_while_there_is_no_alert(served: Facade) -> None:
+    pipeline = {"name": "p", "notify": True, "jobs": {"a": {"gate": {}}}}
+    assert "alert add" in served.api("PUT", "/pipelines/p", pipeline).json["warnings"][0]["message"]
+    put(served, "a", {})
+    assert not served.api("PUT", "/pipelines/p", pipeline).json["warnings"]
