@@ -10,8 +10,9 @@ A4  A node claims a message in the store before it sends it. While the claim las
     anything else to that destination, so a new owner neither repeats nor overtakes the message.
 A5  A retry skips the recipients that have the news. If the service didn't respond, or a claim ended
     without a result, nobody can know whether they have it, so the retry is marked as a follow-up.
-A6  Separate failures can keep coming, so their pauses grow sooner. While a destination has pending
-    deliveries, they leave half of the alert's room to other news, and wait in their health record.
+A6  Separate failures can keep coming, so a subject's further ones wait for the next longer pause.
+    While a destination has pending deliveries, they leave half of the alert's room to other news,
+    and wait in their health record.
 """
 
 from __future__ import annotations
@@ -74,7 +75,8 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
             untold[subject][destination] = count
         if notices or failures:
             data = {"notices": msgspec.to_builtins(notices + failures)}
-            due_ms = _due_ms(view, name, secret, now_ms, is_patient=not notices)
+            is_more = all(known[each.subject].separate_count > each.failures for each in failures)
+            due_ms = _due_ms(view, name, secret, now_ms, is_patient=is_more and not notices)
             message = OwnMessage(ALERT_NEWS, secret, data, due_ms)
             messages.setdefault(name, []).append(message)
     updated = {
