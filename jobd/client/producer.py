@@ -16,7 +16,7 @@ from jobd.client.async_client import AsyncClient
 from jobd.client.batches import Batch, Batches, Delivery, Headers, Key
 from jobd.client.client import Client
 from jobd.client.operation import Operation
-from jobd.client.streams import get_topic
+from jobd.client.streams import topic_for_producer
 
 C = TypeVar("C")
 
@@ -135,7 +135,7 @@ class Producer(_Producer[Client]):
         """
         batches = self._batches
         if batches is None:
-            topic = self._client.call(get_topic(self._topic))
+            topic = self._client.run(topic_for_producer(self._topic))
             with self._lock:
                 batches = self._know(topic)
         batches.origin.check()
@@ -245,7 +245,7 @@ class AsyncProducer(_Producer[AsyncClient]):
         if batches is None:
             async with self._asking:
                 if (batches := self._batches) is None:
-                    topic = await self._client.call(get_topic(self._topic))
+                    topic = await self._client.run(topic_for_producer(self._topic))
                     batches = self._know(topic)
         batches.origin.check()
         while batches.size_bytes >= self._buffer_bytes:

@@ -9,6 +9,7 @@ from actors import limits
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
 from actors.core.topic.json_form import RecordView
+from actors.errors import Forbidden, InvalidInput, NotFound
 from jobd.api.base.message import ApiReply
 from jobd.api.views.topic_views import (
     END,
@@ -23,7 +24,7 @@ from jobd.api.views.topic_views import (
     TopicView,
 )
 from jobd.client.endpoints import Ops
-from jobd.client.flow import Items, pages
+from jobd.client.flow import Flow, Items, pages
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
 from jobd.client.nodes import filters_of
@@ -48,6 +49,19 @@ class Records(NamedTuple):
 def get_topic(topic: str) -> Operation[TopicDetail]:
     """Return a topic with its partitions."""
     return Ops.get_topic(topic).into(TopicDetail)
+
+
+def topic_for_producer(topic: str) -> Flow[TopicSettings]:
+    """Return a topic's settings. Create the topic if a trigger waits for it. Raises NotFound."""
+    found: TopicSettings
+    try:
+        found = yield get_topic(topic)
+    except NotFound as missing:
+        try:
+            found = yield Ops.put_topic(topic, body=b"{}", if_awaited=True).into(TopicSettings)
+        except (Forbidden, InvalidInput):  # an older node doesn't know the parameter
+            raise missing from None
+    return found
 
 
 def fetch_records(

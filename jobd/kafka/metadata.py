@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Final
 
 from actors.core.store.view import View
-from actors.core.topic.topics import check_room
+from actors.core.topic.topics import check_room, is_awaited
 from actors.errors import Busy, Forbidden, JobdError, NoQuorum, NotFound, PreconditionFailed
 from actors.model import keys
 from actors.model.ids import TOPIC_RE
@@ -42,10 +42,10 @@ _CODES: Final[dict[type[JobdError], Code]] = {
 
 
 async def metadata(session: Session, request: MetadataRequest) -> MetadataResponse:
-    """Describe the nodes and the topics, and create missing topics if that is turned on."""
+    """Describe the nodes and the topics, and create missing topics on first use."""
     brokers = _brokers(session)
     service, names = session.service, request.topics
-    may_create = bool(names and request.may_create and service.auto_create_partitions)
+    may_create = bool(names and request.may_create)
     if names is None or (not names and session.header.version == 0):
         listed = session.view.scan(keys.TOPICS) if session.principal.may("read") else ()
         names = [keys.last(key) for key, _ in listed]
@@ -79,17 +79,27 @@ async def _topic(
     try:
         if not session.principal.may("write"):  # a producer needs the partitions too
             session.require("read", "get_topic", f"/streams/{name}")
-        elif may_create and session.view.get(keys.topic(name)) is None:
-            await _create(session, name)
-        topic = await session.topic(name)
+            may_create = False
+        topic = await (_used(session, name) if may_create else session.topic(name))
     except JobdError as error:
         return TopicMetadata(name=name, error=code_of(error, _CODES, Code.LEADER_NOT_AVAILABLE))
     partitions = [_partition(session.view, topic, n, brokers) for n in range(topic.partitions)]
     return TopicMetadata(name=name, partitions=partitions)
 
 
-async def _create(session: Session, name: str) -> None:
+async def _used(session: Session, name: str) -> Topic:
+    """Return a topic. Create it if the listener creates all, or if a trigger waits for it."""
     partitions = session.service.auto_create_partitions
+    try:
+        return await session.topic(name)
+    except NotFound:
+        if not partitions and not is_awaited(session.view, name):
+            raise
+    await _create(session, name, partitions or 1)
+    return await session.topic(name)
+
+
+async def _create(session: Session, name: str, partitions: int) -> None:
     try:
         check_room(session.view, partitions)  # or a client's retries would fill the audit trail
         with suppress(PreconditionFailed):  # another client was first

@@ -86,8 +86,7 @@ def stream_warnings(view: View, source: StreamSource | None) -> tuple[str, ...]:
     """Return the warnings for whoever defines a trigger: a missing topic is often a typo."""
     if source is None or view.get(keys.topic(source.topic)) is not None:
         return ()
-    create = f"`jobctl stream create {source.topic}`"
-    return (f"{waits_for(view, source)}, so no job starts until you create it with {create}",)
+    return (f"{waits_for(view, source)}; the first record that is produced to it will create it",)
 
 
 def set_paused(view: View, name: str, now_ms: int, *, paused: bool) -> Txn | None:

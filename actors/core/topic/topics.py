@@ -29,6 +29,13 @@ def find_topic(view: View, name: str) -> Topic:
     return entry.noun
 
 
+def is_awaited(view: View, name: str) -> bool:
+    """Return whether a trigger waits for a missing topic, which its first record then creates."""
+    if view.get(keys.topic(name)) is not None:
+        return False
+    return next(view.scan(keys.consumer(name, "")), None) is not None
+
+
 def new_topic(id_: str, settings: Mapping[str, Any], now_ms: int) -> Topic:
     """Return a topic with these fields. By default a compacted one has no retention."""
     topic = Topic(id_, 1, now_ms)

@@ -17,10 +17,10 @@ from actors.core.topic.json_form import NewRecord, RecordView, view_of
 from actors.core.topic.page import Page, page_at
 from actors.core.topic.requests import Fetched, Produced
 from actors.core.topic.start import check_partition
-from actors.core.topic.topics import find_topic
+from actors.core.topic.topics import find_topic, is_awaited, new_topic
 from actors.errors import InvalidInput, NotFound
 from actors.model.topic import Topic
-from jobd.api.base.catch_up import catch_up_of_request
+from jobd.api.base.catch_up import CatchUp, catch_up_of_request
 from jobd.api.base.reading import beside_loop
 from jobd.api.gateway import Written
 from jobd.api.kv import BYTES
@@ -110,6 +110,19 @@ def topic_of(call: Call[Any, Any], topic_id: str | None = None) -> Topic:
 # -- producing
 
 
+def _destination(call: Call[Any, Any], topic_id: str | None = None) -> Topic:
+    """Return the topic of the path. One that the records will create has no id. Raises NotFound."""
+    if topic_id is None and is_awaited(call.gateway.view, call.path("topic")):
+        return new_topic("", {}, call.clock())
+    return topic_of(call, topic_id)
+
+
+async def _create(call: Call[Any, Any]) -> None:
+    """Create the topic. This leaves no receipt, or a script's repeat would skip its records."""
+    with CatchUp(call.principal.credentials):
+        await call.gateway.topics.put(call.path("topic"), {})
+
+
 async def produce_records(call: Call[ChangeQuery, bytes]) -> Reply:
     """Produce records. The response comes once a majority of the replicas have them on disk.
 
@@ -120,13 +133,18 @@ async def produce_records(call: Call[ChangeQuery, bytes]) -> Reply:
     A request that spans several partitions is not atomic. After `outcome_unknown`, only some
     partitions may have their records. Send the same body with the same Idempotency-Key to add the
     missing records.
+
+    If the topic is missing and a trigger waits for it, it is created with the default settings.
     """
-    topic, cause = topic_of(call), await submitter_of(call)
+    topic, cause = _destination(call), await submitter_of(call)
     is_small = len(call.body) <= _ON_LOOP_BYTES
     body: RecordsBody = await _done(partial(_records_body, call.body), is_small)
     repeat = _Repeat.of(call)
     work = partial(split, topic, body.records, repeat.id, cause, call.clock())
     batches, partitions = await _done(work, is_small and len(body.records) <= _ON_LOOP_RECORDS)
+    if not topic.id:
+        await _create(call)
+        return await produce_records(call)  # someone may have been first, with more partitions
     produced = await _produce(call, topic, batches, repeat)
     offsets = {number: iter(range(each.base, each.end)) for number, each in produced.items()}
     items = [Placed(number, next(offsets[number])) for number in partitions]
@@ -135,10 +153,13 @@ async def produce_records(call: Call[ChangeQuery, bytes]) -> Reply:
 
 async def produce_batch(call: Call[BatchQuery, bytes]) -> Reply:
     """Produce one RecordBatch v2, uncompressed or gzipped. The batch is stored as you send it."""
-    topic, number = topic_of(call, call.query.topic_id), call.query.partition
+    topic, number = _destination(call, call.query.topic_id), call.query.partition
     check_partition(topic, number)
     cause, repeat = await submitter_of(call), _Repeat.of(call)
     checked = await _done(partial(admitted, call.body, cause), is_light(call.body))
+    if not topic.id:
+        await _create(call)
+        topic = topic_of(call)
     produced = await _produce(call, topic, {number: checked}, repeat)
     placed = PlacedBatch(number, produced[number].base, produced[number].end)
     return _reply(call, repeat, produced, placed)

@@ -13,7 +13,7 @@ from actors import limits
 from actors.core.spec.quantity import DURATION_PATTERN, SIZE_PATTERN, duration_ms, size
 from actors.core.store.view import Entry, View
 from actors.core.topic.requests import Describe, Described
-from actors.core.topic.topics import find_topic
+from actors.core.topic.topics import find_topic, is_awaited
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import TOPIC_RE
@@ -41,6 +41,15 @@ class TopicQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tru
     """Topics whose names begin with `prefix`."""
 
     prefix: str = ""
+
+
+class PutQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """With `if_awaited`, a missing topic is created only if a trigger waits for it.
+
+    This is for producers that must know the partitions before they send their first record.
+    """
+
+    if_awaited: bool = False
 
 
 class TopicBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -87,7 +96,7 @@ async def get_topic(call: Call[ReadQuery, None]) -> Reply:
     return Reply(TopicDetail(**_fields(settings, grants, answers), partitions=partitions))
 
 
-async def put_topic(call: Call[ChangeQuery, TopicBody]) -> Reply:
+async def put_topic(call: Call[PutQuery, TopicBody]) -> Reply:
     """Create a topic (201), or update the settings given in the body (200).
 
     Supports `If-Match` and `If-None-Match: *`.
@@ -98,6 +107,8 @@ async def put_topic(call: Call[ChangeQuery, TopicBody]) -> Reply:
             f"{name[:80]!r} is not a valid name for a topic, such as orders.created",
             remedy="Use up to 200 letters, digits, dots, hyphens and underscores.",
         )
+    if call.query.if_awaited and not is_awaited(call.gateway.view, name):
+        find_topic(call.gateway.view, name)
     settings = {
         "partitions": body.partitions,
         "retention_ms": _retention_ms(body.retention),
@@ -229,6 +240,7 @@ ROUTES: Final = (
         "write",
         put_topic,
         "Create or update a topic",
+        query=PutQuery,
         body=TopicBody,
         example={"partitions": 3, "retention": "7d"},
         returns=TopicSettings,

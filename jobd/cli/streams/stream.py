@@ -207,6 +207,8 @@ def produce(
     the meantime. Empty lines are skipped.
     """
     from jobd.cli.streams.stream_input import requests_of
+    from jobd.client.flow import run_flow
+    from jobd.client.streams import topic_for_producer
 
     if are_records and (key is not None or partition is not None or headers):
         raise Failure(
@@ -215,7 +217,7 @@ def produce(
     shared = None if are_records else {"key": key, "partition": partition, "headers": _of(headers)}
     count = 0
     if file.isatty():
-        session.client.call(Ops.get_topic(topic))
+        run_flow(topic_for_producer(topic), session.client.call)
         note("Type one record per line. Press Ctrl-D to finish.")
     try:
         for numbers, body in requests_of(file, shared):

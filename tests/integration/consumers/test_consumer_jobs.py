@@ -6,14 +6,17 @@ import base64
 import json
 import shlex
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from actors import limits
-from jobd.client import Client
+from actors.core.topic import batch
+from actors.errors import NotFound
+from jobd.client import Client, Producer
+from jobd.client.endpoints import Ops
 from tests.integration.consumers.stream_triggers import (
     FAILS_ON_BAD,
     consume,
@@ -87,6 +90,44 @@ def test_the_order_processor_runs_as_written(node: NodeProcess) -> None:
     consume(node, "heir", {"topic": "orders.created", "group": "processors"}, code=FAILS_ON_BAD)
     produce(node, "orders.created", "after")
     assert processed(node, "heir", 1) == ["after"]
+
+
+def _by_json(node: NodeProcess, topic: str) -> None:
+    node.call("POST", f"/streams/{topic}/records", {"records": [{"data": 7}]})
+
+
+def _by_batch(node: NodeProcess, topic: str) -> None:
+    with Client(node.url, token=node.token) as client:
+        client.call(Ops.produce_batch(topic, body=batch.encode([batch.Record(0, 0, None, b"7")])))
+
+
+def _by_producer(node: NodeProcess, topic: str) -> None:
+    with Client(node.url, token=node.token) as client, Producer(client, topic) as producer:
+        producer.send(7)
+
+
+def _by_script(node: NodeProcess, topic: str) -> None:
+    output(node, f"return jobd.streams.produce('{topic}', {{data: 7}})")
+
+
+@pytest.mark.parametrize("send", [_by_json, _by_batch, _by_producer, _by_script])
+def test_the_first_record_creates_the_topic_that_a_trigger_waits_for(
+    node: NodeProcess, send: Callable[[NodeProcess, str], None]
+) -> None:
+    name = f"first{send.__name__}"
+    consume(node, name, {"start_from": "latest"}, code=FAILS_ON_BAD)
+    send(node, name)
+    assert processed(node, name, 1) == [7]
+
+
+def test_no_topic_is_created_by_a_typo_or_by_rejected_records(node: NodeProcess) -> None:
+    consume(node, "awaited", {}, code=FAILS_ON_BAD)
+    with pytest.raises(NotFound):
+        _by_producer(node, "await")
+    for topic, said in (("await", "no topic"), ("awaited", "no partition 1")):
+        body = {"records": [{"data": 7, "partition": 1}]}
+        assert said in refusal(node, "POST", f"/streams/{topic}/records", body)
+    assert node.call("GET", "/streams?prefix=await")["items"] == []
 
 
 def test_a_command_reads_a_late_topic_from_its_beginning(node: NodeProcess, tmp_path: Path) -> None:

@@ -61,7 +61,7 @@ def test_kafkajs(broker, tmp_path):
 
 def test_the_guide_runs_and_its_record_from_kcat_starts_a_job(broker, kcat, tmp_path):
     setup, produce = blocks("kafka.md", "bash")
-    processor = blocks("stream-jobs.md", "bash")[0].replace("jobctl stream create", "# ")
+    processor = blocks("stream-jobs.md", "bash")[0]
     (tmp_path / "processor.js").write_text(blocks("stream-jobs.md", "js")[0])
     (tmp_path / "read.py").write_text(
         blocks("kafka.md", "python")[0].replace("127.0.0.1:9092", broker.address)

@@ -9,8 +9,9 @@ import pytest
 
 from actors import limits
 from actors.core.topic import batch
-from jobd.kafka.wire import records
+from jobd.kafka.wire import cluster, records
 from jobd.kafka.wire.codes import Code
+from tests.integration.consumers.stream_triggers import FAILS_ON_BAD, consume, processed
 from tests.integration.kafka.batches import TINY, numbered
 from tests.integration.kafka.broker import batch_of, produce_request
 from tests.integration.security.fuzz_kafka import packed
@@ -97,3 +98,13 @@ def test_no_part_of_a_rejected_batch_is_stored(wire, topic):
     sent = packed([TINY, TINY._replace(value=bytes(2**20))], "zstd")
     assert wire.produce(topic, sent).error == Code.MESSAGE_TOO_LARGE
     assert stored(wire, topic) == []
+
+
+def test_a_producer_creates_the_topic_that_a_trigger_waits_for(broker, wire, clients):
+    consume(broker.node, "awaited", {"start_from": "latest"}, code=FAILS_ON_BAD)
+    with broker.connect(broker.new_token("read")["token"]) as reader:
+        for connection, name in ((reader, "awaited"), (wire, "typo")):
+            (found,) = connection.call(cluster.MetadataRequest(topics=[name])).topics
+            assert found.error == Code.UNKNOWN_TOPIC_OR_PARTITION
+    clients.producer(max_block_ms=10_000).send("awaited", b"7").get(10)
+    assert processed(broker.node, "awaited", 1) == [7]
