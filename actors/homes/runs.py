@@ -128,7 +128,7 @@ class RunHome(Home):
     # -- deciding
 
     def due_at(self, key: str) -> int | None:
-        """Return when the timeout of a run, or of a gate among its steps, is over."""
+        """Return when a run or one of its gates times out, or when a sub-run is retried."""
         if keys.is_under(key, keys.STEPS):
             return dag.step_due_at(self.view, key)
         return dag.run_due_at(self.view, keys.last(key))

@@ -147,7 +147,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     RetentionPolicy: lambda _: 6,
     Run: lambda run: (
         8
-        if run.stop_cause
+        if run.stop_cause or run.timeout_ms
         else 7
         if run.commits or run.date or run.resumes or run.latest
         else 6
@@ -157,6 +157,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         else 1
     ),
     Session: lambda session: FORMER_SCHEMA if session.former else 1,
+    Step: lambda step: 8 if step.retries else 1,
     Task: lambda task: (
         8 if _has_shared_fields_of_8(task) else 7 if any(_TASK_FIELDS_OF_7(task)) else 1
     ),

@@ -59,6 +59,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     commits: dict[str, str] = {}  # of the Git repositories in its `files`, by URL#REF
     date: str = ""  # so that it outlasts the schedule and the earlier runs
     stop_cause: EndCause = ""
+    timeout_ms: int = 0  # of the step that began it; its pipeline may have a shorter one
 
 
 class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
@@ -74,11 +75,12 @@ class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     run: str = ""  # the run of a sub-pipeline that does it
     reason: str = ""
     detail: str = ""
-    due_ms: int = 0  # a gate's timeout
+    due_ms: int = 0  # a gate's timeout, or the start of the next sub-run after a failure
     members: int = -1  # of a map: how many items its list has
     warned: bool = False  # it succeeded, but something in it failed and was passed over
     reused: str = ""  # the run that did it; its members are there
     by: str = ""  # whose token approved or rejected it
+    retries: int = 0  # how many sub-runs failed before `run`
 
 
 class StepSummary(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

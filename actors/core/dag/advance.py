@@ -16,7 +16,7 @@ V6  Finishing a map checks `absent(next member)`, and creating a member checks `
     member is created that the end of its map has not seen.
 
 The model checker in `tests/sim/pipelines` verifies these invariants:
-I1  A step or member never has more than one job or sub-run.
+I1  A step or member has at most one job. It gets another sub-run only as its `retry` allows.
 I2  No step starts before its dependencies have finished, and `finally` waits for all other steps.
 I3  Each step has the outcome that the oracle predicts, unless someone stopped the run.
 I4  A terminal record never changes.
@@ -41,7 +41,7 @@ from actors.core.dag.reused_steps import reusable
 from actors.core.dag.standing import Standing, standing_of
 from actors.core.dag.states import first_step, move_step
 from actors.core.dag.step_end import end_of_map, end_of_step, is_hopeless
-from actors.core.dag.step_start import grow, start_step
+from actors.core.dag.step_start import grow, retried, start_step
 from actors.core.dag.stop import TIMEOUT, asked_to_stop, stop
 from actors.core.job.cancel import cancel
 from actors.core.store.txn import Txn
@@ -84,7 +84,7 @@ def advance(
 
 def _time_out(draft: Draft) -> None:
     """Request the stop of a run that has exceeded its timeout, as a cancel would."""
-    timeout_ms = draft.plan.spec.timeout_ms
+    timeout_ms = draft.plan.timeout_ms(draft.run)
     if not timeout_ms or draft.run.stop_ms or draft.now_ms < draft.run.started_ms + timeout_ms:
         return
     if not all(draft.has_ended(name) for name in draft.plan.graph.main):  # `finally` has its time
@@ -111,10 +111,16 @@ def _take_ends(draft: Draft) -> None:
         if step.members >= 0:
             _take_members(draft, name, step)
             continue
-        spec = draft.plan.graph.nodes[name].spec
-        ended = end_of_step(draft.view, spec, step, draft.now_ms)
-        if ended is not None:
-            draft.put_step(name, ended)
+        _take_end(draft, name, step)
+
+
+def _take_end(draft: Draft, name: str, step: Step, index: int | None = None) -> None:
+    spec = draft.plan.graph.nodes[name].spec
+    after = end_of_step(draft.view, spec, step, draft.now_ms)
+    if after is not None and after.state == "failed" and spec.pipeline:
+        after = retried(draft, spec, step, after, index, stopped=_is_stopped(draft, name))
+    if after is not None:
+        draft.put_step(name, after, index)
 
 
 def _take_members(draft: Draft, name: str, step: Step) -> None:
@@ -122,9 +128,7 @@ def _take_members(draft: Draft, name: str, step: Step) -> None:
     for index, member in list(census.open.items()):
         if draft.is_full:
             return
-        ended = end_of_step(draft.view, spec, member, draft.now_ms)
-        if ended is not None:
-            draft.put_step(name, ended, index)
+        _take_end(draft, name, member, index)
     stopped = _is_stopped(draft, name)
     if not stopped and not is_hopeless(spec, step, census):
         grow(draft, name)

@@ -27,6 +27,7 @@ from actors.errors import TooLarge
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.pipeline import Definition, PipelineSpec
+from actors.model.run import Run
 
 _CACHED: Final = 128
 _FIELDS_OF_6: Final = 9
@@ -41,6 +42,10 @@ class Plan(NamedTuple):
 
     spec: PipelineSpec
     graph: Graph
+
+    def timeout_ms(self, run: Run) -> int:
+        """Return a run's time limit: its pipeline's or its step's, whichever is shorter, or 0."""
+        return min(filter(None, (self.spec.timeout_ms, run.timeout_ms)), default=0)
 
 
 # A digest says what is under it, so that this is a cache and no state.

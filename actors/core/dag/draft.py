@@ -172,7 +172,8 @@ class Draft:
             data["index"] = index
         about = {"job": step.job, "child": step.run, "reason": step.reason, "reused": step.reused}
         data |= {key: value for key, value in about.items() if value}
-        word = _WORDS.get(step.state, step.state)
+        is_retrying = step.state == "running" and step.due_ms
+        word = "retrying" if is_retrying else _WORDS.get(step.state, step.state)
         trace = run_span(self.run_id, self.run.trace).traceparent
         return EventDraft(f"jobd:step:{word}", keys.run(self.run_id), data, trace, self.run.cause)
 

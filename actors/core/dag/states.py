@@ -35,6 +35,7 @@ STEP: Final = rows("""
     new      omit     omitted
     new      cancel   cancelled
     new      empty    succeeded
+    running  retry    running
     running  finish   succeeded|failed|cancelled
     waiting  approve  succeeded
     waiting  reject   failed

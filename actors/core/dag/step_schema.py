@@ -12,6 +12,7 @@ from itertools import chain
 from typing import Any
 
 from actors.core.dag.graph import refs_of
+from actors.core.dag.sub_run_policy import POLICY_KEYS
 from actors.core.dag.template import Ref, refs_in
 from actors.core.spec.job import fields_as_written, readable_part
 from actors.core.spec.pools import pool_hints
@@ -39,6 +40,8 @@ def schema_of_step(step: StepSpec) -> int:
     if step.gate is not None:
         return 8 if step.job.get("notify") else 5 if step.gate.description else 1
     job = step.job
+    if step.pipeline and POLICY_KEYS & job.keys():  # older nodes would ignore them
+        return 8
     schemas = [1, *_of_named(keys_with_needs(job.get("type", "")), fields_as_written(job))]
     if isinstance(job.get("concurrency"), dict):  # older parsers accept only a list
         schemas.append(6)

@@ -9,6 +9,8 @@ P3  A step that can't start fails with the reason, such as a template without a 
     its input makes invalid. The step is never retried and never holds up the run.
 P4  A step starts as `running` even if its job is a cache hit. The next transaction finishes the
     step, because only then can later steps read the job's output and artifacts from the view.
+P5  Between a failed sub-run and the next, a step stays `running` and has a `due_ms`. The next one
+    starts under `at(step)`, so each failure is retried only once.
 """
 
 from __future__ import annotations
@@ -29,6 +31,8 @@ from actors.core.dag.spans import run_span
 from actors.core.dag.states import first_step, move_step
 from actors.core.dag.step_changes import Changes
 from actors.core.dag.step_files import entries_of, with_jobs
+from actors.core.dag.sub_run_policy import POLICY_KEYS, policy_as_job
+from actors.core.dag.sub_run_retry import retry_delay_ms
 from actors.core.dag.template import CODE, TemplateError, fill, refs_in
 from actors.core.dag.trigger import NotBegun, trigger
 from actors.core.dag.values import Values
@@ -194,20 +198,74 @@ def grow(draft: Draft, name: str) -> None:
         draft.put_step(name, member, index)
 
 
+# -- retries of sub-runs
+
+
+def retried(
+    draft: Draft, spec: StepSpec, step: Step, failed: Step, index: int | None, *, stopped: bool
+) -> Step | None:
+    """Return the record of a step whose sub-run has failed, or None while it waits (P5).
+
+    `failed` is its record if there is no further attempt.
+    """
+    now_ms, attempts = draft.now_ms, step.retries + 1
+    if not POLICY_KEYS & spec.job.keys():
+        return failed
+    if step.due_ms > now_ms and not stopped:
+        return None
+    values = draft.values(so_far(draft))
+    try:
+        if index is not None:
+            values.item, values.index = _items(spec, values)[index], index
+        if not step.due_ms:
+            retry = _policy(draft, _filled(spec, values)[1]).retry
+            if (delay_ms := retry_delay_ms(draft.view, retry, failed)) is None:
+                tried = f"after {attempts} attempts: " if step.retries else ""
+                return msgspec.structs.replace(failed, detail=brief(tried + failed.detail))
+            why = brief(f"attempt {attempts} of {retry.max_attempts} failed: {failed.detail}")
+            waits = {"due_ms": now_ms + delay_ms, "reason": failed.reason, "detail": why}
+            if not stopped:
+                return move_step(step, "retry", "running", now_ms=now_ms, **waits)
+        if stopped:
+            ended = {"due_ms": 0, "reason": "stopped", "detail": draft.run.stop_reason}
+            return move_step(step, "finish", "cancelled", now_ms=now_ms, **ended)
+        with draft.checking():
+            again = _work(draft, spec, values, after=step.run)
+    except _Unstartable as error:
+        detail = brief(str(error))
+        return msgspec.structs.replace(failed, due_ms=0, reason=error.reason, detail=detail)
+    return msgspec.structs.replace(again, started_ms=step.started_ms, retries=attempts)
+
+
+def _policy(draft: Draft, mapping: dict[str, Any]) -> JobSpec:
+    """Return a job with the `retry` and `timeout` of a sub-run. Raises _Unstartable."""
+    return _read(policy_as_job(mapping), draft.now_ms)
+
+
 # -- what does it
 
 
-def _work(draft: Draft, spec: StepSpec, values: Values) -> Step:
-    """Create the job or the sub-run of a step or a member (P2). Raises _Unstartable."""
+def _filled(spec: StepSpec, values: Values) -> tuple[tuple[Any] | None, dict[str, Any]]:
+    """Return a step's input, and its other keys but for its code. Raises _Unstartable."""
+    written = {key: item for key, item in spec.job.items() if key not in ("input", *CODE)}
     try:
-        given = _input(spec, values)
-        written = {key: item for key, item in spec.job.items() if key not in ("input", *CODE)}
-        mapping = fill(written, values.resolve)
+        return _input(spec, values), fill(written, values.resolve)
     except TemplateError as error:
         raise _Unstartable("template", str(error)) from None
+
+
+def _work(draft: Draft, spec: StepSpec, values: Values, after: str = "") -> Step:
+    """Create the job or the sub-run of a step or a member (P2). Raises _Unstartable.
+
+    `after` is the failed sub-run that the new one replaces.
+    """
+    given, mapping = _filled(spec, values)
     resumes = _to_resume(draft, spec, values.index) if draft.run.resumes else ""
     if spec.pipeline:
-        return _sub_run(draft, spec, given, resumes, values.index)
+        node, index = draft.plan.graph.nodes[spec.name], values.index
+        repeats = "" if after else earlier_sub_run(draft.view, draft.run, node, draft.steps, index)
+        timeout_ms = _policy(draft, mapping).timeout_ms or 0
+        return _sub_run(draft, spec, given, resumes and (after or resumes), repeats, timeout_ms)
     if dict(entries_of(mapping, "secret")).keys() - dict(entries_of(spec.job, "secret")).keys():
         raise _Unstartable("files", "data can't add a secret to files; name it in the pipeline")
     _as_text(mapping, spec.job)
@@ -252,14 +310,18 @@ def _input(spec: StepSpec, values: Values) -> tuple[Any] | None:
     return None
 
 
-def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step:
-    run, now_ms = draft.run, draft.now_ms
+def _read(mapping: dict[str, Any], now_ms: int) -> JobSpec:
     try:
-        spec = job_from_mapping(mapping, now_ms=now_ms, is_stored=True)
+        return job_from_mapping(mapping, now_ms=now_ms, is_stored=True)
     except InvalidSpec as error:
         raise _Unstartable("spec", _first_problems(error)) from None
     except TooLarge as error:
         raise _Unstartable("spec", error.message) from None
+
+
+def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step:
+    run, now_ms = draft.run, draft.now_ms
+    spec = _read(mapping, now_ms)
     if run.no_cache or _is_repeated(run, name):
         spec = refreshing(spec)
     if resumes:
@@ -357,7 +419,12 @@ def _text(value: Any) -> str:
 
 
 def _sub_run(
-    draft: Draft, spec: StepSpec, given: tuple[Any] | None, resumes: str, index: int
+    draft: Draft,
+    spec: StepSpec,
+    given: tuple[Any] | None,
+    resumes: str,
+    repeats: str,
+    timeout_ms: int,
 ) -> Step:
     run, now_ms = draft.run, draft.now_ms
     depth = _depth(run.cause) + 1
@@ -368,9 +435,6 @@ def _sub_run(
     if is_within(draft.view, run, spec.pipeline):
         raise _Unstartable("loop", f"the pipeline {spec.pipeline} can't be a step of its own run")
     run_id = draft.new_id()
-    earlier = earlier_sub_run(
-        draft.view, run, draft.plan.graph.nodes[spec.name], draft.steps, index
-    )
     try:
         begun = trigger(
             draft.view,
@@ -383,7 +447,8 @@ def _sub_run(
             caller=run.caller,
             trace=run_span(draft.run_id, run.trace).traceparent,
             resumes=resumes,
-            repeats=earlier if level_of(draft.view) >= 7 else "",
+            repeats=repeats if level_of(draft.view) >= 7 else "",
+            timeout_ms=timeout_ms,
             of=(draft.run_id, spec.name),
             no_cache=run.no_cache or _is_repeated(run, spec.name),
         )

@@ -67,6 +67,7 @@ def trigger(
     no_cache: bool = False,
     resumes: str = "",
     repeats: str = "",
+    timeout_ms: int = 0,
 ) -> Txn | NotBegun:
     """Return the transaction that starts a run of a pipeline.
 
@@ -99,6 +100,7 @@ def trigger(
         labels=plan.spec.labels,
         no_cache=no_cache,
         resumes=resumes,
+        timeout_ms=timeout_ms,
     )
     if repeats and (reuses := runs_to_reuse(view, repeats)):
         run = replace(run, parent_run=repeats, rerun_from="failed", reuses=reuses, latest=True)

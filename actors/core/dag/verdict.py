@@ -27,7 +27,7 @@ def verdict(draft: Draft, names: Iterable[str]) -> tuple[RunState, str, str]:
     steps, run = draft.steps, draft.run
     names = list(names)
     if run.stop_ms and any(steps[name].state == "cancelled" for name in names):
-        timeout_ms = draft.plan.spec.timeout_ms
+        timeout_ms = draft.plan.timeout_ms(run)
         is_late = 0 < timeout_ms <= run.stop_ms - run.started_ms  # a person may say the same word
         if run.stop_reason == TIMEOUT and is_late:
             return "failed", TIMEOUT, f"the run exceeded its timeout of {duration_text(timeout_ms)}"

@@ -21,6 +21,7 @@ from actors.core.dag.graph import Mention, cycle, mentions, refs_of
 from actors.core.dag.path import Path as DataPath
 from actors.core.dag.path import read_path
 from actors.core.dag.step_files import entries_of
+from actors.core.dag.sub_run_policy import POLICY_KEYS, policy_as_job
 from actors.core.dag.template import (
     CODE,
     Ref,
@@ -299,7 +300,7 @@ class _Reader:
         problems, job = self._problems, step.job
         if step.gate is not None or step.pipeline:
             kind = "gate" if step.gate is not None else "pipeline"
-            allowed = ("input",) if step.pipeline else ()
+            allowed = ("input", *POLICY_KEYS) if step.pipeline else ()
             if step.gate is not None and step.pipeline:
                 problems.add((*path, "gate"), "a step is a gate or a pipeline, not both")
             for key in job:
@@ -312,6 +313,11 @@ class _Reader:
             if step.gate is not None and (step.map is not None or step.input_from):
                 key = "map" if step.map is not None else "input_from"
                 problems.add((*path, key), f"a gate can't have {key}")
+            if step.pipeline:
+                policy = policy_as_job(job)
+                problems.take(unfilled_problems(policy, self._now_ms), path)
+                for where, message in job_warnings(policy):
+                    self._warn((*path, *where), message)
             return
         if "type" not in job:
             problems.add((*path, "type"), "a step needs a type, a pipeline or a gate")

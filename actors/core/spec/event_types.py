@@ -58,6 +58,7 @@ EVENT_FIELDS: Final = {
         cancelled="",
         skipped="",
         omitted="",
+        retrying="",
         waiting="",
         approved="by state",
         rejected="by state",

@@ -10,11 +10,13 @@ from unittest.mock import patch
 
 import msgspec
 
-from actors.core.dag import step_end, step_start
+from actors.core.dag import step_end, step_start, sub_run_retry
+from actors.core.dag.definition import Plan
 from actors.core.dag.end import end_run
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import ABSENT, Check, Txn
 from actors.model import keys
+from tests.sim.pipelines.plans import DELAY_MS
 
 # the package has a function of that name
 advancing: Final[Any] = import_module("actors.core.dag.advance")
@@ -121,6 +123,11 @@ BUGS: dict[str, Bug] = {
         _as_it_is, step_start, "is_satisfied", _in_pairs(step_start.is_satisfied)
     ),
     "sub_runs_never_end": Bug(_as_it_is, advancing, "end_of_step", _blind_to_ends),
+    "step_timeout_ignored": Bug(
+        _as_it_is, Plan, "timeout_ms", lambda plan, _: plan.spec.timeout_ms
+    ),
+    "retried_for_ever": Bug(_as_it_is, step_start, "retry_delay_ms", lambda *_: DELAY_MS),
+    "retried_at_once": Bug(_as_it_is, sub_run_retry, "delay_ms", lambda *_: 0),
     "hope_against_hope": Bug(
         _as_it_is, advancing, "is_hopeless", lambda spec, step, census: census.made > 0
     ),

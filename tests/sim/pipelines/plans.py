@@ -14,6 +14,8 @@ from typing import Any
 from actors.model.pipeline import Gate, InputFrom, MapOver, PipelineSpec, RunLimit, StepSpec
 
 Ask = Callable[[dict[str, str]], bool]
+DELAY_MS = 5_000
+_TIMEOUT_MS = 10_000_000  # only `settle` lets so much time pass
 _COMMAND = {"type": "command", "cmd": "true"}
 
 
@@ -30,6 +32,9 @@ class Drawn:
     answer: str = ""  # of a gate: approve, reject, timeout
     template_fails: bool = False
     takes: str = ""  # the step whose output is its input
+    attempts: int = 1  # how many sub-runs it may have
+    bad_runs: list[int] = field(default_factory=list)  # how many fail first, for each item
+    hangs: bool = False  # those never end by themselves
 
 
 @dataclass
@@ -41,6 +46,10 @@ class Plan:
     child: PipelineSpec
     child_outcome: dict[str, bool]
     limit: int = 0
+
+    def sub_runs_succeed(self, drawn: Drawn) -> list[bool]:
+        """Return whether the last sub-run of a step, or of each of its items, succeeds."""
+        return [self.child_outcome["c0"] and bad < drawn.attempts for bad in drawn.bad_runs]
 
 
 def draw(rng: random.Random, *, limit: int = 0) -> Plan:
@@ -104,14 +113,16 @@ def _draw_step(rng: random.Random, name: str, earlier: list[str], *, is_final: b
 
 
 def _draw_work(rng: random.Random, drawn: Drawn, fields: dict[str, Any]) -> None:
-    kind = rng.choice(("job", "job", "job", "job", "map", "map", "gate", "child", "broken"))
+    kind = rng.choice(
+        ("job", "job", "job", "job", "map", "map", "gate", "child", "child", "broken")
+    )
     match kind:
         case "gate":
             drawn.answer = rng.choice(("approve", "reject", "timeout"))
             timeout_ms = 20_000 if drawn.answer == "timeout" else 0
             fields["gate"] = Gate(timeout_ms, rng.choice(("approve", "reject")))
         case "child":
-            fields["pipeline"] = "child"
+            _draw_sub_runs(rng, drawn, fields)
         case "map":
             count = rng.randint(0, 5)
             good = rng.choice((0.4, 0.9))
@@ -125,6 +136,19 @@ def _draw_work(rng: random.Random, drawn: Drawn, fields: dict[str, Any]) -> None
         case _:
             drawn.outcomes = [rng.random() < 0.75]
             fields["job"] = _COMMAND
+
+
+def _draw_sub_runs(rng: random.Random, drawn: Drawn, fields: dict[str, Any]) -> None:
+    drawn.attempts, drawn.hangs = rng.randint(1, 3), rng.random() < 0.3
+    drawn.bad_runs = [rng.choice((0, 0, 1, 2)) for _ in range(rng.choice((1, 1, 2)))]
+    fields["pipeline"], fields["job"] = "child", {}
+    if len(drawn.bad_runs) > 1:
+        fields["map"] = MapOver([{}, {}], rng.choice((0, 1)))
+    if drawn.attempts > 1:
+        retry = {"max_attempts": drawn.attempts, "delay_ms": DELAY_MS, "jitter": "none"}
+        fields["job"]["retry"] = retry
+    if drawn.hangs:
+        fields["job"]["timeout_ms"] = _TIMEOUT_MS
 
 
 def _draw_depends(rng: random.Random, chosen: list[str]) -> tuple[str, Ask]:
@@ -192,7 +216,7 @@ def _expected_of(plan: Plan, drawn: Drawn, states: dict[str, str]) -> str:
         word = spec.gate.on_timeout if drawn.answer == "timeout" else drawn.answer
         return "succeeded" if word == "approve" else "failed"
     if spec.pipeline:
-        return "succeeded" if plan.child_outcome["c0"] else "failed"
+        return "succeeded" if all(plan.sub_runs_succeed(drawn)) else "failed"
     if spec.map is not None:
         least = len(drawn.outcomes) if spec.map.min_success < 0 else spec.map.min_success
         return "succeeded" if sum(drawn.outcomes) >= least else "failed"

@@ -21,6 +21,8 @@ SEEN = (  # what the schedules must come across, or they check nothing of it
     "content",
     "extended",
     "rerun",
+    "retried",
+    "timed out",
     "taken over",
     "items taken over",
     "step succeeded",

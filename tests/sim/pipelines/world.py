@@ -14,6 +14,7 @@ from typing import Any
 from actors import limits
 from actors.core import dag
 from actors.core.dag.standing import Standing
+from actors.core.dag.trigger import is_open
 from actors.core.job import whole
 from actors.core.job.states import move
 from actors.core.store.extension import ViewAfter
@@ -26,7 +27,7 @@ from actors.model.ids import make_id
 from actors.model.job import TERMINAL, Output
 from actors.model.pipeline import Pipeline
 from actors.model.run import RUN_TERMINAL, STEP_TERMINAL
-from tests.sim.pipelines.plans import Plan, expected
+from tests.sim.pipelines.plans import DELAY_MS, Plan, expected
 
 _BEGAN = 1_800_000_000_000
 
@@ -81,6 +82,7 @@ class World:
         self.deciders = [Decider() for _ in range(rng.choice((1, 2, 3)))]
         self.flying: list[Txn] = []
         self.work_of: dict[str, str] = {}  # step key → its job or run
+        self.sub_runs: dict[str, tuple[str, int]] = {}  # run → its step key, and its number there
         self.ended: dict[str, Any] = {}
         self.counts: Counter[str] = Counter()
         self._minted = 0
@@ -149,11 +151,26 @@ class World:
             del self.ended[key]
         self._look_at_map(key, step, run_id, name, index)
         work = step.job or step.run
-        if work and self.work_of.setdefault(key, work) != work:
-            raise Violation(f"I1: {key} has two jobs")
         drawn = self.plan.steps.get(name) if run.noun.pipeline == "drawn" else None
-        if step.state in ("running", "waiting") and step.since_ms == step.started_ms:
+        is_retry = bool(work) and self.work_of.setdefault(key, work) != work
+        if is_retry:
+            self._look_at_retry(key, step, drawn)
+        elif step.run:
+            self.sub_runs.setdefault(step.run, (key, 0))
+        is_first = step.since_ms == step.started_ms and not (step.run and step.due_ms)
+        if step.state in ("running", "waiting") and (is_first or is_retry):
             self._look_at_start(run_id, run.noun, name, drawn, index)
+
+    def _look_at_retry(self, key: str, step: Any, drawn: Any) -> None:
+        last = self.store.get(keys.run(self.work_of[key]))
+        if last is None or last.noun.state != "failed":
+            raise Violation(f"I1: {key} has two jobs or sub-runs")
+        number = self.sub_runs[self.work_of[key]][1] + 1
+        if number >= drawn.attempts or step.since_ms < last.noun.since_ms + DELAY_MS:
+            raise Violation(f"I1: {key} is retried too often or too early")
+        self.work_of[key], self.sub_runs[step.run] = step.run, (key, number)
+        self.counts["retried"] += 1
+        self.counts["timed out"] += last.noun.reason == "timeout"
 
     def _look_at_map(self, key: str, step: Any, run_id: str, name: str, index: Any) -> None:
         """A map ends with the last of its members, and has none afterwards."""
@@ -226,6 +243,8 @@ class World:
         for step_key, entry in self.store.scan(keys.steps_of(keys.last(key))):
             if entry.noun.state not in STEP_TERMINAL:
                 raise Violation(f"I6: {key} ended before {step_key}")
+            if is_open(self.store, entry.noun.run):
+                raise Violation(f"I6: {key} ended before the sub-run of {step_key}")
             job = self.store.get(keys.job(entry.noun.job)) if entry.noun.job else None
             if job is not None and job.noun.state not in TERMINAL:
                 raise Violation(f"I6: {key} ended before a job of {step_key}")
@@ -305,6 +324,7 @@ class World:
     def _next_of_a_job(self, view: View) -> tuple[str, Txn] | None:
         """Return the start or the end of any open job, with its run."""
         jobs = [(key, e) for key, e in view.scan("job/") if e.noun.state not in TERMINAL]
+        jobs = [(key, e) for key, e in jobs if not self._hangs(e.noun)]
         if not jobs:
             return None
         key, entry = self.rng.choice(jobs)
@@ -323,11 +343,24 @@ class World:
             ops.append((keys.output(keys.last(key), 0), encode(Output(text, len(text)))))
         return job.run, Txn((at(key, entry.revision),), tuple(ops))
 
+    def _bad_step(self, run_id: str) -> Any:
+        """Return the step of a sub-run that is drawn to fail or hang, and None for other runs."""
+        if run_id not in self.sub_runs:
+            return None
+        key, number = self.sub_runs[run_id]
+        _, name, index = keys.step_parts(key)
+        drawn = self.plan.steps[name]
+        return drawn if number < drawn.bad_runs[index or 0] else None
+
+    def _hangs(self, job: Any) -> bool:
+        drawn = self._bad_step(job.run)
+        return drawn is not None and drawn.hangs and not job.cancel_ms
+
     def _succeeds(self, job: Any) -> bool:
         run = self.store.get(keys.run(job.run))
         assert run is not None
         if run.noun.pipeline == "child":
-            return self.plan.child_outcome[job.step]
+            return self.plan.child_outcome[job.step] and not self._bad_step(job.run)
         name, _, index = job.step.partition("/")
         return self.plan.steps[name].outcomes[int(index or 0)]
 
@@ -394,11 +427,20 @@ class World:
             if self._end_a_job():
                 continue
             self._answer_a_gate(forced=True)
-            if not moved:
+            if not moved and decider.applied == len(self.log):
                 if self._all_ended():
                     return
-                self.now_ms += 10_000
+                self._pass_time()
         raise Violation("I7: a run does not end")
+
+    def _pass_time(self) -> None:
+        """Go to the next time at which a node would wake up."""
+        times = [dag.run_due_at(self.store, keys.last(key)) for key, _ in self.store.scan("run/")]
+        times += [dag.step_due_at(self.store, key) for key, _ in self.store.scan("step/")]
+        ahead = [each for each in times if each is not None and each > self.now_ms]
+        if not ahead:
+            raise Violation("I7: a run waits, and nothing is due")
+        self.now_ms = min(ahead)
 
     def _all_ended(self) -> bool:
         return all(entry.noun.state in RUN_TERMINAL for _, entry in self.store.scan("run/"))

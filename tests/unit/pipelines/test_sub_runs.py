@@ -1,0 +1,133 @@
+"""A step that runs a pipeline has the abilities of a job."""
+
+from __future__ import annotations
+
+import copy
+from typing import Any
+
+import msgspec
+import pytest
+
+from actors.core import dag
+from actors.core.dag.step_schema import schema_of_pipeline
+from actors.core.pipeline_spec import pipeline_from_mapping
+from actors.errors import InvalidSpec
+from actors.model import keys
+from actors.model.codec import decode
+from actors.model.run import Step
+from tests.unit.pipelines.world import JOB, World
+
+SUB = {"pipeline": "child"}
+TWICE = {"max_attempts": 2, "delay": "1s", "jitter": "none"}
+
+
+def parent(child: dict[str, Any], sub: dict[str, Any], **steps: Any) -> World:
+    world = World({"sub": SUB | sub, **steps})
+    world.define("child", child)
+    world.go_on()
+    return world
+
+
+def inside(world: World, index: int | None = None) -> World:
+    """Return the same store, as the world of the current sub-run."""
+    world.minted += 1_000
+    child = copy.copy(world)
+    child.run_id = world.step("sub", index).run
+    world.minted += 1_000
+    child.go_on()
+    return child
+
+
+def end_sub_run(world: World, outcome: str, index: int | None = None) -> None:
+    child = inside(world, index)
+    child.end_job("a", outcome)
+    child.go_on()
+    world.go_on()
+
+
+def read(**step: Any):
+    return pipeline_from_mapping({"name": "p", "jobs": {"sub": SUB | step}}, now_ms=0)
+
+
+@pytest.mark.parametrize("last", ["succeeded", "failed"])
+def test_a_failed_sub_run_is_retried_after_the_delay(last: str) -> None:
+    world = parent({"a": JOB}, {"retry": TWICE})
+    first = world.step("sub").run
+    end_sub_run(world, "failed")
+    assert (world.step("sub").state, world.step("sub").run) == ("running", first)
+    assert dag.step_due_at(world.state, keys.step(world.run_id, "sub")) == world.now + 1_000
+    world.now += 1_000
+    world.go_on()
+    assert world.step("sub").run != first
+    end_sub_run(world, last)
+    assert world.run.state == last
+    assert ("after 2 attempts" in world.run.detail) == (last == "failed")
+
+
+def test_a_retried_item_gets_its_own_input_again() -> None:
+    retry = {"max_attempts": "${item.n}", "delay": "0s"}
+    world = World({"sub": SUB | {"map": {"over": [{"n": 1}, {"n": 2}]}, "retry": retry}})
+    world.define("child", {"a": JOB}, inputs={"properties": {"n": {}}})
+    world.go_on()
+    for index in (1, 0):
+        end_sub_run(world, "failed", index)
+    assert [world.step("sub", index).state for index in (0, 1)] == ["failed", "running"]
+    assert inside(world, 1).run.inputs == {"n": 2}
+
+
+def test_the_step_that_failed_decides_whether_to_retry() -> None:
+    world = parent({"a": JOB}, {"retry": TWICE | {"retry_on": ["timeout"]}})
+    end_sub_run(world, "failed")
+    assert world.run.state == "failed"
+
+
+def test_a_rejection_is_not_retried() -> None:
+    world = parent({"a": {"gate": {}}}, {"retry": TWICE})
+    child = inside(world)
+    answer = {"approve": False, "by": "", "comment": "", "now_ms": world.now}
+    world.commit(dag.answer_gate(world.state, child.run_id, "a", **answer))
+    child.go_on()
+    world.go_on()
+    assert world.run.state == "failed"
+
+
+def test_a_stop_ends_the_wait_for_a_retry() -> None:
+    world = parent({"a": JOB}, {"retry": TWICE})
+    end_sub_run(world, "failed")
+    world.commit(dag.stop(world.state, world.run_id, "enough", world.now))
+    world.go_on()
+    assert (world.run.state, world.step("sub").due_ms) == ("cancelled", 0)
+
+
+@pytest.mark.parametrize(("own", "of_step"), [("1h", "1m"), ("1m", "1h"), (None, "1m")])
+def test_the_shorter_timeout_ends_a_sub_run(own: str | None, of_step: str) -> None:
+    world = World({"sub": SUB | {"timeout": of_step}})
+    world.define("child", {"a": {"gate": {}}}, timeout=own)
+    world.go_on()
+    child = inside(world)
+    child.now += 60_000
+    assert dag.run_due_at(world.state, child.run_id) == child.now
+    child.go_on()
+    world.go_on()
+    assert (world.run.state, world.step("sub").reason) == ("failed", "timeout")
+    assert "timeout of 1m" in world.run.detail
+
+
+@pytest.mark.parametrize(
+    "step", [{"timeout_secs": 5}, {"on_failure": {"type": "retry", "max_attempts": 2}}]
+)
+def test_older_nodes_would_ignore_a_policy(step: dict[str, Any]) -> None:
+    assert [schema_of_pipeline(read(**each).spec) for each in ({}, step)] == [1, 8]
+
+
+def test_a_policy_is_checked_like_that_of_a_job() -> None:
+    with pytest.raises(InvalidSpec) as raised:
+        read(timeout="soon")
+    assert [each.path for each in raised.value.problems] == ["$.jobs.sub.timeout"]
+    assert "max_attempts" in read(retry={"delay": "1s"}).warnings[0].message
+
+
+def test_a_step_of_an_earlier_release_has_no_retries() -> None:
+    old = ["running", 1, 1, "", "r", "", "", 0, -1, False, "", ""]
+    step = decode("step", b"\x01" + msgspec.msgpack.encode(old))
+    assert step == Step(state="running", since_ms=1, started_ms=1, run="r")
