@@ -24,8 +24,9 @@ import msgspec
 from actors.core.dag.definition import plan_of
 from actors.core.dag.graph import Graph, Node
 from actors.core.dag.states import first_step
+from actors.core.dag.step_artifacts import has_lost_artifacts
 from actors.core.dag.step_changes import FILES, GIT_COMMIT, GIT_REF, MIN_SUCCESS, Changes
-from actors.core.dag.step_files import entries_of, has_lost_artifacts
+from actors.core.dag.step_files import entries_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.run import Run, Step
@@ -147,7 +148,11 @@ def earlier_sub_run(view: View, run: Run, node: Node, steps: Mapping[str, Step],
     if step is not None and index >= 0:
         item = view.get(keys.step(step.reused or run.parent_run, node.spec.name, index))
         step = item.noun if item is not None else None
-    return step.run if step is not None and (step.reused or run.parent_run) in run.reuses else ""
+    if step is None or (step.reused or run.parent_run) not in run.reuses:
+        return ""
+    return (
+        "" if _lacks_needed_artifacts(view, run, run.parent_run, node.spec.name, step) else step.run
+    )
 
 
 def place_of_items(view: View, run: Run, graph: Graph, steps: Mapping[str, Step], name: str) -> str:
@@ -166,12 +171,14 @@ def earlier_item(view: View, run: Run, place: str, name: str, index: int) -> Ste
     entry = view.get(keys.step(place, name, index)) if place else None
     if entry is None or entry.noun.state != "succeeded":
         return None
-    if has_lost_artifacts(view, place, name, entry.noun) and _is_source(view, run, name):
+    if _lacks_needed_artifacts(view, run, place, name, entry.noun):
         return None
     return _kept(view, run, place, entry.noun)
 
 
-def _is_source(view: View, run: Run, name: str) -> bool:
+def _lacks_needed_artifacts(view: View, run: Run, place: str, name: str, step: Step) -> bool:
+    if not has_lost_artifacts(view, place, name, step):
+        return False
     plan = plan_of(view, run.definition)
     assert plan is not None, "a run keeps its definition"
     nodes = plan.graph.nodes.values()

@@ -12,6 +12,7 @@ from itertools import chain
 from typing import Any
 
 from actors.core.dag.graph import refs_of
+from actors.core.dag.step_files import entries_of
 from actors.core.dag.sub_run_policy import POLICY_KEYS
 from actors.core.dag.template import Ref, refs_in
 from actors.core.spec.job import fields_as_written, readable_part
@@ -31,7 +32,9 @@ def schema_of_pipeline(spec: PipelineSpec) -> int:
         spec.concurrency is not None and spec.concurrency.shared,
         any(ref == Ref("run", part="date") for _, ref in refs),
     )
-    own = 8 if spec.notify else 7 if any(needs_7) else 1
+    sources = {name for step in spec.steps for _, name in entries_of(step.job, "step")}
+    needs_8 = spec.notify or any(step.pipeline and step.name in sources for step in spec.steps)
+    own = 8 if needs_8 else 7 if any(needs_7) else 1
     return max([own, *map(schema_of_step, spec.steps)])
 
 

@@ -29,8 +29,9 @@ from actors.core.dag.reused_steps import earlier_item, earlier_sub_run, place_of
 from actors.core.dag.run_datasets import with_datasets
 from actors.core.dag.spans import run_span
 from actors.core.dag.states import first_step, move_step
+from actors.core.dag.step_artifacts import with_jobs
 from actors.core.dag.step_changes import Changes
-from actors.core.dag.step_files import entries_of, with_jobs
+from actors.core.dag.step_files import entries_of
 from actors.core.dag.sub_run_policy import POLICY_KEYS, policy_as_job
 from actors.core.dag.sub_run_retry import retry_delay_ms
 from actors.core.dag.template import CODE, TemplateError, fill, refs_in

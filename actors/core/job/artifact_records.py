@@ -24,12 +24,12 @@ from actors.core.job.work import Work
 from actors.core.records.content import Change
 from actors.core.records.retention_policy import policy_of
 from actors.core.store.txn import Check, Op, Txn, at
-from actors.core.store.view import View
+from actors.core.store.view import Entry, View
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job_files import ArtifactRecord, Artifacts
 from actors.model.keys import Key
-from actors.model.run import RUN_SUCCEEDED, RUN_TERMINAL
+from actors.model.run import RUN_SUCCEEDED, RUN_TERMINAL, Run
 
 _SEARCHED: Final = 256  # of the oldest records, for one that no run needs
 
@@ -78,6 +78,14 @@ def run_of(view: View, key: Key[ArtifactRecord]) -> str:
     return job.noun.run if job is not None else ""
 
 
+def runs_of(view: View, key: Key[ArtifactRecord]) -> dict[str, Entry[Run]]:
+    """Return the runs whose steps can use a record: its own, and those that enclose it."""
+    runs, run_id = {}, run_of(view, key)
+    while run_id and (entry := view.get(keys.run(run_id))) is not None:
+        runs[run_id], run_id = entry, entry.noun.of_run
+    return runs
+
+
 def has_open_parent(view: View, key: Key[ArtifactRecord]) -> bool:
     """Return whether a record was left by a child of a durable function that is unfinished."""
     job = view.get(keys.job(key.split("/")[1]))
@@ -103,7 +111,5 @@ def _deletion(view: View, records: Iterable[Key[ArtifactRecord]]) -> Change:
 def _need(view: View, key: Key[ArtifactRecord]) -> int:
     if has_open_parent(view, key):
         return 2
-    run = view.get(keys.run(run_id)) if (run_id := run_of(view, key)) else None
-    if run is None or run.noun.state in RUN_SUCCEEDED:
-        return 0
-    return 1 if run.noun.state in RUN_TERMINAL else 2
+    states = {entry.noun.state for entry in runs_of(view, key).values()}
+    return 0 if states <= RUN_SUCCEEDED else 1 if states <= RUN_TERMINAL else 2

@@ -107,9 +107,9 @@ def unsent(path: str) -> str:
     )
 
 
-def numbered(source: FileSource, index: int) -> str:
+def numbered(source: FileSource, *indexes: int) -> str:
     """Return the target for the artifacts of one of several tasks: a folder with its number."""
-    names = (*names_of(source.target), str(index), *names_of(source.artifact))
+    names = (*names_of(source.target), *map(str, indexes), *names_of(source.artifact))
     return ("/" if source.target.startswith("/") else "") + "/".join(names)
 
 

@@ -32,7 +32,7 @@ def file_problems(
             ("files",),
             "no step gets these files, because JavaScript steps and steps with cwd get none",
         )
-    jobs = {step.name: step.job for step in steps}
+    givers = {step.name for step in steps if step.pipeline or "artifacts" in step.job}
     for step in receivers:
         here = (*where[step.name], "files")
         own = step.job.get("files", [])
@@ -44,7 +44,7 @@ def file_problems(
         elif shared and len(shared) + len(own) > FILE_SOURCES:
             yield here, f"with the pipeline's, there are more than {FILE_SOURCES} (FILE_SOURCES)"
         for i, name in entries_of(step.job, "step"):
-            if "artifacts" not in jobs[name]:
+            if name not in givers:
                 yield (*here, i, "step"), f"{name} has no artifacts; list the files that it leaves"
 
 

@@ -306,6 +306,9 @@ class _Reader:
             for key in job:
                 if key == "description" or (key, kind) == ("notify", "gate"):
                     PIPELINE[key].kind.read(job[key], (*path, key), problems)
+                elif key == "artifacts" and step.pipeline:
+                    hint = f"list them in the steps of {step.pipeline}"
+                    problems.add((*path, key), f"a pipeline passes on all its artifacts; {hint}")
                 elif key not in allowed:
                     problems.add(
                         (*path, key), f"{key} applies only to jobs, but this step is a {kind}"

@@ -2,6 +2,7 @@
 
 Rules:
 X1  A record doesn't expire while its job's parent, its run or a rerun that reuses it is unfinished.
+    The runs that enclose a sub-run count as its runs too.
 X2  Nor does it expire while such a run is in the store as a failure, unless its spec set `keep`.
 X3  The deletion checks the revision of the record's run, which the start of a rerun changes. So
     either the deletion conflicts, or the rerun sees that the record is gone and repeats the step.
@@ -10,7 +11,7 @@ X3  The deletion checks the revision of the record's run, which the start of a r
 from __future__ import annotations
 
 from actors.core.dag.reuses import Reuses
-from actors.core.job.artifact_records import delete_artifacts, expires_ms, has_open_parent, run_of
+from actors.core.job.artifact_records import delete_artifacts, expires_ms, has_open_parent, runs_of
 from actors.core.records.retention_policy import same_policy
 from actors.core.store.txn import Txn, at, with_checks
 from actors.core.store.view import View
@@ -25,7 +26,7 @@ def expiry_of(view: View, key: Key[ArtifactRecord], reuses: Reuses) -> int | Non
     entry = view.get(key)
     if entry is None or has_open_parent(view, key):
         return None
-    if run_id := run_of(view, key):
+    for run_id in runs_of(view, key):
         done = RUN_TERMINAL if entry.noun.has_own_keep else RUN_SUCCEEDED
         runs = (view.get(keys.run(each)) for each in (run_id, *reuses.reruns_of(run_id)))
         if any(run is not None and run.noun.state not in done for run in runs):
@@ -40,14 +41,13 @@ def expire(
     due_ms = expiry_of(view, key, reuses)
     if due_ms is None or due_ms > now_ms:
         return None
-    run = view.get(keys.run(run_of(view, key)))
-    return deletion(view, key, now_ms) if run is None or run.revision <= as_of else None
+    is_known = all(run.revision <= as_of for run in runs_of(view, key).values())
+    return deletion(view, key, now_ms) if is_known else None
 
 
 def deletion(view: View, key: Key[ArtifactRecord], now_ms: int) -> Txn | None:
     """Return the transaction that deletes a record, unless a rerun or a new policy comes first."""
-    checks = [same_policy(view)]
-    if (run := view.get(run_key := keys.run(run_of(view, key)))) is not None:
-        checks.append(at(run_key, run.revision))  # X3
+    runs = runs_of(view, key).items()
+    checks = [same_policy(view), *(at(keys.run(id_), run.revision) for id_, run in runs)]  # X3
     txn = delete_artifacts(view, [key], now_ms)
     return txn and with_checks(txn, checks)

@@ -42,6 +42,19 @@ def test_steps_get_the_files_of_the_pipeline_and_the_artifacts_of_other_steps(no
     assert artifacts(node, steps["validate"]["job"]) == {"report": b"w\n7\n8\n"}
 
 
+def test_a_sub_pipeline_times_out_is_retried_and_passes_its_files_on(node, tmp_path):
+    hangs_once = f"mkdir {tmp_path}/tried && sleep 60; echo w > model"
+    train = command(hangs_once, artifacts={"paths": ["model"], "keep": "1ms"})
+    node.call("PUT", "/pipelines/train", {"name": "train", "jobs": {"a": train}})
+    retry = {"max_attempts": 5, "delay": "50ms"}
+    jobs = {
+        "sub": {"pipeline": "train", "timeout": "1s", "retry": retry},
+        "use": command("cp model copy", files=[{"step": "sub"}], artifacts=["copy"]),
+    }
+    steps = run(node, "outer", jobs=jobs)
+    assert artifacts(node, steps["use"]["job"]) == {"copy": b"w\n"}
+
+
 def test_a_step_fails_if_the_step_that_it_names_has_left_nothing(node):
     jobs = {
         "train": command("true", artifacts=["model"], **{"if": "false"}),

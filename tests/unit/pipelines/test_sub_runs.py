@@ -9,12 +9,17 @@ import msgspec
 import pytest
 
 from actors.core import dag
+from actors.core.dag.reuses import Reuses
 from actors.core.dag.step_schema import schema_of_pipeline
 from actors.core.pipeline_spec import pipeline_from_mapping
+from actors.core.retention.artifacts import expiry_of
+from actors.core.store.txn import Txn
 from actors.errors import InvalidSpec
 from actors.model import keys
-from actors.model.codec import decode
+from actors.model.codec import decode, encode
+from actors.model.level import Level
 from actors.model.run import Step
+from tests.unit.jobs.file_sets import A, B, leave, store
 from tests.unit.pipelines.world import JOB, World
 
 SUB = {"pipeline": "child"}
@@ -131,3 +136,51 @@ def test_a_step_of_an_earlier_release_has_no_retries() -> None:
     old = ["running", 1, 1, "", "r", "", "", 0, -1, False, "", ""]
     step = decode("step", b"\x01" + msgspec.msgpack.encode(old))
     assert step == Step(state="running", since_ms=1, started_ms=1, run="r")
+
+
+MAKES = {"a": JOB | {"artifacts": ["model"]}, "b": JOB | {"artifacts": ["*.html"], "needs": "a"}}
+
+
+def with_artifacts(entry: dict[str, str], **sub: Any) -> World:
+    """Return a run whose step `use` has started, after sub-runs whose steps left A and B."""
+    world = parent(MAKES, sub, use=JOB | {"files": [{"step": "sub", **entry}]})
+    for index in (0, 1) if "map" in sub else (None,):
+        child = inside(world, index)
+        for name, digest in (("a", A), ("b", B)):
+            leave(child, child.step(name).job, digest)
+            child.go_on()
+    world.go_on()
+    return world
+
+
+@pytest.mark.parametrize(
+    ("entry", "sub", "placed"),
+    [
+        ({}, {}, [(A, ""), (B, "")]),
+        ({"artifact": "report.html", "target": "r"}, {}, [(B, "r")]),
+        ({"artifact": "model"}, {"map": {"over": [{}, {}]}}, [(A, "0/model"), (A, "1/model")]),
+    ],
+)
+def test_a_sub_run_passes_on_the_artifacts_of_its_steps(entry, sub, placed) -> None:
+    world = with_artifacts(entry, **sub)
+    assert [(each.set, each.target) for each in world.spec_of("use").files] == placed
+    assert schema_of_pipeline(dag.plan_of(world.state, world.run.definition).spec) == 8
+
+
+def test_its_artifacts_stay_while_the_enclosing_run_may_need_them() -> None:
+    world = with_artifacts({})
+    key = keys.artifacts(inside(world).step("a").job, 0)
+    assert expiry_of(world.state, key, Reuses()) is None
+    world.end_job("use")
+    world.go_on()
+    assert expiry_of(world.state, key, Reuses()) is not None
+
+
+def test_a_rerun_repeats_a_sub_run_whose_artifacts_are_gone() -> None:
+    world = with_artifacts({})
+    world.commit(Txn((), ((keys.LEVEL, encode(Level(8))),)))
+    world.end_job("use", "failed")
+    world.go_on()
+    store(world, A, holders=())
+    world.run_again()
+    assert inside(world).step("a").state == "running"
