@@ -7,10 +7,11 @@ don't. A step gets only the keys of its job type, so gates and sub-pipelines get
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Any, Final
 
+from actors.core.dag.sub_run_policy import POLICY_KEYS
 from actors.core.pipeline_spec.form import STEP
 from actors.core.spec.form import ALSO, COMMON
 from actors.core.spec.job_types import JOB_TYPES
@@ -23,6 +24,7 @@ Level = Callable[[dict[str, Any]], dict[str, Any]]  # completes the defaults or 
 
 _SECTIONS: Final = ("jobs", "finally")
 _OF_SOME_TYPES: Final = {key for each in JOB_TYPES.values() for key in each.form} - COMMON.keys()
+_EXPECTED_EVERYWHERE: Final = COMMON.keys() - {"name", "type", "description"}
 _UNIT: Final = re.compile(r"_(secs|ms)$")
 _FREE_KEYS: Final = ("environment", "labels", "input", "modules")
 # The other defaults that a step's key replaces.
@@ -70,6 +72,33 @@ def with_valid_defaults(pipeline: dict[str, Any], level: Level = dict) -> dict[s
     with suppress(TooManyProblemsError):
         whole = with_defaults(pipeline, problems, level)
     return pipeline if problems else whole
+
+
+def ignored_defaults(pipeline: dict[str, Any]) -> Iterator[tuple[Path, str]]:
+    """Yield a warning for each default that a sub-pipeline's step neither gets nor replaces."""
+    defaults = pipeline.get("defaults")
+    if type(defaults) is not dict:
+        return
+    expected = {key: item for key, item in defaults.items() if key in _EXPECTED_EVERYWHERE}
+    for _, name, step in steps_as_written(pipeline):
+        for key in _merged(expected, step) if step.get("pipeline") else ():
+            if key not in step:
+                is_own = key in POLICY_KEYS or key == "input"
+                where = "on that step" if is_own else f"in the pipeline {step['pipeline']}"
+                yield (
+                    ("defaults", key),
+                    f"the step {name} runs a pipeline, so it ignores this default; set {key} "
+                    f"{where}, or give the step `{key}: null`",
+                )
+
+
+def steps_as_written(pipeline: dict[str, Any]) -> Iterator[tuple[str, str, dict[str, Any]]]:
+    """Yield the section, the name and the keys of each step that is a mapping."""
+    for section in _SECTIONS:
+        steps = pipeline.get(section)
+        for name, step in steps.items() if type(steps) is dict else ():
+            if type(step) is dict:
+                yield section, name, step
 
 
 def written_at(pipeline: Any, path: Path) -> Path:

@@ -30,7 +30,7 @@ from actors.core.dag.template import (
     refs_in,
 )
 from actors.core.dag.trigger import NotBegun, inputs_of
-from actors.core.pipeline_spec.defaults import with_defaults, written_at
+from actors.core.pipeline_spec.defaults import ignored_defaults, with_defaults, written_at
 from actors.core.pipeline_spec.edges import edge_problems
 from actors.core.pipeline_spec.files import file_problems, with_shared_files
 from actors.core.pipeline_spec.form import PIPELINE, STEP, STEP_NAME
@@ -178,7 +178,8 @@ class _Reader:
         if problems:
             return None
         self._check_cycle(steps)
-        for path, message in self._unsatisfiable(steps, values.get("inputs") or {}):
+        unsatisfiable = self._unsatisfiable(steps, values.get("inputs") or {})
+        for path, message in chain(unsatisfiable, ignored_defaults(self._obj)):
             self._warn(path, message)
         for path, message, is_proved in edge_problems(steps, self._where):
             (problems.add if is_proved else self._warn)(path, message)

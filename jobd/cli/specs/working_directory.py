@@ -20,7 +20,7 @@ from actors.core.supervisor.volume import is_name, volumes_of
 from actors.errors import InvalidSpec, TooLarge
 from actors.limits import SPEC_BYTES
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.output import note, note_warnings
 from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import (
     Document,
@@ -69,8 +69,21 @@ def settle_document(session: Session, document: Document) -> Document:
     # `hook put` may give the name apart from the file, and large code has yet to become a file.
     if "name" in values and len(document.text) <= SPEC_BYTES:
         check([document], warns=False)  # while its lines are those of the file
+    if kind_of(document) == "pipeline":
+        _warn_of_defaults(document)
     text = json.dumps(settle(session, whole, start)).encode()
     return document._replace(text=text, original=document.text)
+
+
+def _warn_of_defaults(document: Document) -> None:
+    """The node can't warn of ignored defaults, because it gets the steps with theirs filled in."""
+    from actors.core.pipeline_spec.defaults import ignored_defaults
+    from actors.core.pipeline_spec.reader import read_pipeline_document
+    from actors.core.spec.problems import placed_warnings
+
+    values, reading = read_pipeline_document(document.text, document.file)
+    found = placed_warnings(ignored_defaults(values), reading.place)
+    note_warnings(document.file, [each._asdict() for each in found])
 
 
 def _has_local_files(spec: dict[str, Any]) -> bool:

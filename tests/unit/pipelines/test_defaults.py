@@ -63,3 +63,15 @@ def test_a_mistake_is_reported_once_at_its_line(defaults, message):
     (problem,) = raised.value.problems
     assert problem.line == 2
     assert message in problem.message
+
+
+@pytest.mark.parametrize(
+    ("own", "ignored"),
+    [("", ["timeout", "environment"]), ("timeout_secs: 5, environment: null", [])],
+)
+def test_a_sub_pipeline_gets_a_warning_instead_of_the_defaults(own, ignored):
+    defaults = "{type: command, cwd: /srv, timeout: 1h, environment: {A: a}}"
+    text = f"name: p\ndefaults: {defaults}\njobs: {{a: {{cmd: a}}, b: {{pipeline: o, {own}}}}}"
+    read = parse_pipeline(text.encode(), now_ms=0)
+    assert [each.path for each in read.warnings] == [f"$.defaults.{key}" for key in ignored]
+    assert "timeout" not in read.spec.steps[1].job
