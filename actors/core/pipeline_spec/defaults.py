@@ -1,7 +1,8 @@
 """Give a pipeline's `defaults` to its steps, so that a stored step is complete by itself.
 
 A step's key wins, in any of its spellings, and null removes a default. Mappings merge, and lists
-don't. A step gets only the keys of its job type, so gates and sub-pipelines get none.
+don't. A step gets only the keys of its job type, so gates and sub-pipelines get none. It gets
+`files` and `artifacts` only if it has a place for them.
 """
 
 from __future__ import annotations
@@ -12,8 +13,9 @@ from contextlib import suppress
 from typing import Any, Final
 
 from actors.core.dag.sub_run_policy import POLICY_KEYS
-from actors.core.pipeline_spec.form import STEP
-from actors.core.spec.form import ALSO, COMMON
+from actors.core.pipeline_spec.files import without_place
+from actors.core.pipeline_spec.form import SECTIONS, STEP, job_type_of, steps_as_written
+from actors.core.spec.form import COMMON
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.problems import Path, Problems, TooManyProblemsError
 from actors.core.spec.reading import TOO_REPETITIVE, VALUE_BYTES
@@ -22,7 +24,6 @@ from actors.model.json_path import MISSING, follow
 
 Level = Callable[[dict[str, Any]], dict[str, Any]]  # completes the defaults or a step by itself
 
-_SECTIONS: Final = ("jobs", "finally")
 _OF_SOME_TYPES: Final = {key for each in JOB_TYPES.values() for key in each.form} - COMMON.keys()
 _EXPECTED_EVERYWHERE: Final = COMMON.keys() - {"name", "type", "description"}
 _UNIT: Final = re.compile(r"_(secs|ms)$")
@@ -47,7 +48,7 @@ def with_defaults(
     if type(defaults) is not dict:
         return pipeline
     whole = _without(pipeline, {"defaults"})
-    sections = {key: whole[key] for key in _SECTIONS if type(whole.get(key)) is dict}
+    sections = {key: whole[key] for key in SECTIONS if type(whole.get(key)) is dict}
     if _size_bytes(defaults) * sum(map(len, sections.values())) > SPEC_REPEATED_BYTES:
         problems.add(("defaults",), f"the defaults {TOO_REPETITIVE}")
         return whole
@@ -61,7 +62,7 @@ def with_defaults(
                 whole[section][name] = _merged(far, near)
                 unused -= fitting.keys()
     for key in sorted(unused):
-        why = "set it on each step" if key in STEP else "no step runs a job that has this key"
+        why = "set it on each step" if key in STEP else "no step runs a job that can have this key"
         problems.add(("defaults", key), f"this can't be a default; {why}")
     return whole
 
@@ -92,29 +93,20 @@ def ignored_defaults(pipeline: dict[str, Any]) -> Iterator[tuple[Path, str]]:
                 )
 
 
-def steps_as_written(pipeline: dict[str, Any]) -> Iterator[tuple[str, str, dict[str, Any]]]:
-    """Yield the section, the name and the keys of each step that is a mapping."""
-    for section in _SECTIONS:
-        steps = pipeline.get(section)
-        for name, step in steps.items() if type(steps) is dict else ():
-            if type(step) is dict:
-                yield section, name, step
-
-
 def written_at(pipeline: Any, path: Path) -> Path:
     """Return the path at which the user wrote a step's value, which may be in `defaults`."""
     default = ("defaults", *path[2:])
-    is_absent = len(path) > 2 and path[0] in _SECTIONS and follow(pipeline, path) is MISSING
+    is_absent = len(path) > 2 and path[0] in SECTIONS and follow(pipeline, path) is MISSING
     return default if is_absent and follow(pipeline, default) is not MISSING else path
 
 
 def _fitting(defaults: dict[str, Any], step: Any) -> dict[str, Any]:
     if type(step) is not dict or step.get("gate") is not None or step.get("pipeline"):
         return {}
-    name = str(step.get("type", defaults.get("type")))
-    job_type = JOB_TYPES.get(ALSO.get(name, name))
+    job_type = job_type_of(step.get("type", defaults.get("type")))
     foreign = _OF_SOME_TYPES - job_type.form.keys() if job_type else set()
-    return {key: item for key, item in defaults.items() if key not in foreign and key not in STEP}
+    fitting = _without(defaults, foreign | STEP.keys())
+    return _without(fitting, without_place(fitting | step, as_modules=True))
 
 
 def _without(values: dict[str, Any], keys: set[str]) -> dict[str, Any]:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any, Final
 
-from actors.core.spec.form import COMMON
+from actors.core.spec.form import ALSO, COMMON
 from actors.core.spec.job_types import JOB_TYPES
+from actors.core.spec.job_types.job_type import JobType
 from actors.core.spec.kinds import (
     BOOLEAN,
     JSON,
@@ -30,6 +32,7 @@ from actors.limits import EXPRESSION_BYTES, MAP_ITEMS
 from actors.model.pipeline import Gate, RunLimit
 from actors.model.recurrence import Recurrence
 
+SECTIONS: Final = ("jobs", "finally")
 STEP_NAME: Final = text(
     r"[a-z0-9][a-z0-9_-]{0,62}", "a step name of up to 63 characters from a-z, 0-9, `_`, `-`"
 )
@@ -213,6 +216,20 @@ STEP: Final[dict[str, Field]] = {
     "pipeline": Field("pipeline", NAME, "run this pipeline instead of a job"),
     "gate": Field("gate", record(_GATE, Gate), "wait for an approval instead of running a job"),
 }
+
+
+def steps_as_written(pipeline: dict[str, Any]) -> Iterator[tuple[str, str, dict[str, Any]]]:
+    """Yield the section, the name and the keys of each step that is a mapping."""
+    for section in SECTIONS:
+        steps = pipeline.get(section)
+        for name, step in steps.items() if type(steps) is dict else ():
+            if type(step) is dict:
+                yield section, name, step
+
+
+def job_type_of(written: Any) -> JobType[Any, Any] | None:
+    """Return the job type that the `type` of a step names, if any."""
+    return JOB_TYPES.get(ALSO.get(str(written), str(written)))
 
 
 def _keys_of_job_types() -> dict[str, Any]:

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from functools import partial
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
@@ -32,7 +31,7 @@ from actors.core.dag.template import (
 from actors.core.dag.trigger import NotBegun, inputs_of
 from actors.core.pipeline_spec.defaults import ignored_defaults, with_defaults, written_at
 from actors.core.pipeline_spec.edges import edge_problems
-from actors.core.pipeline_spec.files import file_problems, with_shared_files
+from actors.core.pipeline_spec.files import SharedFiles
 from actors.core.pipeline_spec.form import PIPELINE, STEP, STEP_NAME
 from actors.core.pipeline_spec.unfilled import shell_lines, unfilled_problems, without_holes
 from actors.core.pipeline_spec.unsatisfiable import constant_comparisons, missing_input
@@ -116,16 +115,17 @@ def pipeline_from_mapping(obj: Values, *, now_ms: int) -> ReadPipeline:
 
 def _accept(value: Any, problems: Problems, place: Place, now_ms: int) -> ReadPipeline:
     spec, warnings = None, Problems()
+    shared = SharedFiles(value if type(value) is dict else {})
     reader = _Reader(value, problems, warnings, now_ms)
     try:
         if type(value) is dict:
-            spec = reader.read()
+            spec = reader.read(shared)
         else:
             problems.add((), f"expected a mapping with name and jobs, got {shown(value)}")
     except TooManyProblemsError:
         spec = None  # those that were found are enough
     for found in (problems, warnings):
-        found.relocate(partial(written_at, value))
+        found.relocate(lambda path: written_at(value, shared.written_at(path)))
     problems.raise_if_any(place, "pipeline")
     assert spec is not None, "without a problem there is a spec"
     listed = tuple(warnings.listed(place))
@@ -148,9 +148,10 @@ class _Reader:
         self.recurrence: Recurrence | None = None
         self.source: Trigger | None = None
 
-    def read(self) -> PipelineSpec | None:
+    def read(self, shared: SharedFiles) -> PipelineSpec | None:
         """Return the spec, None when something is wrong."""
-        obj, problems = with_defaults(self._obj, self._problems), self._problems
+        problems = self._problems
+        obj = shared.added_to(with_defaults(self._obj, problems), problems)
         values = read_fields(PIPELINE, obj, (), problems, PIPELINE_HINTS)
         for key in ("name", "jobs"):
             if obj.get(key) is None:
@@ -183,10 +184,9 @@ class _Reader:
             self._warn(path, message)
         for path, message, is_proved in edge_problems(steps, self._where):
             (problems.add if is_proved else self._warn)(path, message)
-        for path, message in file_problems(obj, steps, self._where):
+        for path, message in shared.problems(steps, self._where):
             problems.add(path, message)
-        if values.pop("files", None) and not problems:
-            steps = with_shared_files(steps, obj["files"])
+        values.pop("files", None)  # an empty list
         return None if problems else PipelineSpec(steps=tuple(steps), **values)
 
     def _warn(self, path: Path, message: str) -> None:

@@ -120,7 +120,10 @@ def test_a_pipeline_gives_its_files_to_the_steps_that_can_have_them():
         ([], [{"step": "trian"}], '$.jobs.test.files[0].step: there is no step "trian"'),
         ([], [{"step": "train"}], "$.jobs.test.files[0].step: train has no artifacts"),
         ([{"step": "train"}], [], "$.files[0].step: only a step can use"),
-        ([SET | {"target": "${run.id}"}], [], "$.files[0].target: the files of a pipeline can't"),
+        ([SET | {"target": "${inputs.x}"}], [SET], "$.files[0].target: the pipeline has no input"),
+        ([SET | {"target": "/etc"}], [], "$.files[0].target: only a container can have"),
+        ([SET], [SET, {"set": "x"}], "$.jobs.test.files[1].set: expected a SHA-256"),
+        ([{"dataset": "d"}], [SET | {"target": "d/x"}], "$.files[0]: another entry has its target"),
         ([SET], [SET] * 100, "$.jobs.test.files: with the pipeline's, there are more than 100"),
     ],
 )
@@ -128,6 +131,25 @@ def test_a_mistake_in_a_pipeline_is_reported_at_its_place(shared, own, said):
     jobs = {"train": COMMAND, "test": COMMAND | {"files": own}}
     (problem,) = problems(pipeline, files=shared, jobs=jobs)
     assert problem.startswith(said)
+
+
+@pytest.mark.parametrize("files", [[{"git": "${inputs.v}", "ref": "${inputs.v}"}], "${inputs.v}"])
+def test_both_ways_to_share_files_take_templates_and_skip_a_step_with_cwd(files):
+    keys = {
+        "inputs": {"properties": {"v": {}}},
+        "jobs": {"a": COMMAND, "b": COMMAND | {"cwd": "/"}},
+    }
+    for way in ({"files": files}, {"defaults": {"files": files}}):
+        assert [step.job.get("files") for step in pipeline(**keys, **way).steps] == [files, None]
+
+
+@pytest.mark.parametrize(("files", "of_script"), [([SET], [SET]), ([SET, {"dataset": "d"}], None)])
+def test_a_script_gets_only_the_defaults_that_it_can_use(files, of_script):
+    defaults = {"files": files, "artifacts": ["out"]}
+    own = {"files": [{"step": "a"}]}
+    steps = pipeline(defaults=defaults, jobs={"a": COMMAND, "b": SCRIPT, "c": COMMAND | own}).steps
+    assert [step.job.get("files") for step in steps] == [files, of_script, own["files"]]
+    assert ["artifacts" in step.job for step in steps] == [True, False, True]
 
 
 def test_files_that_no_step_would_get_are_a_mistake():
