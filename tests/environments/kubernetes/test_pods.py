@@ -76,7 +76,8 @@ def saving(tmp_path):
 def test_a_job_with_a_checkpoint_saves_below_any_wrapper(holder, cluster, tmp_path, is_evicted):
     fields = saving(tmp_path)
     fields["environment"]["CHECK"] = "pidof pt_data_worker"
-    holder.await_log(key := holder.run('echo | xargs sh -c "$S"; echo next', **fields), "ready")
+    line = 'echo | /bin/xargs /bin/sh -c "$S"; echo next'  # BusyBox would run `xargs` in its shell
+    holder.await_log(key := holder.run(line, **fields), "ready")
     cluster.evict() if is_evicted else holder.pool.kill(key, "by me", 100)
     assert holder.end_of(key).reason == ("lost" if is_evicted else "killed")
     assert (tmp_path / "checkpoint/step").read_text() == "saved\n"
