@@ -41,7 +41,7 @@ LETTERS = {
     "I-u": "every committed change of a state is a row of the state tables",
     "I-v": "`due` returns a decision exactly when the time from `due_at` has been reached",
     "I-w": "a late result changes nothing but the summary of its attempt",
-    "I-x": "a cache hit has no attempt, and gets the current result of an identical job",
+    "I-x": "a cache hit starts no process, and gets the current result of an identical job",
     "I-y": "a running attempt's call creates one child, which stays until its parent finishes",
     "I-z": "a suspended job wakes up once its call is over, and never awaits that call again",
 }
