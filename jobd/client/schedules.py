@@ -73,7 +73,7 @@ class Schedules(Section[C]):
     def backfill(
         self, name: str, first: str, last: str, *, at_once: bool = False
     ) -> Operation[Backfilled]:
-        """Run a schedule for a past range (RFC 3339). Raises NotFound, InvalidInput, Busy."""
+        """Run a schedule for past dates or RFC 3339 times. Raises NotFound, InvalidInput, Busy."""
         return Ops.backfill_schedule(
             name, body=json_of({"from": first, "to": last, "at_once": at_once})
         ).into(Backfilled)

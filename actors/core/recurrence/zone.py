@@ -64,6 +64,16 @@ def check_zone(name: str) -> None:
         raise UnknownZoneError(f"unknown time zone {json.dumps(name)}{hint}")
 
 
+def day_span_ms(zone: str, text: str) -> tuple[int, int] | None:
+    """Return the first and last Unix millisecond of a local day, or None if it is no date."""
+    try:
+        midnight = datetime.datetime.fromisoformat(f"{text}T00:00").replace(tzinfo=zone_of(zone))
+        first, after = (midnight + datetime.timedelta(days) - _EPOCH for days in (0, 1))
+    except (ValueError, OverflowError):
+        return None
+    return int(first.total_seconds()) * 1000, int(after.total_seconds()) * 1000 - 1
+
+
 def stretch_at(zone: str, time_s: int) -> Stretch:
     """Return the stretch that a moment is in; it is cut a year before and after that year."""
     year = (_EPOCH + datetime.timedelta(seconds=time_s)).year

@@ -12,13 +12,13 @@ import msgspec
 from actors import limits
 from actors.core.records.source_text import with_source
 from actors.core.recurrence.times import nominal_times
+from actors.core.recurrence.zone import day_span_ms
 from actors.core.spec import job_schema
 from actors.core.spec.quantity import moment_ms
 from actors.errors import InvalidInput, InvalidSpec, Problem
 from actors.model import keys
 from actors.model.spec import JobSpec
 from jobd.api.base.problem import Place
-from jobd.api.base.stamp import Stamp
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.routing.call import Call, Reply, once
@@ -53,13 +53,13 @@ class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class BackfillBody(
     msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename={"from_": "from"}
 ):
-    """A time range in RFC 3339, including both ends.
+    """A range that includes both ends. Each is an RFC 3339 time, or a day in the schedule's zone.
 
     With `at_once`, each job starts without waiting for the previous job to finish.
     """
 
-    from_: Stamp
-    to: Stamp
+    from_: str
+    to: str
     at_once: bool = False
 
 
@@ -128,7 +128,10 @@ async def fire_schedule(call: Call[ChangeQuery, FireBody]) -> Reply:
 
 async def backfill_schedule(call: Call[ChangeQuery, BackfillBody]) -> Reply:
     """Run a schedule once for each of its scheduled times in a past range."""
-    first, last = _moment("from", call.body.from_), _moment("to", call.body.to)
+    zone = entry_of(call.gateway.view, call.path("name")).noun.recurrence.timezone
+    first, _ = _span("from", call.body.from_, zone)
+    begins, ends = _span("to", call.body.to, zone)
+    last = max(begins, min(ends, call.clock()))  # today counts as far as it has passed
     await _check_range(call, first, last)
     written, made = await call.gateway.schedules.backfill(
         _name(call),
@@ -187,11 +190,16 @@ def _name(call: Call[Any, Any]) -> str:
     return call.path("name")
 
 
-def _moment(name: str, text: str) -> int:
-    time_ms = moment_ms(text)
-    if time_ms is None:
-        raise InvalidInput(f"{name} must be a timestamp such as 2026-12-01T09:00:00Z, not {text!r}")
-    return time_ms
+def _span(name: str, text: str, zone: str) -> tuple[int, int]:
+    """Return the first and the last millisecond of a time or a day. Raises InvalidInput."""
+    if (time_ms := moment_ms(text)) is not None:
+        return time_ms, time_ms
+    if day := day_span_ms(zone, text):
+        return day
+    raise InvalidInput(
+        f"{name} must be a date such as 2026-12-01, or a timestamp such as 2026-12-01T09:00:00Z, "
+        f"not {text!r}"
+    )
 
 
 ROUTES: Final = (

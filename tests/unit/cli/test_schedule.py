@@ -6,6 +6,8 @@ import json
 from datetime import datetime
 from pathlib import Path
 
+import pytest
+
 from tests.unit.cli.conftest import Jobctl
 
 FILE = """name: nightly
@@ -92,3 +94,22 @@ def test_events_start_jobs_by_a_flag(jobctl: Jobctl) -> None:
     assert jobctl("run", "--on-event", "x", "--", "true").code == 64
     both = jobctl("job", "create", "n", "--on-event", "x", "--cron", "@daily", "--", "true")
     assert (both.code, "event can't be combined" in both.err) == (78, True)
+
+
+@pytest.mark.parametrize(
+    ("days", "first", "last"),
+    [
+        (("2026-12-01", "2026-12-07"), "2026-11-30T23:00:00.000Z", "2026-12-07T22:59:59.999Z"),
+        (("2026-10-25", "2026-10-25"), "2026-10-24T22:00:00.000Z", "2026-10-25T22:59:59.999Z"),
+        (("2027-01-15", "2027-01-15"), "2027-01-14T23:00:00.000Z", "2027-01-15T08:00:00.000Z"),
+    ],
+    ids=["a week", "a day of 25 hours", "today"],
+)
+def test_a_backfill_takes_days_in_the_zone_of_its_schedule(served, jobctl, days, first, last):
+    when = ("--cron", "30 0 * * *", "--timezone", "Europe/Berlin")
+    jobctl("job", "create", "n", *when, "--", "true")
+    assert jobctl("schedule", "backfill", "n", "--from", days[0], "--to", days[1]).code == 0
+    (backfill,) = served.api("GET", "/schedules/n").json["backfills"]
+    assert (backfill["first"], backfill["last"]) == (first, last)
+    for wrong in ("2026-02-30", "2027-01-16", "9999-12-31"):
+        assert jobctl("schedule", "backfill", "n", "--from", days[0], "--to", wrong).code == 64
