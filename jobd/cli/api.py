@@ -7,9 +7,9 @@ from urllib.parse import parse_qsl, urlencode, urlsplit
 import click
 
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.output import write_bytes
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.specs.job_spec import read_argument
 
 
 @click.command()

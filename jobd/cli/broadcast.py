@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import sys
 from collections.abc import Iterable
 from contextlib import nullcontext, suppress
@@ -13,9 +14,8 @@ import click
 from actors.errors import InvalidSpec, JobdError
 from actors.model.ids import is_id
 from jobd.cli.base.client import Client
-from jobd.cli.base.complete import BROADCAST
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
-from jobd.cli.base.options import cursor_option, limit_option
+from jobd.cli.base.options import cursor_option, follow_option, limit_option, wait_option
 from jobd.cli.base.output import (
     Column,
     age,
@@ -30,16 +30,21 @@ from jobd.cli.base.output import (
     state,
     table_lines,
 )
-from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import Screen
+from jobd.cli.jobs.follow import poll
+from jobd.cli.jobs.job_details import logs_among
 from jobd.cli.jobs.leaving import staying_with
-from jobd.cli.pipelines.run_follow import exit_as_run
+from jobd.cli.pipelines.run_follow import report_run_end
 from jobd.cli.specs.broadcast_spec import broadcast_options, make_broadcast
 from jobd.cli.specs.job_spec import ARGV, SpecCommand
+from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
+from jobd.client.retry import outlasting
 from jobd.client.short_ids import id_with_part
 
 _OPEN: Final = ("running", "reducing")
+_ENDED: Final = ("succeeded", "failed", "cancelled")
 _GROUPS: Final = ("ok", "failed", "missing", "pending")
 _COLOURS: Final = {"ok": "green", "running": "cyan", "failed": "red", "missing": "yellow"}
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -51,14 +56,6 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("AGE", lambda item: age(item["created_at"])),
 )
 _WIDE: Final[tuple[Column, ...]] = (("DETAIL", lambda item: item["detail"]),)
-
-_reference = click.argument("reference", metavar="BROADCAST", type=BROADCAST)
-_wait = click.option(
-    "-w",
-    "--wait",
-    is_flag=True,
-    help="Wait for the broadcast to finish. Exit with 0 only if it succeeds.",
-)
 
 
 @click.group()
@@ -77,12 +74,12 @@ def broadcast() -> None:
     "key",
     help="Repeating the command with the same key doesn't start a second broadcast.",
 )
-@_wait
+@wait_option
+@follow_option
+@click.option("-w", "short_wait", is_flag=True, hidden=True, help="The same as --wait.")
 @output_option
 @pass_session
-def run(
-    session: Session, /, file: str | None, key: str | None, wait: bool, form: str, **options: Any
-) -> None:
+def run(session: Session, /, file: str | None, key: str | None, form: str, **options: Any) -> None:
     """Start a broadcast and print its id.
 
     A broadcast can run a command, JavaScript or a container. A command writes its output as JSON to
@@ -92,12 +89,13 @@ def run(
         jobctl broadcast run --reduce sum --wait 'nproc >$JOBD_OUTPUT'
         jobctl broadcast run --code 'function main(ctx) { return ctx.job.nodeId }' --wait
     """
+    stays = [options.pop(flag) for flag in ("wait", "follow", "short_wait")]
     spec = make_broadcast(session, file, click.get_current_context().meta[ARGV], options)
     try:
         body = session.client.call(Ops.start_broadcast(body=spec, wait="0").with_key(key))
     except InvalidSpec as error:
         raise rejected_spec(file, error) from None
-    if wait:
+    if any(stays):
         _follow(session.client, body["group_id"], form)
     elif form in ("table", "wide"):
         click.echo(body["group_id"])
@@ -105,19 +103,13 @@ def run(
         _print(session.client, form, body)
 
 
-@broadcast.command()
-@_reference
-@_wait
-@output_option
-@pass_session
-def get(session: Session, reference: str, wait: bool, form: str) -> None:
+def show(session: Session, group_id: str, *, watching: bool, wait: bool, form: str) -> None:
     """Show a broadcast's nodes and result.
 
     BROADCAST is an id, its beginning, its last six characters or a name. A name selects the newest
     broadcast with that name.
     """
-    group_id = _find(session.client, reference)
-    if wait:
+    if watching or wait:
         _follow(session.client, group_id, form)
         return
     body = session.client.call(Ops.get_broadcast(group_id))
@@ -130,7 +122,7 @@ def get(session: Session, reference: str, wait: bool, form: str) -> None:
 @click.option(
     "--state",
     multiple=True,
-    type=click.Choice([*_OPEN, "succeeded", "failed", "cancelled"]),
+    type=click.Choice([*_OPEN, *_ENDED]),
     help="Only broadcasts in this state. Repeatable.",
 )
 @click.option("--name", help="Only broadcasts with this name.")
@@ -146,23 +138,49 @@ def list_(session: Session, /, form: str, **query: Any) -> None:
         note(f"jobctl: there are more results; continue with --cursor {body['next_cursor']}")
 
 
-@broadcast.command()
-@_reference
-@click.option("--reason", default="", help="A reason to record with the cancellation.")
-@pass_session
-def cancel(session: Session, reference: str, reason: str) -> None:
-    """Cancel a broadcast and its jobs."""
-    client = session.current
-    going = client.call(Ops.list_broadcasts(name=reference, state=_OPEN))["items"]
-    if len(going) > 1:
-        remedy = "Use the broadcast's id; `jobctl broadcast list` shows the ids."
-        raise Failure(f"several broadcasts match {reference!r}", remedy=remedy, exit_code=USAGE)
-    group_id = going[0]["group_id"] if going else _find(client, reference)
-    body = client.call(Ops.cancel_broadcast(group_id, body={"reason": reason}))
-    click.echo(f"broadcast/{body['group_id']} {state(body)}")
+def logs(
+    session: Session, group_id: str, *, follow: bool, since: str | None, tail: int | None
+) -> None:
+    """Print the logs of a broadcast's jobs, one node after another.
+
+    With --follow, this waits for the broadcast to finish first.
+    """
+    client = session.client
+    body = _ended(client, group_id, None) if follow else client.call(Ops.get_broadcast(group_id))
+    nodes = [node for group in _GROUPS for node in body[group] if node["job"]]
+    for node in sorted(nodes, key=lambda node: node["name"]):
+        logs_among(session, node["job"], node["name"], follow=False, since=since, tail=tail)
 
 
-def _find(client: Client, reference: str) -> str:
+def wait(session: Session, group_id: str, deadline: float | None) -> tuple[dict[str, Any], int]:
+    """Wait for broadcasts to finish, and exit with 0 only if they all succeed."""
+    ended = _ended(session.client, group_id, deadline)
+    return ended, report_run_end(ended | {"id": group_id}, "broadcast")
+
+
+def _ended(client: Client, group_id: str, deadline: float | None) -> dict[str, Any]:
+    read, remedy = Ops.get_broadcast(group_id), f"`jobctl get {group_id}` shows its nodes."
+    with outlasting(deadline_s=deadline or math.inf):
+        return poll(client, read, _ENDED, deadline, what=f"broadcast {group_id}", remedy=remedy)
+
+
+def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
+    """Cancel broadcasts and their jobs."""
+    for each in targets:
+        body = session.client.call(Ops.cancel_broadcast(each.name, body={"reason": reason}))
+        click.echo(f"broadcast/{body['group_id']} {state(body)}")
+
+
+def broadcast_id(session: Session, reference: str, *, is_open: bool) -> str:
+    """Resolve a reference. A name means the newest, or with `is_open` the only unfinished one."""
+    client = session.client
+    if is_open:
+        going = session.current.call(Ops.list_broadcasts(name=reference, state=_OPEN))["items"]
+        if len(going) > 1:
+            remedy = "Use the broadcast's id; `jobctl broadcast list` shows the ids."
+            raise Failure(f"several broadcasts match {reference!r}", remedy=remedy, exit_code=USAGE)
+        if going:
+            return str(going[0]["group_id"])
     if is_id(reference):
         return reference
     for named in client.call(Ops.list_broadcasts(name=reference, limit=1))["items"]:
@@ -190,7 +208,7 @@ def _follow(client: Client, group_id: str, form: str) -> None:
                 break
     if not is_live:
         _print(client, form, data)
-    exit_as_run(data | {"id": group_id}, "broadcast")
+    raise SystemExit(report_run_end(data | {"id": group_id}, "broadcast"))
 
 
 def _print(client: Client, form: str, body: dict[str, Any]) -> None:
@@ -245,3 +263,6 @@ def _outcome(node: dict[str, Any]) -> str:
 
 def _value(value: Any) -> str:
     return cell(json.dumps(value, ensure_ascii=False))
+
+
+add_verbs(broadcast, "broadcast")

@@ -19,8 +19,11 @@ _SECTIONS: Final = {
         "run": ("jobd.cli.jobs.job_create:run", "Run a command as a job and stream its output."),
         "ps": ("jobd.cli.jobs.job:list_", "List jobs, newest first. Short for `job list`."),
         "queue": ("jobd.cli.jobs.queue:queue", "List running and waiting jobs in starting order."),
-        "logs": ("jobd.cli.jobs.job_details:logs", "Show a job's log. Short for `job logs`."),
-        "get": ("jobd.cli.jobs.job:get", "Show a job and its output. Short for `job get`."),
+        "get": ("jobd.cli.verbs.verbs:get", "Show a job, a run or a definition."),
+        "logs": ("jobd.cli.verbs.verbs:logs", "Print the logs of a job, a run or a node."),
+        "wait": ("jobd.cli.verbs.verbs:wait", "Wait for jobs or runs to finish."),
+        "retry": ("jobd.cli.verbs.verbs:retry", "Repeat a finished job or run."),
+        "cancel": ("jobd.cli.verbs.verbs:cancel", "Cancel jobs or runs."),
         "exec": (
             "jobd.cli.jobs.job_exec:exec_",
             "Run a command in a running job. Short for `job exec`.",
@@ -101,7 +104,7 @@ _SECTIONS: Final = {
     "Manage the cluster": {
         "status": (
             "jobd.cli.cluster.node:status",
-            "Show the node's status and the number of jobs in each state.",
+            "Show what is broken, and the node's status.",
         ),
         "node": (
             "jobd.cli.cluster.node:node",
@@ -156,6 +159,7 @@ _ALIASES: Final = {
     "cluster": {"add": "promote"},
     "job": {"get": "describe", "output-files": "artifacts", "why": "explain"},
     "pipeline": {"trigger": "run"},
+    "runs": {"rerun": "retry"},
     "schedule": {"fire": "run"},
 }
 

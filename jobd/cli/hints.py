@@ -12,15 +12,14 @@ from jobd.cli.commands import Commands, descend
 
 # The verbs of other tools, and the verbs that a group may have instead.
 _VERBS: Final = {
-    "cancel": ("pause",),
     "create": ("put", "apply", "add"),
     "inspect": ("get",),
     "kill": ("cancel",),
     "port-forward": ("forward",),
-    "restart": ("retry", "rerun"),
+    "restart": ("retry",),
     "rm": ("delete", "remove", "revoke"),
     "set": ("put",),
-    "stop": ("cancel", "pause"),
+    "stop": ("pause", "cancel"),
     "update": ("put", "apply"),
 }
 # Words after `jobctl` or `jobctl job` whose counterparts take other arguments.
@@ -87,10 +86,7 @@ def _synonyms(ctx: click.Context, path: str, word: str, rest: Sequence[str]) -> 
     if path in ("", "job") and word in _COMMANDS:
         return [f"jobctl {each}" for each in _COMMANDS[word]]
     if path and isinstance(ctx.command, click.Group):
-        found = _with_verb(ctx.command, word, rest, path)
-        if not found and path == "alert" and (hooks := _group("hook")):  # an alert is a hook
-            return _with_verb(hooks, word, rest)
-        return found
+        return _with_verb(ctx.command, word, rest, path)
     group = _group(rest[0]) if rest else None
     if group and (found := _with_verb(group, word, rest[1:])):
         return found
@@ -116,6 +112,8 @@ def _with_verb(group: click.Group, verb: str, words: Sequence[str], path: str = 
     """Return a group's command for a verb or its synonym, if any, with the words if they fit."""
     for name in (verb, *_VERBS.get(verb, ())):
         if command := group.commands.get(name):
+            if command.hidden and name in ("apply", "put"):
+                return ["jobctl apply -f FILE"]
             line = shlex.join([name, *(words if _fit(command, words) else ())])
             return [f"jobctl {path or group.name} {line}"]
     return []

@@ -9,6 +9,7 @@ import click
 
 from jobd.cli.base.complete import KV
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.options import (
     create_option,
     cursor_option,
@@ -17,7 +18,6 @@ from jobd.cli.base.options import (
 )
 from jobd.cli.base.output import Column, note, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.specs.job_spec import read_argument
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of
 

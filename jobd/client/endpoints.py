@@ -244,6 +244,7 @@ class Ops:
     backfill_schedule = Endpoint("POST /schedules/{name}/backfill", "keyed")
     get_job_source = Endpoint("GET /jobs/{id}/source", "read")
     get_schedule_source = Endpoint("GET /schedules/{name}/source", "read")
+    get_trigger_source = Endpoint("GET /triggers/{name}/source", "read")
     get_pipeline_source = Endpoint("GET /pipelines/{name}/source", "read")
 
     list_tokens = Endpoint("GET /tokens", "read")

@@ -1,4 +1,4 @@
-"""Handlers for …/source: the spec of a job, schedule or pipeline as text to edit and resubmit.
+"""Handlers for …/source: the spec of a job or a definition as text to edit and resubmit.
 
 The original text is returned if it was stored. Otherwise the text is generated from the spec.
 """
@@ -22,6 +22,7 @@ from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery
 from jobd.api.routing.route import Route
 from jobd.api.schedules.schedule_preview import entry_of
+from jobd.api.triggers.triggers import name_of
 from jobd.api.view_builders.runs import find_pipeline, pipeline_detail
 from jobd.api.views.job_views import Source
 
@@ -70,6 +71,15 @@ async def get_schedule_source(call: Call[ReadQuery, None]) -> Reply:
     return Reply(Source(spec.source or await _yaml(written_job(spec)), entry.revision))
 
 
+async def get_trigger_source(call: Call[ReadQuery, None]) -> Reply:
+    """Return the spec of a trigger's jobs, without the trigger, as text."""
+    view, name = call.gateway.view, name_of(call.path("name"))
+    entry, template = view.get(keys.trigger(name)), view.get(keys.template(name))
+    if entry is None or template is None:
+        raise NotFound(f"there is no trigger {name} that starts jobs")
+    return Reply(Source(await _yaml(written_job(template.noun)), entry.revision))
+
+
 async def get_pipeline_source(call: Call[ReadQuery, None]) -> Reply:
     """Return the spec of a pipeline as text."""
     view, name = call.gateway.view, call.path("name")
@@ -97,6 +107,7 @@ ROUTES: Final = tuple(
             ReadQuery,
             "Get a schedule's spec as text",
         ),
+        ("/triggers/{name}/source", get_trigger_source, ReadQuery, "Get a trigger's job as text"),
         (
             "/pipelines/{name}/source",
             get_pipeline_source,

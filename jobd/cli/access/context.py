@@ -14,9 +14,9 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.config_file import ConfigFile
 from jobd.cli.base.context_name import CONTEXT
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.output import Column, note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.specs.job_spec import read_argument
 from jobd.client.endpoints import Ops
 from jobd.discovery.choice import Found, Given, discover, filled
 from jobd.discovery.contexts import LOCAL, Context

@@ -13,8 +13,8 @@ from jobd.cli.access.redirect import redirect_uri, visit
 from jobd.cli.base.client import Client
 from jobd.cli.base.config_file import ConfigFile
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.output import note
-from jobd.cli.specs.job_spec import read_argument
 from jobd.client.endpoints import Ops
 from jobd.discovery import is_loopback
 from jobd.discovery.choice import Found, Given, discover

@@ -40,7 +40,8 @@ class Live(click.ParamType[str]):
         self, name: str, ask: Callable[[Client, str], Iterator[Proposal]], *, kind: str = ""
     ) -> None:
         self.name = name
-        self._ask = ask
+        self.ask = ask
+        self.kind = kind
         self._prefix = f"{kind}/" if kind else ""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
@@ -60,7 +61,7 @@ class Live(click.ParamType[str]):
             with suppress(Exception):
                 place = Given(*(given.get(field) for field in Given._fields))
                 client = Client(lambda: discover(place, os.environ), timeout_s=CAP_S)
-                found.extend(self._ask(client, incomplete))
+                found.extend(self.ask(client, incomplete))
 
         # A limit for all of it: a socket's own would count from each byte again.
         asking = threading.Thread(target=ask, daemon=True)
@@ -150,6 +151,12 @@ def _hooks(client: Client, typed: str) -> Iterator[Proposal]:
         yield hook["name"], hook["url"] or hook["starts"]
 
 
+def _alerts(client: Client, typed: str) -> Iterator[Proposal]:
+    for hook in client.call(Ops.list_hooks(limit=LIMIT))["items"]:
+        if hook["format"] == "alert":
+            yield hook["name"], "alert"
+
+
 def _triggers(client: Client, typed: str) -> Iterator[Proposal]:
     for trigger in client.call(Ops.list_triggers(limit=LIMIT))["items"]:
         yield trigger["name"], trigger["starts"] or trigger["emits"]
@@ -168,7 +175,17 @@ def _values(client: Client, typed: str) -> Iterator[Proposal]:
             yield f"{namespace}/{item['key']}", f"{item['size_bytes']} bytes"
 
 
+def _targets(client: Client, typed: str) -> Iterator[Proposal]:
+    """Jobs, or the names of a kind once `kind/` is typed."""
+    kind, slash, name = typed.partition("/")
+    if not slash:
+        yield from _jobs(client, typed)
+    elif kind in BY_KIND:
+        yield from ((f"{kind}/{each}", text) for each, text in BY_KIND[kind].ask(client, name))
+
+
 ACTOR: Final = Live("address", _actors)
+ALERT: Final = Live("alert", _alerts, kind="alert")
 HOOK: Final = Live("hook", _hooks, kind="hook")
 JOB: Final = Live("job", _jobs, kind="job")
 KV: Final = Live("value", _values)
@@ -183,3 +200,8 @@ SECRET: Final = Live("secret", _secrets, kind="secret")
 TOKEN: Final = Live("token", _tokens, kind="token")
 TOPIC: Final = Live("topic", _topics, kind="stream")
 TRIGGER: Final = Live("trigger", _triggers, kind="trigger")
+TARGET: Final = Live("target", _targets)
+BY_KIND: Final[dict[str, Live]] = {
+    each.kind: each
+    for each in (ALERT, BROADCAST, HOOK, JOB, NODE, PIPELINE, POOL, RUN, SCHEDULE, TOPIC, TRIGGER)
+}

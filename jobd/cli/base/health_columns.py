@@ -7,7 +7,8 @@ from typing import Any, Final
 from jobd.cli.base.output import Column, age
 
 
-def _state(item: dict[str, Any]) -> str:
+def health_text(item: dict[str, Any]) -> str:
+    """Return the health of a definition in a few words, or "" if it is unknown."""
     health = item.get("health")
     if not health:
         return ""
@@ -22,5 +23,5 @@ def _last_success(item: dict[str, Any]) -> str:
     return f"{age(at)} ago" if at else ""
 
 
-HEALTH_COLUMN: Final[Column] = ("HEALTH", _state)
+HEALTH_COLUMN: Final[Column] = ("HEALTH", health_text)
 HEALTH_COLUMNS: Final[tuple[Column, ...]] = (HEALTH_COLUMN, ("SUCCEEDED", _last_success))

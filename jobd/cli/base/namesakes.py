@@ -37,9 +37,15 @@ def mention_starter(client: Client, job: dict[str, Any] | None, reference: str) 
     is_served = cause["kind"] == "request" and cause["id"]
     is_triggered = is_served or job.get("batch") or cause["kind"] in ("event", "webhook")
     noun = "trigger" if is_triggered else "schedule"
-    if (found := peek(client, noun, reference)) and (state := _state_of(found)) != "finished":
+    if found := peek(client, noun, reference):
+        mention_definition(noun, found)
+
+
+def mention_definition(noun: str, found: dict[str, Any]) -> None:
+    """Say that a schedule, a trigger or a hook remains, and how to stop it."""
+    if (state := _state_of(found)) != "finished":
         status = "is paused, but still exists" if state == "paused" else "continues"
-        note(f"jobctl: the {noun} {reference} {status}", f"  {_how_to_stop(noun, found)}")
+        note(f"jobctl: the {noun} {found['name']} {status}", f"  {_how_to_stop(noun, found)}")
 
 
 def missing_job_remedy(client: Client, reference: str) -> str:
@@ -92,7 +98,7 @@ def _state_of(starter: dict[str, Any]) -> str:
 def _how_to_stop(noun: str, starter: dict[str, Any]) -> str:
     """Name the commands that stop a schedule or a trigger."""
     name = shlex.quote(starter["name"])
-    is_of_pipeline = (starter["starts"] or "").startswith("pipeline")
+    is_of_pipeline = noun != "hook" and (starter["starts"] or "").startswith("pipeline")
     how = "remove it from its pipeline" if is_of_pipeline else f"run `jobctl {noun} delete {name}`"
     can_pause = noun == "schedule" or starter.get("serve") or starter.get("stream")
     if can_pause and _state_of(starter) not in ("paused", "finished"):

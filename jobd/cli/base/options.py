@@ -1,4 +1,4 @@
-"""Options for paging, conditional writes and the cache, which many commands share."""
+"""Options for paging, conditional writes and starting work, which many commands share."""
 
 from __future__ import annotations
 
@@ -24,7 +24,24 @@ create_option = click.option(
     "--create", is_flag=True, help="Only create. Fail if the name is already in use."
 )
 
-
+wait_option = click.option(
+    "--wait",
+    is_flag=True,
+    help="Wait for the end. Exit with a job's exit code, or else with 0 only after a success.",
+)
+follow_option = click.option(
+    "--follow",
+    is_flag=True,
+    help="Like --wait, but also print a job's output, or the progress of other work.",
+)
+input_option = click.option(
+    "--input",
+    "inputs",
+    multiple=True,
+    metavar="JSON|@FILE|K=V",
+    help="The whole input as JSON or from a file, or one of its keys. V is read as JSON, unless it "
+    "isn't valid or the key's type is text. Repeatable.",
+)
 no_cache_option = click.option(
     "--no-cache", is_flag=True, help="Run even if a result is cached, and replace that result."
 )

@@ -8,7 +8,7 @@ from typing import Any, Protocol
 import click
 
 from jobd.cli.base.options import create_option, cursor_option, if_match_option, limit_option
-from jobd.cli.base.output import Column, note, note_warnings, output_option, print_items, print_one
+from jobd.cli.base.output import Column, note, note_warnings, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Endpoint
 
@@ -28,10 +28,12 @@ class ResourceCommands:
         self._name_argument = click.argument("name", type=names)
 
     def add_put(self, put: Endpoint, read: Callable[[Session, str], _SpecFile]) -> None:
-        """Add `put`, which stores the spec that `read` takes from a file."""
+        """Add `put`, which stores the spec that `read` takes from a file. `apply` replaces it."""
         kind = self._kind
 
-        @self._group.command("put", help=f"Create or update a {kind} and print its revision.")
+        @self._group.command(
+            "put", hidden=True, help=f"Create or update a {kind} and print its revision."
+        )
         @self._name_argument
         @click.option(
             "-f",
@@ -49,16 +51,6 @@ class ResourceCommands:
             stored = session.client.call(change)
             note_warnings(file, document.placed_in_file(stored.get("warnings", ())))
             click.echo(stored["revision"])
-
-    def add_get(self, get: Endpoint) -> None:
-        """Add `get`."""
-
-        @self._group.command("get", help=f"Show a {self._kind}.")
-        @self._name_argument
-        @output_option
-        @pass_session
-        def _(session: Session, name: str, form: str) -> None:
-            print_one(form, session.client.call(get(name)), name=f"{self._kind}/{name}")
 
     def add_list(self, list_: Endpoint, columns: Sequence[Column], text: str) -> None:
         """Add `list` with this help text."""

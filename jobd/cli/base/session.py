@@ -2,15 +2,17 @@
 
 Several jobs can have the same name, and all runs of a pipeline share its name. Commands that read
 take the newest match (`job_id`, `run_id`). Commands that change or stop something require a unique
-match (`one_job`, `one_run`).
+match (`one_job`, `one_run`), but a run is repeated by its pipeline's name.
 """
 
 from __future__ import annotations
 
 import os
+import shlex
 from collections.abc import Callable
+from contextlib import suppress
 from functools import cached_property, partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import click
 from click.core import ParameterSource
@@ -27,13 +29,21 @@ from jobd.client.job_names import without_namesake_steps
 from jobd.client.short_ids import id_with_end, id_with_part
 from jobd.discovery.choice import Given, discover
 
-_LISTED: Final = 10  # of those that a name may mean
-_STATES: Final[dict[tuple[str, bool | None], tuple[str, ...]]] = {  # (noun, whether it has ended)
+LISTED: Final = 10  # of those that a name may mean
+STATES: Final[dict[tuple[str, bool | None], tuple[str, ...]]] = {  # (noun, whether it has ended)
     ("job", False): ("scheduled", "waiting", "pending", "running"),
     ("job", True): ("succeeded", "failed", "cancelled", "expired"),
     ("run", False): ("pending", "running"),
     ("run", True): ("succeeded", "succeeded_with_warnings", "failed", "cancelled"),
 }
+
+
+class Target(NamedTuple):
+    """What an argument means. `name` is an id if the kind has ids, and `typed` a job's argument."""
+
+    kind: str
+    name: str
+    typed: str = ""
 
 
 class Session:
@@ -76,10 +86,10 @@ class Session:
     def job_id(self, reference: str) -> str:
         """Resolve an id, a part of an id or a name to a job's id. A name means the newest job.
 
-        RUN/STEP is the job of a step, and RUN/STEP/0 the job of a map's first item.
+        A path is the job of a step, as in `step_at`.
         """
         if "/" in reference:
-            return self._job_of_step(reference, self.run_id)
+            return self._id_at("job", reference, self.run_id)
         if is_id(reference):
             return reference
         if not reference:  # an unset variable of a script; as a filter it would be any job
@@ -105,30 +115,57 @@ class Session:
         no checkpoint don't count.
         """
         if "/" in reference:
-            return self._job_of_step(reference, partial(self.one_run, ended=ended))
+            find_run = self.run_id if ended else self.one_run
+            return self._id_at("job", reference, partial(find_run, ended=ended))
         if is_id(reference) or not reference:
             return self.job_id(reference)
         return self._only("job", reference, ended, resume=resume) or self.job_id(reference)
 
     def one_run(self, reference: str, *, ended: bool | None = None) -> str:
         """Resolve a reference to exactly one run, as `one_job` does for jobs."""
+        if "/" in reference:
+            return self._id_at("run", reference, partial(self.one_run, ended=ended))
         if is_id(reference) or not reference:
             return self.run_id(reference)
         return self._only("run", reference, ended) or self.run_id(reference)
 
-    def run_id(self, reference: str) -> str:
-        """Resolve an id, a part of an id or a pipeline's name (its newest run) to a run's id."""
+    def run_id(self, reference: str, *, ended: bool | None = None) -> str:
+        """Resolve an id, a part of an id, a pipeline's name or the path of a sub-run to an id.
+
+        A name means the newest run, or with `ended` the newest finished run if there is one.
+        """
+        if "/" in reference:
+            return self._id_at("run", reference, partial(self.run_id, ended=ended))
         if is_id(reference):
             return reference
         if not reference:
             raise Failure("the run's id is empty", exit_code=USAGE)
-        named = items_of(self.client.call(Ops.list_runs(pipeline=reference, limit=1)), "run")
-        if named:
-            return str(named[0]["id"])
-        if found := self.client.run(id_with_part("run", reference)):
+        if found := (ended and self._newest_run(reference, ended)) or self._find_run(reference):
             return found
         remedy = "`jobctl runs list` lists the runs."
         raise Failure(f"no run matches {reference!r}", remedy=remedy, exit_code=NOT_FOUND)
+
+    def has_run(self, reference: str) -> bool:
+        """Return whether a name or a part of an id means a run."""
+        with suppress(Forbidden):
+            return self._find_run(reference) is not None
+        return False
+
+    def has_step(self, run: str, path: str) -> bool:
+        """Return whether a name or a part of an id means a run that has a path's first step."""
+        with suppress(Forbidden):
+            if run_id := self._find_run(run):
+                steps = self.client.call(Ops.get_run(run_id))["graph"]
+                return any(step["name"] == path.partition("/")[0] for step in steps)
+        return False
+
+    def _find_run(self, reference: str) -> str | None:
+        return self._newest_run(reference, None) or self.client.run(id_with_part("run", reference))
+
+    def _newest_run(self, pipeline: str, ended: bool | None) -> str | None:
+        listed = Ops.list_runs(pipeline=pipeline, state=STATES.get(("run", ended)), limit=1)
+        named = items_of((self.current if ended else self.client).call(listed), "run")
+        return str(named[0]["id"]) if named else None
 
     def mention_task(self, job_id: str) -> None:
         """Say that a command uses only the first of several tasks, unless --task was given."""
@@ -150,9 +187,9 @@ class Session:
     def _only(
         self, noun: str, name: str, ended: bool | None, *, resume: bool = False
     ) -> str | None:
-        states = _STATES.get((noun, ended))
+        states = STATES.get((noun, ended))
         named = filters_for(name) if noun == "job" else {"pipeline": name}
-        listed = endpoint_named(f"list_{noun}s")(state=states, limit=_LISTED, **named)
+        listed = endpoint_named(f"list_{noun}s")(state=states, limit=LISTED, **named)
         page = self.current.call(listed)
         found = page["items"]
         # The page after a partial one waits for the history, which may have a second match.
@@ -163,52 +200,56 @@ class Session:
             found = self.client.run(without_namesake_steps(found, name, states))
         if resume:
             found[1:] = [job for job in found[1:] if not self._is_settled(job)]
-        if len(found) < 2:
-            return self._remember(found[0]) if found else None
-        for item in found:
-            since = age(item.get("submitted_at") or item["created_at"])
-            how = (
-                f"{display_name(item)}  {short_sentence(item)}" if noun == "job" else item["state"]
-            )
-            note(f"{noun}/{item['id']}  {how}  {since}")
-        count = f"{_LISTED} or more" if len(found) >= _LISTED else len(found)
-        which = {None: "", False: " that have not finished", True: " that have finished"}[ended]
+        item = only_of(noun, found, ended, f"are named {name!r}")
+        return self._remember(item) if item else None
+
+    def _id_at(self, kind: str, path: str, find_run: Callable[[str], str]) -> str:
+        found = self.step_at(path.removeprefix("run/"), find_run)
+        if found.kind == kind:
+            return found.name
+        shown = shlex.quote(path)
+        steps = f" Refer to a step's job as {shown}/STEP." if kind == "job" else ""
         raise Failure(
-            f"{count} {noun}s{which} are named {name!r}; nothing was changed",
-            remedy="Use an id instead of the name.",
+            f"{path} is a {found.kind}, not a {kind}",
+            remedy=f"`jobctl get {shown}` shows it.{steps}",
             exit_code=USAGE,
         )
 
-    def _job_of_step(self, reference: str, find_run: Callable[[str], str]) -> str:
-        run, _, step = reference.removeprefix("run/").partition("/")
-        if not step:
-            raise Failure(
-                f"{run} is a run, not a job",
-                remedy=(
-                    f"`jobctl runs get {run}` shows its steps. Refer to a step's job as {run}/STEP."
-                ),
-                exit_code=USAGE,
-            )
+    def step_at(self, reference: str, find_run: Callable[[str], str]) -> Target:
+        """Return the job or the run at a path.
+
+        RUN/STEP is the job or the sub-run of a step, RUN/STEP/0 the job of a map's first item, and
+        RUN/STEP/STEP a step of a sub-run.
+        """
+        run, _, step = reference.partition("/")
         try:
-            run_id = where = find_run(run)
+            run_id = find_run(run)
         except JobdError as failure:
             if of_error(failure) == NOT_FOUND and (remedy := other_kind_remedy(run, step)):
                 cause = f"{reference!r} is not a job or a step of a run"
                 raise Failure(cause, remedy=remedy, exit_code=NOT_FOUND) from None
             raise
-        why = ""
+        return self._step_in(run_id, step) if step else Target("run", run_id)
+
+    def _step_in(self, run_id: str, step: str) -> Target:
+        first, _, rest = step.partition("/")
+        where, why = run_id, ""
         done: dict[str, str] = {}
         while where:
             detail = self.client.call(Ops.get_run(where))
-            named = (each for each in detail["graph"] if each["name"] == step.partition("/")[0])
+            named = (each for each in detail["graph"] if each["name"] == first)
             if (found := next(named, None)) is None:
                 break
             if found["name"] == step and found["job"]:
-                return str(found["job"])
+                return Target("job", found["job"])
+            if sub := self._sub_run(where, found, rest):
+                return self._step_in(*sub) if sub[1] else Target("run", sub[0])
+            if found["kind"] == "pipeline" and found["reused"]:
+                return self._step_in(found["reused"], step)
             place = found["reused"] or where
             jobs = self.client.call(Ops.list_jobs(run=place, step=step, limit=1, **done))["items"]
             if jobs:
-                return str(jobs[0]["id"])
+                return Target("job", jobs[0]["id"])
             if found["name"] == step:
                 why = f": the step is {found['state']}"
                 why += f", {found['detail']}" if found["detail"] else ""
@@ -220,6 +261,42 @@ class Session:
             remedy=f"`jobctl job list --run {run_id}` lists the run's jobs.",
             exit_code=NOT_FOUND,
         )
+
+    def _sub_run(self, run_id: str, step: dict[str, Any], rest: str) -> tuple[str, str] | None:
+        """Return the run of a step, or that of its item, and the path that remains within it."""
+        if step["run"]:
+            return step["run"], rest
+        index, _, rest = rest.partition("/")
+        if step["kind"] != "pipeline" or not index:
+            return None
+        child, after = "", None  # only the events say which run belongs to an item
+        while events := self.client.call(Ops.list_run_events(run_id, after=after, limit=500))[
+            "items"
+        ]:
+            for data in (event["data"] for event in events):
+                if (data.get("step"), str(data.get("index"))) == (step["name"], index):
+                    child = data.get("child") or child
+            after = events[-1]["id"]
+        return (child, rest) if child else None
+
+
+def only_of(
+    noun: str, found: list[dict[str, Any]], ended: bool | None, what: str
+) -> dict[str, Any] | None:
+    """Return the only job or run that was found, if any. List several, and raise Failure."""
+    if len(found) < 2:
+        return found[0] if found else None
+    for item in found:
+        since = age(item.get("submitted_at") or item["created_at"])
+        how = f"{display_name(item)}  {short_sentence(item)}" if noun == "job" else item["state"]
+        note(f"{noun}/{item['id']}  {how}  {since}")
+    count = f"{LISTED} or more" if len(found) >= LISTED else len(found)
+    which = {None: "", False: " that have not finished", True: " that have finished"}[ended]
+    raise Failure(
+        f"{count} {noun}s{which} {what}; nothing was changed",
+        remedy="Use an id instead of the name.",
+        exit_code=USAGE,
+    )
 
 
 def without_short_id(session: Session, reference: str | None) -> str | None:

@@ -29,8 +29,10 @@ from jobd.cli.base.output import (
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.cluster import node_changes, node_disk
+from jobd.cli.cluster.broken import broken_lines
 from jobd.cli.cluster.node_names import node_id
 from jobd.cli.cluster.sole_copies import await_transfers, note_sole_copies
+from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 
@@ -61,12 +63,27 @@ _WIDE: Final[tuple[Column, ...]] = (
 @output_option
 @pass_session
 def status(session: Session, watching: bool, form: str) -> None:
-    """Show the node's status and the number of jobs in each state."""
+    """Show what is broken, and the node's status.
+
+    The first table lists the unhealthy pipelines, schedules, triggers and hooks, if there are any.
+    With -o json, you get only the node's status.
+    """
+    read_for, broken = None, list[str]()
+
+    def lines(body: dict[str, Any]) -> list[str]:
+        nonlocal read_for, broken
+        if body is not read_for:  # a watch draws the same status every second
+            read_for, broken = body, broken_lines(session.client)
+        return [*broken, *field_lines(form, body)]
+
     if watching:
-        watch(session.client, form, Ops.get_status(), lines=lambda body: field_lines(form, body))
+        watch(session.client, form, Ops.get_status(), lines=lines)
         return
     body = session.client.call(Ops.get_status())
-    print_one(form, body, name=f"node/{body['name']}")
+    if form in ("table", "wide"):
+        print_lines(lines(body))
+    else:
+        print_one(form, body, name=f"node/{body['name']}")
     if others := body.get("zone_data_of_others"):  # an older node says nothing of it
         said = ", ".join(f"{data} at {name}" for name, data in others.items())
         note(
@@ -110,12 +127,7 @@ def list_(session: Session, watching: bool, form: str) -> None:
         print_items(form, session.client.call(Ops.list_nodes()), kind="node", columns=columns)
 
 
-@node.command()
-@click.argument("reference", metavar="NODE", type=NODE)
-@watch_option
-@output_option
-@pass_session
-def get(session: Session, reference: str, watching: bool, form: str) -> None:
+def show(session: Session, reference: str, *, watching: bool, form: str) -> None:
     """Show a node.
 
     NODE is an id or a name.
@@ -150,26 +162,15 @@ def doctor(session: Session, reference: str, form: str) -> None:
     sys.exit(exit_code_of_findings(findings))
 
 
-@node.command()
-@click.argument("reference", metavar="NODE", type=NODE)
-@click.option(
-    "--tail",
-    type=click.IntRange(1, limits.NODE_LOG_LINES),
-    default=100,
-    show_default=True,
-    metavar="N",
-    help="Start with the last N messages.",
-)
-@click.option("-f", "--follow", is_flag=True, help="Keep printing new messages.")
-@click.option("--json", "as_json", is_flag=True, help="Print each message as a line of JSON.")
-@pass_session
-def logs(session: Session, reference: str, tail: int, follow: bool, as_json: bool) -> None:
+def logs(
+    session: Session, reference: str, *, tail: int | None, follow: bool, as_json: bool
+) -> None:
     """Print a node's own log.
 
-    The log includes messages from before the node's last restart. For the output of a job, use
-    `jobctl job logs`.
+    The log includes messages from before the node's last restart. It begins with the last 100
+    messages, unless you give --tail. For the output of a job, use `jobctl job logs`.
     """
-    log, after = Ops.get_node_logs(node_id(session, reference), limit=tail), 0
+    log, after = Ops.get_node_logs(node_id(session, reference), limit=tail or 100), 0
     lines = session.client.call(log)["items"]
     while True:
         for line in lines:
@@ -297,3 +298,6 @@ def node_state(item: dict[str, Any]) -> str:
 
 def _memory(item: dict[str, Any]) -> str:
     return f"{item['memory_bytes_free'] / _GIB:.1f}/{item['memory_bytes_total'] / _GIB:.1f} GiB"
+
+
+add_verbs(node, "node")

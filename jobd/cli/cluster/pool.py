@@ -6,7 +6,6 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.complete import POOL
 from jobd.cli.base.output import (
     Column,
     field_lines,
@@ -19,6 +18,7 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
 _POOLS: Final[tuple[Column, ...]] = (
@@ -69,11 +69,7 @@ def list_(session: Session, watching: bool, form: str) -> None:
         note(*remarks)
 
 
-@pool.command()
-@click.argument("name", type=POOL)
-@output_option
-@pass_session
-def get(session: Session, name: str, form: str) -> None:
+def show(session: Session, name: str, *, form: str) -> None:
     """Show a pool, and what each of its waiting attempts is waiting for."""
     body = session.client.call(Ops.get_pool(name))
     if form not in ("table", "wide"):
@@ -109,3 +105,6 @@ def _remarks(body: dict[str, Any]) -> list[str]:
                 "`jobctl job why` gives the reason"
             )
     return lines
+
+
+add_verbs(pool, "pool")

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
+from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.output import note, note_problems
-from jobd.cli.specs.job_spec import read_argument
 
 if TYPE_CHECKING:
     from jobd.cli.importers.imported import Imported

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from jobd.cli.base.failure import INVALID_SPEC, Failure
+from jobd.cli.base.given_input import read_argument
 from jobd.cli.importers.source import read_text
-from jobd.cli.specs.job_spec import read_argument
 
 Section = dict[str, list[str]]  # each setting has the values of all its lines
 

@@ -10,6 +10,7 @@ import base64
 import math
 import sys
 import time
+from collections.abc import Container
 from typing import Any, BinaryIO, Final
 
 from actors.core.text.unmatched import unmatched_in
@@ -23,6 +24,7 @@ from jobd.cli.base.output import note
 from jobd.cli.base.progress import telling_why
 from jobd.cli.base.stdio import output_is_lost
 from jobd.client.endpoints import Ops
+from jobd.client.operation import Operation
 from jobd.client.retry import outlasting
 
 PAGE_LINES: Final = 500  # the most that a node gives at once
@@ -172,40 +174,44 @@ def wait_for(
 
     Meanwhile a terminal is told how it stands.
     """
-    with outlasting(deadline_s=deadline or math.inf), telling_why(client, job_id):
-        return _wait_for(client, job_id, until, deadline)
-
-
-def _wait_for(client: Client, job_id: str, until: str, deadline: float | None) -> dict[str, Any]:
     reached = ENDED if until == "terminal" else ENDED | {"running"}
+    remedy = f"`jobctl job why {job_id}` shows what it is waiting for."
+    with outlasting(deadline_s=deadline or math.inf), telling_why(client, job_id):
+        read = Ops.get_job(job_id, until=until)
+        return poll(client, read, reached, deadline, what=f"job {job_id}", remedy=remedy)
+
+
+def poll(
+    client: Client,
+    read: Operation[Any],
+    states: Container[str],
+    deadline: float | None,
+    *,
+    what: str,
+    remedy: str,
+) -> dict[str, Any]:
+    """Return work once it has one of these states. Raises Failure at the deadline (monotonic)."""
     while True:
         left = WAIT_S if deadline is None else max(0.0, min(WAIT_S, deadline - time.monotonic()))
-        job: dict[str, Any] = client.call(Ops.get_job(job_id, until=until).waiting(left))
-        if job["state"] in reached:
-            return job
+        body: dict[str, Any] = client.call(read.waiting(left))
+        if body["state"] in states:
+            return body
         if deadline is not None and time.monotonic() >= deadline:
-            raise Failure(
-                f"job {job_id} is still {job['state']}",
-                remedy=f"`jobctl job why {job_id}` shows what it is waiting for.",
-                exit_code=failure.WAITED_OUT,
-            )
+            cause = f"{what} is still {body['state']}"
+            raise Failure(cause, remedy=remedy, exit_code=failure.WAITED_OUT)
 
 
-def exit_as(*ended: dict[str, Any], was_followed: bool = False) -> None:
-    """Exit as the job did, and say why it failed, unless it exited and its log was just shown.
-
-    Of several it is the code of the first that did not succeed; each of these is named.
-    """
-    codes = [failure.of_job(job) for job in ended]
-    for job, code in zip(ended, codes, strict=True):
-        if job.get("reason") == "cached":
-            note(f"jobctl: job {job['id']} {job['detail']}; use --no-cache to run it")
-        exited = job.get("reason") in (None, "exit")
-        if code and not (exited and was_followed):
-            note(f"jobctl: job {job['id']} {sentence(job)}")
-            if exited and len(ended) == 1:
-                note(f"  `jobctl job logs {job['id']}` shows its log.")
-    raise SystemExit(next(filter(None, codes), 0))
+def report_end(job: dict[str, Any], *, was_followed: bool = False) -> int:
+    """Return a job's exit code, and say why it failed, unless it exited and its log was shown."""
+    code = failure.of_job(job)
+    if job.get("reason") == "cached":
+        note(f"jobctl: job {job['id']} {job['detail']}; use --no-cache to run it")
+    exited = job.get("reason") in (None, "exit")
+    if code and not (exited and was_followed):
+        note(f"jobctl: job {job['id']} {sentence(job)}")
+        if exited:
+            note(f"  `jobctl job logs {job['id']}` shows its log.")
+    return code
 
 
 def _write(to: BinaryIO, data: bytes) -> None:

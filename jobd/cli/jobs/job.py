@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import time
 from collections.abc import Iterator
 from datetime import datetime
@@ -16,7 +15,6 @@ from jobd.cli.base.job_text import beyond_state, display_name
 from jobd.cli.base.namesakes import mention_starter
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
-    UNIT_MS,
     Column,
     age,
     duration,
@@ -30,10 +28,9 @@ from jobd.cli.base.output import (
     table_lines,
 )
 from jobd.cli.base.progress import why_lines
-from jobd.cli.base.session import Session, pass_session
-from jobd.cli.base.stdio import outlive_output
+from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch, watch_option
-from jobd.cli.jobs.follow import ENDED, exit_as, wait_for
+from jobd.cli.jobs.follow import ENDED, report_end, wait_for
 from jobd.cli.jobs.job_batch import batch
 from jobd.cli.jobs.job_compare import compare
 from jobd.cli.jobs.job_create import create
@@ -41,7 +38,6 @@ from jobd.cli.jobs.job_details import (
     attempts,
     calls,
     events,
-    logs,
     output,
     output_files,
     shown_output,
@@ -50,10 +46,10 @@ from jobd.cli.jobs.job_exec import exec_
 from jobd.cli.jobs.job_files import download, files
 from jobd.cli.jobs.job_forward import forward
 from jobd.cli.jobs.job_metrics import last_values, metrics, progress_text
-from jobd.cli.jobs.job_retry import retry
 from jobd.cli.jobs.left_files import note_left_files
 from jobd.cli.jobs.queue import hold, next_, release, update
 from jobd.cli.specs.job_spec import TYPES
+from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
 STATES: Final = click.Choice(
@@ -114,21 +110,6 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     return shown | names | {"output": shown_output(session.client, job)}
 
 
-class _Seconds(click.ParamType[float]):
-    """A number of seconds, or 30s, 5m, 1h."""
-
-    name = "duration"
-
-    def convert(
-        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
-    ) -> float:
-        """Return seconds."""
-        parts = re.fullmatch(r"([0-9]+(?:\.[0-9]+)?)(ms|s|m|h|d|)", str(value))
-        if parts is None:
-            self.fail(f"{value!r} is not a duration such as 30s or 5m", param, ctx)
-        return float(parts[1]) * (UNIT_MS[parts[2] or "s"] / 1000)
-
-
 @click.group()
 def job() -> None:
     """Create, inspect and cancel jobs."""
@@ -145,7 +126,6 @@ for _command in (
     exec_,
     files,
     forward,
-    logs,
     metrics,
     output,
     output_files,
@@ -153,7 +133,6 @@ for _command in (
     next_,
     release,
     update,
-    retry,
 ):
     job.add_command(_command)
 
@@ -221,12 +200,7 @@ def list_(
         note(f"jobctl: there are more jobs; continue with --cursor {body['next_cursor']}")
 
 
-@job.command()
-@click.argument("reference", metavar="JOB", type=JOB)
-@watch_option
-@output_option
-@pass_session
-def get(session: Session, reference: str, watching: bool, form: str) -> None:
+def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:
     """Show a job and its output.
 
     JOB is an id, its beginning, its last six characters, a name, or a pipeline step written as
@@ -235,7 +209,6 @@ def get(session: Session, reference: str, watching: bool, form: str) -> None:
     With `-o wide`, an unfinished job also shows its owner node (`home`), which handles its retries
     and timeouts.
     """
-    job_id = session.job_id(reference)
     if watching:
         watch(
             session.client,
@@ -256,53 +229,28 @@ def get(session: Session, reference: str, watching: bool, form: str) -> None:
         print_one(form, body, name=f"job/{job_id}")
 
 
-@job.command()
-@click.argument("references", metavar="JOB…", type=JOB, nargs=-1, required=True)
-@click.option(
-    "--timeout", type=_Seconds(), help="Stop waiting after this long and exit with code 75."
-)
-@click.option(
-    "--until",
-    type=click.Choice(["terminal", "running"]),
-    default="terminal",
-    help="Wait until the job has finished (`terminal`, the default) or started (`running`).",
-)
-@output_option
-@pass_session
 def wait(
-    session: Session, references: tuple[str, ...], timeout: float | None, until: str, form: str
-) -> None:
+    session: Session, job_id: str, deadline: float | None, *, until: str
+) -> tuple[dict[str, Any], int]:
     """Wait for a job to finish and exit with its exit code.
 
     If you give several jobs, the command waits for all of them. It exits with the code of the first
     job in your list that did not succeed.
     """
-    outlive_output()
-    ids = [session.job_id(reference) for reference in references]
-    deadline = None if timeout is None else time.monotonic() + timeout
-    reached = [wait_for(session.client, each, until=until, deadline=deadline) for each in ids]
-    if form != "table" and len(ids) == 1:
-        print_one(form, reached[0], name=f"job/{ids[0]}")
-    elif form != "table":
-        print_items(form, {"items": reached}, kind="job", columns=_columns(session), wide=_WIDE)
-    if until == "terminal":
-        for each in reached:
-            note_left_files(each)
-        exit_as(*reached)
+    reached = wait_for(session.client, job_id, until=until, deadline=deadline)
+    if until != "terminal":
+        return reached, 0
+    note_left_files(reached)
+    return reached, report_end(reached)
 
 
-@job.command()
-@click.argument("references", metavar="JOB…", type=JOB, nargs=-1, required=True)
-@click.option("--reason", default="", help="A reason to record with the cancellation.")
-@pass_session
-def cancel(session: Session, references: tuple[str, ...], reason: str) -> None:
+def cancel(session: Session, jobs: list[Target], *, reason: str) -> None:
     """Cancel jobs.
 
     You can give a name if exactly one unfinished job has that name. If there are several, they are
     listed and nothing is cancelled.
     """
-    session.needs_quorum = False
-    for reference, body in _cancel_each(session, references, reason):
+    for reference, body in _cancel_each(session, jobs, reason):
         job_id, outcome = body["id"], body["state"]
         before = session.listed.get(job_id, {}).get("state")
         if outcome in ENDED and (outcome != "cancelled" or before == outcome):
@@ -319,11 +267,11 @@ def cancel(session: Session, references: tuple[str, ...], reason: str) -> None:
 
 
 def _cancel_each(
-    session: Session, references: tuple[str, ...], reason: str
+    session: Session, jobs: list[Target], reason: str
 ) -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield each response. Jobs that wait for a quorum come last, so they delay no local stop."""
     postponed = []
-    for reference, job_id in [(each, session.one_job(each, ended=False)) for each in references]:
+    for job_id, reference in [(each.name, each.typed or each.name) for each in jobs]:
         asked = Ops.cancel_job(job_id, body={"reason": reason})
         if body := session.client.call_unless_cut_off(asked):
             yield reference, body
@@ -364,3 +312,6 @@ def delete(session: Session, references: tuple[str, ...]) -> None:
         session.client.call(Ops.delete_job(job_id))
         note(f"job/{job_id} deleted")
         mention_starter(session.client, session.listed.get(job_id), reference)
+
+
+add_verbs(job, "job")

@@ -10,10 +10,14 @@ from typing import Any
 import click
 
 from jobd.cli.base.failure import SERVER_ERROR, Failure
+from jobd.cli.base.given_input import input_key, read_argument
+from jobd.cli.base.options import follow_option, input_option, wait_option
 from jobd.cli.base.output import Column, note, note_warnings, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.stdio import outlive_output
 from jobd.cli.specs.documents import Document, check, file_option, read_documents, values_of
 from jobd.cli.specs.working_directory import settle, settle_document
+from jobd.cli.verbs.starting import stay_with_job
 from jobd.client.endpoints import Ops
 from jobd.client.operation import mint_key
 
@@ -25,18 +29,37 @@ from jobd.client.operation import mint_key
     metavar="KEY",
     help="Repeating the command with the same key within 24 hours doesn't create the jobs again.",
 )
+@input_option
+@wait_option
+@follow_option
 @output_option
 @pass_session
-def batch(session: Session, files: tuple[str, ...], idempotency_key: str | None, form: str) -> None:
+def batch(
+    session: Session,
+    files: tuple[str, ...],
+    idempotency_key: str | None,
+    inputs: tuple[str, ...],
+    wait: bool,
+    follow: bool,
+    form: str,
+) -> None:
     """Create several jobs from spec files in one request.
 
-    If any spec is invalid, no job is created.
+    If any spec is invalid, no job is created. --input applies to each job, and --follow prints the
+    jobs' output one after another.
     """
+    if wait or follow:
+        outlive_output()
     documents = read_documents(files)
     check(documents)
     jobs = [values_of(settle_document(session, document)) for document in documents]
+    inputs = tuple(read_argument(each).decode() for each in inputs)  # stdin can be read only once
+    jobs = [job | input_key(inputs, job) for job in jobs]
     reply = session.client.call(Ops.submit_batch(body={"jobs": jobs}).with_key(idempotency_key))
     _report(form, reply["items"], [document.place for document in documents])
+    if wait or follow:
+        codes = [stay_with_job(session.client, job["id"], follow=follow) for job in reply["items"]]
+        raise SystemExit(next(filter(None, codes), 0))
 
 
 def submit_sweep(

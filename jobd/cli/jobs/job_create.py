@@ -18,6 +18,7 @@ from jobd.api.base.failure import may_be_done
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure, too_old
+from jobd.cli.base.options import follow_option, wait_option
 from jobd.cli.base.output import (
     note,
     note_warnings,
@@ -27,7 +28,7 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, without_short_id
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.jobs.follow import exit_as, follow_log, wait_for
+from jobd.cli.jobs.follow import follow_log, report_end, wait_for
 from jobd.cli.jobs.job_batch import submit_sweep
 from jobd.cli.jobs.job_exec import ShellCommand, interact
 from jobd.cli.jobs.job_files import before_get, get_after_end
@@ -40,6 +41,7 @@ from jobd.cli.specs.documents import (
     kind_of,
     noun_of,
     values_of,
+    with_input,
 )
 from jobd.cli.specs.job_name import name_of
 from jobd.cli.specs.job_spec import ARGV, keys_of, make_spec, read_spec, spec_options
@@ -65,12 +67,8 @@ _OPTIONS: Final = (
     click.option(
         "-d", "--detach", is_flag=True, help="Print the job's id and exit without waiting."
     ),
-    click.option(
-        "--wait", is_flag=True, help="Wait for the job to finish and exit with its exit code."
-    ),
-    click.option(
-        "--follow", is_flag=True, help="Stream the job's output and exit with its exit code."
-    ),
+    wait_option,
+    follow_option,
     click.option(
         "--interactive",
         is_flag=True,
@@ -173,7 +171,7 @@ def create(
     else:
         spec = _spec_in(request.file, name, request, options)
     if ended := _start(session, request, spec, options, is_run=False):
-        exit_as(ended, was_followed=request.streams)
+        raise SystemExit(report_end(ended, was_followed=request.streams))
 
 
 @click.command(cls=ShellCommand, context_settings={"allow_interspersed_args": False})
@@ -213,7 +211,7 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
         spec = _spec_in(request.file, name, request, options)
     if ended := _start(session, request, spec, options, is_run=True):
         try:
-            exit_as(ended, was_followed=request.streams)
+            raise SystemExit(report_end(ended, was_followed=request.streams))
         finally:
             explain_missing_program(session, words or argv or [""], ended)
 
@@ -236,7 +234,7 @@ def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:
         )
     if request.file is not None:
         _check_no_program(ctx, request.file)
-    if request.file == "-" and (request.interactive or options["input_"] == "@-"):
+    if request.file == "-" and (request.interactive or "@-" in options["inputs"]):
         raise Failure(
             "`-f -` reads the spec from stdin, so --interactive and `--input @-` would get nothing",
             remedy="Put the spec in a file.",
@@ -379,7 +377,9 @@ def _spec_in(file: str, name: str | None, request: _Request, options: dict[str, 
     document = Document(file, 1, read_spec(file))
     _noun_of(document)  # refuses other kinds of specs
     own = {"name": name, "image": options["image"], "interactive": request.interactive or None}
-    keys = keys_of(options) | {key: value for key, value in own.items() if value is not None}
+    document = with_input(document, options["inputs"])
+    keys = keys_of(options | {"inputs": ()})
+    keys |= {key: value for key, value in own.items() if value is not None}
     if keys or options["settings"]:
         document = overridden(document, keys, options["settings"])
     if request.forwards:

@@ -34,29 +34,10 @@ _CALLS: Final[tuple[Column, ...]] = (
 )
 
 
-@click.command()
-@click.argument("reference", metavar="JOB", type=JOB)
-@click.option(
-    "-f", "--follow", is_flag=True, help="Keep printing new lines until the job finishes."
-)
-@click.option(
-    "--attempt", type=click.IntRange(1), help="The number of the attempt.  [default: the latest]"
-)
-@click.option(
-    "--task",
-    type=click.IntRange(0),
-    help="Only the task with this index, for a job with several tasks.",
-)
-@click.option(
-    "--since",
-    metavar="TIME|DURATION",
-    help="Only output since this time, or since this long ago, such as 10m.",
-)
-@click.option("-n", "--tail", type=click.IntRange(1), metavar="N", help="Only the last N lines.")
-@pass_session
 def logs(
     session: Session,
-    reference: str,
+    job_id: str,
+    *,
     follow: bool,
     attempt: int | None,
     task: int | None,
@@ -68,7 +49,6 @@ def logs(
     The job's stdout goes to stdout and its stderr to stderr. For a job with several tasks, the logs
     are printed one task after another, and --tail applies to each task.
     """
-    job_id = session.job_id(reference)
     job = session.client.call(Ops.get_job(job_id))
     if job["reason"] == "cached":
         note(f"jobctl: job {job_id} has no log, because it {job['detail']}")
@@ -94,6 +74,14 @@ def logs(
             session.client, job_id, attempt=attempt or 0, task=task, since=since, tail=tail or 0
         )
     note_unmatched(ended)
+
+
+def logs_among(
+    session: Session, job_id: str, title: str, *, follow: bool, since: str | None, tail: int | None
+) -> None:
+    """Print the log of one of several jobs, under a title on stderr."""
+    note(f"==> {title} (job/{job_id}) <==")
+    logs(session, job_id, follow=follow, attempt=None, task=None, since=since, tail=tail)
 
 
 @click.command()

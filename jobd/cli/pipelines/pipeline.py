@@ -2,41 +2,39 @@
 
 from __future__ import annotations
 
-import json
-from contextlib import suppress
 from typing import Any, Final
 
 import click
 
-from actors.errors import Forbidden, NotFound
 from jobd.cli.apply.apply import each_of, print_applied
 from jobd.cli.apply.apply_pipeline import apply_pipeline
 from jobd.cli.base.complete import PIPELINE
-from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
+from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.health_columns import HEALTH_COLUMNS
 from jobd.cli.base.options import (
     cursor_option,
+    follow_option,
+    input_option,
     limit_option,
     no_cache_option,
+    wait_option,
 )
 from jobd.cli.base.output import (
     Column,
     age,
-    note,
     output_option,
     print_items,
     print_one,
 )
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.base.stdio import outlive_output
 from jobd.cli.pipelines.run import print_runs, state_option
-from jobd.cli.pipelines.run_follow import exit_as_run, follow_option, see_run_end, wait_option
+from jobd.cli.pipelines.run_request import run_request
 from jobd.cli.specs.documents import Document, file_option, in_order, kind_of, read_documents
-from jobd.cli.specs.job_spec import read_argument
 from jobd.cli.specs.working_directory import settle_document
+from jobd.cli.verbs.starting import start
+from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
-from jobd.client.operation import as_it_is, json_body
 
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
@@ -72,16 +70,12 @@ def list_(session: Session, limit: int, cursor: str | None, form: str) -> None:
     print_items(form, body, kind="pipeline", columns=_COLUMNS, wide=_WIDE, key="name")
 
 
-@pipeline.command()
-@click.argument("name", type=PIPELINE)
-@output_option
-@pass_session
-def get(session: Session, name: str, form: str) -> None:
+def show(session: Session, name: str, *, form: str) -> None:
     """Show a pipeline and its spec."""
     print_one(form, session.client.call(Ops.get_pipeline(name)), name=f"pipeline/{name}")
 
 
-@pipeline.command()
+@pipeline.command(hidden=True)  # `jobctl apply` replaces it
 @file_option
 @output_option
 @pass_session
@@ -111,14 +105,8 @@ def apply(session: Session, files: tuple[str, ...], form: str) -> None:
 
 @pipeline.command()
 @click.argument("name", type=PIPELINE)
-@click.option(
-    "--input",
-    "inputs",
-    multiple=True,
-    metavar="K=V",
-    help="Set one input. V is read as text or JSON, depending on the input's type. Repeatable.",
-)
-@click.option("--inputs", "whole", metavar="JSON|@FILE", help="Set all inputs from a JSON object.")
+@input_option
+@click.option("--inputs", "whole", hidden=True, help="The same as --input JSON.")
 @no_cache_option
 @wait_option
 @follow_option
@@ -135,32 +123,15 @@ def trigger(
     inputs: tuple[str, ...],
     whole: str | None,
     no_cache: bool,
-    waits: bool,
-    follows: bool,
+    wait: bool,
+    follow: bool,
     idempotency_key: str | None,
     form: str,
 ) -> None:
     """Start a run of a pipeline."""
-    if waits or follows:
-        outlive_output()
-    kinds = _input_schemas(session, name) if inputs else {}
-    body = {"inputs": _inputs(inputs, whole, kinds)} | ({"no_cache": True} if no_cache else {})
-    answer = session.client.call(
-        Ops.trigger_pipeline(name, body=body).with_key(idempotency_key).reading(as_it_is)
-    )
-    run_id = str(json_body(answer)["run_id"])
-    if not waits and not follows:
-        if form == "table":
-            click.echo(run_id)
-        else:
-            print_one(form, json_body(answer), name=f"run/{run_id}")
-        return
-    ended = see_run_end(session.client, run_id, answer, follows=follows)
-    if form != "table":
-        print_one(form, ended, name=f"run/{run_id}")
-    elif not follows:
-        note(f"run/{run_id} {ended['state']}")
-    exit_as_run(ended)
+    texts = inputs if whole is None else (whole, *inputs)
+    request = run_request(session.client, name, texts, no_cache=no_cache).with_key(idempotency_key)
+    start(session.client, "run", request, wait=wait, follow=follow, form=form)
 
 
 @pipeline.command()
@@ -178,58 +149,4 @@ def runs(
     print_runs(form, session.client.call(Ops.list_pipeline_runs(name, **query)))
 
 
-def _input_schemas(session: Session, name: str) -> dict[str, Any]:
-    """Return what a pipeline says of its inputs, nothing where this may not be read."""
-    with suppress(Forbidden, NotFound):
-        spec = session.client.call(Ops.get_pipeline(name))["spec"]
-        return dict((spec.get("inputs") or {}).get("properties") or {})
-    return {}
-
-
-def _inputs(pairs: tuple[str, ...], whole: str | None, kinds: dict[str, Any]) -> dict[str, Any]:
-    """Return inputs of `--input K=V` over those of `--inputs`."""
-    values: Any = {}
-    if whole is not None:
-        text = read_argument(whole) if whole.startswith("@") else whole.encode()
-        try:
-            values = json.loads(text)
-        except ValueError as e:
-            raise Failure(f"--inputs is not JSON: {e}", exit_code=USAGE) from None
-        if not isinstance(values, dict):
-            raise Failure("--inputs is not a JSON object", exit_code=USAGE)
-    for pair in pairs:
-        key, equals, text_of = pair.partition("=")
-        if not equals or not key:
-            raise Failure(f"--input {pair!r} must have the form K=V", exit_code=USAGE)
-        values[key] = _value(text_of, kinds.get(key))
-    return dict(values)
-
-
-def _value(text: str, schema: Any) -> Any:
-    """Return what a text means for an input: itself for a string, else the JSON that it is, if any.
-
-    Where it may be either, a number that JSON writes in another way is text: the version 1.10.
-    """
-    try:
-        value = json.loads(text)
-    except ValueError:
-        return text
-    known = schema if isinstance(schema, dict) else {}
-    asked = known.get("type") or []
-    types = {asked} if isinstance(asked, str) else {*asked}
-    if isinstance(value, str):
-        return value
-    if text in known.get("enum", ()) or (types & {"string"} and not types & _TYPES[type(value)]):
-        return text
-    is_other = isinstance(value, float) and json.dumps(value) != text
-    return text if is_other and (not types or "string" in types) else value
-
-
-_TYPES: Final = {
-    bool: {"boolean"},
-    int: {"integer", "number"},
-    float: {"number"},
-    type(None): {"null"},
-    list: {"array"},
-    dict: {"object"},
-}
+add_verbs(pipeline, "pipeline")

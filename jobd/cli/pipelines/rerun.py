@@ -6,24 +6,17 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.complete import RUN
-from jobd.cli.base.options import no_cache_option
+from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import (
     Column,
     is_attended,
     note,
-    output_option,
-    print_one,
     table_lines,
 )
-from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.pipelines.run_follow import (
-    exit_as_run,
-    follow_option,
-    see_run_end,
-    wait_option,
-)
+from jobd.cli.pipelines.run_request import run_request
+from jobd.cli.verbs.starting import print_started, start, stay_with_run
 from jobd.client.endpoints import Ops
 from jobd.client.operation import as_it_is, json_body
 
@@ -34,31 +27,17 @@ _PLAN: Final[tuple[Column, ...]] = (
 )
 
 
-@click.command()
-@click.argument("reference", metavar="RUN", type=RUN)
-@click.option(
-    "--from",
-    "since",
-    default="failed",
-    metavar="failed|start|STEP",
-    help="Where the new run starts.",
-)
-@click.option("--latest", is_flag=True, help="Use the pipeline's current definition.")
-@click.option("--resume", is_flag=True, help="Continue steps from their checkpoints.")
-@wait_option
-@follow_option
-@no_cache_option
-@output_option
-@pass_session
 def rerun(
     session: Session,
-    reference: str,
+    old_id: str,
+    *,
     since: str,
     latest: bool,
     resume: bool,
     no_cache: bool,
-    waits: bool,
-    follows: bool,
+    inputs: tuple[str, ...],
+    wait: bool,
+    follow: bool,
     form: str,
 ) -> None:
     """Repeat a finished run, reusing the steps that succeeded.
@@ -70,11 +49,24 @@ def rerun(
     After you have fixed the pipeline, add `--latest`. Steps whose definition or inputs have changed
     then run again too, unless they come before the step of `--from`.
 
-    You can give a pipeline's name if it has exactly one finished run.
+    No result fits other inputs, so --input starts a whole run of the current definition, in which
+    your values replace those of the old run.
+
+    A pipeline's name means its newest finished run.
     """
-    if waits or follows:
+    if inputs:
+        if resume or since not in ("failed", "start"):
+            cause = "--input runs every step again, so it can't be combined with --from or --resume"
+            raise Failure(cause, exit_code=USAGE)
+        old = session.client.call(Ops.get_run(old_id))
+        request = run_request(
+            session.client, old["pipeline"], inputs, old["inputs"], no_cache=no_cache
+        )
+        note("every step runs again with the current definition, because --input was given")
+        start(session.client, "run", request, wait=wait, follow=follow, form=form)
+        return
+    if wait or follow:
         outlive_output()
-    old_id = session.one_run(reference, ended=True)
     if latest:
         _announce(session.client.call(Ops.plan_rerun(old_id, since=since, latest=True)), since)
     chosen = {"no_cache": no_cache, "resume": resume, "latest": latest}
@@ -88,12 +80,9 @@ def rerun(
         note(f"step {step} runs again, because its artifacts have expired or been lost")
     for step in begun.get("unused_checkpoints", ()):
         note(f"step {step} has a checkpoint, which only a rerun with --resume uses")
-    if form == "table":
-        click.echo(run_id)
-    else:
-        print_one(form, begun, name=f"run/{run_id}")
-    if waits or follows:
-        exit_as_run(see_run_end(session.client, run_id, answer, follows=follows))
+    print_started(form, begun, "run", run_id)
+    if wait or follow:
+        stay_with_run(session.client, run_id, answer, follow=follow)
 
 
 def _announce(plan: dict[str, Any], since: str) -> None:

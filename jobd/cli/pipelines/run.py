@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+from collections.abc import Callable
 from typing import Any, Final
 
 import click
@@ -21,16 +23,15 @@ from jobd.cli.base.output import (
     print_one,
     table_lines,
 )
-from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch, watch_option
-from jobd.cli.pipelines.rerun import rerun
-from jobd.cli.pipelines.run_follow import (
-    ENDED_RUN,
-)
+from jobd.cli.pipelines.run_follow import ENDED_RUN, report_run_end, wait_for_run
 from jobd.cli.pipelines.run_graph import COLOURS, gate_note, graph_lines
 from jobd.cli.triggers.event import print_events
+from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of
+from jobd.client.retry import outlasting
 
 _EVENTS: Final = "jobd:pipeline:*,jobd:step:*"
 state_option = click.option(
@@ -108,23 +109,42 @@ def print_runs(form: str, body: dict[str, Any]) -> None:
         note(f"jobctl: there are more runs; continue with --cursor {body['next_cursor']}")
 
 
-@runs.command()
-@click.argument("reference", metavar="RUN", type=RUN)
-@output_option
-@pass_session
-def get(session: Session, reference: str, form: str) -> None:
+def show(session: Session, run_id: str, *, watching: bool, form: str) -> None:
     """Show a run and its steps.
 
-    RUN is an id, its beginning, its last six characters or a pipeline's name. A name selects the
-    pipeline's newest run.
+    RUN is an id, its beginning, its last six characters, a pipeline's name, or a sub-run written as
+    RUN/STEP. A name selects the pipeline's newest run.
     """
-    run_id = session.run_id(reference)
-    body = session.client.call(Ops.get_run(run_id))
-    if form not in ("table", "wide"):
-        print_one(form, body, name=f"run/{run_id}")
-        return
-    fields = {key: value for key, value in body.items() if key not in ("graph", "steps")}
-    print_lines([*field_lines(form, fields), "", *table_lines(_OF_STEPS, body["graph"])])
+
+    def lines(body: dict[str, Any]) -> list[str]:
+        fields = {key: value for key, value in body.items() if key not in ("graph", "steps")}
+        return [*field_lines(form, fields), "", *table_lines(_OF_STEPS, body["graph"])]
+
+    if watching:
+        _watch(session, run_id, form, lines)
+    elif form in ("table", "wide"):
+        print_lines(lines(session.client.call(Ops.get_run(run_id))))
+    else:
+        print_one(form, session.client.call(Ops.get_run(run_id)), name=f"run/{run_id}")
+
+
+def _watch(session: Session, run_id: str, form: str, lines: Callable[[Any], list[str]]) -> None:
+    watch(
+        session.client,
+        form,
+        Ops.get_run(run_id),
+        lines=lines,
+        subject=f"run/{run_id}",
+        over=lambda body: body["state"] in ENDED_RUN,
+        types=_EVENTS,
+    )
+
+
+def wait(session: Session, run_id: str, deadline: float | None) -> tuple[dict[str, Any], int]:
+    """Wait for runs to finish, and exit with 0 only if they all succeed."""
+    with outlasting(deadline_s=deadline or math.inf):
+        ended = wait_for_run(session.client, run_id, deadline)
+    return ended, report_run_end(ended)
 
 
 @runs.command()
@@ -138,15 +158,7 @@ def graph(session: Session, reference: str, svg: bool, watching: bool) -> None:
     if svg:
         click.echo(session.client.call(Ops.draw_run(run_id).reading(body_of)))
     elif watching:
-        watch(
-            session.client,
-            "table",
-            Ops.get_run(run_id),
-            lines=_drawn,
-            subject=f"run/{run_id}",
-            over=lambda body: body["state"] in ENDED_RUN,
-            types=_EVENTS,
-        )
+        _watch(session, run_id, "table", _drawn)
     else:
         print_lines(_drawn(session.client.call(Ops.get_run(run_id))))
 
@@ -173,11 +185,7 @@ def events(session: Session, reference: str, after: str | None, limit: int, form
     )
 
 
-@runs.command()
-@click.argument("references", metavar="RUN…", type=RUN, nargs=-1, required=True)
-@click.option("--reason", default="", help="A reason to record with the cancellation.")
-@pass_session
-def cancel(session: Session, references: tuple[str, ...], reason: str) -> None:
+def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
     """Cancel runs.
 
     The `finally` steps of a cancelled run still run. Cancel the run a second time to stop those
@@ -186,7 +194,7 @@ def cancel(session: Session, references: tuple[str, ...], reason: str) -> None:
     You can give a pipeline's name if it has exactly one active run. If it has several, they are
     listed and nothing is cancelled.
     """
-    for run_id in [session.one_run(reference, ended=False) for reference in references]:
+    for run_id in [each.name for each in targets]:
         body = session.client.call(Ops.cancel_run(run_id, body={"reason": reason}))
         outcome = body["state"] if body["state"] in ENDED_RUN else "is stopping"
         is_late = outcome in ENDED_RUN and outcome != "cancelled"
@@ -206,9 +214,6 @@ def delete(session: Session, references: tuple[str, ...]) -> None:
         note(f"run/{run_id} deleted")
 
 
-runs.add_command(rerun)
-
-
 @runs.command()
 @click.argument("reference", metavar="RUN", type=RUN)
 @click.argument("step", required=False)
@@ -221,9 +226,10 @@ def approve(session: Session, reference: str, step: str | None, reject: bool, co
     Name the gate as RUN STEP or RUN/STEP. You can omit STEP if only one gate is waiting. For RUN,
     you can give a pipeline's name if it has exactly one active run.
     """
-    run, _, named = reference.partition("/")
-    run_id = session.one_run(run, ended=False)
-    step = step or named or _waiting(session, run_id)
+    if "/" in reference and not step:
+        reference, _, step = reference.rpartition("/")
+    run_id = session.one_run(reference, ended=False)
+    step = step or _waiting(session, run_id)
     body = {"approve": not reject, "comment": comment}
     session.client.call(Ops.answer_gate(run_id, step, body=body))
     note(f"run/{run_id}: {step} {'rejected' if reject else 'approved'}")
@@ -245,3 +251,6 @@ def _waiting(session: Session, run_id: str) -> str:
         remedy="Add the name of the step.",
         exit_code=USAGE,
     )
+
+
+add_verbs(runs, "run", retry="rerun")

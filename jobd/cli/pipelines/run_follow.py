@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-import click
-
 from actors.errors import Forbidden
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CANCELLED, OUT_OF_TIME
 from jobd.cli.base.output import coloured, note
-from jobd.cli.jobs.follow import WAIT_S, note_unmatched
+from jobd.cli.jobs.follow import note_unmatched, poll
 from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.pipelines.run_graph import COLOURS
 from jobd.client.endpoints import Ops
@@ -20,19 +18,6 @@ ENDED_RUN: Final = frozenset(("succeeded", "succeeded_with_warnings", "failed", 
 _TYPES: Final = "jobd:pipeline:*,jobd:step:*"
 _STATES: Final = {"completed": "succeeded", "started": "running"}
 _FAILED: Final = 1
-
-wait_option = click.option(
-    "--wait",
-    "waits",
-    is_flag=True,
-    help="Wait for the run to finish. Exit with 0 only if it succeeds.",
-)
-follow_option = click.option(
-    "--follow",
-    "follows",
-    is_flag=True,
-    help="Like --wait, but also print the progress of each step.",
-)
 
 
 def see_run_end(client: Client, run_id: str, begun: ApiReply, *, follows: bool) -> dict[str, Any]:
@@ -43,7 +28,7 @@ def see_run_end(client: Client, run_id: str, begun: ApiReply, *, follows: bool) 
                 _follow_run(client, run_id, after=begun.headers["X-JobD-Revision"])
         except Forbidden:
             _poll_run(client, run_id)
-        return _wait_for_run(client, run_id)
+        return wait_for_run(client, run_id)
 
 
 def _follow_run(client: Client, run_id: str, *, after: str) -> None:
@@ -85,20 +70,19 @@ def _tell(subject: str, state: str, about: str = "") -> None:
     note(f"{subject} {coloured(state, COLOURS.get(state))} {about}".rstrip())
 
 
-def _wait_for_run(client: Client, run_id: str) -> dict[str, Any]:
-    while True:
-        run: dict[str, Any] = client.call(Ops.get_run(run_id).waiting(WAIT_S))
-        if run["state"] in ENDED_RUN:
-            return run
+def wait_for_run(client: Client, run_id: str, deadline: float | None = None) -> dict[str, Any]:
+    """Return a run once it has ended. Raises Failure at the deadline (monotonic)."""
+    read, remedy = Ops.get_run(run_id), f"`jobctl runs get {run_id}` shows its steps."
+    return poll(client, read, ENDED_RUN, deadline, what=f"run {run_id}", remedy=remedy)
 
 
-def exit_as_run(ended: dict[str, Any], noun: str = "run") -> None:
-    """Exit as a run or a broadcast did, saying why where it did not succeed."""
+def report_run_end(ended: dict[str, Any], noun: str = "run") -> int:
+    """Return the exit code of a run or a broadcast, and say why if it did not succeed."""
     state = ended["state"]
     if state in ("succeeded", "succeeded_with_warnings"):
         note_unmatched(ended)
-        raise SystemExit(0)
+        return 0
     note(f"jobctl: {noun} {ended['id']} {state}: {ended['detail'] or ended['reason']}")
     if state == "cancelled":
-        raise SystemExit(CANCELLED)
-    raise SystemExit(OUT_OF_TIME if ended["reason"] == "timeout" else _FAILED)
+        return CANCELLED
+    return OUT_OF_TIME if ended["reason"] == "timeout" else _FAILED

@@ -13,6 +13,8 @@ import click
 from actors.errors import InvalidSpec, TooLarge
 from actors.limits import SPEC_BYTES
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.given_input import input_key
+from jobd.cli.base.options import input_option
 from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import Document, values_of
 from jobd.cli.specs.job_name import name_of
@@ -20,7 +22,6 @@ from jobd.cli.specs.job_spec import (
     env_file_option,
     environment_of,
     pairs,
-    read_input,
     read_spec,
     what_runs,
 )
@@ -36,7 +37,7 @@ _OPTIONS: Final = (
     ),
     click.option("--image", help="Run a container from this image."),
     click.option("--name", help="The name of the broadcast and its jobs."),
-    click.option("--input", metavar="JSON|@FILE", help="The input that each job receives."),
+    input_option,
     click.option(
         "--env", multiple=True, metavar="K=V", help="Set an environment variable. Repeatable."
     ),
@@ -119,8 +120,7 @@ def make_broadcast(
         },
         "reduce": _reduce(options),
     }
-    if options["input"] is not None:
-        spec["input"] = read_input(options["input"])
+    spec |= input_key(options["inputs"])
     return json.dumps(with_sent_files(session, spec, Path.cwd())).encode()
 
 

@@ -21,6 +21,7 @@ import click
 from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.errors import InvalidInput, InvalidSpec, Problem, TooLarge
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
+from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note, note_problems, note_warnings
 from jobd.cli.specs.job_spec import read_spec
 from jobd.cli.specs.module_files import map_steps
@@ -113,6 +114,26 @@ def read_documents(files: Iterable[str]) -> list[Document]:
 def values_of(document: Document) -> Any:
     """Return what a valid document says, as plain values: no comments, no layout."""
     return read_spec_values(document.text, document.file)
+
+
+def with_input(document: Document, inputs: Sequence[str]) -> Document:
+    """Return a job's document with the input of --input, if any. Raises Failure."""
+    if not inputs:
+        return document
+    from jobd.cli.specs.overrides import overridden
+
+    try:
+        old = values_of(document)
+    except (InvalidSpec, TooLarge):
+        return document  # its errors are reported later
+    return overridden(document, input_key(inputs, old))
+
+
+def as_single_job(source: str, inputs: Sequence[str]) -> dict[str, Any]:
+    """Return a stored spec as that of a new job that starts now, with the input of --input."""
+    spec = read_spec_values(source.encode())
+    kept = {key: value for key, value in spec.items() if key not in ("trigger", "idempotency")}
+    return kept | input_key(inputs, spec)
 
 
 @lru_cache(_KEPT)

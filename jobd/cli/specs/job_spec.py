@@ -6,10 +6,8 @@ Values such as `5m` and `512MiB` are sent as they were typed. The node parses an
 from __future__ import annotations
 
 import codecs
-import json
 import os
 import re
-import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -18,8 +16,9 @@ from typing import Any, Final, TypeVar
 import click
 
 from jobd.cli.base.complete import POOL
-from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
-from jobd.cli.base.options import no_cache_option
+from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.given_input import input_key, read_argument
+from jobd.cli.base.options import input_option, no_cache_option
 from jobd.cli.base.output import warn
 from jobd.cli.specs.module_files import module_files, python_file, python_spec
 
@@ -248,9 +247,7 @@ _OPTIONS: Final = (
     ),
     no_cache_option,
     click.option("--user", help="Run as this user."),
-    click.option(
-        "--input", "input_", metavar="JSON|@FILE", help="The job's input, as JSON or from a file."
-    ),
+    input_option,
     click.option("--tasks", type=int, help="Split the job into this many numbered tasks."),
     click.option("--parallelism", type=int, help="How many tasks may run at the same time."),
     click.option(
@@ -385,9 +382,7 @@ def keys_of(options: dict[str, Any]) -> dict[str, Any]:
     keys = {key: value for key, value in wanted.items() if value not in (None, {}, [])}
     if options["checkpoint"] or options["resumable"]:
         keys["checkpoint"] = {"folder": True} if options["resumable"] else {}
-    if options["input_"] is not None:
-        keys["input"] = read_input(options["input_"])
-    return keys
+    return keys | input_key(options["inputs"])
 
 
 def _limit(text: str) -> dict[str, Any]:
@@ -436,18 +431,6 @@ def read_spec(file: str) -> bytes:
         with suppress(UnicodeDecodeError):  # the spec's reader says what is wrong
             return text.decode("utf-16").encode()
     return text
-
-
-def read_argument(text: str) -> bytes:
-    """Return the bytes that an argument stands for: itself, `@file`, or `@-` for stdin."""
-    if not text.startswith("@"):
-        return text.encode()
-    if text == "@-":
-        return sys.stdin.buffer.read()
-    try:
-        return Path(text[1:]).read_bytes()
-    except OSError as e:
-        raise Failure(f"{text[1:]}: {e.strerror}", exit_code=USAGE) from None
 
 
 def _command(words: Sequence[str], argv: Sequence[str] | None) -> dict[str, Any]:
@@ -546,18 +529,3 @@ def pairs(option: str, texts: Sequence[str]) -> dict[str, str]:
             raise Failure(f"{option} takes K=V, not {text!r}", exit_code=USAGE)
         found[key] = value
     return found
-
-
-def read_input(text: str) -> Any:
-    """Return what `--input` gives: JSON, or that of a file."""
-    try:
-        return json.loads(read_argument(text))
-    except ValueError as e:
-        raise Failure(
-            f"--input is not JSON: {e}",
-            remedy=(
-                "JSON strings need quotes. To pass a text file, pipe `jq -Rs . FILE` into "
-                "`--input @-`."
-            ),
-            exit_code=INVALID_SPEC,
-        ) from None

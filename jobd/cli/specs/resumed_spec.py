@@ -8,6 +8,7 @@ from typing import Any
 
 from actors.core.spec.form import PROGRAM_KEYS
 from jobd.cli.base.client import Client
+from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note
 from jobd.cli.specs.job_spec import keys_of, what_runs
 from jobd.cli.specs.module_files import python_file, python_spec
@@ -25,8 +26,9 @@ def resumed_spec(
     options: dict[str, Any],
 ) -> dict[str, Any]:
     """Return the spec that resumes a job. `type_` is None without -t. Raises Failure."""
-    keys = keys_of(options)
+    keys = keys_of(options | {"inputs": ()})
     old = client.run(inherited_spec(job_id, keys))
+    keys |= input_key(options["inputs"], old)
     image, command = options["image"], (*words, *(argv or ()))
     type_ = "container" if image else options["type_"] or old["type"]
     script = None

@@ -31,6 +31,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.streams import stream_groups, stream_jobs
 from jobd.cli.streams.stream_member import consume_in_group
+from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import as_it_is
 
@@ -118,11 +119,7 @@ def list_topics(session: Session, prefix: str, limit: int, cursor: str | None, f
     print_items(form, body, kind="stream", columns=_TOPICS, key="name")
 
 
-@stream.command("get")
-@click.argument("topic", type=TOPIC)
-@output_option
-@pass_session
-def get_topic(session: Session, topic: str, form: str) -> None:
+def show(session: Session, topic: str, *, form: str) -> None:
     """Show a topic and its partitions."""
     body = session.client.call(Ops.get_topic(topic))
     if form not in ("table", "wide"):
@@ -379,3 +376,6 @@ def _tail(client: Client, topic: str, query: dict[str, Any]) -> Iterator[str]:
         elif name == "gap":
             told = "offsets {from} to {to} of partition {partition} are no longer kept"
             note(f"jobctl: {told.format_map(json.loads(text))}")
+
+
+add_verbs(stream, "stream")

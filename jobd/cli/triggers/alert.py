@@ -5,25 +5,36 @@ from __future__ import annotations
 import json
 import re
 import sys
-from typing import Final
+from typing import Any, Final
 
 import click
 
 from actors.errors import JobdError
-from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.client import Client
+from jobd.cli.base.complete import ALERT
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
+from jobd.cli.base.output import Column, note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.triggers.hook import send_test
+from jobd.cli.triggers.hook import delete_hook, last_delivery, own_secret, send_test
+from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
+from jobd.client.flow import all_items
 
 _WITHOUT_CHAT: Final = re.compile(r"tgram://[^/?]*/*(?!.*[?&]to=[^&])(\?.*)?", re.IGNORECASE)
+_COLUMNS: Final[tuple[Column, ...]] = (
+    ("NAME", lambda item: item["name"]),
+    ("PENDING", lambda item: str(item["pending"])),
+    ("LAST", last_delivery),
+    ("DISABLED", lambda item: item["disabled"]),
+)
+_name = click.argument("name", type=ALERT)
 
 
 @click.group()
 def alert() -> None:
     """Get a message when work breaks and when it recovers.
 
-    An alert is a hook, so `jobctl hook` lists, tests and deletes it.
+    An alert is a hook, so `jobctl hook deliveries` lists its messages.
     """
 
 
@@ -39,7 +50,7 @@ def add_alert(session: Session, name: str, url: str) -> None:
     """
     url = (sys.stdin.read() if url == "-" else url).strip()
     _check(url)
-    client, to = session.client, {"secret": f"alert-{name}"}
+    client, to = session.client, own_secret(name)
     stored = client.find(Ops.get_hook(name))
     if stored is not None and (stored["spec"].get("alert") or {}).get("to") != to:
         remedy = f"Choose another name, or run `jobctl hook delete {name}` first."
@@ -55,6 +66,45 @@ def add_alert(session: Session, name: str, url: str) -> None:
     send_test(session, name)
 
 
+@alert.command("list")
+@output_option
+@pass_session
+def list_alerts(session: Session, form: str) -> None:
+    """List alerts."""
+    hooks = session.client.run(all_items(Ops.list_hooks(limit=500)))
+    alerts = [each for each in hooks if each["format"] == "alert"]
+    print_items(form, {"items": alerts}, kind="alert", columns=_COLUMNS, key="name")
+
+
+def show(session: Session, name: str, *, form: str) -> None:
+    """Show an alert."""
+    print_one(form, _find(session.client, name), name=f"alert/{name}")
+
+
+@alert.command("test")
+@_name
+@pass_session
+def try_alert(session: Session, name: str) -> None:
+    """Send a test message, and wait for the result."""
+    send_test(session, _find(session.current, name)["name"])
+
+
+@alert.command("delete")
+@_name
+@pass_session
+def delete_alert(session: Session, name: str) -> None:
+    """Delete an alert, and the secret in which `alert add` stored its URL."""
+    delete_hook(session, _find(session.current, name))
+
+
+def _find(client: Client, name: str) -> dict[str, Any]:
+    found = client.find(Ops.get_hook(name))
+    if found is None or found["format"] != "alert":
+        remedy = "`jobctl alert list` lists the alerts."
+        raise Failure(f"there is no alert {name}", remedy=remedy, exit_code=NOT_FOUND)
+    return found
+
+
 def _check(url: str) -> None:
     if "://" not in url:
         remedy = "Give an Apprise URL, such as ntfys://ntfy.example.org/jobs."
@@ -67,3 +117,6 @@ def _check(url: str) -> None:
             "https://api.telegram.org/botBOT_TOKEN/getUpdates, and copy the `id` of `chat`.",
             exit_code=USAGE,
         )
+
+
+add_verbs(alert, "alert")

@@ -10,10 +10,10 @@ import click
 from jobd.api.base.exchange import last_event_id
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.options import limit_option
 from jobd.cli.base.output import Column, cell, note, output_option, print_items, print_lines
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.specs.job_spec import read_argument
 from jobd.client.endpoints import Ops
 from jobd.client.short_ids import full_subject
 

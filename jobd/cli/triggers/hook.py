@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import json
 import time
 from typing import Any, Final
 
 import click
 
 from actors import limits
+from actors.errors import Forbidden, NotFound
 from jobd.cli.base.complete import HOOK
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.health_columns import HEALTH_COLUMN
 from jobd.cli.base.options import (
     cursor_option,
+    if_match_option,
     limit_option,
 )
 from jobd.cli.base.output import (
@@ -21,16 +24,20 @@ from jobd.cli.base.output import (
     note,
     output_option,
     print_items,
+    print_one,
 )
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.working_directory import read_settled
+from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
+from jobd.client.flow import all_items
 
 _POLL_S: Final = 0.25
 
 
-def _last(item: dict[str, Any]) -> str:
+def last_delivery(item: dict[str, Any]) -> str:
+    """Return when a hook last acted, and why that failed if it did."""
     failure = item.get("failure")
     return age(item["last_at"]) + (f" (failed: {failure})" if failure else "")
 
@@ -44,7 +51,7 @@ _HOOKS: Final[tuple[Column, ...]] = (
     ("ON", lambda item: ",".join(item["event"]["types"]) or "health"),
     ("DOES", lambda item: item["url"] or item["starts"] or "sends to a secret URL"),
     ("PENDING", _pending),
-    ("LAST", _last),
+    ("LAST", last_delivery),
     ("DISABLED", lambda item: item["disabled"]),
     HEALTH_COLUMN,
 )
@@ -66,9 +73,48 @@ def hook() -> None:
 
 _common = ResourceCommands(hook, HOOK)
 _common.add_put(Ops.put_hook, read_settled)
-_common.add_get(Ops.get_hook)
 _common.add_list(Ops.list_hooks, _HOOKS, "List hooks.")
-_common.add_delete(Ops.delete_hook, "Delete a hook and its deliveries.")
+
+
+def show(session: Session, name: str, *, form: str) -> None:
+    """Show a hook."""
+    print_one(form, session.client.call(Ops.get_hook(name)), name=f"hook/{name}")
+
+
+@hook.command("delete")
+@click.argument("name", type=HOOK)
+@if_match_option
+@pass_session
+def delete(session: Session, name: str, if_match: int | None) -> None:
+    """Delete a hook and its deliveries, and the secret that `jobctl alert add` stored for it."""
+    delete_hook(session, session.current.call(Ops.get_hook(name)), if_match)
+
+
+def own_secret(name: str) -> dict[str, str]:
+    """Return the `to` of an alert that `jobctl alert add` has created."""
+    return {"secret": f"alert-{name}"}
+
+
+def delete_hook(session: Session, found: dict[str, Any], if_match: int | None = None) -> None:
+    """Delete a hook, and an alert's own secret unless another hook uses it."""
+    client, name = session.client, found["name"]
+    client.call(Ops.delete_hook(name).only_if(if_match))
+    note(f"hook/{name} deleted")
+    if (found["spec"].get("alert") or {}).get("to") != own_secret(name):
+        return
+    secret = own_secret(name)["secret"]
+    for each in client.run(all_items(Ops.list_hooks(limit=500))):
+        other = client.find(Ops.get_hook(each["name"]))
+        if other and json.dumps(secret) in json.dumps(other["spec"]):
+            note(f"secret/{secret} stays, because the hook {each['name']} uses it")
+            return
+    try:
+        client.call(Ops.delete_secret(secret))
+        note(f"secret/{secret} deleted")
+    except NotFound:
+        return
+    except Forbidden:
+        note(f"the URL stays stored; an admin can remove it with `jobctl secret delete {secret}`")
 
 
 @hook.command("deliveries")
@@ -121,3 +167,6 @@ def send_test(session: Session, name: str) -> None:
     raise Failure(
         "the test message is still waiting", remedy=f"See `jobctl hook deliveries {name}` later."
     )
+
+
+add_verbs(hook, "hook")

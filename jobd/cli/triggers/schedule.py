@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any, Final
 
 import click
 
+from actors.errors import Forbidden
 from jobd.cli.base.complete import SCHEDULE
+from jobd.cli.base.given_input import input_key
 from jobd.cli.base.health_columns import HEALTH_COLUMNS
 from jobd.cli.base.options import (
     create_option,
     cursor_option,
+    follow_option,
     if_match_option,
+    input_option,
     limit_option,
+    wait_option,
 )
 from jobd.cli.base.output import (
     Column,
@@ -29,8 +35,11 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.specs.job_spec import read_input
+from jobd.cli.pipelines.run_request import run_inputs
 from jobd.cli.specs.working_directory import read_settled
+from jobd.cli.triggers.backfill import see_backfill_end
+from jobd.cli.verbs.starting import print_started, start
+from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -111,11 +120,7 @@ def upcoming(session: Session, limit: int, form: str) -> None:
     print_items(form, body, kind="schedule", columns=_UPCOMING, key="schedule")
 
 
-@schedule.command("get")
-@_name
-@output_option
-@pass_session
-def get_schedule(session: Session, name: str, form: str) -> None:
+def show(session: Session, name: str, *, form: str) -> None:
     """Show a schedule, what it is waiting for, and the results of its recent runs."""
     body = session.client.call(Ops.get_schedule(name))
     if form not in ("table", "wide"):
@@ -129,7 +134,7 @@ def get_schedule(session: Session, name: str, form: str) -> None:
         print_lines(table_lines(_FIRES, body["recent"]))
 
 
-@schedule.command("put")
+@schedule.command("put", hidden=True)  # `jobctl apply` replaces it
 @click.option(
     "-f",
     "--file",
@@ -205,12 +210,9 @@ def resume(session: Session, name: str) -> None:
 
 @schedule.command()
 @_name
-@click.option(
-    "--input",
-    "input_",
-    metavar="JSON|@FILE",
-    help="The job's input.  [default: the input in the spec]",
-)
+@input_option
+@wait_option
+@follow_option
 @click.option(
     "--idempotency-key",
     metavar="KEY",
@@ -219,15 +221,26 @@ def resume(session: Session, name: str) -> None:
 @output_option
 @pass_session
 def fire(
-    session: Session, name: str, input_: str | None, idempotency_key: str | None, form: str
+    session: Session,
+    name: str,
+    inputs: tuple[str, ...],
+    wait: bool,
+    follow: bool,
+    idempotency_key: str | None,
+    form: str,
 ) -> None:
-    """Run a schedule's job now and print the job's id."""
-    body = {} if input_ is None else {"input": read_input(input_)}
-    _print_made(
-        form,
-        session.client.call(Ops.fire_schedule(name, body=body).with_key(idempotency_key)),
-        "job",
-    )
+    """Run a schedule's job or pipeline now, and print the id."""
+    client, found = session.client, None
+    if inputs or wait or follow or form == "name":
+        with suppress(Forbidden):  # a token may be allowed only to run it
+            found = client.call(Ops.get_schedule(name))
+    is_job = found is None or found["starts"] == "job"
+    if is_job or not inputs:
+        body = input_key(inputs, found and found["spec"])
+    else:
+        body = {"input": run_inputs(client, name, inputs)}
+    request = Ops.fire_schedule(name, body=body).with_key(idempotency_key)
+    start(client, "job" if is_job else "run", request, wait=wait, follow=follow, form=form)
 
 
 @schedule.command()
@@ -235,11 +248,12 @@ def fire(
 @click.option(
     "--from",
     "from_",
-    metavar="TIME",
+    metavar="DATE|TIME",
     required=True,
-    help="The start of the range, such as 2026-11-01T00:00:00Z.",
+    help="The first day in the schedule's time zone, such as 2026-11-01, or a time such as "
+    "2026-11-01T09:00:00Z.",
 )
-@click.option("--to", metavar="TIME", required=True, help="The end of the range, inclusive.")
+@click.option("--to", metavar="DATE|TIME", required=True, help="The last day or time, inclusive.")
 @click.option(
     "--at-once", is_flag=True, help="Start each job without waiting for the previous job to finish."
 )
@@ -248,6 +262,8 @@ def fire(
     metavar="KEY",
     help="Repeating the command with the same key within 24 hours doesn't start a second backfill.",
 )
+@wait_option
+@follow_option
 @output_option
 @pass_session
 def backfill(
@@ -256,6 +272,8 @@ def backfill(
     from_: str,
     to: str,
     at_once: bool,
+    wait: bool,
+    follow: bool,
     idempotency_key: str | None,
     form: str,
 ) -> None:
@@ -264,11 +282,11 @@ def backfill(
     One job is started for each scheduled time in the range.
     """
     body = {"from": from_, "to": to, "at_once": at_once}
-    _print_made(
-        form,
-        session.client.call(Ops.backfill_schedule(name, body=body).with_key(idempotency_key)),
-        "backfill",
-    )
+    request = Ops.backfill_schedule(name, body=body).with_key(idempotency_key)
+    if wait or follow:
+        raise SystemExit(see_backfill_end(session.current, name, request, follow=follow))
+    made = session.client.call(request)
+    print_started(form, made, "backfill", made["id"])
 
 
 def when(item: dict[str, Any]) -> str:
@@ -290,8 +308,4 @@ def _last(item: dict[str, Any]) -> str:
     return f"{_outcome(last)} {age(last['at'])} ago" if last is not None else ""
 
 
-def _print_made(form: str, made: dict[str, Any], kind: str) -> None:
-    if form == "table":
-        click.echo(made["id"])
-    else:
-        print_one(form, made, name=f"{kind}/{made['id']}")
+add_verbs(schedule, "schedule")

@@ -74,6 +74,7 @@ SCOPE_OF: Final = {
         "get_status",
         "get_topic",
         "get_trigger",
+        "get_trigger_source",
         "get_job_metrics",
         "get_usage",
         "get_value",

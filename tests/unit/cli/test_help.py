@@ -41,14 +41,13 @@ def test_the_help_starts_with_run_and_imports_no_command() -> None:
     [
         ("ps", "job list"),
         ("ls", "job list"),
-        ("logs", "job logs"),
-        ("get", "job get"),
         ("exec", "job exec"),
         ("job describe", "job get"),
         ("job explain", "job why"),
         ("cluster promote", "cluster add"),
         ("cluster token ls", "cluster token list"),
         ("pipeline run", "pipeline trigger"),
+        ("runs retry", "runs rerun"),
         ("schedule run", "schedule fire"),
     ],
 )

@@ -100,10 +100,10 @@ def test_before_the_first_job_the_remedy_stops_the_definition(
 @pytest.mark.parametrize(
     ("line", "meant"),
     [
-        ("get schedule/disk-report", "schedule get disk-report"),
-        ("logs schedule/disk-report", "schedule get disk-report"),
+        ("job get schedule/disk-report", "schedule get disk-report"),
+        ("job logs schedule/disk-report", "schedule logs disk-report"),
         ("job delete trigger/a;b", "trigger delete 'a;b'"),
-        ("job cancel schedule/a", "schedule pause a"),
+        ("job cancel schedule/a", "schedule cancel a"),
         ("get secret/a", "secret list"),
         ("get nodes", "node list"),
         ("get runs", "runs list"),
@@ -126,7 +126,7 @@ def test_the_logs_of_a_pipeline_are_those_of_its_steps(
     served.api("PUT", "/pipelines/demo", DEMO + when, headers=YAML)
     assert "`jobctl pipeline run demo`" in jobctl("logs", "demo").err
     trigger(served)
-    code, _, err = jobctl("logs", "demo")
+    code, _, err = jobctl("job", "logs", "demo")
     assert (code, "`jobctl logs demo/STEP`" in err) == (66, True)
     err = jobctl("job", "delete", "demo").err
     assert ("schedule pause" in err, "schedule delete" in err) == (bool(when), False)

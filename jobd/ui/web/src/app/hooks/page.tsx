@@ -17,7 +17,7 @@ export default function Hooks() {
         ...REACTION_COLUMNS,
       ]}
       empty={
-        <Empty command="jobctl hook put pager -f pager.yaml">
+        <Empty command="jobctl apply -f pager.yaml">
           There are no hooks yet. A hook sends a webhook or starts a job when an event occurs.
         </Empty>
       }

@@ -1,0 +1,95 @@
+"""Read the values of `--input`: JSON, `@FILE` or `K=V`."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, Final
+
+from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
+
+_TYPES: Final = {
+    bool: {"boolean"},
+    int: {"integer", "number"},
+    float: {"number"},
+    type(None): {"null"},
+    list: {"array"},
+    dict: {"object"},
+}
+
+
+def read_argument(text: str) -> bytes:
+    """Return the bytes that an argument stands for: itself, `@file`, or `@-` for stdin."""
+    if not text.startswith("@"):
+        return text.encode()
+    if text == "@-":
+        return sys.stdin.buffer.read()
+    try:
+        return Path(text[1:]).read_bytes()
+    except OSError as e:
+        raise Failure(f"{text[1:]}: {e.strerror}", exit_code=USAGE) from None
+
+
+def read_input(texts: Sequence[str], before: Any = None, schema: Any = None) -> Any:
+    """Return an input: the last JSON or file, or else `before`, with each K=V set in it.
+
+    The JSON Schema of the input decides whether a V is text. Raises Failure.
+    """
+    wholes = [text for text in texts if not _is_pair(text)]
+    value = _whole(wholes[-1]) if wholes else before
+    if not (pairs := [text.partition("=") for text in texts if _is_pair(text)]):
+        return value
+    if not isinstance(value, dict | None):
+        raise Failure(
+            "--input K=V sets a key, but the input is not a JSON object",
+            remedy="Give the whole input as JSON.",
+            exit_code=USAGE,
+        )
+    schemas = (schema.get("properties") if isinstance(schema, dict) else None) or {}
+    return (value or {}) | {key: _value(text, schemas.get(key)) for key, _, text in pairs}
+
+
+def input_key(texts: Sequence[str], spec: Any = None) -> dict[str, Any]:
+    """Return the key `input` that --input gives a job's spec, or nothing. Raises Failure."""
+    old = spec if isinstance(spec, dict) else {}
+    return {"input": read_input(texts, old.get("input"), old.get("input_schema"))} if texts else {}
+
+
+def _is_pair(text: str) -> bool:
+    return "=" in text and not text.lstrip().startswith(("{", "[", '"', "@", "="))
+
+
+def _whole(text: str) -> Any:
+    try:
+        return json.loads(read_argument(text))
+    except ValueError as e:
+        raise Failure(
+            f"--input is not JSON or K=V: {e}",
+            remedy=(
+                "JSON strings need quotes. To pass a text file, pipe `jq -Rs . FILE` into "
+                "`--input @-`."
+            ),
+            exit_code=INVALID_SPEC,
+        ) from None
+
+
+def _value(text: str, schema: Any) -> Any:
+    """Return what a text means for an input: itself for a string, else the JSON that it is, if any.
+
+    Where it may be either, a number that JSON writes in another way is text: the version 1.10.
+    """
+    try:
+        value = json.loads(text)
+    except ValueError:
+        return text
+    known = schema if isinstance(schema, dict) else {}
+    asked = known.get("type") or []
+    types = {asked} if isinstance(asked, str) else {*asked}
+    if isinstance(value, str):
+        return value
+    if text in known.get("enum", ()) or (types & {"string"} and not types & _TYPES[type(value)]):
+        return text
+    is_other = isinstance(value, float) and json.dumps(value) != text
+    return text if is_other and (not types or "string" in types) else value

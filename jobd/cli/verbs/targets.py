@@ -1,0 +1,122 @@
+"""Find what the argument of a verb means.
+
+Rules of this file:
+T1  A job's name and the path of a step come first. Only then is an argument read as `kind/name`,
+    or as a pipeline's name.
+T2  Except for `get`, a definition stands for a job or a run that it has started, and never
+    changes.
+T3  `cancel` needs a name to fit only one unfinished job or run. So does `retry` for finished jobs
+    that only share their name, like those of a sweep. Otherwise a name means the newest.
+"""
+
+from __future__ import annotations
+
+import shlex
+from itertools import islice
+
+from actors.errors import JobdError
+from actors.model.ids import is_id
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
+from jobd.cli.base.namesakes import mention_definition, peek
+from jobd.cli.base.output import note
+from jobd.cli.base.session import LISTED, Session, Target, only_of
+from jobd.cli.verbs.kinds import DEFINITIONS, KINDS, WORK, verbs_of
+from jobd.cli.verbs.started import Started
+
+
+def find_target(session: Session, verb: str, kind: str, text: str, *, resume: bool) -> Target:
+    """Return what a verb acts on. Without a `kind`, the text may have any. Raises Failure."""
+    finder = _Finder(session, verb, resume=resume)
+    return finder.of_kind(kind, text) if kind else finder.of_any_kind(text)
+
+
+class _Finder:
+    def __init__(self, session: Session, verb: str, *, resume: bool) -> None:
+        self._session = session
+        self._verb = verb
+        self._resume = resume
+        self._ended = {"cancel": False, "retry": True}.get(verb)
+
+    def of_any_kind(self, text: str) -> Target:
+        kind, slash, name = text.partition("/")
+        if not slash:
+            return self._bare(text)
+        if kind == "run" and "/" in name:
+            return self._step(name)
+        if kind in ("job", "run") or (kind in KINDS and not self._session.has_step(kind, name)):
+            return self.of_kind(kind, name)
+        return self._step(text)
+
+    def of_kind(self, kind: str, name: str) -> Target:
+        if self._verb not in verbs_of(kind):
+            raise Failure(
+                f"`{self._verb}` doesn't apply to {kind}s",
+                remedy=f"See `jobctl {kind} --help`.",
+                exit_code=USAGE,
+            )
+        if kind in DEFINITIONS and self._verb != "get":
+            return self._started(kind, name)
+        if kind == "job":
+            return Target(kind, self._job(name), name)
+        if kind == "run":
+            return Target(kind, self._run(name))
+        if kind == "broadcast":
+            from jobd.cli.broadcast import broadcast_id
+
+            return Target(kind, broadcast_id(self._session, name, is_open=self._ended is False))
+        return Target(kind, name)
+
+    def _bare(self, text: str) -> Target:
+        if is_id(text):
+            kinds = (kind for kind in WORK if peek(self._session.client, kind, text))
+            return self.of_kind(next(kinds, "job"), text)
+        try:
+            return self.of_kind("job", text)
+        except JobdError as no_job:
+            if of_error(no_job) != NOT_FOUND or not self._session.has_run(text):
+                raise
+        return self.of_kind("run", text)
+
+    def _step(self, path: str) -> Target:
+        return self._session.step_at(path, self._run)
+
+    def _job(self, text: str) -> str:
+        if self._ended is None:
+            return self._session.job_id(text)
+        if self._ended and not self._resume and (scheduled := self._scheduled_job(text)):
+            return scheduled
+        return self._session.one_job(text, ended=self._ended, resume=self._resume)
+
+    def _scheduled_job(self, text: str) -> str:
+        """Return the newest finished job of the schedule that has this name, or ""."""
+        schedule = text and not is_id(text) and peek(self._session.client, "schedule", text)
+        if not schedule or schedule["starts"] != "job":
+            return ""
+        jobs = Started(self._session.current, "schedule", schedule).newest_first(ended=True)
+        return next((self._chosen("job", job["id"], text) for job in jobs), "")
+
+    def _run(self, text: str) -> str:
+        if self._ended is False:
+            return self._session.one_run(text, ended=False)
+        return self._chosen("run", self._session.run_id(text, ended=self._ended), text)
+
+    def _chosen(self, kind: str, id_: str, text: str) -> str:
+        if self._ended and text != id_:
+            note(f"jobctl: {text} means {kind}/{id_}")
+        return id_
+
+    def _started(self, kind: str, name: str) -> Target:
+        client = self._session.client if self._ended is None else self._session.current
+        started = Started.by(client, kind, name)
+        count = LISTED if self._ended is False else 1
+        found = list(islice(started.newest_first(ended=self._ended), count))
+        if self._ended is False and kind != "pipeline":
+            mention_definition(kind, started.definition)
+        if item := only_of(started.kind, found, self._ended, f"belong to {kind}/{name}"):
+            return Target(started.kind, self._chosen(started.kind, item["id"], f"{kind}/{name}"))
+        which = {None: "", False: "unfinished ", True: "finished "}[self._ended]
+        raise Failure(
+            f"the {kind} {name} has no {which}{started.kind}",
+            remedy=f"`jobctl get {shlex.quote(f'{kind}/{name}')}` shows the {kind}.",
+            exit_code=NOT_FOUND,
+        )

@@ -1,0 +1,274 @@
+"""`jobctl get`, `logs`, `wait`, `retry` and `cancel`, for any kind and in each kind's group."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Callable, Sequence
+from inspect import getdoc
+from itertools import groupby
+from typing import Any, Final
+
+import click
+from click.core import ParameterSource
+
+from jobd.cli.base.complete import BY_KIND, TARGET
+from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.options import follow_option, input_option, no_cache_option, wait_option
+from jobd.cli.base.output import UNIT_MS, output_option, print_one
+from jobd.cli.base.session import Session, Target
+from jobd.cli.base.stdio import outlive_output
+from jobd.cli.base.watch import watch_option
+from jobd.cli.verbs.kinds import DEFINITIONS, KINDS, WORK, doer, verbs_of
+from jobd.cli.verbs.targets import find_target
+
+
+class _Seconds(click.ParamType[float]):
+    """A number of seconds, or 30s, 5m, 1h."""
+
+    name = "duration"
+
+    def convert(
+        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
+    ) -> float:
+        """Return seconds."""
+        parts = re.fullmatch(r"([0-9]+(?:\.[0-9]+)?)(ms|s|m|h|d|)", str(value))
+        if parts is None:
+            self.fail(f"{value!r} is not a duration such as 30s or 5m", param, ctx)
+        return float(parts[1]) * (UNIT_MS[parts[2] or "s"] / 1000)
+
+
+def _flag(*names: str, text: str) -> Callable[[click.Command], click.Command]:
+    return click.option(*names, is_flag=True, help=text)
+
+
+# The options of each verb, after the kinds to which they apply.
+_OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command], Any]]]]] = {
+    "get": (
+        ((*WORK, "node"), watch_option),
+        (
+            ("broadcast",),
+            click.option("--wait", is_flag=True, hidden=True, help="The same as --watch."),
+        ),
+        (tuple(KINDS), output_option),
+    ),
+    "logs": (
+        ((*WORK, "node"), _flag("-f", "--follow", text="Keep printing new lines until the end.")),
+        (
+            ("job",),
+            click.option(
+                "--attempt",
+                type=click.IntRange(1),
+                help="The number of a job's attempt.  [default: the latest]",
+            ),
+        ),
+        (
+            ("job",),
+            click.option(
+                "--task",
+                type=click.IntRange(0),
+                help="Only the task with this index, for a job with several tasks.",
+            ),
+        ),
+        (
+            WORK,
+            click.option(
+                "--since",
+                metavar="TIME|DURATION",
+                help="Only output since this time, or since this long ago, such as 10m.",
+            ),
+        ),
+        (
+            (*WORK, "node"),
+            click.option(
+                "-n", "--tail", type=click.IntRange(1), metavar="N", help="Only the last N lines."
+            ),
+        ),
+        (("node",), _flag("--json", "as_json", text="Print a node's messages as lines of JSON.")),
+    ),
+    "wait": (
+        (
+            WORK,
+            click.option(
+                "--timeout",
+                type=_Seconds(),
+                help="Stop waiting after this long and exit with code 75.",
+            ),
+        ),
+        (
+            ("job",),
+            click.option(
+                "--until",
+                type=click.Choice(["terminal", "running"]),
+                default="terminal",
+                help="Wait until a job has finished (`terminal`, the default) or started "
+                "(`running`).",
+            ),
+        ),
+        (WORK, output_option),
+    ),
+    "retry": (
+        (("job", "run"), _flag("--resume", text="Continue from the checkpoints.")),
+        (
+            ("job",),
+            click.option(
+                "-f",
+                "--file",
+                metavar="FILE|-",
+                help="With --resume, give a job this spec instead.",
+            ),
+        ),
+        (
+            ("job",),
+            _flag(
+                "--older-copy",
+                text="With --resume, continue a job from the older of the two copies of "
+                "checkpoint.copy_every.",
+            ),
+        ),
+        (
+            ("run",),
+            click.option(
+                "--from",
+                "since",
+                default="failed",
+                metavar="failed|start|STEP",
+                help="Where the new run starts.",
+            ),
+        ),
+        (("run",), _flag("--latest", text="Give the run its pipeline's current definition.")),
+        (("run",), no_cache_option),
+        *((("job", "run"), each) for each in (input_option, wait_option, follow_option)),
+        (("job", "run"), output_option),
+    ),
+    "cancel": (
+        (
+            WORK,
+            click.option("--reason", default="", help="A reason to record with the cancellation."),
+        ),
+    ),
+}
+_FOR_ANY_KIND: Final = {
+    "get": "Show a job, a run or a definition.",
+    "logs": "Print the logs of a job, a run or a node.",
+    "wait": "Wait for jobs or runs to finish.\n\nThe command waits for all of them, and exits with "
+    "the code of the first in your list that did not succeed.",
+    "retry": "Repeat a finished job or run.\n\nFor the details, see `jobctl job retry --help` and "
+    "`jobctl runs rerun --help`.",
+    "cancel": "Cancel jobs or runs.\n\nIf a name fits several that are unfinished, they are listed "
+    "and nothing is cancelled. No definition is changed.",
+}
+_FOR_DEFINITIONS: Final = {
+    "logs": "Print the logs of a {kind}'s newest {work}.",
+    "wait": "Wait for a {kind}'s newest {work}, and exit as it does.",
+    "retry": "Repeat a {kind}'s newest finished {work}.",
+    "cancel": "Cancel a {kind}'s unfinished {work}.\n\nThe {kind} itself doesn't change. If "
+    "several are unfinished, they are listed and nothing is cancelled.",
+}
+
+
+def add_verbs(group: click.Group, kind: str, **names: str) -> None:
+    """Add a kind's verbs to its group. `names` gives verbs other names there."""
+    for verb in verbs_of(kind):
+        if verb in KINDS[kind]:
+            text = getdoc(doer(verb, kind))
+        else:
+            work = "run" if kind == "pipeline" else "job or run"
+            text = _FOR_DEFINITIONS[verb].format(kind=kind, work=work)
+        group.add_command(_command(verb, kind, text), names.get(verb))
+        if verb in names:
+            group.commands[names[verb]].name = names[verb]
+
+
+def _for_any_kind(verb: str) -> click.Command:
+    kinds = ", ".join(kind for kind in KINDS if verb in verbs_of(kind))
+    text = (
+        f"{_FOR_ANY_KIND[verb]}\n\nTARGET is an id, a job's name, a pipeline's name, a step "
+        f"written as RUN/STEP or RUN/STEP/STEP, or KIND/NAME. The kinds are {kinds}."
+    )
+    if verb != "get":
+        text += " A definition, such as a schedule, stands for the job or run that it has started."
+    return _command(verb, "", text)
+
+
+def _command(verb: str, kind: str, text: str | None) -> click.Command:
+    """Return a verb as a command for one kind, or for any kind if `kind` is empty."""
+    applies: dict[str, Sequence[str]] = {}  # the name of an option → its kinds
+
+    def perform(**options: Any) -> None:
+        ctx = click.get_current_context()
+        session, given = ctx.ensure_object(Session), options.pop("reference")
+        session.needs_quorum = verb != "cancel" or kind not in ("", "job")
+        targets = [
+            find_target(session, verb, kind, each, resume=bool(options.get("resume")))
+            for each in (given if takes_several else [given])
+        ]
+        fitting = {each.kind: _options_for(ctx, each.kind, applies) for each in targets}
+        if verb == "wait":
+            _wait(session, targets, fitting)
+        elif verb == "cancel":
+            for of, same in groupby(targets, lambda each: each.kind):
+                doer(verb, of)(session, list(same), **fitting[of])
+        else:
+            doer(verb, targets[0].kind)(session, targets[0].name, **fitting[targets[0].kind])
+
+    takes_several = verb in ("wait", "cancel")
+    word = "NAME" if kind in DEFINITIONS else kind.upper() or "TARGET"
+    argument = click.Argument(
+        ["reference"],
+        type=BY_KIND[kind] if kind else TARGET,
+        metavar=f"{word}…" if takes_several else word,
+        nargs=-1 if takes_several else 1,
+        required=True,
+    )
+    command = click.Command(verb, callback=perform, params=[argument], help=text)
+    for kinds, option in _OPTIONS[verb]:
+        if not kind or set(kinds) & _acted_on(verb, kind):
+            option(command)
+            applies[str(command.params[-1].name)] = kinds
+    return command
+
+
+def _acted_on(verb: str, kind: str) -> set[str]:
+    if verb in KINDS[kind]:
+        return {kind}
+    return {"run"} if kind == "pipeline" else {"job", "run"}
+
+
+def _options_for(
+    ctx: click.Context, kind: str, applies: dict[str, Sequence[str]]
+) -> dict[str, Any]:
+    """Return the options that apply to a kind. Raises Failure if another option was given."""
+    for option in ctx.command.params[1:]:
+        name = str(option.name)
+        if kind not in applies[name] and ctx.get_parameter_source(name) != ParameterSource.DEFAULT:
+            raise Failure(
+                f"{option.opts[-1]} doesn't apply to {kind}s",
+                remedy=f"It applies to {' and '.join(f'{each}s' for each in applies[name])}.",
+                exit_code=USAGE,
+            )
+    return {name: ctx.params[name] for name, kinds in applies.items() if kind in kinds}
+
+
+def _wait(session: Session, targets: list[Target], fitting: dict[str, dict[str, Any]]) -> None:
+    outlive_output()
+    for options in fitting.values():
+        form, timeout = options.pop("form"), options.pop("timeout")
+    deadline = None if timeout is None else time.monotonic() + timeout
+    ends = [
+        doer("wait", each.kind)(session, each.name, deadline, **fitting[each.kind])
+        for each in targets
+    ]
+    if form in ("json", "yaml") and len(ends) > 1:
+        print_one(form, {"items": [body for body, _ in ends]}, name="")
+    elif form != "table":
+        for target, (body, _) in zip(targets, ends, strict=True):
+            print_one(form, body, name=f"{target.kind}/{target.name}")
+    raise SystemExit(next((code for _, code in ends if code), 0))
+
+
+get: Final = _for_any_kind("get")
+logs: Final = _for_any_kind("logs")
+wait: Final = _for_any_kind("wait")
+retry: Final = _for_any_kind("retry")
+cancel: Final = _for_any_kind("cancel")

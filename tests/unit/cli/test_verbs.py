@@ -1,0 +1,265 @@
+"""`get`, `logs`, `wait`, `retry` and `cancel` for every kind, and the flags that start work."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from actors.core.store.txn import Txn
+from actors.core.trigger import SearchResult, fire
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.event import Event, parse_event_id
+from actors.model.health import HealthFinding, HealthRecord
+from jobd.cli.__main__ import cli
+from jobd.cli.verbs.kinds import KINDS, VERBS, verbs_of
+from tests.unit.cli.jobs import newest, spec_of, worker
+from tests.unit.pipelines.over_http import advance, end, put, trigger
+
+JOB = {"name": "a", "type": "command", "cmd": "true"}
+CRON = {"cron": "0 3 * * *"}
+DEMO = b"name: demo\ninputs: {properties: {n: {}, m: {}}}\njobs: {one: {type: command, cmd: ls}}"
+PARENT = b"name: parent\njobs: {sub: {pipeline: demo}}"
+
+
+def made(ran):
+    assert ran.code == 0, ran.err
+    return ran.out.decode().strip()
+
+
+def emitted(served, jobctl, key):
+    """Emit an event, and play the actor that starts the work of a trigger or a hook."""
+    jobctl("event", "emit", "x")
+    node = served.node
+    event = served.api("GET", "/events").json["items"][-1]
+    revision, k = parse_event_id(event["id"])
+    found = SearchResult([Event(revision, k, node.clock.time_ms, "x", "", {})], (revision, k))
+    txn = fire(node.state, key, found, new_id=node.new_id, now_ms=node.clock.time_ms)
+    served.do(node.commit, txn)
+    return f"job/{newest(served)}"
+
+
+def prepare(served, jobctl, kind):
+    """Create something of a kind. Return its name, and the work that it stands for."""
+    match kind:
+        case "job":
+            return "a", f"job/{served.api('POST', '/jobs', JOB).json['id']}"
+        case "run" | "pipeline":
+            put(served, DEMO)
+            return "demo", f"run/{trigger(served)}"
+        case "broadcast":
+            return "true", made(jobctl("broadcast", "run", "-o", "name", "true"))
+        case "schedule":
+            served.api("POST", "/jobs", JOB | {"trigger": CRON})
+            return "a", made(jobctl("schedule", "run", "a", "-o", "name"))
+        case "trigger":
+            served.api("POST", "/jobs", JOB | {"trigger": {"event": "x"}})
+            return "a", emitted(served, jobctl, keys.trigger("a"))
+        case "hook":
+            served.api("PUT", "/hooks/h", {"on": "x", "job": JOB})
+            return "h", emitted(served, jobctl, keys.hook("h"))
+        case "alert":
+            served.api(
+                "PUT",
+                "/secrets/s",
+                b"json://127.0.0.1",
+                headers={"Content-Type": "application/octet-stream"},
+            )
+            served.api("PUT", "/hooks/h", {"alert": {"to": {"secret": "s"}}})
+            return "h", ""
+    return "missing", ""
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_table_of_verbs_and_kinds(served, jobctl, kind):
+    name, work = prepare(served, jobctl, kind)
+    target = f"{kind}/{name}"
+    for verb in VERBS:
+        if verb not in verbs_of(kind):
+            refused = jobctl(verb, target)
+            assert (refused.code, "doesn't apply" in refused.err) == (64, True)
+        elif not work:
+            assert jobctl(verb, target) == jobctl(kind, verb, name)
+    if not work:
+        return
+    is_definition = not work.startswith(kind)
+    assert made(jobctl("get", target, "-o", "name")) == (target if is_definition else work)
+    assert made(jobctl("get", work.partition("/")[2], "-o", "name")) == work
+    if is_definition and kind != "pipeline":
+        bystander = served.api("POST", "/jobs", JOB).json["id"]  # it only has the same name
+    before = json.loads(jobctl("get", target, "-o", "json").out)
+    assert jobctl("logs", target).code == 0
+    waited = jobctl("wait", target, "--timeout", "0")
+    assert (waited.code, work.replace("/", " ") in waited.err) == (75, True)
+
+    assert jobctl("cancel", target).code == 0
+    if work.startswith("run/"):
+        served.do(advance, served, work.removeprefix("run/"))
+    assert jobctl("wait", target, "-o", "name")[:2] == (130, f"{work}\n".encode())
+    if is_definition:
+        after = json.loads(jobctl("get", target, "-o", "json").out)
+        assert (after["revision"], after["spec"]) == (before["revision"], before["spec"])
+    if is_definition and kind != "pipeline":
+        assert served.api("GET", f"/jobs/{bystander}").json["state"] == "pending"
+
+    if "retry" in verbs_of(kind):
+        served.node.clock.time_ms += 1000
+        again = made(jobctl("retry", target, "-o", "name"))
+        assert again != work
+        assert again.replace("/", " ") in jobctl("wait", target, "--timeout", "0").err
+
+
+def test_a_step_keeps_a_path_that_looks_like_a_kind(served, jobctl):
+    served.api("POST", "/jobs", JOB | {"name": "one", "trigger": CRON})
+    served.api("POST", "/jobs", JOB | {"trigger": CRON})
+    put(served, DEMO.replace(b"demo", b"schedule"), "schedule")
+    served.do(advance, served, made(jobctl("pipeline", "run", "schedule")))
+    assert made(jobctl("get", "schedule/one", "-o", "name")) == f"job/{newest(served)}"
+    assert made(jobctl("get", "schedule/a", "-o", "name")) == "schedule/a"
+
+
+def test_a_job_keeps_a_name_that_a_pipeline_has_too(served, jobctl):
+    put(served, DEMO)
+    run = trigger(served)
+    assert made(jobctl("get", "demo", "-o", "name")) == f"run/{run}"
+    assert jobctl("get", "job/demo").code == 66
+    job = served.api("POST", "/jobs", JOB | {"name": "demo"}).json["id"]
+    assert made(jobctl("get", "demo", "-o", "name")) == f"job/{job}"
+
+
+def test_cancel_stops_nothing_if_a_schedule_has_several_jobs(served, jobctl):
+    prepare(served, jobctl, "schedule")
+    jobctl("schedule", "run", "a")
+    assert jobctl("cancel", "schedule/a").code == 64
+    assert len(served.api("GET", "/jobs?state=pending").json["items"]) == 2
+
+
+def test_an_option_of_another_kind_is_refused(served, jobctl):
+    _, job = prepare(served, jobctl, "job")
+    assert "--latest doesn't apply to jobs" in jobctl("retry", job, "--latest").err
+
+
+def test_a_path_reaches_into_a_sub_run(served, jobctl):
+    put(served, DEMO)
+    put(served, PARENT, "parent")
+    served.do(advance, served, made(jobctl("pipeline", "run", "parent")))
+    (sub,) = served.api("GET", "/runs?pipeline=demo").json["items"]
+    served.do(advance, served, sub["id"])
+    job = f"job/{newest(served)}"
+    assert made(jobctl("get", "parent/sub", "-o", "name")) == f"run/{sub['id']}"
+    assert made(jobctl("runs", "get", "parent/sub", "-o", "name")) == f"run/{sub['id']}"
+    assert made(jobctl("job", "get", "parent/sub/one", "-o", "name")) == job
+    assert f"==> parent/sub/one ({job}) <==" in jobctl("logs", "parent").err
+    assert job in jobctl("logs", "parent/sub").err
+    assert jobctl("logs", "parent/sub/one").code == 0
+    assert jobctl("logs", "parent/sub/two").code == 66
+
+
+def test_a_path_reaches_into_the_run_of_an_item(served, jobctl):
+    put(served, DEMO)
+    step = {"pipeline": "demo", "map": {"over": "${inputs.all}"}, "input": {"n": "${item}"}}
+    parent = {"name": "parent", "inputs": {"properties": {"all": {}}}, "jobs": {"sub": step}}
+    assert put(served, json.dumps(parent).encode(), "parent").status < 300
+    served.do(advance, served, made(jobctl("pipeline", "run", "parent", "--input", "all=[5, 6]")))
+    run = json.loads(made(jobctl("get", "parent/sub/1", "-o", "json")))
+    assert run["inputs"] == {"n": 6}
+    served.do(advance, served, run["id"])
+    assert made(jobctl("get", "parent/sub/1/one", "-o", "name")) == f"job/{newest(served)}"
+
+
+def test_a_name_repeats_the_newest_finished_work(served, jobctl):
+    put(served, DEMO)
+    served.api("POST", "/jobs", JOB | {"trigger": CRON})
+    for _ in range(2):
+        served.node.clock.time_ms += 1000
+        run, job = trigger(served), made(jobctl("schedule", "run", "a"))
+        end(served, run, "one", good=False)
+        jobctl("cancel", job)
+    again = made(jobctl("runs", "rerun", "demo"))
+    assert served.api("GET", f"/runs/{again}").json["parent_run"] == run
+    assert served.api("GET", f"/jobs/{made(jobctl('retry', 'a'))}").json["retry_of"] == job
+
+
+@pytest.mark.parametrize(("kind", "when"), [("schedule", CRON), ("trigger", {"event": "x"})])
+def test_a_retry_says_that_its_spec_is_outdated(served, jobctl, kind, when):
+    _, job = prepare(served, jobctl, kind)
+    jobctl("cancel", job)
+    unchanged = jobctl("job", "retry", job)
+    assert "has changed" not in unchanged.err
+    jobctl("cancel", made(unchanged))
+    served.api("POST", "/jobs", JOB | {"cmd": "fixed", "trigger": when})
+    for each in (job, made(unchanged)):
+        assert f"the {kind} a has changed" in jobctl("job", "retry", each).err
+
+
+@pytest.mark.parametrize(
+    "path",
+    [
+        *("run", "retry", "job create", "job batch", "job retry", "runs rerun", "pipeline run"),
+        *("schedule run", "trigger run", "broadcast run"),
+    ],
+)
+def test_the_commands_that_start_work_have_the_same_flags(path):
+    def flags(words):
+        command = cli
+        for word in words.split():
+            command = command.commands[word]
+        wanted = {"--wait", "--follow", "--input"}
+        return {each.opts[0]: each.help for each in command.params if each.opts[0] in wanted}
+
+    assert flags(path) == flags("schedule backfill") | {"--input": flags("run")["--input"]}
+
+
+@pytest.mark.parametrize(
+    "command", ["schedule run a", "trigger run b", "retry OLD", "job create -f FILE"]
+)
+def test_a_key_is_set_in_the_input_of_a_spec(served, jobctl, tmp_path, command):
+    spec = JOB | {"input": {"n": 1, "m": 2}}
+    served.api("POST", "/jobs", spec | {"trigger": CRON})
+    served.api("POST", "/jobs", spec | {"name": "b", "trigger": {"event": "x"}})
+    old = served.api("POST", "/jobs", spec).json["id"]
+    jobctl("cancel", old)
+    (file := tmp_path / "a.json").write_text(json.dumps(spec))
+    words = command.replace("OLD", old).replace("FILE", str(file)).split()
+    for given, value in [("n=a=b", {"n": "a=b", "m": 2}), ('"a=b"', "a=b"), (f"@{file}", spec)]:
+        assert spec_of(served, made(jobctl(*words, "--input", given)))["input"] == value
+
+
+@pytest.mark.parametrize(
+    "command", ["pipeline run demo", "schedule run demo", "trigger run t", "retry OLD"]
+)
+def test_a_run_takes_json_and_keys(served, jobctl, command):
+    put(served, DEMO + b"\ntrigger: {cron: '0 3 * * *'}")
+    served.api("PUT", "/triggers/t", {"event": "x", "pipeline": "demo"})
+    words = command.replace("OLD", trigger(served)).split()
+    run = made(jobctl(*words, "--input", '{"n": 1}', "--input", "m=2"))
+    assert served.api("GET", f"/runs/{run}").json["inputs"] == {"n": 1, "m": 2}
+
+
+@pytest.mark.parametrize("flag", ["--wait", "--follow"])
+@pytest.mark.parametrize("command", ["schedule run a", "retry schedule/a", "job batch -f FILE"])
+def test_a_command_exits_as_the_job_that_it_started(served, jobctl, tmp_path, command, flag):
+    jobctl("cancel", prepare(served, jobctl, "schedule")[1])
+    (file := tmp_path / "a.json").write_text(json.dumps(JOB))
+    with worker(served, lambda job: served.api("POST", f"/jobs/{job}/cancel", {})):
+        assert jobctl(*command.replace("FILE", str(file)).split(), flag).code == 130
+
+
+def test_the_status_begins_with_what_is_broken(served, jobctl):
+    put(served, DEMO + b"\ntrigger: {cron: '0 3 * * *'}")
+    served.api("POST", "/jobs", JOB | {"trigger": CRON})
+    assert jobctl("status").out.startswith(b"node ")
+    health = encode(HealthRecord(problem=HealthFinding("failed", 1, "exit code 3")))
+    subjects = (keys.pipeline("demo"), keys.schedule("a"))
+    served.do(served.node.commit, Txn((), tuple((keys.health(each), health) for each in subjects)))
+    table = jobctl("status").out.decode().partition("\n\n")[0].splitlines()
+    assert [line.split()[0] for line in table] == ["BROKEN", "pipeline/demo", "schedule/a"]
+    assert "exit code 3" in table[1]
+
+
+@pytest.mark.parametrize("command", ["pipeline apply", "schedule put", "trigger put", "hook put"])
+def test_a_command_that_repeats_apply_is_hidden(jobctl, command):
+    group, name = command.split()
+    assert f"\n  {name} ".encode() not in jobctl(group, "--help").out
+    assert jobctl(group, name, "--help").code == 0
