@@ -12,9 +12,7 @@ from typing import Any, Final
 import click
 
 from actors.errors import InvalidSpec, JobdError
-from actors.model.ids import is_id
 from jobd.cli.base.client import Client
-from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.options import cursor_option, follow_option, limit_option, wait_option
 from jobd.cli.base.output import (
     Column,
@@ -38,12 +36,11 @@ from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.pipelines.run_follow import report_run_end
 from jobd.cli.specs.broadcast_spec import broadcast_options, make_broadcast
 from jobd.cli.specs.job_spec import ARGV, SpecCommand
+from jobd.cli.verbs.targets import OPEN_BROADCAST
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
-from jobd.client.short_ids import id_with_part
 
-_OPEN: Final = ("running", "reducing")
 _ENDED: Final = ("succeeded", "failed", "cancelled")
 _GROUPS: Final = ("ok", "failed", "missing", "pending")
 _COLOURS: Final = {"ok": "green", "running": "cyan", "failed": "red", "missing": "yellow"}
@@ -122,7 +119,7 @@ def show(session: Session, group_id: str, *, watching: bool, wait: bool, form: s
 @click.option(
     "--state",
     multiple=True,
-    type=click.Choice([*_OPEN, *_ENDED]),
+    type=click.Choice([*OPEN_BROADCAST, *_ENDED]),
     help="Only broadcasts in this state. Repeatable.",
 )
 @click.option("--name", help="Only broadcasts with this name.")
@@ -169,26 +166,6 @@ def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
     for each in targets:
         body = session.client.call(Ops.cancel_broadcast(each.name, body={"reason": reason}))
         click.echo(f"broadcast/{body['group_id']} {state(body)}")
-
-
-def broadcast_id(session: Session, reference: str, *, is_open: bool) -> str:
-    """Resolve a reference. A name means the newest, or with `is_open` the only unfinished one."""
-    client = session.client
-    if is_open:
-        going = session.current.call(Ops.list_broadcasts(name=reference, state=_OPEN))["items"]
-        if len(going) > 1:
-            remedy = "Use the broadcast's id; `jobctl broadcast list` shows the ids."
-            raise Failure(f"several broadcasts match {reference!r}", remedy=remedy, exit_code=USAGE)
-        if going:
-            return str(going[0]["group_id"])
-    if is_id(reference):
-        return reference
-    for named in client.call(Ops.list_broadcasts(name=reference, limit=1))["items"]:
-        return str(named["group_id"])
-    if reference and (found := client.run(id_with_part("broadcast", reference))):
-        return found
-    remedy = "`jobctl broadcast list` lists the broadcasts."
-    raise Failure(f"no broadcast matches {reference!r}", remedy=remedy, exit_code=NOT_FOUND)
 
 
 def _follow(client: Client, group_id: str, form: str) -> None:

@@ -73,7 +73,7 @@ _SECTIONS: Final = {
             "jobd.cli.triggers.hook:hook",
             "Manage hooks, which send webhooks or start jobs on events.",
         ),
-        "event": ("jobd.cli.triggers.event:event", "Emit, list and follow events."),
+        "event": ("jobd.cli.event:event", "Emit, list and follow events."),
         "broadcast": (
             "jobd.cli.broadcast:broadcast",
             "Run a job on every node and combine the outputs.",

@@ -15,9 +15,9 @@ from jobd.cli.base.options import follow_option, input_option, wait_option
 from jobd.cli.base.output import Column, note, note_warnings, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
+from jobd.cli.jobs.starting import stay_with_job
 from jobd.cli.specs.documents import Document, check, file_option, read_documents, values_of
 from jobd.cli.specs.working_directory import settle, settle_document
-from jobd.cli.verbs.starting import stay_with_job
 from jobd.client.endpoints import Ops
 from jobd.client.operation import mint_key
 

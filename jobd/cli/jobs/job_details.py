@@ -13,9 +13,9 @@ from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items, write_bytes
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.event import print_events, tail_events
 from jobd.cli.jobs.follow import follow_log, has_expired, note_expired, note_unmatched, print_log
 from jobd.cli.jobs.leaving import staying_with
-from jobd.cli.triggers.event import print_events, tail_events
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation, body_of
 

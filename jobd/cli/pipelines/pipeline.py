@@ -30,9 +30,9 @@ from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.pipelines.run import print_runs, state_option
 from jobd.cli.pipelines.run_request import run_request
+from jobd.cli.pipelines.starting import start
 from jobd.cli.specs.documents import Document, file_option, in_order, kind_of, read_documents
 from jobd.cli.specs.working_directory import settle_document
-from jobd.cli.verbs.starting import start
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 

@@ -15,8 +15,9 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
+from jobd.cli.jobs.starting import print_started
 from jobd.cli.pipelines.run_request import run_request
-from jobd.cli.verbs.starting import print_started, start, stay_with_run
+from jobd.cli.pipelines.starting import start, stay_with_run
 from jobd.client.endpoints import Ops
 from jobd.client.operation import as_it_is, json_body
 

@@ -25,9 +25,9 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.event import print_events
 from jobd.cli.pipelines.run_follow import ENDED_RUN, report_run_end, wait_for_run
 from jobd.cli.pipelines.run_graph import COLOURS, gate_note, graph_lines
-from jobd.cli.triggers.event import print_events
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of

@@ -8,9 +8,9 @@ from typing import Any, Final
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import note
 from jobd.cli.base.stdio import outlive_output
+from jobd.cli.jobs.starting import stay_with_job
 from jobd.cli.pipelines.run_follow import report_run_end, wait_for_run
 from jobd.cli.verbs.started import Started
-from jobd.cli.verbs.starting import stay_with_job
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 from jobd.client.retry import outlasting

@@ -35,10 +35,11 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.jobs.starting import print_started
 from jobd.cli.pipelines.run_request import run_inputs
+from jobd.cli.pipelines.starting import start
 from jobd.cli.specs.working_directory import read_settled
 from jobd.cli.triggers.backfill import see_backfill_end
-from jobd.cli.verbs.starting import print_started, start
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 

@@ -14,9 +14,9 @@ from jobd.cli.base.output import Column, age, note, output_option, print_one
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.pipelines.run_request import run_request
+from jobd.cli.pipelines.starting import start
 from jobd.cli.specs.documents import Document, as_single_job
 from jobd.cli.specs.job_spec import read_spec
-from jobd.cli.verbs.starting import start
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 

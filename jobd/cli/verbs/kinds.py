@@ -12,33 +12,33 @@ DEFINITIONS: Final = ("pipeline", "schedule", "trigger", "hook")
 VERBS: Final = ("get", "logs", "wait", "retry", "cancel")
 KINDS: Final = {
     "job": {
-        "get": "jobs.job:show",
-        "logs": "jobs.job_details:logs",
-        "wait": "jobs.job:wait",
-        "retry": "jobs.job_retry:retry",
-        "cancel": "jobs.job:cancel",
+        "get": "jobd.cli.jobs.job:show",
+        "logs": "jobd.cli.jobs.job_details:logs",
+        "wait": "jobd.cli.jobs.job:wait",
+        "retry": "jobd.cli.jobs.job_retry:retry",
+        "cancel": "jobd.cli.jobs.job:cancel",
     },
     "run": {
-        "get": "pipelines.run:show",
-        "logs": "pipelines.run_logs:logs",
-        "wait": "pipelines.run:wait",
-        "retry": "pipelines.rerun:rerun",
-        "cancel": "pipelines.run:cancel",
+        "get": "jobd.cli.pipelines.run:show",
+        "logs": "jobd.cli.pipelines.run_logs:logs",
+        "wait": "jobd.cli.pipelines.run:wait",
+        "retry": "jobd.cli.pipelines.rerun:rerun",
+        "cancel": "jobd.cli.pipelines.run:cancel",
     },
     "broadcast": {
-        "get": "broadcast:show",
-        "logs": "broadcast:logs",
-        "wait": "broadcast:wait",
-        "cancel": "broadcast:cancel",
+        "get": "jobd.cli.broadcast:show",
+        "logs": "jobd.cli.broadcast:logs",
+        "wait": "jobd.cli.broadcast:wait",
+        "cancel": "jobd.cli.broadcast:cancel",
     },
-    "pipeline": {"get": "pipelines.pipeline:show"},
-    "schedule": {"get": "triggers.schedule:show"},
-    "trigger": {"get": "triggers.trigger:show"},
-    "hook": {"get": "triggers.hook:show"},
-    "alert": {"get": "triggers.alert:show"},
-    "node": {"get": "cluster.node:show", "logs": "cluster.node:logs"},
-    "pool": {"get": "cluster.pool:show"},
-    "stream": {"get": "streams.stream:show"},
+    "pipeline": {"get": "jobd.cli.pipelines.pipeline:show"},
+    "schedule": {"get": "jobd.cli.triggers.schedule:show"},
+    "trigger": {"get": "jobd.cli.triggers.trigger:show"},
+    "hook": {"get": "jobd.cli.triggers.hook:show"},
+    "alert": {"get": "jobd.cli.triggers.alert:show"},
+    "node": {"get": "jobd.cli.cluster.node:show", "logs": "jobd.cli.cluster.node:logs"},
+    "pool": {"get": "jobd.cli.cluster.pool:show"},
+    "stream": {"get": "jobd.cli.streams.stream:show"},
 }
 
 
@@ -50,5 +50,5 @@ def verbs_of(kind: str) -> tuple[str, ...]:
 def doer(verb: str, kind: str) -> Callable[..., Any]:
     """Return the function that performs a verb. Its docstring is the help of `jobctl KIND VERB`."""
     module, _, name = KINDS[kind][verb].partition(":")
-    found: Callable[..., Any] = getattr(import_module(f"jobd.cli.{module}"), name)
+    found: Callable[..., Any] = getattr(import_module(module), name)
     return found

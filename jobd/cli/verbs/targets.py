@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import shlex
 from itertools import islice
+from typing import Final
 
 from actors.errors import JobdError
 from actors.model.ids import is_id
@@ -22,6 +23,10 @@ from jobd.cli.base.output import note
 from jobd.cli.base.session import LISTED, Session, Target, only_of
 from jobd.cli.verbs.kinds import DEFINITIONS, KINDS, WORK, verbs_of
 from jobd.cli.verbs.started import Started
+from jobd.client.endpoints import Ops
+from jobd.client.short_ids import id_with_part
+
+OPEN_BROADCAST: Final = ("running", "reducing")
 
 
 def find_target(session: Session, verb: str, kind: str, text: str, *, resume: bool) -> Target:
@@ -61,9 +66,7 @@ class _Finder:
         if kind == "run":
             return Target(kind, self._run(name))
         if kind == "broadcast":
-            from jobd.cli.broadcast import broadcast_id
-
-            return Target(kind, broadcast_id(self._session, name, is_open=self._ended is False))
+            return Target(kind, _broadcast_id(self._session, name, is_open=self._ended is False))
         return Target(kind, name)
 
     def _bare(self, text: str) -> Target:
@@ -120,3 +123,25 @@ class _Finder:
             remedy=f"`jobctl get {shlex.quote(f'{kind}/{name}')}` shows the {kind}.",
             exit_code=NOT_FOUND,
         )
+
+
+def _broadcast_id(session: Session, reference: str, *, is_open: bool) -> str:
+    """Resolve a reference. A name means the newest, or with `is_open` the only unfinished one."""
+    client = session.client
+    if is_open:
+        going = session.current.call(Ops.list_broadcasts(name=reference, state=OPEN_BROADCAST))[
+            "items"
+        ]
+        if len(going) > 1:
+            remedy = "Use the broadcast's id; `jobctl broadcast list` shows the ids."
+            raise Failure(f"several broadcasts match {reference!r}", remedy=remedy, exit_code=USAGE)
+        if going:
+            return str(going[0]["group_id"])
+    if is_id(reference):
+        return reference
+    for named in client.call(Ops.list_broadcasts(name=reference, limit=1))["items"]:
+        return str(named["group_id"])
+    if reference and (found := client.run(id_with_part("broadcast", reference))):
+        return found
+    remedy = "`jobctl broadcast list` lists the broadcasts."
+    raise Failure(f"no broadcast matches {reference!r}", remedy=remedy, exit_code=NOT_FOUND)

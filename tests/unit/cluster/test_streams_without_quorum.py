@@ -12,7 +12,7 @@ from actors.errors import NoQuorum
 from jobd.api.gateway import RequestKey, contact
 from jobd.api.triggers import events
 from jobd.cli.base import client as cli
-from jobd.cli.triggers.event import tail_events
+from jobd.cli.event import tail_events
 from jobd.client import AsyncClient, Client
 from jobd.client.endpoints import Ops
 from jobd.client.failover import Nodes
@@ -168,14 +168,14 @@ def print_once(text):
 
 
 def test_jobctl_misses_no_event_that_happened_while_its_node_was_cut_off(facades, monkeypatch):
-    monkeypatch.setattr("jobd.cli.triggers.event.click", SimpleNamespace(echo=print_once))
+    monkeypatch.setattr("jobd.cli.event.click", SimpleNamespace(echo=print_once))
     with pytest.raises(Enough, match="late"):
         tail_events(jobctl_client(*facades), "json", {"types": "late", "after": None})
 
 
 def test_jobctl_prints_events_but_no_heartbeats(monkeypatch):
     monkeypatch.setattr(events, "HEARTBEAT_S", 0.01)
-    monkeypatch.setattr("jobd.cli.triggers.event.click", SimpleNamespace(echo=print_once))
+    monkeypatch.setattr("jobd.cli.event.click", SimpleNamespace(echo=print_once))
     with facade() as served:
         timer = threading.Timer(0.3, emit, (served, "late"))
         timer.start()
