@@ -22,7 +22,8 @@ class FileSource(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """One entry of a spec's `files`.
 
     A stored spec has no entry with only a path or a step. A client replaces a path with the
-    set that it has sent, a run replaces a `step` with its job, and a node adds that job's set.
+    set that it has sent, a run replaces a `step` with its job, and a node adds that job's set. If
+    several jobs of a sub-run may have left an `artifact`, their entries keep the `step`.
     """
 
     set: str = ""  # the digest of a file set

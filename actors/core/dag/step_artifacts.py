@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
@@ -44,8 +45,14 @@ def _of_step(
         raise NotFound(f"the step {source.step} ({step.state}) has left no artifacts")
     # If no job can have the artifact, the attempt reports that it is missing.
     chosen = [(job, item) for job, item in left if _may_have(view, job, source.artifact)] or left
+    candidates = Counter(item for _, item in chosen)
     return [
-        replace(source, step="", job=job, target=numbered(source, *item) if item else source.target)
+        replace(
+            source,
+            step=source.step if source.artifact and candidates[item] > 1 else "",
+            job=job,
+            target=numbered(source, *item) if item else source.target,
+        )
         for job, item in chosen
     ]
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from itertools import groupby
 from pathlib import PurePosixPath
 from typing import Final
 
@@ -25,7 +26,7 @@ def lay_out(parts: Iterable[Part], work: str = "") -> list[FileEntry]:
     NotFound for an artifact that its set lacks, InvalidInput and TooLarge.
     """
     tree = {work: FileEntry(work, "directory")} if work else {}
-    for source, entries in parts:
+    for source, entries in _with_their_artifacts(list(parts)):
         is_absolute = source.target.startswith("/")
         top = "" if is_absolute else work
         for entry in _placed(source, entries):
@@ -61,6 +62,19 @@ def inside_work(entries: Iterable[FileEntry]) -> list[FileEntry]:
     """Return the entries of a container's working directory, with their paths in it."""
     inside = (entry for entry in entries if entry.path.startswith(f"{CONTAINER_WORK}/"))
     return [replace(entry, path=entry.path[len(CONTAINER_WORK) + 1 :]) for entry in inside]
+
+
+def _with_their_artifacts(parts: list[Part]) -> Iterator[Part]:
+    """Leave out the jobs of a sub-run that lack an artifact. Raises NotFound if all of them do."""
+    for (step, artifact, _), group in groupby(parts, _wanted):
+        same = list(group)
+        if step and not (same := [e for e in same if select(e[1], "/".join(names_of(artifact)))]):
+            raise NotFound(f"the artifacts of the step {step} contain no {artifact}")
+        yield from same
+
+
+def _wanted(part: Part) -> tuple[str, str, str]:
+    return part[0].step, part[0].artifact, part[0].target
 
 
 def _placed(source: FileSource, entries: list[FileEntry]) -> list[FileEntry]:

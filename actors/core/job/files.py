@@ -135,7 +135,7 @@ def _problem(view: View, source: FileSource) -> str:
     """Return why a source without a set can't be resolved, or an empty text if it can."""
     if source.source:
         return unsent(source.source)
-    if source.step:
+    if source.step and not source.job:
         return "only a step of a pipeline can use another step; name a job instead"
     job = view.get(keys.job(source.job))
     if job is not None and job.noun.state not in TERMINAL:

@@ -11,10 +11,12 @@ import pytest
 from actors.core import dag
 from actors.core.dag.reuses import Reuses
 from actors.core.dag.step_schema import schema_of_pipeline
+from actors.core.files.layout import lay_out
+from actors.core.files.listing import FileEntry
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.retention.artifacts import expiry_of
 from actors.core.store.txn import Txn
-from actors.errors import InvalidSpec
+from actors.errors import InvalidSpec, NotFound
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.level import Level
@@ -165,6 +167,16 @@ def test_a_sub_run_passes_on_the_artifacts_of_its_steps(entry, sub, placed) -> N
     world = with_artifacts(entry, **sub)
     assert [(each.set, each.target) for each in world.spec_of("use").files] == placed
     assert schema_of_pipeline(dag.plan_of(world.state, world.run.definition).spec) == 8
+
+
+def test_an_artifact_comes_from_whichever_step_has_left_it(monkeypatch) -> None:
+    monkeypatch.setitem(MAKES, "a", JOB | {"artifacts": ["*.html"]})
+    first, second = with_artifacts({"artifact": "a.html"}).spec_of("use").files
+    wanted, other = [FileEntry("a.html")], [FileEntry("b.html")]
+    assert lay_out([(first, wanted), (second, other)]) == wanted
+    assert lay_out([(first, other), (second, wanted)]) == wanted
+    with pytest.raises(NotFound, match="of the step sub contain no a"):
+        lay_out([(first, other), (second, other)])
 
 
 def test_its_artifacts_stay_while_the_enclosing_run_may_need_them() -> None:
