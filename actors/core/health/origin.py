@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from datetime import datetime
 from typing import Final, NamedTuple
 
 from actors import limits
+from actors.core.recurrence.zone_data import zone_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.cause import Cause
@@ -45,13 +47,13 @@ def origin_of(view: View, key: str, cause: Cause | None) -> Origin:
             fires = schedule.noun.recent if schedule else ()
             by_hand = {each.started for each in fires if each.reason == "manual"}
             return SEPARATE if keys.last(key) in by_hand else REGULAR
-    return Origin(is_separate=True, input=_input_of(first_cause(view, cause)))
+    return Origin(is_separate=True, input=_input_of(view, first_cause(view, cause)))
 
 
-def _input_of(cause: Cause | None) -> str:
+def _input_of(view: View, cause: Cause | None) -> str:
     match cause:
         case Cause("backfill", fire):
-            return fire.rpartition("@")[2]
+            return _local_time(view, fire)
         case Cause("event" | "hook", event):
             return f"event {event}"
         case Cause("webhook", request):
@@ -60,3 +62,11 @@ def _input_of(cause: Cause | None) -> str:
             topic, partition, offsets, *_ = records.split("/")
             return f"record {offsets.partition('-')[0]} of {topic}/{partition}"
     return ""
+
+
+def _local_time(view: View, fire: str) -> str:
+    """Return a fire's time in its schedule's zone, in which the day may be another than in UTC."""
+    name, _, nominal = fire.rpartition("@")
+    schedule = view.get(keys.schedule(name))
+    zone = zone_of(schedule.noun.recurrence.timezone if schedule else "UTC")
+    return datetime.fromisoformat(nominal).astimezone(zone).isoformat().replace("+00:00", "Z")

@@ -166,6 +166,14 @@ def test_a_backfill_names_its_failed_day_and_repairs_no_regular_run() -> None:
     assert world.titles(0) == ["Schedule nightly has recovered"]
 
 
+def test_a_backfilled_day_is_named_in_the_zone_of_its_schedule() -> None:
+    world = Orders()
+    berlin = replace(world.schedule.recurrence, timezone="Europe/Berlin")
+    world.commit(Txn((), ((KEY, encode(replace(world.schedule, recurrence=berlin))),)))
+    world.end_with(world.start(Cause("backfill", f"{NAME}@2026-12-01T23:30:00Z")), 1)
+    assert world.look().separate[0].input == "2026-12-02T00:30:00+01:00"
+
+
 @pytest.mark.parametrize("is_retry", [True, False])
 def test_a_person_hears_of_another_error_and_can_repair_a_schedule(is_retry: bool) -> None:
     world = Orders()
