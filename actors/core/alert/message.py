@@ -162,7 +162,8 @@ def _rows(notice: Notice) -> Iterator[tuple[str, str]]:
 
 def _cause(finding: HealthFinding) -> str:
     where = f" on {finding.node}" if finding.node else ""
-    return f"{where}: {finding.detail.rstrip('.')}."
+    detail = finding.detail.rstrip(".")
+    return f"{where}: {detail}{'' if detail.endswith(('?', '!')) else '.'}"
 
 
 def _rank(notice: Notice) -> tuple[bool, bool]:

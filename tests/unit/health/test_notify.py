@@ -77,6 +77,11 @@ def test_each_gate_is_reported_once_while_it_waits() -> None:
     assert world.state.get(keys.health(keys.step(world.run_id, "a"))) is None
 
 
+def test_a_gates_question_gets_no_full_stop() -> None:
+    [message] = Notified({"a": {"gate": {"description": "Ship it?"}}}, notify=True).news()
+    assert "(a): Ship it? To approve" in message.lines[0]
+
+
 @pytest.mark.parametrize("notify", [True, False])
 def test_the_notify_of_a_gate_wins(notify: bool) -> None:
     assert len(Notified({"a": GATE | {"notify": notify}}, notify=not notify).news()) == notify
