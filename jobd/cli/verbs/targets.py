@@ -7,19 +7,20 @@ T2  Except for `get`, a definition stands for a job or a run that it has started
     changes.
 T3  `cancel` needs a name to fit only one unfinished job or run. So does `retry` for finished jobs
     that only share their name, like those of a sweep. Otherwise a name means the newest.
+T4  `retry` doesn't take a definition for its newest success if work with its own input has failed.
 """
 
 from __future__ import annotations
 
 import shlex
 from itertools import islice
-from typing import Final
+from typing import Any, Final
 
 from actors.errors import JobdError
 from actors.model.ids import is_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
 from jobd.cli.base.namesakes import mention_definition, peek
-from jobd.cli.base.output import note
+from jobd.cli.base.output import age, note
 from jobd.cli.base.session import LISTED, Session, Target, only_of
 from jobd.cli.verbs.kinds import DEFINITIONS, KINDS, WORK, verbs_of
 from jobd.cli.verbs.started import Started
@@ -116,6 +117,8 @@ class _Finder:
         if self._ended is False and kind != "pipeline":
             mention_definition(kind, started.definition)
         if item := only_of(started.kind, found, self._ended, f"belong to {kind}/{name}"):
+            if self._ended and not self._resume:
+                _check_repeat(f"{kind}/{name}", started, item)
             return Target(started.kind, self._chosen(started.kind, item["id"], f"{kind}/{name}"))
         which = {None: "", False: "unfinished ", True: "finished "}[self._ended]
         raise Failure(
@@ -145,3 +148,18 @@ def _broadcast_id(session: Session, reference: str, *, is_open: bool) -> str:
         return found
     remedy = "`jobctl broadcast list` lists the broadcasts."
     raise Failure(f"no broadcast matches {reference!r}", remedy=remedy, exit_code=NOT_FOUND)
+
+
+def _check_repeat(definition: str, started: Started, newest: dict[str, Any]) -> None:
+    """Raise Failure if a retry would repeat a success although other work has failed (T4)."""
+    health = started.definition.get("health") or {}
+    failed = [each for each in health.get("failed_work", ()) if each["work"] and each["input"]]
+    if not failed or not newest["state"].startswith("succeeded"):
+        return
+    for each in failed:
+        note(f"{each['work']}  failed for {each['input']}  {age(each['at'])}")
+    raise Failure(
+        f"the newest {started.kind} of {definition} has succeeded; nothing was repeated",
+        remedy=f"Retry one of the failures above by its id, or {started.kind}/{newest['id']}.",
+        exit_code=USAGE,
+    )

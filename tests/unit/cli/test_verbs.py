@@ -11,7 +11,7 @@ from actors.core.trigger import SearchResult, fire
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event, parse_event_id
-from actors.model.health import HealthFinding, HealthRecord
+from actors.model.health import HealthFinding, HealthRecord, SeparateFailure
 from jobd.cli.__main__ import cli
 from jobd.cli.verbs.kinds import KINDS, VERBS, verbs_of
 from tests.unit.cli.jobs import newest, spec_of, worker
@@ -179,6 +179,23 @@ def test_a_name_repeats_the_newest_finished_work(served, jobctl):
     again = made(jobctl("runs", "rerun", "demo"))
     assert served.api("GET", f"/runs/{again}").json["parent_run"] == run
     assert served.api("GET", f"/jobs/{made(jobctl('retry', 'a'))}").json["retry_of"] == job
+
+
+def test_a_retry_repeats_no_success_instead_of_an_earlier_failure(served, jobctl):
+    put(served, DEMO)
+    bad = trigger(served)
+    end(served, bad, "one", good=False)
+    served.node.clock.time_ms += 1000
+    good = trigger(served)
+    end(served, good, "one")
+    failure = SeparateFailure(
+        HealthFinding("failed", 1, "exit code 3", keys.run(bad)), "event 1", 1
+    )
+    health = keys.health(keys.pipeline("demo")), encode(HealthRecord(separate=(failure,)))
+    served.do(served.node.commit, Txn((), (health,)))
+    refused = jobctl("retry", "pipeline/demo")
+    assert (refused.code, f"run/{bad}" in refused.err, good in refused.err) == (64, True, True)
+    assert len(served.api("GET", "/runs").json["items"]) == 2
 
 
 @pytest.mark.parametrize(("kind", "when"), [("schedule", CRON), ("trigger", {"event": "x"})])
