@@ -20,7 +20,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.health.assess import assess
 from actors.core.health.gates import assess_gate, gates_of
 from actors.core.health.nodes import assess_node, node_problems
-from actors.core.health.subjects import DEFINED_KINDS, subject_of
+from actors.core.health.subjects import DEFINED_KINDS
 from actors.core.health.work_index import WorkIndex
 from actors.core.ownership.homes import ranks
 from actors.core.placement import DISK_FULL, NodeRoom
@@ -158,7 +158,7 @@ class HealthWatch(StoreActor):
                 for subject in self._index.read(key):
                     self._due.set(subject, 0)
             else:
-                self._due.set(subject_of(self.view, key.removeprefix(keys.HEALTH)), 0)
+                self._due.set(self._index.read_definition(key.removeprefix(keys.HEALTH)), 0)
         return len(batch) < _READ_PER_TURN and self._cursor == self.view.revision
 
     def _due_subjects(self, now_ms: int) -> list[str]:

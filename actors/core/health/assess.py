@@ -63,7 +63,7 @@ def assess(
         health = stored.noun
     health, results = _new_results(view, subject, health, work)
     after_ms, schedule = health.unstarted_ms, _schedule_of(view, subject)
-    unstarted = [(each, SEPARATE) for each in _refused(view, subject, after_ms)]
+    unstarted = [(each, SEPARATE) for each in _refused(work, after_ms)]
     if schedule is not None:
         findings = _unstarted(view, rooms, keys.last(subject), schedule, work, after_ms)
         unstarted += [(each, REGULAR) for each in findings]
@@ -154,12 +154,9 @@ def _schedule_of(view: View, subject: str) -> Schedule | None:
     return entry.noun if entry is not None and subject_of(view, key) == subject else None
 
 
-def _refused(view: View, subject: str, after_ms: int) -> Iterator[HealthFinding]:
-    """Yield the last event that couldn't start a run, if that was after a time (H3)."""
-    key = keys.trigger(keys.last(subject))
-    trigger = view.get(key)
-    if trigger and trigger.noun.events and subject_of(view, key) == subject:
-        refusal, at_ms = trigger.noun.refusal, trigger.noun.refused_ms
+def _refused(work: SubjectWork, after_ms: int) -> Iterator[HealthFinding]:
+    """Yield each starter's last event that couldn't start a run, if that was after a time (H3)."""
+    for at_ms, refusal in work.refusals:
         if at_ms > after_ms and not refusal.startswith(_INTENDED):
             yield HealthFinding("missed", at_ms, f"an event could not start a run ({refusal})")
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 from itertools import islice
 from typing import Final, NamedTuple
 
-from actors.core.health.subjects import subjects_of_job, subjects_of_run
+from actors.core.health.subjects import subject_of, subjects_of_job, subjects_of_run
 from actors.core.job.work import peek_spec
 from actors.core.store.state import State
 from actors.core.store.view import Entry
 from actors.model import keys
 from actors.model.job import TERMINAL, Job
 from actors.model.run import RUN_TERMINAL, Run
+from actors.model.trigger import TriggerRecord
 
 _ENDED: Final = TERMINAL | RUN_TERMINAL
 _OLDEST: Final = 32  # of a subject's unfinished jobs and runs are checked for delays
@@ -19,20 +20,25 @@ _RESULTS: Final = 256  # are counted at once, with all others of the last one's 
 
 
 class SubjectWork(NamedTuple):
-    """A subject's oldest unfinished work, and its next results in the order of their commits."""
+    """A subject's oldest unfinished work, and its next results in the order of their commits.
+
+    `refusals` has when and why each definition that starts its work last refused an event.
+    """
 
     open: dict[str, Job | Run]
     finished: dict[str, Entry[Job | Run]]
+    refusals: list[tuple[int, str]]
 
 
 class WorkIndex:
-    """Holds only keys and revisions. Jobs without a subject leave no trace in it."""
+    """Holds only keys, revisions and refusals. Jobs without a subject leave no trace in it."""
 
     def __init__(self, state: State) -> None:
         self._state = state
         self._subjects: dict[str, tuple[str, ...]] = {}  # of unfinished work
         self._open: dict[str, dict[str, None]] = {}
         self._finished: dict[str, dict[str, int]] = {}
+        self._refusals: dict[str, tuple[str, tuple[int, str]]] = {}  # by key, with its subject
 
     def is_open(self, key: str) -> bool:
         """Return whether a job or run was unfinished when it was last read."""
@@ -58,6 +64,16 @@ class WorkIndex:
                 self._finished.setdefault(subject, {})[key] = entry.revision
         return subjects
 
+    def read_definition(self, key: str) -> str:
+        """Read a new, changed or deleted definition, and return its subject."""
+        entry, subject = self._state.get(key), subject_of(self._state, key)
+        record = entry.noun if entry is not None else None
+        if isinstance(record, TriggerRecord) and record.events and record.refused_ms:
+            self._refusals[key] = subject, (record.refused_ms, record.refusal)
+        else:
+            self._refusals.pop(key, None)
+        return subject
+
     def work_of(self, subject: str) -> SubjectWork:
         """Return the records from which to assess a subject."""
         oldest = islice(self._open.get(subject, ()), _OLDEST)
@@ -68,6 +84,7 @@ class WorkIndex:
                 for revision, key in self._next_results(subject)
                 if (entry := self._peek(key))
             },
+            [refusal for of, refusal in self._refusals.values() if of == subject],
         )
 
     def forget(self, subject: str, upto: int) -> None:

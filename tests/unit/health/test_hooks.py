@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from actors.core import dag
 from actors.core.health.subjects import subject_of
+from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.store.txn import Txn
 from actors.core.trigger import Sent, sent
 from actors.core.trigger.deliveries import OwnMessage, enqueue_own
@@ -14,8 +16,9 @@ from actors.model.codec import encode
 from actors.model.event import Event
 from actors.model.hook import HookRecord, Sending
 from actors.model.ids import make_id
+from actors.model.pipeline import Pipeline
 from actors.model.target import Target
-from actors.model.trigger import EventSource
+from actors.model.trigger import EventSource, TriggerRecord
 from tests.unit.health.watched import Alerted
 from tests.unit.schedule.scheduled import NAME
 
@@ -43,6 +46,31 @@ def test_a_hook_shares_the_health_of_its_pipeline() -> None:
     world = Alerted()
     put(world, target=Target("pipeline", "p"))
     assert subject_of(world.state, HOOK) == keys.pipeline("p")
+
+
+def refused(world: Alerted, key: Any) -> list[str]:
+    """Send an event that can't start the pipeline p, and return the lines of the alert."""
+    inputs = {"properties": {"id": {}}, "required": ["id"]}
+    written = {"name": "p", "inputs": inputs, "jobs": {"a": {"gate": {}}}}
+    digest, ops = dag.define(pipeline_from_mapping(written, now_ms=world.now).spec)
+    pipeline = Pipeline(definition=digest, steps=1, updated_ms=0)
+    world.commit(Txn((), (*ops, (keys.pipeline("p"), encode(pipeline)))))
+    found = SearchResult([Event(7, 0, world.now, "disk:full", "s", {})], (7, 0))
+    world.commit(fire(world.state, key, found, new_id=lambda: "unused", now_ms=world.now))
+    world.look(keys.pipeline("p"))
+    return [line for message in world.deliver() for line in message.lines]
+
+
+def test_an_event_that_a_standalone_trigger_refuses_is_reported() -> None:
+    world, key = Alerted(), keys.trigger("other")
+    more: dict[str, Any] = {
+        "events": EventSource(("disk:full",)),
+        "target": Target("pipeline", "p"),
+    }
+    record = TriggerRecord(principal="t", created_ms=1, updated_ms=1, **more)
+    world.commit(Txn((), ((key, encode(record)),)))
+    [line] = refused(world, key)
+    assert line.startswith("Pipeline p missed a run: an event could not start a run (inputs: ")
 
 
 def test_a_disabled_webhook_is_reported_once_all_nodes_are_upgraded() -> None:

@@ -45,6 +45,8 @@ class Watched(Scheduled):
         assert room is not None
         for key, _ in self.state.scan(keys.JOBS):
             index.read(key)
+        for key, _ in (*self.state.scan(keys.TRIGGERS), *self.state.scan(keys.HOOKS)):
+            index.read_definition(key)
         health = assess(self.state, [room], subject, index.work_of(subject), self.now)
         if txn := announce(self.state, {subject: health}, self.now):
             self.commit(txn)
