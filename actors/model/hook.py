@@ -60,6 +60,9 @@ class HookRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     last_ms: int = 0
     spec: dict[str, Any] = {}  # as it was written
     alert: Alert | None = None  # an alert matches no events
+    # A node of an earlier version that writes the record loses these, as it does a trigger's.
+    refusal: str = ""  # why it refused last
+    refused_ms: int = 0
 
     @property
     def delivers(self) -> bool:

@@ -10,6 +10,7 @@ from actors.core.job.work import peek_spec
 from actors.core.store.state import State
 from actors.core.store.view import Entry
 from actors.model import keys
+from actors.model.hook import HookRecord
 from actors.model.job import TERMINAL, Job
 from actors.model.run import RUN_TERMINAL, Run
 from actors.model.trigger import TriggerRecord
@@ -68,7 +69,7 @@ class WorkIndex:
         """Read a new, changed or deleted definition, and return its subject."""
         entry, subject = self._state.get(key), subject_of(self._state, key)
         record = entry.noun if entry is not None else None
-        if isinstance(record, TriggerRecord) and record.events and record.refused_ms:
+        if isinstance(record, TriggerRecord | HookRecord) and record.events and record.refused_ms:
             self._refusals[key] = subject, (record.refused_ms, record.refusal)
         else:
             self._refusals.pop(key, None)

@@ -190,9 +190,8 @@ class _Firing:
         )
         if self._refusal is not None:
             event, why = self._refusal
-            if isinstance(moved, TriggerRecord):
-                told = brief(f"{why.reason}: {why.detail}")
-                moved = msgspec.structs.replace(moved, refusal=told, refused_ms=now_ms)
+            told = brief(f"{why.reason}: {why.detail}")
+            moved = msgspec.structs.replace(moved, refusal=told, refused_ms=now_ms)
             data = {
                 "event": event.id,
                 "reason": why.reason,

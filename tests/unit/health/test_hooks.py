@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import msgspec
+
 from actors.core import dag
 from actors.core.health.subjects import subject_of
 from actors.core.pipeline_spec import pipeline_from_mapping
@@ -12,7 +14,7 @@ from actors.core.trigger import Sent, sent
 from actors.core.trigger.deliveries import OwnMessage, enqueue_own
 from actors.core.trigger.firing import SearchResult, fire
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import decode, encode
 from actors.model.event import Event
 from actors.model.hook import HookRecord, Sending
 from actors.model.ids import make_id
@@ -71,6 +73,19 @@ def test_an_event_that_a_standalone_trigger_refuses_is_reported() -> None:
     world.commit(Txn((), ((key, encode(record)),)))
     [line] = refused(world, key)
     assert line.startswith("Pipeline p missed a run: an event could not start a run (inputs: ")
+
+
+def test_an_event_that_a_hook_refuses_is_reported() -> None:
+    world = Alerted()
+    put(world, target=Target("pipeline", "p"))
+    [line] = refused(world, HOOK)
+    assert line.startswith("Pipeline p missed a run: an event could not start a run (inputs: ")
+
+
+def test_a_hook_of_an_earlier_release_has_no_refusal() -> None:
+    old = ["t", 1, 1, [["x"], []], None, None, [0, 0], "", 0, 2, "", 0, {}, None]
+    hook = decode("hook", b"\x01" + msgspec.msgpack.encode(old))
+    assert (hook.refused, hook.refusal, hook.refused_ms) == (2, "", 0)
 
 
 def test_a_disabled_webhook_is_reported_once_all_nodes_are_upgraded() -> None:
