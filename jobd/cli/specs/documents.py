@@ -195,9 +195,10 @@ def map_inner_jobs(spec: dict[str, Any], change: Callable[[dict[str, Any]], Any]
 
 
 def in_order(documents: Sequence[Document]) -> list[Document]:
-    """Return documents so that what one names is there first: hooks last, children before parents.
+    """Return documents so that what one names is there first.
 
-    Otherwise they stay as they are, as do pipelines that run each other.
+    Children come before their parents, and standalone triggers and hooks come last. Otherwise
+    they stay as they are, as do pipelines that run each other.
     """
     names: dict[Document, str] = {}
     children: dict[str, list[str]] = {}
@@ -213,7 +214,7 @@ def in_order(documents: Sequence[Document]) -> list[Document]:
     ranks = {name: rank for rank, name in enumerate(order, 1)}
 
     def rank(document: Document) -> tuple[bool, int]:
-        return kind_of(document) == "hook", ranks.get(names.get(document, ""), 0)
+        return kind_of(document) in ("trigger", "hook"), ranks.get(names.get(document, ""), 0)
 
     return sorted(documents, key=rank)
 

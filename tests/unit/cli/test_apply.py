@@ -225,6 +225,13 @@ def test_what_a_document_names_is_put_before_it(jobctl: Jobctl, tmp_path: Path) 
     assert ran.out.split() == [b"pipeline/child", b"pipeline/parent", b"hook/go"]
 
 
+def test_a_trigger_is_put_after_its_pipeline(jobctl: Jobctl, tmp_path: Path) -> None:
+    file = tmp_path / "all.yaml"
+    file.write_text(f"name: early\nevent: x\npipeline: parent\n---\n{CHAIN}")
+    ran = jobctl("apply", "-f", str(file))
+    assert (ran.code, ran.err) == (0, "")
+
+
 def test_a_pipeline_that_there_is_not_is_told_with_what_may_be_meant(
     jobctl: Jobctl, tmp_path: Path
 ) -> None:
