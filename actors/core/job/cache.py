@@ -75,6 +75,11 @@ def look_up(view: View, spec: JobSpec, job: Job) -> CacheLookup:
     return CacheLookup(parts, miss=miss)
 
 
+def look_up_again(view: View, work: Work, now_ms: int) -> CacheLookup:
+    """Like `look_up`, for a job whose attempt has resolved its Git refs (K8)."""
+    return look_up(view, work.spec, replace(work.job, submitted_ms=now_ms))
+
+
 def lookup_of(spec: JobSpec, job: Job) -> CacheLookup | None:
     """Return the outcome of a job's last lookup, or None if it has no `cache`."""
     return job.cache_lookup or spec.cache_lookup

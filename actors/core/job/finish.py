@@ -58,7 +58,7 @@ from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.model import keys
-from actors.model.cache_lookup import CacheLookup
+from actors.model.cache import CACHED
 from actors.model.call import SUSPENDED, ChildInputs
 from actors.model.end_cause import EndCause
 from actors.model.event import EventDraft
@@ -100,7 +100,6 @@ class Ending(msgspec.Struct, frozen=True):
     cause: EndCause = ""
     left: Leftovers | None = None
     percent: int = 0
-    lookup: CacheLookup | None = None  # the hit that spares the attempt its start
 
 
 LOST = Ending("lost", "node_lost")
@@ -366,9 +365,10 @@ def _cached(
     view: View, work: Work, record: Job | Task, ending: Ending, inputs: ChildInputs | None
 ) -> tuple[Job | Task, Change]:
     """Give a job its hit, or else cache its result, or say in its record why that failed."""
-    if ending.lookup is not None and isinstance(record, Job):
-        hit = replace(work, job=replace(record, cache_lookup=ending.lookup))
-        return cache.reuse(view, hit, ending.lookup, record.since_ms)
+    if ending.reason == CACHED and isinstance(record, Job):
+        lookup = cache.look_up_again(view, work, record.since_ms)
+        hit = replace(work, job=replace(record, cache_lookup=lookup))
+        return cache.reuse(view, hit, lookup, record.since_ms)
     artifacts = ending.artifacts and replace(ending.artifacts, node=record.last[-1].node)
     change, obstacle = cache.store(
         view, work, ending.output, ending.data, artifacts, inputs, record.since_ms

@@ -23,11 +23,11 @@ def look_up_late(view: View, attempt: str, now_ms: int) -> Txn | None:
         return None
     if not cache.awaits_commits(work.spec, work.job) or level_of(view) < LATE_LOOKUP_SCHEMA:
         return None
-    lookup = cache.look_up(view, work.spec, replace(work.job, submitted_ms=now_ms))
+    lookup = cache.look_up_again(view, work, now_ms)
     if not lookup.parts:
         return None
     if lookup.origin:
-        hit = Ending("succeeded", CACHED, detail=cache.hit_detail(lookup), lookup=lookup)
+        hit = Ending("succeeded", CACHED, detail=cache.hit_detail(lookup))
         return finish(view, attempt_key, hit, now_ms=now_ms, rand=0)
     looked_up = put(work.key, replace(work.job, cache_lookup=lookup))
     return Txn(work.checks(), (looked_up,), now_ms=now_ms)
