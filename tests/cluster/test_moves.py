@@ -67,7 +67,7 @@ class Home:
         return self.jobctl(f"cluster remove {node.name}")
 
     def log(self, job):
-        return [line["text"].strip() for line in self.cloud.logs(job)]
+        return [line for record in self.cloud.logs(job) for line in record["text"].splitlines()]
 
 
 @pytest.fixture(scope="module")
@@ -79,13 +79,13 @@ def home(tmp_path_factory):
     ):
         made = Home(cluster, pc, rented, tmp_path_factory.mktemp("project"))
         made.tell(made.cloud.name, "cordon")
+        (made.folder / "a").write_text("words\n")
+        for node in ("pc", "rented"):
+            made.jobctl(f"dataset push texts . --node {node}")
         yield made
 
 
 def test_a_training_follows_a_drain_and_a_resume(home):
-    (home.folder / "a").write_text("words\n")
-    for node in ("pc", "rented"):
-        home.jobctl(f"dataset push texts . --node {node}")
     spec = {"checkpoint": {"folder": True, "wait": "12h"}, "files": [{"dataset": "texts"}]}
     job = home.start_on_rented(TRAIN, **spec)
     home.tell("rented", "drain", mode="requeue")
