@@ -6,16 +6,12 @@ import io
 import os
 import stat
 from collections.abc import Iterator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from itertools import chain
 from pathlib import Path, PurePosixPath
-from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
-from actors import limits
 from actors.backends.engine_folders import Connect, unlock
 from actors.backends.secret_files import secret_paths
 from actors.backends.sent_files import SENT, read_sent, stamp_of
@@ -42,9 +38,6 @@ from actors.folders.packing import (
 )
 from actors.folders.state_archive import path_inside
 
-_HASHERS: Final = 4
-_SPAN_BYTES: Final = 32 * limits.FILE_CHUNK_BYTES  # long enough for a disk that has to seek
-
 
 def parts_of(work: WorkDirectories, folder: str) -> dict[str, Path]:
     """Return the existing parts of a job folder that make up its saved state."""
@@ -67,28 +60,13 @@ def stamps_of(work: WorkDirectories, connect: Connect, folder: str, check: Check
 
 
 def _entry(found: Found, store: Store | None, progress: Progress) -> FileEntry:
-    """Read a file up to the size that it had when it was found.
-
-    A move waits for the digests, so it uses several cores. A copy leaves those to the running job.
-    """
-    starts = range(0, found.stat.st_size, _SPAN_BYTES)
-    digests_from = partial(_digests, found, store, progress)
-    if store is None and len(starts) > 1:
-        with ThreadPoolExecutor(_HASHERS, "jobd-hash") as pool:
-            spans = list(pool.map(digests_from, starts))
-    else:
-        spans = list(map(digests_from, starts))
-    return FileEntry(found.path, "file", found.stat.st_size, tuple(chain.from_iterable(spans)))
-
-
-def _digests(found: Found, store: Store | None, progress: Progress, start: int) -> tuple[str, ...]:
-    size_bytes = min(_SPAN_BYTES, found.stat.st_size - start)
+    """Read a file up to the size that it had when it was found."""
     with reading(found.source), os.fdopen(os.open(found.source, READ_FLAGS), "rb") as file:
-        if os.path.samestat(os.fstat(file.fileno()), found.stat):
-            file.seek(start)
-            if chunks := split(file.read, size_bytes, store, progress):
-                return chunks
-    raise FileChanged(found.source)
+        is_same = os.path.samestat(os.fstat(file.fileno()), found.stat)
+        chunks = split(file.read, found.stat.st_size, store, progress) if is_same else None
+    if chunks is None:
+        raise FileChanged(found.source)
+    return FileEntry(found.path, "file", found.stat.st_size, chunks)
 
 
 class Departure:

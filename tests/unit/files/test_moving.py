@@ -2,12 +2,9 @@
 
 import os
 import subprocess
-import threading
 
 import pytest
 
-from actors import limits
-from actors.backends.moving import departure
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals
 from actors.backends.moving.departure import Departure
 from actors.backends.secret_files import write_secret_files
@@ -16,7 +13,7 @@ from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import Selection, job_folder
 from actors.core.files.saved_state import MANIFEST, Recipient
 from actors.errors import ReadOnly
-from actors.folders.packing import pack, walk
+from actors.folders.packing import walk
 from actors.model.ids import make_id
 from tests.support.small_disk import shrink_disk
 
@@ -72,15 +69,6 @@ def test_times_modes_links_and_names_survive(disks):
     assert (new / "LATEST").readlink() == new / "step-10"
     assert str((new / "python").readlink()) == "/usr/bin/env"
     assert {(new / e).read_text() for e in ("best", "LATEST/w")} == {(old / "best").read_text()}
-
-
-def test_a_large_file_is_hashed_in_several_threads_at_once(disks, monkeypatch):
-    monkeypatch.setattr(departure, "_SPAN_BYTES", limits.FILE_CHUNK_BYTES)
-    (top := write(disks[0], "")).joinpath("w").write_bytes(os.urandom(2_500_000))
-    all_three = threading.Barrier(3, timeout=10)
-    selection = Selection(FOLDER, (), move="m")
-    sent = Departure(disks[0], None, selection, lambda size: size and all_three.wait())
-    assert sent.packed.entries[0].chunks == pack(walk(top)).entries[0].chunks
 
 
 def test_secrets_and_datasets_stay_but_not_what_the_job_wrote_there(disks):
