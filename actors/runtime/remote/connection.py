@@ -10,7 +10,15 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors import limits
-from actors.errors import ActorUnavailable, AskTimeout, ConfigError, InvalidInput, JobdError
+from actors.errors import (
+    ActorDied,
+    ActorUnavailable,
+    AskTimeout,
+    ConfigError,
+    InvalidInput,
+    JobdError,
+    NotFound,
+)
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.engine.letter import Letter
 from actors.runtime.hosts.host import LoopHost
@@ -167,7 +175,10 @@ class Connection:
         """Return the actor that has a name. Raises NotFound."""
         namespace, name = key
         entry = self._ask(self._directory, Resolve(name, namespace))
-        known: Description = self._ask(entry.address, Describe())
+        try:
+            known: Description = self._ask(entry.address, Describe())
+        except ActorDied as error:  # the directory has yet to hear of it
+            raise NotFound(f"the actor named {name!r} has ended: {error.message}") from error
         self._visit(node_of(entry.address))
         methods = {method.name: method for method in known.methods}
         return ActorHandle(self._caller, entry.address, known.class_name, methods)
