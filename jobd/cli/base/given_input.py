@@ -76,7 +76,7 @@ def _whole(text: str) -> Any:
 
 
 def _value(text: str, schema: Any) -> Any:
-    """Return what a text means for an input: itself for a string, else the JSON that it is, if any.
+    """Return an input's value: the text for a string input, and otherwise its JSON, if valid.
 
     Where it may be either, a number that JSON writes in another way is text: the version 1.10.
     """

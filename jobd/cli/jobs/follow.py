@@ -202,7 +202,7 @@ def poll(
 
 
 def report_end(job: dict[str, Any], *, was_followed: bool = False) -> int:
-    """Return a job's exit code, and say why it failed, unless it exited and its log was shown."""
+    """Return a job's exit code. Explain a failure, unless the job exited and its log was shown."""
     code = failure.of_job(job)
     if job.get("reason") == "cached":
         note(f"jobctl: job {job['id']} {job['detail']}; use --no-cache to run it")

@@ -195,7 +195,7 @@ def map_inner_jobs(spec: dict[str, Any], change: Callable[[dict[str, Any]], Any]
 
 
 def in_order(documents: Sequence[Document]) -> list[Document]:
-    """Return documents so that what one names is there first.
+    """Sort documents so that each pipeline comes before the definitions that start it.
 
     Children come before their parents, and standalone triggers and hooks come last. Otherwise
     they stay as they are, as do pipelines that run each other.
