@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import shutil
 import socket
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -27,6 +28,7 @@ from actors.backends.job_supervisor.containers.problems import CannotStartError,
 from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
 from actors.core.supervisor.container_rules import Injection
 from actors.core.supervisor.supervisor_protocol import Container, Launch, SecretValues, Volume
+from tests.integration.node_process import until
 from tests.unit.limits.lowering import lowered
 
 
@@ -299,6 +301,8 @@ def test_a_container_is_measured_with_cgroup_v1_alone(tmp_path: Path) -> None:
     meter = Meter(tmp_path)
     meter.follow("c0ffee", lambda: 7)
     assert meter.take("c0ffee") == Usage(5, 34, out_of_memory=True)
+    shutil.rmtree(tmp_path / "sys")
+    until(lambda: not meter._followed)  # else its thread would go on reading during other tests
 
 
 def test_under_wsl_a_container_gets_all_gpus_and_cuda_uses_its_own(monkeypatch) -> None:
