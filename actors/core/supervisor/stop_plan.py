@@ -32,8 +32,9 @@ _SIGINT: Final = 2
 _SIGVTALRM: Final = 26  # with a trap on EXIT, Bash catches every fatal signal, even this one
 # The kernel keeps 15 characters of a name. PyTorch names its own processes.
 _LOADERS: Final = ("pt_data_worker", "torch_shm_manag")
-_LAUNCHERS: Final = ("pt_elastic", "accelerate", "accelerate-laun", "uv", "timeout")
+LAUNCHERS: Final = ("pt_elastic", "accelerate", "accelerate-laun", "uv", "timeout")
 _MAKE: Final = ("make", "gmake")
+NO_HANDLERS: Final = _LOADERS + LAUNCHERS + _MAKE  # they catch the signal, but save nothing
 
 
 class ProcessRow(NamedTuple):
@@ -156,9 +157,9 @@ class _Planner:
             awaited = [each for each in self._handlers_below(row) if not each.is_shell]
             if not awaited:
                 return _Wait()
-        is_passive = row.name in _LAUNCHERS + _MAKE or (row.is_shell and not self._catches(row))
+        is_passive = row.name in LAUNCHERS + _MAKE or (row.is_shell and not self._catches(row))
         at_s = request.grace_s if ends_job or is_passive else self._half_s
-        return _Wait(at_s, _pids(awaited), is_paused=row.name not in _LAUNCHERS)
+        return _Wait(at_s, _pids(awaited), is_paused=row.name not in LAUNCHERS)
 
     def _helper(self, row: ProcessRow, owner: ProcessRow | None) -> _Wait | None:
         """Apply P4."""
@@ -201,7 +202,7 @@ class _Planner:
         return _is_waiting(owner) and self._saves(row)
 
     def _catches(self, row: ProcessRow) -> bool:
-        return row.catches(self._request.number) and row.name not in _LOADERS + _LAUNCHERS + _MAKE
+        return row.catches(self._request.number) and row.name not in NO_HANDLERS
 
     def _saves(self, row: ProcessRow) -> bool:
         return self._catches(row) or any(self._handlers_below(row))

@@ -34,7 +34,7 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.settling import Stamps
-from actors.core.supervisor.stop_plan import StopRequest, stop_plan
+from actors.core.supervisor.stop_plan import LAUNCHERS, NO_HANDLERS, StopRequest, stop_plan
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_size
 from actors.folders.collecting import stand_in
@@ -48,7 +48,10 @@ from actors.limits import (
     OUTPUT_BYTES,
 )
 
-SCRIPT: Final = files(__package__).joinpath("sidecar.sh").read_text()
+SCRIPT: Final = (
+    f"LAUNCHERS='{' '.join(LAUNCHERS)}' NO_HANDLERS='{' '.join(NO_HANDLERS)}'\n"
+    + files(__package__).joinpath("sidecar.sh").read_text()
+)
 SCRIPT_VARIABLE: Final = "JOBD_SIDECAR"
 TOP: Final = "/carried"  # where JobD's containers mount the Pod's volume
 ROOT: Final = "root/"  # the folder of that volume that stands for the job's `/`

@@ -1,4 +1,5 @@
 # The commands of a Pod's init container and sidecar, for BusyBox's sh. The first argument names one.
+# sidecar.py adds the variables LAUNCHERS and NO_HANDLERS.
 # The Pod's containers share a process namespace, and the job sees $ROOT/jobd as /jobd.
 
 TOP=/carried ROOT=/carried/root LOG=/carried/log
@@ -54,18 +55,45 @@ catches() { # PID SIGNAL
     [ $((0x${mask:-0} >> ($2 - 1) & 1)) = 1 ]
 }
 
-# For a job without a stop plan. A shell doesn't pass a signal on, and its death would end the
-# container. So its programs get the signal too, and a shell without a trap is paused meanwhile.
+is_named() { # PID NAMES
+    read -r name <"/proc/$1/comm" && case " $2 " in *" $name "*) ;; *) false ;; esac
+}
+
+# Bash catches every fatal signal, even number 26, if it has a trap on EXIT.
+handles() { # PID SIGNAL
+    catches "$1" "$2" && ! is_named "$1" "$NO_HANDLERS" && ! { is_shell "$1" && catches "$1" 26; }
+}
+
+savers() ( # PID SIGNAL: prints the children that handle the signal, or have a handler below them
+    for child in $(children "$1"); do
+        if handles "$child" "$2" || [ "$(savers "$child" "$2")" ]; then echo "$child"; fi
+    done
+)
+
+# A shell doesn't pass a signal on, and the death of any wrapper would end the container. So the
+# programs below get the signal, and the wrapper waits for them.
 signal_tree() { # PID SIGNAL
     below=
-    if is_shell "$1" && ! catches "$1" "$2"; then
-        kill -STOP "$1" && paused="$paused $1"
-        below=$(children "$1")
+    if ! handles "$1" "$2" && { below=$(savers "$1" "$2"); [ "$below" ] || is_shell "$1"; }; then
+        if is_named "$1" "$LAUNCHERS"; then kill -CONT "$1"; else kill -STOP "$1"; fi
+        waiting="$waiting $1" below=${below:-$(children "$1")}
+    elif is_shell "$1"; then
+        below=$(children "$1") signalled="$signalled $1"
+        # If its trap forwards the signal, the kernel merges that with ours while they are paused.
+        kill -STOP $below; sleep 0.1; kill "-$2" "$1"; kill -CONT "$1"; sleep 0.5
     else
-        is_shell "$1" && below=$(children "$1")
         kill "-$2" "$1" && signalled="$signalled $1"
+        kill -CONT "$1"
     fi
     for child in $below; do signal_tree "$child" "$2"; done
+}
+
+stop_without_plan() { # PID SIGNAL
+    signal_tree "$@"
+    for pid in $signalled; do
+        while runs "$pid"; do sleep 0.1; done
+    done
+    [ -z "$waiting" ] || { sleep 0.2; kill "-$2" $waiting; kill -CONT $waiting; }
 }
 
 # The first cause stands, and only it sends the signal. A later call can shorten the grace period.
@@ -82,11 +110,7 @@ stop_job() { # CAUSE SIGNAL GRACE_S: for the process $job
     {
         [ ! -e $TOP/unsaved ] || await_plan "${3%.*}"
         [ ! -s $TOP/plan ] || exec sh $TOP/plan
-        signal_tree "$job" "$2"
-        for pid in $signalled; do
-            while runs "$pid"; do sleep 0.1; done
-        done
-        [ -z "$paused" ] || { kill "-$2" $paused; kill -CONT $paused; }
+        stop_without_plan "$job" "$2"
     } </dev/null >/dev/null 2>&1 &
 }
 
