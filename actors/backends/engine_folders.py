@@ -32,8 +32,8 @@ class KeptVolumes(Protocol):
     def directory_archive(self, directory: Path) -> AbstractContextManager[Readable]:
         """Open a tar archive of a directory that the node's user can't read."""
 
-    def unlock(self, directory: Path, folders: Collection[str]) -> None:
-        """Open some folders below a directory to all users."""
+    def unlock(self, directory: Path, folders: Mapping[str, int]) -> None:
+        """Open some folders below a directory to all users, and keep their times (in ns)."""
 
     def sizes(self, attempts: Collection[str]) -> Mapping[str, int]:
         """Return the size of each attempt's volume."""
@@ -72,7 +72,7 @@ def unlock(
         for path in own:
             (top / path).chmod((top / path).stat().st_mode | 0o700)
         try:
-            if others := sorted(locked - own):
+            if others := {e: (top / e).lstat().st_mtime_ns for e in sorted(locked - own)}:
                 connect().unlock(top, others)
         except Unavailable as error:
             _log.warning("the folders of other users in %s stay locked: %s", top, error.message)

@@ -77,19 +77,79 @@ class TestContainers(FolderScenarios):
             assert kept_files(node, second)["places"] == b"/app\n/app\n"
 
 
-def test_private_files_move_and_stay_writable(node, engine, tmp_path):
-    script = """test -e step && { echo 42 >>step/w && grep 41 step/w; exit; }
-    mkdir -m 700 step; echo 41 >step/w; chmod 600 step/w; false"""
+@pytest.fixture(scope="module")
+def pair(node, engine, tmp_path_factory):
+    """The voter n1 and the worker pc, both without privileges."""
     with (
-        running([tmp_path / "n1"], environment=engine.environment) as cluster,
+        running(
+            [tmp_path_factory.mktemp("pair") / "n1"], environment=engine.environment
+        ) as cluster,
         cluster.worker("pc", environment=engine.environment) as pc,
     ):
         for each in (first := cluster.nodes[0], pc):
             each.stop()
             each.prefix = node.prefix
             each.start()
-        keys = {"user": "1000:1000", "checkpoint": RESUMABLE, "cwd": "/app"}
-        old = submit(first, script, placement={"node": "pc"}, **keys)
-        first.ended(old)
-        ran = Jobctl(first.data)("run", "--resume", old, "--node", "n1")
+        yield first, pc
+
+
+def test_private_files_move_with_their_times_and_stay_writable(pair):
+    script = """test -e step && { echo 42 >>step/w && grep 41 step/w && stat -c %y step; exit; }
+    mkdir -m 700 step; echo 41 >step/w; chmod 600 step/w; stat -c %y step; false"""
+    first, _ = pair
+    keys = {"user": "1000:1000", "checkpoint": RESUMABLE, "cwd": "/app"}
+    old = submit(first, script, placement={"node": "pc"}, **keys)
+    first.ended(old)
+    ran = Jobctl(first.data)("run", "--resume", old, "--node", "n1")
+    assert ran.code == 0, ran.err
+    (saved,) = first.logs(old)
+    assert saved["text"].partition(".")[0] in ran.out.decode()  # Podman rounds to microseconds
+
+
+@pytest.mark.parametrize("has_returned", [False, True])
+def test_an_evacuation_takes_private_files_that_a_job_has_continued_without(pair, has_returned):
+    script = """for place in . $JOBD_CHECKPOINT; do
+        mkdir -p $place/step; echo $JOBD_ATTEMPT >>$place/step/w; chmod -R go= $place/step
+    done; echo attempt $JOBD_ATTEMPT; sleep 600"""
+    first, pc = pair
+    keys = {"user": "1000:1000", "checkpoint": RESUMABLE | {"wait": "1s"}, "cwd": "/app"}
+
+    def jobctl(line):
+        ran = Jobctl(first.data)(*line.split())
         assert ran.code == 0, ran.err
+        return ran.err
+
+    def await_attempt(n):
+        until(lambda: first.job(job)["state"] == "running")
+        until(lambda: any(line["text"] == f"attempt {n}\n" for line in first.logs(job)))
+
+    def hold():
+        first.call("POST", f"/jobs/{job}/hold")
+        until(lambda: first.job(job)["state"] != "running")
+
+    def saves(node, path):
+        return [each.read_text() for each in node.data.glob(f"work/{job}.*/{path}/step/w")]
+
+    jobctl("node cordon n1")
+    job = submit(first, script, **keys)
+    await_attempt(1)
+    hold()
+    pc.stop()
+    jobctl("node uncordon n1")
+    first.call("POST", f"/jobs/{job}/release")
+    await_attempt(2)
+    pc.start()
+    if has_returned:  # the node then sets files aside that only the engine can read
+        jobctl("node drain n1 --mode requeue")
+        await_attempt(3)
+        jobctl("node uncordon n1")
+        hold()
+    assert "Only node" not in jobctl("node drain pc --evacuate")
+    assert saves(first, "*") == ["2\n3\n" if has_returned else "2\n"] * 2
+    assert saves(first, "abandoned-*/*") == ["1\n"] * 2
+
+    jobctl("node uncordon pc")
+    first.call("POST", f"/jobs/{job}/cancel")
+    first.ended(job)
+    first.call("DELETE", f"/jobs/{job}")
+    until(lambda: not any(any(each.data.glob(f"work/**/{job}.*")) for each in pair))

@@ -10,9 +10,12 @@ stream. Simultaneous downloads from one volume are therefore slow.
 from __future__ import annotations
 
 import io
+import tarfile
 import uuid
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
+from decimal import Decimal
+from itertools import starmap
 from pathlib import Path
 from typing import Any, Final
 
@@ -39,10 +42,9 @@ from actors.backends.job_supervisor.containers.docker.names import (
 from actors.backends.job_supervisor.containers.docker.work import is_work_volume
 from actors.backends.job_supervisor.containers.engine import EngineAwayError, name_of
 from actors.backends.job_supervisor.containers.work import WORK
-from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import IN_ENGINE
 from actors.errors import NotFound, Unavailable
-from actors.folders.archives import TAR_END, tar_header
+from actors.folders.archives import TAR_END
 from actors.folders.tar_reader import Readable
 
 _ATTEMPT_LABEL: Final = "jobd.folder_of"
@@ -149,6 +151,13 @@ def drop_volume(client: APIClient, attempt: str) -> None:
         remove_if_possible(client.remove_volume, volume)
 
 
+def _open_folder(path: str, modified_ns: int) -> bytes:
+    member = tarfile.TarInfo(path)
+    member.type, member.mode = tarfile.DIRTYPE, 0o777
+    member.pax_headers = {"mtime": f"{Decimal(modified_ns).scaleb(-9):f}"}
+    return member.tobuf(tarfile.PAX_FORMAT, "utf-8")
+
+
 class DockerVolumes:
     """Implements `KeptVolumes`, in the node. `measure` is the node's `measure_engine`."""
 
@@ -194,10 +203,9 @@ class DockerVolumes:
         with self._mounted(directory) as mounted, archive_at(*mounted, f"{WORK}/.") as pieces:
             yield io.BufferedReader(Pieces(pieces), PIECE_BYTES)
 
-    def unlock(self, directory: Path, folders: Collection[str]) -> None:
-        """Open some folders to all users. Unpacking a folder that exists sets its mode."""
-        entries = (FileEntry(path, "directory") for path in folders)
-        headers = b"".join(tar_header(entry, world_writable=True) for entry in entries)
+    def unlock(self, directory: Path, folders: Mapping[str, int]) -> None:
+        """Open some folders to all users. Unpacking a folder that exists sets its mode and time."""
+        headers = b"".join(starmap(_open_folder, folders.items()))
         with self._mounted(directory) as (client, reader):
             client.put_archive(reader, WORK, headers + TAR_END)
 
