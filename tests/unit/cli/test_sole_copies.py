@@ -1,0 +1,45 @@
+"""A drain waits for transfers that make progress, and a removal asks only at a terminal."""
+
+from types import SimpleNamespace
+
+import click
+import pytest
+
+from jobd.cli.cluster import sole_copies
+
+MODEL = {"description": "the model", "size_bytes": None, "copying": True, "problem": None}
+
+
+class Worker:
+    """A lost or slow node whose model needs 200 s to leave, but stalls after `stalls_s`."""
+
+    def __init__(self, stalls_s):
+        self.client, self.stalls_s, self.now_s = self, stalls_s, 0
+
+    def sleep(self, seconds):
+        self.now_s += seconds
+
+    def find(self, _):
+        progress = min(self.now_s, self.stalls_s)
+        found = {"data": [MODEL] * (progress < 200), "omitted": 0, "evacuating": False}
+        return found | {"progress": progress, "name": "rented", "state": "lost"}
+
+    persist = find
+
+
+@pytest.mark.parametrize(("stalls_s", "waited_s", "left"), [(999, 200, []), (100, 145, [MODEL])])
+def test_a_transfer_is_awaited_while_it_makes_progress(monkeypatch, stalls_s, waited_s, left):
+    worker = Worker(stalls_s)
+    clock = SimpleNamespace(sleep=worker.sleep, monotonic=lambda: worker.now_s)
+    monkeypatch.setattr(sole_copies, "time", clock)
+    assert sole_copies.await_transfers(worker, "w1")["data"] == left
+    assert worker.now_s == waited_s
+
+
+def test_a_removal_lists_the_data_and_asks_only_at_a_terminal(monkeypatch, capfd):
+    monkeypatch.setattr("click.termui.visible_prompt_func", lambda _: "")
+    sole_copies.confirm_removal(Worker(0), "w1")
+    assert "Only node rented has:\n  the model" in capfd.readouterr().err
+    monkeypatch.setattr(sole_copies, "is_attended", lambda: True)
+    with pytest.raises(click.Abort):
+        sole_copies.confirm_removal(Worker(0), "w1")
