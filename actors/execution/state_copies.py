@@ -15,11 +15,10 @@ from actors import addresses
 from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.peers import Peers
 from actors.core.files.kept import Selection
-from actors.core.files.listing import digest_of
 from actors.core.files.references import holders_of
-from actors.core.files.settling import Stamps, is_log
+from actors.core.files.settling import Stamps
 from actors.core.files.work_port import Check, CopyReport
-from actors.core.job.copies import copy_every_ms, record_copy
+from actors.core.job.copies import copy_every_ms, copy_of, record_copy
 from actors.core.job.folders import job_folder_of
 from actors.core.job.moves import awaited_by
 from actors.core.store.txn import Committed
@@ -114,8 +113,7 @@ class LiveState:
             packed = await self._files.take_from(
                 "disk", lambda store, worker: snapshot(self._selection, store, worker.check)
             )
-        saves = await self._files.threads.run(_saves_of, self._stamps)
-        return StateCopy(packed.summary.digest, taken_ms, saves)
+        return await self._files.threads.run(copy_of, packed.summary.digest, taken_ms, self._stamps)
 
     async def keep(self) -> None:
         """Have another node fetch the draft, and record it."""
@@ -182,7 +180,3 @@ class LiveState:
         while True:
             with suppress(JobdError):  # the age of the last copy still shows that it is missing
                 await self._record(await self._notes.get())
-
-
-def _saves_of(stamps: Stamps) -> str:
-    return digest_of(ascii(sorted(e for e in stamps.items() if not is_log(e[0]))).encode())

@@ -13,11 +13,15 @@ TasksByNode = dict[str, tuple[int, ...]]  # the tasks are sorted
 
 
 class StateCopy(msgspec.Struct, frozen=True, array_like=True):
-    """A file set with the saved state of a running job. `saves` identifies it without its logs."""
+    """A file set with the saved state of a running job.
+
+    `saves` identifies it without its logs, and `log_bytes` is the size of the latest of those.
+    """
 
     set: str
     taken_ms: int
     saves: str
+    log_bytes: int = 0
 
 
 class Copies(msgspec.Struct, frozen=True, array_like=True):

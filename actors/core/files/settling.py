@@ -36,6 +36,12 @@ def have_grown(paths: Iterable[str], before: Stamps, after: Stamps) -> bool:
     return all(_size(after, path) > _size(before, path) for path in paths)
 
 
+def latest_log_bytes(stamps: Stamps) -> int:
+    """Return the size of the files that are named like logs, counting the latest of each series."""
+    logs = sorted(filter(is_log, stamps), key=lambda path: (stamps[path][1], path))
+    return sum({_series_of(path): _size(stamps, path) for path in logs}.values())
+
+
 class Settling:
     """What the looks at a running job have shown about its files.
 

@@ -3,7 +3,9 @@
 Rules:
 P1  A copy is recorded only while its attempt is open, so a late copy never replaces a newer one.
 P2  The last two saves are kept. A copy in which only logs have changed replaces its predecessor,
-    unless that is the only other copy: the job's saves may all be named like logs.
+    unless that is the only other copy: the job's saves may all be named like logs. Such a save
+    may be copied half-written, and is then shorter. So of two copies that differ only in logs, the
+    earlier stays if the later is clearly shorter.
 P3  An attempt that would otherwise start from scratch awaits the last copy, like a move.
 P4  The copies go when the job succeeds, or its checkpoint is given up.
 P5  A job in a pool has copies by default. They stay on the pool's holder, which isn't the machine
@@ -12,11 +14,14 @@ P5  A job in a pool has copies by default. They stay on the pool's holder, which
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
 from msgspec.structs import replace
 
+from actors.core.files.listing import digest_of
 from actors.core.files.references import holders_of
+from actors.core.files.settling import Stamps, is_log, latest_log_bytes
 from actors.core.job.checkpoint import change_custody, custody_of, directory_of
 from actors.core.job.work import Work, brief, load
 from actors.core.records.content import Change
@@ -28,6 +33,7 @@ from actors.model.job import Job
 from actors.model.spec import JobSpec
 
 _POOL_COPY_MS: Final = 15 * 60_000
+_WHOLE: Final = 0.99  # of the size of the save before, because numbers as text vary in length
 
 
 def copy_every_ms(spec: JobSpec) -> int:
@@ -49,6 +55,12 @@ def fallback(view: View, job_id: str, job: Job, lost: str) -> str:
     return next((each for each in sets if set(holders_of(view, each)) - {lost}), "")
 
 
+def copy_of(digest: str, taken_ms: int, stamps: Stamps) -> StateCopy:
+    """Describe the set that was made of files with these stamps."""
+    saves = digest_of(ascii(sorted(e for e in stamps.items() if not is_log(e[0]))).encode())
+    return StateCopy(digest, taken_ms, saves, latest_log_bytes(stamps))
+
+
 def record_copy(view: View, attempt: str, outcome: StateCopy | str, now_ms: int) -> Txn | None:
     """Record a copy, or why there is none. Return None if it is too late (P1). Raises NotFound."""
     work = load(view, *keys.attempt_parts(attempt)[:2])
@@ -58,11 +70,21 @@ def record_copy(view: View, attempt: str, outcome: StateCopy | str, now_ms: int)
     if isinstance(outcome, str):
         new = replace(old, problem=brief(outcome))
     else:
-        earlier = [each for each in old.kept if each.saves != outcome.saves]
-        earlier = earlier or [each for each in old.kept if each.set != outcome.set]
-        new = replace(old, kept=(*earlier[-1:], outcome), problem="")
+        new = replace(old, kept=(*_older(old.kept, outcome), outcome), problem="")
     change = _with_copies(view, work, new)
     return Txn((exists(attempt), *change.checks), change.ops, now_ms=now_ms)
+
+
+def _older(kept: Sequence[StateCopy], new: StateCopy) -> list[StateCopy]:
+    """Return the copy that stays beside a new copy, if any (P2)."""
+    earlier = [each for each in kept if each.saves != new.saves]
+    earlier = earlier or [each for each in kept if each.set != new.set]
+    match earlier:
+        case [first, last] if (
+            first.saves == last.saves and last.log_bytes < first.log_bytes * _WHOLE
+        ):
+            return [first]
+    return earlier[-1:]
 
 
 def restored(copies: Copies) -> Copies:

@@ -5,7 +5,9 @@ import pytest
 
 from actors.core import job
 from actors.core.cluster import node_state, session
-from actors.core.job import moves
+from actors.core.files.holders import hold
+from actors.core.files.listing import Summary
+from actors.core.job import copies, moves
 from actors.core.job.checkpoint import saved
 from actors.core.job.checkpoint_wait import checkpoint_warning
 from actors.core.job.work import load
@@ -45,6 +47,30 @@ def test_a_job_leaves_a_drained_node_at_once_if_its_state_can(spec, level, place
     given = Drained(**spec)
     given.set_level(level)
     assert given.place() == place
+
+
+def test_a_job_that_continues_where_its_state_is_fetches_nothing():
+    given = Drained()
+    given.commit(node_state.uncordon(given.state, NODE, now_ms=given.now))
+    assert given.place() == NODE
+    assert moves.awaited_by(given.state, given.claim(given.id)) is None
+
+
+@pytest.mark.parametrize("name", ["weights.csv", "step-{}.log"])
+@pytest.mark.parametrize(
+    ("percents", "older"), [((100, 100, 20, 60, 10, 90), 1), ((100, 40, 100, 99.9, 100), 3)]
+)
+def test_half_written_saves_that_are_named_like_logs_leave_a_whole_copy(name, percents, older):
+    given, stamps = Given(), {"train.py": (9, 0)}
+    given.commit(NEWEST)
+    attempt = given.claim(job_id := given.accept(checkpoint=Checkpoint(copy_every_ms=1000)))
+    for n, percent in enumerate(percents):
+        stamps |= {name.format(n): (int(percent * 10**7), n), "output.log": (n * 1000, n)}
+        copy = copies.copy_of(f"{n:064x}", n, stamps)
+        given.commit(hold(given.state, Summary(copy.set, 1, 1), NODE, given.now))
+        given.commit(copies.record_copy(given.state, attempt, copy, given.now))
+    kept = copies.copies_of(given.state, job_id, given.job(job_id)).kept
+    assert [each.taken_ms for each in kept] == [older, len(percents) - 1]
 
 
 def test_a_failed_move_leaves_the_job_with_its_state_for_a_while():
