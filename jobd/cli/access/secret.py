@@ -8,10 +8,9 @@ from typing import Final
 
 import click
 
-from actors.errors import PreconditionFailed
 from actors.model.ids import NAME_RE
 from jobd.cli.base.complete import SECRET
-from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.failure import CONFLICT, USAGE, Failure
 from jobd.cli.base.options import (
     create_option,
     if_match_option,
@@ -20,6 +19,7 @@ from jobd.cli.base.output import Column, age, is_attended, note
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
+from jobd.client.flow import all_items
 
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
@@ -122,22 +122,24 @@ def _put_variables(session: Session, file: Path, prefix: str, *, create: bool) -
 
 
 def _put_all(session: Session, secrets: dict[str, bytes], *, create: bool) -> None:
-    """Store the new secrets, and then replace the others. A token may be unable to list them."""
-    existing = []
-    for name, value in secrets.items():
-        try:
-            session.client.call(Ops.put_secret(name, body=value).only_if(is_new=True))
-        except PreconditionFailed:
-            if create:
-                raise
-            existing.append(name)
+    """Store the secrets, once it is settled that those which exist may be replaced."""
+    listed = {each["name"] for each in session.client.run(all_items(Ops.list_secrets(limit=500)))}
+    existing = ", ".join(name for name in secrets if name in listed)
+    if existing and create:
+        raise Failure(
+            f"these secrets already exist: {existing}",
+            remedy="Nothing was stored. Choose other names with --prefix PROJECT, or leave out "
+            "--create to replace them.",
+            exit_code=CONFLICT,
+        )
     if existing and is_attended():
-        note(f"these secrets exist, and other projects may use them: {', '.join(existing)}")
+        note(f"these secrets exist, and other projects may use them: {existing}")
         note("to keep them, answer no and repeat this command with --prefix PROJECT")
         click.confirm("Replace them?", abort=True, err=True)
-    for name in existing:
-        session.client.call(Ops.put_secret(name, body=secrets[name]))
-        note(f"secret/{name} replaced")
+    for name, value in secrets.items():
+        session.client.call(Ops.put_secret(name, body=value).only_if(is_new=name not in listed))
+        if name in listed:
+            note(f"secret/{name} replaced")
 
 
 def _value(name: str, file: str | None) -> bytes:

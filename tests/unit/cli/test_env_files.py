@@ -103,8 +103,6 @@ def test_a_project_replaces_no_secret_unnoticed(served, jobctl, env, monkeypatch
     assert put("DB_PASSWORD=first")[0].err == ""
     done, value = put("DB_PASSWORD=other", "--prefix", "shop")
     assert b"DB_PASSWORD: {secret: shop-db-password}" in done.out and value == "first"
-    done, value = put("DB_PASSWORD=other", "--create")
-    assert done.code and value == "first"
     done, value = put("NEW=new\nDB_PASSWORD=second")
     assert (done.err, value) == ("secret/db-password replaced\n", "second")
 
@@ -113,3 +111,34 @@ def test_a_project_replaces_no_secret_unnoticed(served, jobctl, env, monkeypatch
         monkeypatch.setattr("sys.stdin", io.StringIO(f"{answer}\n"))
         done, value = put("DB_PASSWORD=third")
         assert "other projects may use them: db-password" in done.err and value == expected
+
+
+@pytest.mark.parametrize(("flags", "code"), [(["--create"], 76), ([], 130)])
+def test_a_file_that_may_not_replace_a_secret_stores_nothing(
+    served, jobctl, env, monkeypatch, flags, code
+):
+    env.write_text("B=old\nD=old")
+    jobctl("secret", "put", "--env-file", str(env))
+    env.write_text("A=new\nB=new\nC=new\nD=new")
+    monkeypatch.setattr("jobd.cli.access.secret.is_attended", lambda: True)
+    monkeypatch.setattr("sys.stdin", io.StringIO("n\n"))
+    done = jobctl("secret", "put", "--env-file", str(env), *flags)
+    assert [each["name"] for each in served.api("GET", "/secrets").json["items"]] == ["b", "d"]
+    assert served.do(served.node.vault.open, "b") == "old"
+    assert done.code == code
+    assert ": b, d" in done.err and "--prefix" in done.err and "If-Match" not in done.err
+
+
+def test_a_later_file_wins_even_with_an_empty_value(served, jobctl, tmp_path):
+    """See docker/docs#3311 and docker/compose#2446."""
+    (tmp_path / "a.env").write_text("A=a\nB=a\nC=a")
+    (tmp_path / "b.env").write_text("A=\nB=b")
+    (file := tmp_path / "p.yaml").write_text("""
+        name: p
+        defaults: {type: command, cmd: a, environment: {A: far, D: far}}
+        jobs: {a: {}}
+        finally: {b: {env_file: [a.env, b.env], environment: {D: null}}}
+    """)
+    assert jobctl("apply", "-f", str(file)).code == 0
+    step = served.api("GET", "/pipelines/p").json["spec"]["finally"]["b"]
+    assert step["environment"] == {"A": "", "B": "b", "C": "a"}
