@@ -12,11 +12,11 @@ import click
 import yaml
 
 from actors.errors import ConfigError, InvalidInput
+from jobd.cli.base.output import is_attended
 from jobd.config import Config
 from jobd.discovery import is_loopback
 from jobd.service.layout import Layout
 from jobd.service.managed_file import ManagedFile
-from jobd.service.shareable import is_attended
 from jobd.tls.acme import LETS_ENCRYPT
 
 Settings = dict[str, Any]  # by `section.key`
@@ -52,7 +52,7 @@ def ask_for_local_network() -> bool | None:
         "Transfers are then faster, and you can reach your jobs while the internet is down.\n"
         "Listen on the local network?"
     )
-    return click.confirm(question, default=False) if is_attended() else None
+    return click.confirm(question, default=False) if is_attended(on_stdout=True) else None
 
 
 def config_file(

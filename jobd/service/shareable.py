@@ -16,6 +16,7 @@ from typing import Final
 import click
 
 from actors.errors import ConfigError
+from jobd.cli.base.output import is_attended
 from jobd.service.layout import Layout
 
 _SYSTEM: Final = (
@@ -55,14 +56,9 @@ def shareable(text: str, layout: Layout, environment: Mapping[str, str]) -> Path
     return folder
 
 
-def is_attended() -> bool:
-    """Return whether somebody at a terminal can answer questions."""
-    return all(stream is not None and stream.isatty() for stream in (sys.stdin, sys.stdout))
-
-
 def ask_for_folders(layout: Layout, environment: Mapping[str, str]) -> tuple[Path, ...]:
     """Ask for a folder to share, unless nobody is there to answer."""
-    while is_attended():
+    while is_attended(on_stdout=True):
         if not (text := click.prompt(_QUESTION, default="", show_default=False).strip()):
             break
         try:

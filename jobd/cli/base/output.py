@@ -160,9 +160,10 @@ def write_bytes(data: bytes) -> None:
     sys.stdout.buffer.flush()
 
 
-def is_attended() -> bool:
-    """Return whether somebody at a terminal sees a question, and can answer it."""
-    return sys.stdin.isatty() and sys.stderr.isatty()
+def is_attended(*, on_stdout: bool = False) -> bool:
+    """Return whether somebody at a terminal sees a question on stderr or stdout, and can answer."""
+    streams = (sys.stdin, sys.stdout if on_stdout else sys.stderr)
+    return all(stream is not None and stream.isatty() for stream in streams)
 
 
 def note(*lines: str) -> None:

@@ -143,6 +143,6 @@ def test_the_listener_needs_a_private_address(address):
     ("is_attended", "typed", "agrees"), [(True, "y", True), (True, "", False), (False, "y", None)]
 )
 def test_the_installer_needs_a_yes(monkeypatch, is_attended, typed, agrees):
-    monkeypatch.setattr("jobd.service.settings.is_attended", lambda: is_attended)
+    monkeypatch.setattr("jobd.service.settings.is_attended", lambda on_stdout: is_attended)
     monkeypatch.setattr(sys, "stdin", io.StringIO(f"{typed}\n"))
     assert ask_for_local_network() is agrees
