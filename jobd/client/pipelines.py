@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, TypeVar
 
 from actors.model.run import RUN_TERMINAL
+from jobd.api.base.problem import Place
 from jobd.api.views.event_views import EventView
 from jobd.api.views.job_views import Source
 from jobd.api.views.run_views import (
@@ -29,10 +30,11 @@ from jobd.client.follow import Gap
 from jobd.client.jobs import JobLike, id_of
 from jobd.client.json_value import json_of
 from jobd.client.operation import Operation, Spec, body_of
-from jobd.client.sent_files import with_spec
+from jobd.client.sent_files import lost_warnings, with_spec
 from jobd.client.verb import Section, listing, verb
 
 C = TypeVar("C")
+W = TypeVar("W", PipelinePut, PipelineRead)
 
 
 class Pipelines(Section[C]):
@@ -41,12 +43,12 @@ class Pipelines(Section[C]):
     @verb
     def put(self, name: str, spec: Spec, *, if_match: int | None = None) -> Flow[PipelinePut]:
         """Create or update a pipeline from a mapping, YAML text or a path. Raises InvalidSpec."""
-        return with_spec(Ops.put_pipeline(name).only_if(if_match).into(PipelinePut), spec)
+        return _with_pipeline(Ops.put_pipeline(name).only_if(if_match).into(PipelinePut), spec)
 
     @verb
     def validate(self, spec: Spec) -> Flow[PipelineRead]:
         """Validate a pipeline, and compare it with the stored version. Raises InvalidSpec."""
-        return with_spec(Ops.validate_pipeline().into(PipelineRead), spec, uploads=False)
+        return _with_pipeline(Ops.validate_pipeline().into(PipelineRead), spec, uploads=False)
 
     @verb
     def get(self, name: str) -> Operation[PipelineDetail]:
@@ -178,3 +180,9 @@ def _id(run: JobLike | RunBegun) -> str:
 def _chosen(**options: bool) -> dict[str, Any]:
     """Return only the options that are set, because older nodes reject the fields."""
     return {name: True for name, is_set in options.items() if is_set}
+
+
+def _with_pipeline(operation: Operation[W], spec: Spec, *, uploads: bool = True) -> Flow[W]:
+    result = yield from with_spec(operation, spec, uploads=uploads)
+    result.warnings.extend(Place(*each) for each in lost_warnings(spec))
+    return result

@@ -9,14 +9,14 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
-from actors.errors import InvalidSpec, TooLarge
+from actors.errors import InvalidSpec, Problem, TooLarge
 from actors.limits import SPEC_BYTES
 from jobd.client.durations import with_durations
 from jobd.client.flow import Flow, Work
 from jobd.client.json_value import json_of
 from jobd.client.operation import Operation, Spec
 from jobd.files.local_paths import has_local_paths
-from jobd.files.spec_values import read_spec_values, with_whole_steps
+from jobd.files.spec_values import default_warnings, read_spec_values, with_whole_steps
 
 T = TypeVar("T")
 
@@ -28,6 +28,14 @@ def with_spec(operation: Operation[T], spec: Spec, *, uploads: bool = True) -> F
         spec = yield from sent_values(values, start, uploads=uploads)
     result: T = yield operation.with_body(_document(spec))
     return result
+
+
+def lost_warnings(pipeline: Spec) -> list[Problem]:
+    """Return the warnings that a node can't give, because `with_spec` fills in the defaults."""
+    if not has_local_paths(_values(pipeline)):
+        return []
+    written = dict(pipeline) if isinstance(pipeline, Mapping) else _document(pipeline)
+    return default_warnings(written)
 
 
 def sent_values(values: Any, start: Path = Path(), *, uploads: bool = True) -> Flow[Any]:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from actors.errors import Problem
+
 _VARIABLES: Final = ("env_file", "environment")
 
 
@@ -35,3 +37,18 @@ def with_whole_steps(spec: dict[str, Any]) -> dict[str, Any]:
     others = dict(spec["defaults"])
     variables = {key: others.pop(key) for key in _VARIABLES if key in others}
     return with_valid_defaults(spec | {"defaults": others}) | {"defaults": variables}
+
+
+def default_warnings(pipeline: bytes | dict[str, Any], filename: str = "") -> list[Problem]:
+    """Return the warnings of ignored defaults. Raises InvalidSpec, TooLarge.
+
+    A node can't give them for a pipeline whose steps a client has completed.
+    """
+    from actors.core.pipeline_spec.defaults import ignored_defaults
+    from actors.core.pipeline_spec.reader import read_pipeline_document
+    from actors.core.spec.problems import placed_warnings
+
+    if isinstance(pipeline, dict):
+        return placed_warnings(ignored_defaults(pipeline))
+    values, reading = read_pipeline_document(pipeline, filename)
+    return placed_warnings(ignored_defaults(values), reading.place)

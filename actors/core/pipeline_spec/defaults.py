@@ -26,6 +26,7 @@ Level = Callable[[dict[str, Any]], dict[str, Any]]  # completes the defaults or 
 
 _OF_SOME_TYPES: Final = {key for each in JOB_TYPES.values() for key in each.form} - COMMON.keys()
 _EXPECTED_EVERYWHERE: Final = COMMON.keys() - {"name", "type", "description"}
+_OF_GATES: Final = {"timeout": "in its `gate`", "notify": "on that step"}
 _UNIT: Final = re.compile(r"_(secs|ms)$")
 _FREE_KEYS: Final = ("environment", "labels", "input", "modules")
 # The other defaults that a step's key replaces.
@@ -76,21 +77,29 @@ def with_valid_defaults(pipeline: dict[str, Any], level: Level = dict) -> dict[s
 
 
 def ignored_defaults(pipeline: dict[str, Any]) -> Iterator[tuple[Path, str]]:
-    """Yield a warning for each default that a sub-pipeline's step neither gets nor replaces."""
+    """Yield a warning for each default that a sub-pipeline or a gate neither gets nor replaces."""
     defaults = pipeline.get("defaults")
     if type(defaults) is not dict:
         return
     expected = {key: item for key, item in defaults.items() if key in _EXPECTED_EVERYWHERE}
     for _, name, step in steps_as_written(pipeline):
-        for key in _merged(expected, step) if step.get("pipeline") else ():
-            if key not in step:
-                is_own = key in POLICY_KEYS or key == "input"
-                where = "on that step" if is_own else f"in the pipeline {step['pipeline']}"
+        own = step | gate if type(gate := step.get("gate")) is dict else step
+        for key in _merged(expected, own):
+            if key not in own and (where := _place_for(key, step)):
+                what = "runs a pipeline" if step.get("pipeline") else "is a gate"
                 yield (
                     ("defaults", key),
-                    f"the step {name} runs a pipeline, so it ignores this default; set {key} "
-                    f"{where}, or give the step `{key}: null`",
+                    f"the step {name} {what}, so it ignores this default; set {key} {where}, "
+                    f"or give the step `{key}: null`",
                 )
+
+
+def _place_for(key: str, step: dict[str, Any]) -> str:
+    """Return where to set a default that a step ignores, or "" if the step doesn't miss it."""
+    if step.get("pipeline"):
+        is_own = key in POLICY_KEYS or key == "input"
+        return "on that step" if is_own else f"in the pipeline {step['pipeline']}"
+    return "" if step.get("gate") is None else _OF_GATES.get(_UNIT.sub("", key), "")
 
 
 def written_at(pipeline: Any, path: Path) -> Path:

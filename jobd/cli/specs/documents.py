@@ -25,7 +25,7 @@ from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note, note_problems, note_warnings
 from jobd.cli.specs.job_spec import read_spec
 from jobd.cli.specs.module_files import map_steps
-from jobd.files.spec_values import read_spec_values
+from jobd.files.spec_values import default_warnings, read_spec_values
 
 _KEPT: Final = 1024  # documents that are asked about again and again, and read once
 SUFFIXES: Final = (".json", ".yaml", ".yml")
@@ -280,7 +280,8 @@ def _findings(document: Document) -> tuple[Sequence[Problem], Sequence[Problem]]
         warnings = _parse(document._replace(text=json.dumps(rooted).encode()))
     except InvalidSpec as e:
         return [each._replace(line=0) for each in e.problems], ()
-    return (), [each._replace(line=0) for each in warnings]
+    placed = default_warnings(document.text, document.file) if "jobs" in values else []
+    return (), [*placed, *(each._replace(line=0) for each in warnings)]
 
 
 def _local_cwds(spec: dict[str, Any]) -> Iterator[str]:

@@ -35,6 +35,7 @@ from jobd.cli.specs.job_spec import read_spec
 from jobd.cli.specs.module_files import map_steps, with_module_files
 from jobd.client.endpoints import Ops
 from jobd.discovery import local_nodes, node_in
+from jobd.files.spec_values import default_warnings
 
 # Signs that a document may name a path of this machine.
 _LOCAL: Final = (b"cwd", b"volumes", b"module", b"js", b"./", b"file", b"project")
@@ -70,20 +71,10 @@ def settle_document(session: Session, document: Document) -> Document:
     if "name" in values and len(document.text) <= SPEC_BYTES:
         check([document], warns=False)  # while its lines are those of the file
     if kind_of(document) == "pipeline":
-        _warn_of_defaults(document)
+        found = default_warnings(document.text, document.file)
+        note_warnings(document.file, [each._asdict() for each in found])
     text = json.dumps(settle(session, whole, start)).encode()
     return document._replace(text=text, original=document.text)
-
-
-def _warn_of_defaults(document: Document) -> None:
-    """The node can't warn of ignored defaults, because it gets the steps with theirs filled in."""
-    from actors.core.pipeline_spec.defaults import ignored_defaults
-    from actors.core.pipeline_spec.reader import read_pipeline_document
-    from actors.core.spec.problems import placed_warnings
-
-    values, reading = read_pipeline_document(document.text, document.file)
-    found = placed_warnings(ignored_defaults(values), reading.place)
-    note_warnings(document.file, [each._asdict() for each in found])
 
 
 def _has_local_files(spec: dict[str, Any]) -> bool:

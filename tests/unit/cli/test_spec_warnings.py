@@ -145,13 +145,14 @@ def test_a_spec_with_a_local_file_gets_one_warning_at_its_own_line(
     assert ran.err.count("$B is") == ran.err.count("f.yaml:3:17") == 1, ran.err
 
 
-@pytest.mark.parametrize("more", ["", ", env_file: a.env"])
-def test_apply_warns_once_of_an_ignored_default(
-    served: Facade, jobctl: Jobctl, tmp_path: Path, more: str
+@pytest.mark.parametrize("command", ["apply", "validate", "pipeline apply"])
+@pytest.mark.parametrize("more", ["", ", env_file: a.env", ", files: [./a.env]"])
+def test_a_command_warns_once_of_an_ignored_default(
+    served: Facade, jobctl: Jobctl, tmp_path: Path, more: str, command: str
 ) -> None:
     (tmp_path / "a.env").write_text("A=a")
     (file := tmp_path / "p.yaml").write_text(
         "name: q\ndefaults: {timeout: 1h}\n"
         f"jobs: {{a: {{type: command, cmd: a{more}}}, b: {{pipeline: p}}}}"
     )
-    assert jobctl("apply", "-f", str(file)).err.count("ignores this default") == 1
+    assert jobctl(*command.split(), "-f", str(file)).err.count("ignores this default") == 1

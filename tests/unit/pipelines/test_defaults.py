@@ -75,3 +75,18 @@ def test_a_sub_pipeline_gets_a_warning_instead_of_the_defaults(own, ignored):
     read = parse_pipeline(text.encode(), now_ms=0)
     assert [each.path for each in read.warnings] == [f"$.defaults.{key}" for key in ignored]
     assert "timeout" not in read.spec.steps[1].job
+
+
+@pytest.mark.parametrize(
+    ("gate", "ignored"),
+    [
+        ("gate: {}", ["timeout_secs", "notify"]),
+        ("gate: {timeout: 1d}, notify: false", []),
+        ("gate: {}, timeout: null, notify: null", []),
+    ],
+)
+def test_a_gate_gets_a_warning_for_the_defaults_that_it_could_have(gate, ignored):
+    defaults = "{type: command, timeout_secs: 60, notify: true, environment: {A: a}}"
+    text = f"name: p\ndefaults: {defaults}\njobs: {{a: {{cmd: a}}, b: {{{gate}}}}}"
+    read = parse_pipeline(text.encode(), now_ms=0)
+    assert [each.path for each in read.warnings] == [f"$.defaults.{key}" for key in ignored]
