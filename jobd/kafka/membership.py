@@ -165,11 +165,18 @@ async def _seat(
         rejoin_ms=_rejoin_ms(request) if level_of(view) >= _REJOIN_SCHEMA else 0,
     )
     reading = {each.name: set(each.partitions) for each in subscription.owned}
+    awaited = before[0].seat.missing if before else session.missing.get((name, id_), ())
 
     async def take(topic: str) -> None:
         with session.change("join_group", member_path(topic, name, id_)):
             await session.gateway.groups.take_seat(
-                topic, name, id_, request.session_timeout_ms, seat, reading.get(topic, ())
+                topic,
+                name,
+                id_,
+                request.session_timeout_ms,
+                seat,
+                reading.get(topic, ()),
+                has_waited=topic in awaited,
             )
 
     await _leave(session, [each for each in before if each.found.group.topic not in topics])
@@ -178,7 +185,7 @@ async def _seat(
     except TooLarge as error:
         reason = f"{error.message}; use fewer members, or subscribe to fewer missing topics"
         raise _logged(name, reason, Code.GROUP_MAX_SIZE_REACHED) from None
-    session.subscribed = {(name, id_): wanted}
+    session.missing = {(name, id_): seat.missing}
     return seat.round if topics else _UNSEATED
 
 
@@ -261,7 +268,7 @@ def _is_settled(session: Session, seats: list[Seated]) -> bool:
 
 def _has_no_topic(session: Session, request: HeartbeatRequest) -> bool:
     """Return whether a member's topics are all missing. Only its connection knows their names."""
-    names = session.subscribed.get((request.group, request.member))
+    names = session.missing.get((request.group, request.member))
     return names is not None and not any(session.view.get(keys.topic(name)) for name in names)
 
 

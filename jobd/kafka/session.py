@@ -97,7 +97,8 @@ class Session:
         self.principal = _NOBODY if service.needs_token else LOCAL
         self.header = RequestHeader(key=0, version=0, correlation_id=0, client_id=None)
         self.is_closing = False
-        self.subscribed: dict[tuple[str, str], list[str]] = {}  # the last join, by group and member
+        # The topics that didn't exist at the last join, by group and member.
+        self.missing: dict[tuple[str, str], tuple[str, ...]] = {}
         self._items = 0
 
     @property

@@ -226,9 +226,15 @@ class Groups:
         timeout_ms: int,
         seat: Seat,
         reading: Collection[int],
+        *,
+        has_waited: bool,
     ) -> None:
-        """Have a Kafka client join a group, which is created if need be. Raises Conflict."""
-        topic = await self._ensure(topic_name, name, Start(), is_placed=False)
+        """Have a Kafka client join a group, which is created if need be. Raises Conflict.
+
+        If the client `has_waited` for the topic, a new group starts at the first record.
+        """
+        start = Start("earliest") if has_waited else Start()
+        topic = await self._ensure(topic_name, name, start, is_placed=has_waited)
         self._host.tell(addresses.LEASES, Heard(keys.group(topic.id, name), id_, 0))
 
         def decide() -> Txn:

@@ -14,6 +14,7 @@ from jobd.kafka.wire.codec import encode
 from jobd.kafka.wire.codes import Code
 from jobd.kafka.wire.records import TopicPartitions
 from tests.integration.client.conftest import cluster_of
+from tests.integration.consumers.stream_triggers import produce
 from tests.integration.kafka.member import Member
 from tests.integration.node_process import until
 
@@ -218,6 +219,21 @@ def test_a_member_without_topics_joins_again_only_once_a_topic_exists(broker, wi
     assert (reader.join(), reader.heartbeat()) == ({}, Code.NONE)
     broker.node.call("PUT", "/streams/awaited-too", {})
     assert reader.heartbeat() == Code.REBALANCE_IN_PROGRESS
+
+
+@pytest.mark.parametrize("has_another", [False, True])
+def test_a_group_that_waited_for_a_topic_starts_at_its_first_record(
+    broker, wire, topic, has_another
+):
+    late = f"{topic}.late"
+    reader = Member(wire, topic, [late, topic] if has_another else [late])
+    reader.join()
+    produce(broker.node, late, "first")
+    reader.join()
+    assert reader.committed() == {(late, 0): 0}  # so `auto.offset.reset` can't skip the record
+    latecomer = Member(wire, late, [late])
+    latecomer.join()
+    assert latecomer.committed() == {}
 
 
 def test_the_log_explains_why_a_client_cannot_join(broker, topic, wire):
