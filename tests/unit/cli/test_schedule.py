@@ -102,8 +102,9 @@ def test_events_start_jobs_by_a_flag(jobctl: Jobctl) -> None:
         (("2026-12-01", "2026-12-07"), "2026-11-30T23:00:00.000Z", "2026-12-07T22:59:59.999Z"),
         (("2026-10-25", "2026-10-25"), "2026-10-24T22:00:00.000Z", "2026-10-25T22:59:59.999Z"),
         (("2027-01-15", "2027-01-15"), "2027-01-14T23:00:00.000Z", "2027-01-15T08:00:00.000Z"),
+        (("2026-03-29", "2026-03-29"), "2026-03-28T23:00:00.000Z", "2026-03-29T21:59:59.999Z"),
     ],
-    ids=["a week", "a day of 25 hours", "today"],
+    ids=["a week", "a day of 25 hours", "today", "a day of 23 hours"],
 )
 def test_a_backfill_takes_days_in_the_zone_of_its_schedule(served, jobctl, days, first, last):
     when = ("--cron", "30 0 * * *", "--timezone", "Europe/Berlin")

@@ -196,3 +196,27 @@ def test_a_rerun_repeats_a_sub_run_whose_artifacts_are_gone() -> None:
     store(world, A, holders=())
     world.run_again()
     assert inside(world).step("a").state == "running"
+
+
+def test_each_retry_of_a_sub_run_gets_the_whole_timeout() -> None:
+    """See Netflix/conductor#1882."""
+    world = parent({"a": JOB}, {"retry": TWICE, "timeout": "10s"})
+    world.now += 9_000
+    end_sub_run(world, "failed")
+    world.now += 1_000
+    world.go_on()
+    world.now += 9_000
+    end_sub_run(world, "succeeded")
+    assert world.run.state == "succeeded"
+
+
+def test_a_retried_item_keeps_its_place_among_the_parallel_items() -> None:
+    """See argoproj/argo-workflows#10137."""
+    world = parent({"a": JOB}, {"retry": TWICE, "map": {"over": [{}, {}], "parallelism": 1}})
+    end_sub_run(world, "failed", 0)
+    world.now += 1_000
+    world.go_on()
+    assert sum(entry.noun.state == "running" for _, entry in world.state.scan(keys.RUNS)) <= 2
+    for index in (0, 1):
+        end_sub_run(world, "succeeded", index)
+    assert world.run.state == "succeeded"
