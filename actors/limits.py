@@ -215,6 +215,8 @@ ARGV_BYTES: Final = 128 * 1024
 ENV_BYTES: Final = 128 * 1024
 # Scheduled runs in one backfill. More are rejected with InvalidInput.
 BACKFILL_FIRES: Final = 1_000
+# The input of a backfill, as JSON. A larger input is rejected with TooLarge.
+BACKFILL_INPUT_BYTES: Final = 2 * 1024
 # Schedules in a cluster. A further schedule is rejected with Busy (429).
 SCHEDULES: Final = 20_000
 # Active backfills of one schedule. More are rejected with Busy (429).

@@ -156,6 +156,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         if run.inputs_digest or run.outputs_digest
         else 1
     ),
+    Schedule: lambda schedule: (
+        8 if any(each.input is not None for each in schedule.backfills) else 1
+    ),
     Session: lambda session: FORMER_SCHEMA if session.former else 1,
     Step: lambda step: 8 if step.retries else 1,
     Task: lambda task: (

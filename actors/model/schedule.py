@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Any, Literal
 
 import msgspec
 
@@ -39,6 +39,8 @@ class Backfill(msgspec.Struct, frozen=True, array_like=True):
     at_once: bool = False  # all at once; else one after another
     fires: int = 0
     running: str = ""  # the job or run that the next one waits for
+    input: Any = None  # None: the schedule's own
+    principal: str = ""  # the token that gave the input, and so answers for what it starts
 
 
 class Schedule(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -71,12 +71,12 @@ class Schedules(Section[C]):
 
     @verb
     def backfill(
-        self, name: str, first: str, last: str, *, at_once: bool = False
+        self, name: str, first: str, last: str, given: Any = None, *, at_once: bool = False
     ) -> Operation[Backfilled]:
         """Run a schedule for past dates or RFC 3339 times. Raises NotFound, InvalidInput, Busy."""
-        return Ops.backfill_schedule(
-            name, body=json_of({"from": first, "to": last, "at_once": at_once})
-        ).into(Backfilled)
+        body = {"from": first, "to": last, "at_once": at_once}
+        body |= {} if given is None else {"input": given}  # an older node would refuse the key
+        return Ops.backfill_schedule(name, body=json_of(body)).into(Backfilled)
 
     @verb
     def preview(

@@ -14,7 +14,7 @@ from actors.core.security.expired_tokens import has_ended
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import Entry, View
 from actors.core.trigger.start import Refused
-from actors.errors import Busy, Conflict, InvalidInput, NotFound
+from actors.errors import Busy, Conflict, InvalidInput, NotFound, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
@@ -158,10 +158,13 @@ def backfill(
     to_ms: int,
     at_once: bool,
     now_ms: int,
+    given_input: Any = None,
+    principal: str = "",
 ) -> Txn:
     """Return the transaction that starts a backfill of the nominal times in [from, to].
 
-    Raises NotFound, InvalidInput if the range has no nominal time, and Busy at the backfill limit.
+    As for a run by hand, the `principal` that gives an input answers for the work. Raises NotFound,
+    TooLarge, InvalidInput for an empty range or an unfit input, and Busy at the backfill limit.
     """
     entry = _entry(view, name)
     schedule = entry.noun
@@ -181,8 +184,23 @@ def backfill(
         )
     turn = Turn(view, name, entry, now_ms)
     asked = Backfill(new_id, from_ms, to_ms, from_ms - 1, at_once)
+    if given_input is not None:
+        _check_input(Turn(view, name, entry, now_ms), first, given_input)
+        asked = msgspec.structs.replace(asked, input=given_input, principal=principal)
     turn.change(backfills=(*schedule.backfills, asked))
     return turn.txn()
+
+
+def _check_input(trial: Turn, nominal_ms: int, given: Any) -> None:
+    """Refuse a backfill's input now, rather than miss each of its runs."""
+    if len(msgspec.json.encode(given)) > limits.BACKFILL_INPUT_BYTES:
+        raise TooLarge(
+            f"the input is larger than {limits.BACKFILL_INPUT_BYTES} bytes (BACKFILL_INPUT_BYTES)",
+            remedy="put the input into the schedule's spec",
+        )
+    started = trial.start(nominal_ms, due_ms=nominal_ms, reason="backfill", given_input=given)
+    if isinstance(started, Refused) and started.reason in ("input", "inputs"):
+        raise InvalidInput(started.detail)
 
 
 def _entry(view: View, name: str) -> Entry[Schedule]:

@@ -234,7 +234,13 @@ def _go_on(turn: Turn, name: str, each: Backfill) -> None:
         turn.change(backfills=others)
         return
     started = turn.start(
-        nominal_ms, due_ms=nominal_ms, reason="backfill", kind="backfill", of=each.id
+        nominal_ms,
+        due_ms=nominal_ms,
+        reason="backfill",
+        kind="backfill",
+        of=each.id,
+        given_input=each.input,
+        principal=each.principal,
     )
     if isinstance(started, Refused):
         turn.miss(nominal_ms, started.reason, detail=started.detail)

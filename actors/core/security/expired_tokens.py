@@ -62,7 +62,9 @@ def _in_use(state: State) -> Iterator[str]:
         for _, credential in rows:
             yield from credential.noun.creators[:1]  # `jobctl sso revoke` starts from the sign-in
     yield from (entry.noun.principal for _, entry in state.scan(keys.PIPELINES))
-    yield from (entry.noun.principal for _, entry in state.scan(keys.SCHEDULES))
+    for _, schedule in state.scan(keys.SCHEDULES):
+        yield schedule.noun.principal
+        yield from (each.principal for each in schedule.noun.backfills)
     yield from (entry.noun.principal for _, entry in state.scan(keys.TRIGGERS))
     yield from (entry.noun.principal for _, entry in state.scan(keys.HOOKS))
     yield from (entry.noun.principal for _, entry in state.scan(keys.BROADCASTS))

@@ -135,8 +135,7 @@ class Schedules:
 
         Raises NotFound, Conflict, and InvalidInput for an input that can't be stored.
         """
-        if wrong := not_carried(given):
-            raise InvalidInput(f"the input can't be used: {wrong}")
+        _check_input(given)
         new_id = self._new_id()
 
         def decide() -> Txn:
@@ -157,12 +156,13 @@ class Schedules:
         return await self._repeats.write(decide, request, made=new_id)
 
     async def backfill(
-        self, name: str, from_ms: int, to_ms: int, *, at_once: bool, request: RequestKey
+        self, name: str, from_ms: int, to_ms: int, given: Any, *, at_once: bool, request: RequestKey
     ) -> tuple[Written, str]:
         """Have a schedule fire for a range, once; return the backfill's id.
 
-        Raises NotFound, InvalidInput, Busy.
+        Raises NotFound, InvalidInput, TooLarge, Busy.
         """
+        _check_input(given)
         new_id = self._new_id()
 
         def decide() -> Txn:
@@ -174,6 +174,13 @@ class Schedules:
                 to_ms=to_ms,
                 at_once=at_once,
                 now_ms=self._clock.now_ms(),
+                given_input=given,
+                principal=request.owner,
             )
 
         return await self._repeats.write(decide, request, made=new_id)
+
+
+def _check_input(given: Any) -> None:
+    if wrong := not_carried(given):
+        raise InvalidInput(f"the input can't be used: {wrong}")

@@ -55,12 +55,14 @@ class BackfillBody(
 ):
     """A range that includes both ends. Each is an RFC 3339 time, or a day in the schedule's zone.
 
-    With `at_once`, each job starts without waiting for the previous job to finish.
+    With `at_once`, each job starts without waiting for the previous job to finish. Each job or
+    run gets the `input`. If it is null, the input in the spec is used.
     """
 
     from_: str
     to: str
     at_once: bool = False
+    input: Any = None
 
 
 async def list_schedules(call: Call[ScheduleQuery, None]) -> Reply:
@@ -137,6 +139,7 @@ async def backfill_schedule(call: Call[ChangeQuery, BackfillBody]) -> Reply:
         _name(call),
         first,
         last,
+        call.body.input,
         at_once=call.body.at_once,
         request=call.request_key(f"backfill {call.path('name')}"),
     )

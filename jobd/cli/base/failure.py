@@ -34,7 +34,7 @@ OUT_OF_TIME: Final = 124
 _LOST: Final = 70
 _SIGNALLED: Final = 128
 _KILLED: Final = 137
-_FAILED: Final = 1  # a failed job whose process had no failing code of its own
+FAILED: Final = 1  # failed work that has no failing code of its own
 
 _BY_STATUS: Final = {400: USAGE, 401: CREDENTIAL, 403: CREDENTIAL, 404: NOT_FOUND, 409: CONFLICT}
 _BY_CODE: Final = {
@@ -126,4 +126,4 @@ def of_job(job: Mapping[str, Any]) -> int:
         return by_reason
     if job["signal"]:
         return _SIGNALLED + int(job["signal"])
-    return int(job["exit_code"] or _FAILED)
+    return int(job["exit_code"] or FAILED)

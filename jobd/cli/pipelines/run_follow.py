@@ -7,7 +7,7 @@ from typing import Any, Final
 from actors.errors import Forbidden
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
-from jobd.cli.base.failure import CANCELLED, OUT_OF_TIME
+from jobd.cli.base.failure import CANCELLED, FAILED, OUT_OF_TIME
 from jobd.cli.base.output import coloured, note
 from jobd.cli.jobs.follow import note_unmatched, poll
 from jobd.cli.jobs.leaving import staying_with
@@ -17,7 +17,6 @@ from jobd.client.endpoints import Ops
 ENDED_RUN: Final = frozenset(("succeeded", "succeeded_with_warnings", "failed", "cancelled"))
 _TYPES: Final = "jobd:pipeline:*,jobd:step:*"
 _STATES: Final = {"completed": "succeeded", "started": "running"}
-_FAILED: Final = 1
 
 
 def see_run_end(client: Client, run_id: str, begun: ApiReply, *, follows: bool) -> dict[str, Any]:
@@ -85,4 +84,4 @@ def report_run_end(ended: dict[str, Any], noun: str = "run") -> int:
     note(f"jobctl: {noun} {ended['id']} {state}: {ended['detail'] or ended['reason']}")
     if state == "cancelled":
         return CANCELLED
-    return OUT_OF_TIME if ended["reason"] == "timeout" else _FAILED
+    return OUT_OF_TIME if ended["reason"] == "timeout" else FAILED

@@ -9,7 +9,7 @@ import click
 
 from jobd.cli.base.complete import TOPIC
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.options import follow_option, wait_option
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 
@@ -17,16 +17,20 @@ from jobd.client.endpoints import Ops
 @click.command()
 @click.argument("topic", type=TOPIC)
 @click.argument("group")
+@wait_option
+@follow_option
 @pass_session
-def redrive(session: Session, topic: str, group: str) -> None:
+def redrive(session: Session, topic: str, group: str, wait: bool, follow: bool) -> None:
     """Send a consumer group's dead letters to its trigger again.
 
     Each dead letter is redriven once, and other groups don't see it. A record that fails again
     becomes a new dead letter.
     """
-    answer = session.client.call(Ops.redrive_group(topic, group))
-    count = answer["records"]
-    note(f"{count} record{'' if count == 1 else 's'} of {answer['dead_letters']} to process")
+    from jobd.cli.streams.redrive import see_redrive_end, start_redrive
+
+    if wait or follow:
+        raise SystemExit(see_redrive_end(session.current, topic, group, follow=follow))
+    start_redrive(session.client, topic, group)
 
 
 @click.command()

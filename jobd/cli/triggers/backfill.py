@@ -2,43 +2,48 @@
 
 from __future__ import annotations
 
-import time
-from typing import Any, Final
+from typing import Any
 
 from jobd.cli.base.client import Client
+from jobd.cli.base.failure import FAILED
 from jobd.cli.base.output import note
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.starting import stay_with_job
 from jobd.cli.pipelines.run_follow import report_run_end, wait_for_run
-from jobd.cli.verbs.started import Started
+from jobd.cli.verbs.started import NewWork, Started
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 from jobd.client.retry import outlasting
 
-_POLL_S: Final = 0.5
-_MARGIN_S: Final = 5  # for the time that a request takes
-
 
 def see_backfill_end(client: Client, name: str, request: Operation[Any], *, follow: bool) -> int:
-    """Start a backfill, and return the exit code of its first job or run that didn't succeed.
+    """Start a backfill, and return the exit code of its first time that didn't succeed.
 
     Work doesn't name its backfill, so that of a simultaneous backfill of the schedule counts too.
     """
     outlive_output()
     started = Started.by(client, "schedule", name)
-    begun_s = time.monotonic()
-    codes = {each["id"]: 0 for each in started.newest_first(since=f"{2 * _MARGIN_S}s")}
+    work, before = NewWork(started), started.definition
     backfill_id = client.call(request)["id"]
+    codes: dict[str, int] = {}  # by the schedule's name and the time
+
+    def is_over() -> bool:
+        schedule = client.call(Ops.get_schedule(name))
+        for fire in reversed(schedule["recent"]):
+            day = f"{name}@{fire['nominal']}"
+            is_past = not before["next_at"] or fire["nominal"] < before["next_at"]
+            is_new = fire not in before["recent"] and day not in codes
+            if fire["outcome"] == "missed" and is_past and is_new:
+                note(f"jobctl: {day} didn't start: {fire['detail'] or fire['reason']}")
+                codes[day] = FAILED
+        return all(each["id"] != backfill_id for each in schedule["backfills"])
+
     with outlasting():
-        while True:
-            backfills = client.call(Ops.get_schedule(name))["backfills"]
-            newer = started.newest_first(since=f"{time.monotonic() - begun_s + _MARGIN_S:.0f}s")
-            for item in sorted(newer, key=lambda each: each["cause"]["id"]):
-                if item["cause"]["kind"] == "backfill" and item["id"] not in codes:
-                    codes[item["id"]] = _see_end(client, started.kind, item, follow=follow)
-            if all(each["id"] != backfill_id for each in backfills):
-                return next(filter(None, codes.values()), 0)
-            time.sleep(_POLL_S)
+        for item in work.until(is_over):
+            if item["cause"]["kind"] == "backfill":
+                code = _see_end(client, started.kind, item, follow=follow)
+                codes[item["cause"]["id"]] = codes.get(item["cause"]["id"]) or code
+    return next((codes[day] for day in sorted(codes) if codes[day]), 0)
 
 
 def _see_end(client: Client, kind: str, item: dict[str, Any], *, follow: bool) -> int:

@@ -231,17 +231,21 @@ def fire(
     form: str,
 ) -> None:
     """Run a schedule's job or pipeline now, and print the id."""
-    client, found = session.client, None
+    kind, body = "job", dict[str, Any]()
     if inputs or wait or follow or form == "name":
-        with suppress(Forbidden):  # a token may be allowed only to run it
-            found = client.call(Ops.get_schedule(name))
-    is_job = found is None or found["starts"] == "job"
-    if is_job or not inputs:
-        body = input_key(inputs, found and found["spec"])
-    else:
-        body = {"input": run_inputs(client, name, inputs)}
+        kind, body = _work_of(session, name, inputs)
     request = Ops.fire_schedule(name, body=body).with_key(idempotency_key)
-    start(client, "job" if is_job else "run", request, wait=wait, follow=follow, form=form)
+    start(session.client, kind, request, wait=wait, follow=follow, form=form)
+
+
+def _work_of(session: Session, name: str, inputs: tuple[str, ...]) -> tuple[str, dict[str, Any]]:
+    """Return whether a schedule starts a job or a run, and the key that --input gives a request."""
+    found = None
+    with suppress(Forbidden):  # a token may be allowed only to run it
+        found = session.client.call(Ops.get_schedule(name))
+    if found is None or found["starts"] == "job":
+        return "job", input_key(inputs, found and found["spec"])
+    return "run", {"input": run_inputs(session.client, name, inputs)} if inputs else {}
 
 
 @schedule.command()
@@ -263,6 +267,7 @@ def fire(
     metavar="KEY",
     help="Repeating the command with the same key within 24 hours doesn't start a second backfill.",
 )
+@input_option
 @wait_option
 @follow_option
 @output_option
@@ -273,6 +278,7 @@ def backfill(
     from_: str,
     to: str,
     at_once: bool,
+    inputs: tuple[str, ...],
     wait: bool,
     follow: bool,
     idempotency_key: str | None,
@@ -283,6 +289,8 @@ def backfill(
     One job is started for each scheduled time in the range.
     """
     body = {"from": from_, "to": to, "at_once": at_once}
+    if inputs:
+        body |= _work_of(session, name, inputs)[1]
     request = Ops.backfill_schedule(name, body=body).with_key(idempotency_key)
     if wait or follow:
         raise SystemExit(see_backfill_end(session.current, name, request, follow=follow))

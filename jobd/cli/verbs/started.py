@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Any
+import time
+from collections.abc import Callable, Iterator
+from typing import Any, Final
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
@@ -11,6 +12,9 @@ from jobd.cli.base.namesakes import peek
 from jobd.cli.base.output import items_of
 from jobd.cli.base.session import STATES
 from jobd.client.endpoints import endpoint_named
+
+POLL_S: Final = 0.5
+_MARGIN_S: Final = 5  # for the time that a request takes
 
 
 class Started:
@@ -70,3 +74,25 @@ class Started:
                 ways = [link["through"] for link in chain if link.get("through")]
                 return ways[-1:] == [f"{self._noun}/{name}"]
         return bool(item.get("batch") and self.definition.get("stream"))
+
+
+class NewWork:
+    """The work that a definition starts from now on."""
+
+    def __init__(self, started: Started) -> None:
+        self._started = started
+        self._begun_s = time.monotonic()
+        self._seen = {each["id"] for each in started.newest_first(since=f"{2 * _MARGIN_S}s")}
+
+    def until(self, is_over: Callable[[], bool]) -> Iterator[dict[str, Any]]:
+        """Yield each new job or run once, oldest first, until no more are expected."""
+        while True:
+            is_last = is_over()
+            age = f"{time.monotonic() - self._begun_s + _MARGIN_S:.0f}s"
+            for item in reversed(list(self._started.newest_first(since=age))):
+                if item["id"] not in self._seen:
+                    self._seen.add(item["id"])
+                    yield item
+            if is_last:
+                return
+            time.sleep(POLL_S)

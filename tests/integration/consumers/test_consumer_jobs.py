@@ -184,6 +184,30 @@ def test_a_bad_record_is_a_dead_letter_until_it_is_redriven(node: NodeProcess) -
     assert len(processed(node, "other", 5)) == len(records(node, "dead")) == 5
 
 
+def test_a_redrive_exits_with_0_only_if_its_records_succeed(node: NodeProcess) -> None:
+    def redrive(flag: str) -> tuple[int, bytes]:
+        ran = Jobctl(node.data)("stream", "redrive", "again", "again", flag)
+        return ran.code, ran.out
+
+    produce(node, "again", "bad", "bad")
+    logging = FAILS_ON_BAD.replace("return values", "console.log(values.join()); return values")
+    consume(node, "again", {}, code=logging, retry={"max_attempts": 1})
+    events(node, "dead_lettered", "again", 2)
+    assert redrive("--wait") == (1, b"")
+    assert len(records(node, "again.dlq.again")) == 4
+    node.call("PUT", "/kv/fixed/again", True)
+    node.call("POST", "/triggers/again/pause")
+    assert redrive("--wait") == (76, b"")
+    node.call("POST", "/triggers/again/resume")
+    processed(node, "again", 2)
+    node.call("DELETE", "/kv/fixed/again")
+    produce(node, "again", "bad", "bad")
+    events(node, "dead_lettered", "again", 4)
+    singly = logging.replace('!isFixed && values.includes("bad")', "values.length > 1")
+    consume(node, "again", {}, code=singly, retry={"max_attempts": 1})
+    assert redrive("--follow") == (0, b"bad\nbad\n")  # although their first batch has failed
+
+
 def test_a_bad_record_is_skipped_or_pauses_its_partition(node: NodeProcess) -> None:
     produce(node, "skips", 0, "bad", 2)
     consume(node, "skips", {"on_failure": "skip"}, code=FAILS_ON_BAD)

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import json
+import threading
+from contextlib import contextmanager
 
 import pytest
 
+from actors.core import schedule
 from actors.core.store.txn import Txn
 from actors.core.trigger import SearchResult, fire
 from actors.model import keys
@@ -210,22 +213,28 @@ def test_a_retry_says_that_its_spec_is_outdated(served, jobctl, kind, when):
         assert f"the {kind} a has changed" in jobctl("job", "retry", each).err
 
 
-@pytest.mark.parametrize(
-    "path",
-    [
-        *("run", "retry", "job create", "job batch", "job retry", "runs rerun", "pipeline run"),
-        *("schedule run", "trigger run", "broadcast run"),
-    ],
-)
-def test_the_commands_that_start_work_have_the_same_flags(path):
-    def flags(words):
-        command = cli
-        for word in words.split():
-            command = command.commands[word]
-        wanted = {"--wait", "--follow", "--input"}
-        return {each.opts[0]: each.help for each in command.params if each.opts[0] in wanted}
+def all_commands(command=cli, path=""):
+    yield path.strip(), command
+    for name, each in getattr(command, "commands", {}).items():
+        yield from all_commands(each, f"{path} {name}")
 
-    assert flags(path) == flags("schedule backfill") | {"--input": flags("run")["--input"]}
+
+def test_the_commands_that_start_work_have_the_same_flags():
+    def flags(command):
+        wanted = {"--wait", "--follow", "--input"}
+        return {(each.opts[0], each.help) for each in command.params if each.opts[0] in wanted}
+
+    shared, starting = flags(cli.commands["run"]), {"run", "retry", "rerun", "backfill", "redrive"}
+    lacking = {
+        path: sorted(flag for flag, _ in shared - flags(command))
+        for path, command in all_commands()
+        if shared & flags(command) or path.rpartition(" ")[2] in starting
+    }
+    assert lacking.pop("stream redrive") == ["--input"]  # the records are the input
+    del lacking["why run"]  # here, run is a noun
+    assert len(shared) == 3
+    assert {path: flags for path, flags in lacking.items() if flags} == {}
+    assert lacking.keys() > {"job create", "job batch", "hook retry", "broadcast run"}
 
 
 @pytest.mark.parametrize(
@@ -261,6 +270,107 @@ def test_a_command_exits_as_the_job_that_it_started(served, jobctl, tmp_path, co
     (file := tmp_path / "a.json").write_text(json.dumps(JOB))
     with worker(served, lambda job: served.api("POST", f"/jobs/{job}/cancel", {})):
         assert jobctl(*command.replace("FILE", str(file)).split(), flag).code == 130
+
+
+@contextmanager
+def repeating(step):
+    """Play a part of the node while a command waits."""
+
+    def play():
+        while not is_over.wait(0.01):
+            step()
+
+    is_over, thread = threading.Event(), threading.Thread(target=play)
+    thread.start()
+    try:
+        yield
+    finally:
+        is_over.set()
+        thread.join()
+
+
+def fire_backfill(served, name):
+    def play():
+        node = served.node
+        while txn := schedule.due(node.state, keys.schedule(name), now_ms=node.clock.time_ms):
+            node.commit(txn)
+
+    served.do(play)
+
+
+@pytest.fixture
+def backfill(jobctl, monkeypatch):
+    monkeypatch.setattr("jobd.cli.verbs.started.POLL_S", 0.01)
+    days = ("--from", "2026-12-01", "--to", "2026-12-02")
+    return lambda name, *flags: jobctl("schedule", "backfill", name, *days, *flags)
+
+
+@pytest.mark.parametrize(
+    ("flags", "bad_day", "code"),
+    [("--wait", None, 0), ("--follow", 0, 1), ("--wait --at-once", 1, 1)],
+)
+def test_a_backfill_exits_as_its_first_failed_day(served, backfill, flags, bad_day, code):
+    put(served, DEMO + b"\nschedule: {cron: '0 3 * * *', inputs: {m: 2}}")
+    inputs = {}
+
+    def play():
+        fire_backfill(served, "demo")
+        runs = served.api("GET", "/runs").json["items"]
+        for run in sorted(runs, key=lambda each: each["cause"]["id"]):
+            if run["id"] not in inputs:
+                served.do(advance, served, run["id"])
+                end(served, run["id"], "one", good=len(inputs) != bad_day)
+                inputs[run["id"]] = served.api("GET", f"/runs/{run['id']}").json["inputs"]
+
+    with repeating(play):
+        ran = backfill("demo", "--input", "n=1", *flags.split())
+    assert (ran.code, list(inputs.values())) == (code, [{"n": 1, "m": 2}] * 2), ran.err
+    assert ran.err.count("==> demo@2026-12-0") == 2 * (flags == "--follow")
+
+
+def test_a_backfill_of_jobs_sets_a_key_of_their_input(served, backfill):
+    served.api("POST", "/jobs", JOB | {"input": {"n": 1, "m": 2}, "trigger": CRON})
+    inputs = []
+
+    def play():
+        fire_backfill(served, "a")
+        for job in served.api("GET", "/jobs?state=pending").json["items"]:
+            inputs.append(spec_of(served, job["id"])["input"])
+            served.api("POST", f"/jobs/{job['id']}/cancel", {})
+
+    with repeating(play):
+        assert backfill("a", "--input", "n=5", "--follow").code == 130
+    assert inputs == [{"n": 5, "m": 2}] * 2
+
+
+def test_a_backfill_whose_days_cannot_start_is_no_success(served, backfill):
+    job = JOB | {"trigger": CRON, "idempotency": {"key": "once"}}
+    served.api("POST", "/jobs", job)
+    served.api("POST", "/schedules/a/fire", {})
+    with repeating(lambda: fire_backfill(served, "a")):
+        ran = backfill("a", "--wait")
+    assert (ran.code, ran.err.count("didn't start")) == (1, 2), ran.err
+
+
+def test_a_backfill_refuses_an_input_that_no_day_could_take(served, backfill):
+    put(served, DEMO.replace(b"n: {}", b"n: {type: integer}") + b"\ntrigger: {cron: '0 3 * * *'}")
+    assert backfill("demo", "--input", "n=many").code == 64
+    assert served.api("GET", "/schedules/demo").json["backfills"] == []
+
+
+def test_following_the_logs_of_a_run_includes_the_steps_that_start_later(
+    served, jobctl, monkeypatch
+):
+    put(served, b"name: demo\ndefaults: {type: command, cmd: a}\njobs: {z: {}, a: {needs: [z]}}")
+    run, shown = trigger(served), []
+
+    def show(_, job_id, path, *, follow, **options):
+        shown.append((path, follow))
+        end(served, run, path.removeprefix("demo/"))
+
+    monkeypatch.setattr("jobd.cli.pipelines.run_logs.logs_among", show)
+    assert jobctl("logs", "-f", f"run/{run}").code == 0
+    assert shown == [("demo/z", True), ("demo/a", True)]
 
 
 def test_the_status_begins_with_what_is_broken(served, jobctl):

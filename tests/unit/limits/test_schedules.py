@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 
 import pytest
 
+from actors import limits
 from tests.unit.limits.node import JOB
 from tests.unit.limits.reaching import reach, refused
 
@@ -14,11 +15,11 @@ def put(node, **trigger) -> None:
     node.call("PUT", "/schedules/test", JOB | {"trigger": {"cron": "* * * * *", **trigger}})
 
 
-def backfill(node, first: int, count: int) -> None:
+def backfill(node, first: int, count: int, **more) -> None:
     """Backfill some of yesterday's runs."""
     start_s = node.node.clock.now_ms() // 1000 - 86_400 + first * 60
     since, to = (datetime.fromtimestamp(start_s + n * 60, UTC).isoformat() for n in (0, count - 1))
-    node.call("POST", "/schedules/test/backfill", {"from": since, "to": to})
+    node.call("POST", "/schedules/test/backfill", {"from": since, "to": to} | more)
 
 
 @pytest.mark.limits(BACKFILL_FIRES=3)
@@ -26,6 +27,17 @@ def test_the_range_of_a_backfill(node) -> None:
     put(node)
     refused("BACKFILL_FIRES", lambda: backfill(node, 0, 4)).advises("smaller ranges")
     backfill(node, 0, 3)
+
+
+@pytest.mark.limits("BACKFILL_INPUT_BYTES")
+def test_the_input_of_a_backfill(node) -> None:
+    put(node)
+    largest = "x" * (limits.BACKFILL_INPUT_BYTES - len('""'))
+    refused("BACKFILL_INPUT_BYTES", lambda: backfill(node, 0, 2, input=f"{largest}x")).advises(
+        "spec"
+    )
+    for _ in range(limits.SCHEDULE_BACKFILLS):
+        backfill(node, 0, 2, input=largest)
 
 
 @pytest.mark.limits(SCHEDULE_BACKFILLS=2)

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from typing import Any
+
+import msgspec
 import pytest
 
 from actors import limits
@@ -10,7 +13,9 @@ from actors.core.schedule.moment import nominal_time
 from actors.core.store.txn import Txn
 from actors.errors import Busy, Conflict, InvalidInput, NotFound
 from actors.model.cause import Cause, retried
+from actors.model.codec import encode
 from actors.model.ids import make_id
+from actors.model.schedule import Backfill
 from actors.model.target import Target
 from tests.unit.schedule.scheduled import KEY, NAME, Scheduled, at
 
@@ -127,7 +132,9 @@ def test_a_fire_by_hand_is_a_job_at_once_and_counts_as_running() -> None:
     assert given.last.detail == new_id
 
 
-def _backfill(given: Scheduled, first: str, last: str, *, at_once: bool = False) -> Txn:
+def _backfill(
+    given: Scheduled, first: str, last: str, *, at_once: bool = False, **more: Any
+) -> Txn:
     return schedule.backfill(
         given.state,
         NAME,
@@ -136,6 +143,7 @@ def _backfill(given: Scheduled, first: str, last: str, *, at_once: bool = False)
         to_ms=at(last),
         at_once=at_once,
         now_ms=given.now,
+        **more,
     )
 
 
@@ -146,6 +154,20 @@ def test_a_backfill_fires_each_nominal_time_of_the_past_once() -> None:
     causes = [given.job(job_id).cause for job_id in given.jobs]
     assert Cause("backfill", "nightly@2026-06-01T03:00:00Z") in causes
     assert (given.schedule.backfills, given.schedule.fires) == ((), 0)
+
+
+@pytest.mark.parametrize(("value", "schema", "token"), [(None, 1, "t"), (0, 8, "asker")])
+def test_whoever_gives_a_backfill_an_input_answers_for_its_jobs(value, schema, token) -> None:
+    given, hour = Scheduled(), "2026-06-01T02:00:00Z"
+    given.commit(_backfill(given, hour, hour, given_input=value, principal="asker"))
+    assert encode(given.schedule)[0] == schema
+    given.settle()
+    assert [given.job(job_id).principal for job_id in given.jobs] == [token]
+
+
+def test_a_backfill_of_an_earlier_release_has_no_input() -> None:
+    stored = msgspec.msgpack.encode(["id", 1, 2, 0, False, 0, ""])
+    assert msgspec.msgpack.decode(stored, type=Backfill) == Backfill("id", 1, 2, 0)
 
 
 def test_a_job_knows_the_time_that_it_is_for_also_when_it_runs_again() -> None:
