@@ -9,6 +9,7 @@ T3  A redefined trigger continues from its position. A new trigger starts with t
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 import msgspec
@@ -24,6 +25,7 @@ from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import LAST_K, EventDraft
+from actors.model.hook import own_secret
 from actors.model.trigger import KEEP_SCHEMA, TriggerRecord
 
 
@@ -137,6 +139,27 @@ def remove_hook(view: View, name: str) -> Change:
     if target is not None and target.kind == "job":
         ops += remove_template(view, target.name)
     return Change((at(keys.hook(name), entry.revision),), ((keys.hook(name), None), *ops))
+
+
+def remove_own_secret(view: View, name: str) -> Change:
+    """Return what deletes the secret with an alert's URL, unless another definition uses it."""
+    hook, secret = view.get(keys.hook(name)), own_secret(name)
+    entry = view.get(keys.secret(secret))
+    alert = hook.noun.alert if hook else None
+    if entry is None or alert is None or alert.to != (secret,) or secret in _secrets(view, name):
+        return Change((), ())
+    return Change((at(keys.secret(secret), entry.revision),), ((keys.secret(secret), None),))
+
+
+def _secrets(view: View, without_hook: str) -> Iterator[str]:
+    """Yield the secrets of the hooks, and of the jobs that hooks, triggers and schedules start."""
+    for key, entry in view.scan(keys.HOOKS):
+        if (alert := entry.noun.alert) and key != keys.hook(without_hook):
+            yield from alert.to
+        if sends := entry.noun.sends:
+            yield from (*sends.secrets, *sends.told_secrets)
+    for _, template in view.scan(keys.template("")):
+        yield from template.noun.secret_names
 
 
 def no_schedule(view: View, name: str) -> Check:

@@ -23,6 +23,7 @@ from actors.core.trigger import (
     remove_hook,
     remove_trigger,
 )
+from actors.core.trigger.definition import remove_own_secret
 from actors.core.trigger.deliveries import OwnMessage, backlog, enqueue_own
 from actors.errors import (
     Busy,
@@ -192,13 +193,20 @@ class Hooks:
         await self._writer.catch_up()  # as a trigger
         return await self._writer.write(decide)
 
-    async def delete_hook(self, name: str, *, if_match: int | None = None) -> int:
-        """Delete a hook with its deliveries. Raises NotFound, PreconditionFailed."""
+    async def delete_hook(
+        self, name: str, *, with_secret: bool, if_match: int | None = None
+    ) -> int:
+        """Delete a hook with its deliveries, and an alert's own secret if `with_secret`.
+
+        Raises NotFound, PreconditionFailed.
+        """
 
         def decide() -> Txn:
             change = remove_hook(self._state, name)
             check_place(self._state, keys.hook(name), if_match)
-            return Txn(change.checks, change.ops, now_ms=self._clock.now_ms())
+            secret = remove_own_secret(self._state, name) if with_secret else Change()
+            checks, ops = (*change.checks, *secret.checks), (*change.ops, *secret.ops)
+            return Txn(checks, ops, now_ms=self._clock.now_ms())
 
         return await self._writer.write(decide, frees=True)
 

@@ -89,9 +89,16 @@ async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
 
 
 async def delete_hook(call: Call[ChangeQuery, None]) -> Reply:
-    """Delete a hook and its deliveries. Supports `If-Match`."""
-    name = name_of(call.path("name"))
-    return Reply(revision=await call.gateway.hooks.delete_hook(name, if_match=call.if_match))
+    """Delete a hook and its deliveries. Supports `If-Match`.
+
+    With the scope admin, this also deletes the secret `alert-NAME` if it is the alert's only URL,
+    and no other hook and no stored job spec uses it.
+    """
+    name, hooks = name_of(call.path("name")), call.gateway.hooks
+    is_admin = call.principal.may("admin")
+    return Reply(
+        revision=await hooks.delete_hook(name, with_secret=is_admin, if_match=call.if_match)
+    )
 
 
 async def list_deliveries(call: Call[ListQuery, None]) -> Reply:

@@ -10,12 +10,13 @@ from typing import Any, Final
 import click
 
 from actors.errors import JobdError
+from actors.model.hook import own_secret
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import ALERT
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import Column, note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.triggers.hook import delete_hook, last_delivery, own_secret, send_test
+from jobd.cli.triggers.hook import delete_hook, has_own_secret, last_delivery, send_test
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
@@ -50,9 +51,9 @@ def add_alert(session: Session, name: str, url: str) -> None:
     """
     url = (sys.stdin.read() if url == "-" else url).strip()
     _check(url)
-    client, to = session.client, own_secret(name)
+    client, to = session.client, {"secret": own_secret(name)}
     stored = client.find(Ops.get_hook(name))
-    if stored is not None and (stored["spec"].get("alert") or {}).get("to") != to:
+    if stored is not None and not has_own_secret(stored):
         remedy = f"Choose another name, or run `jobctl hook delete {name}` first."
         raise Failure(f"there already is a hook {name}", remedy=remedy, exit_code=USAGE)
     client.call(Ops.put_secret(to["secret"], body=url.encode()))

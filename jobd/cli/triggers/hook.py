@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import json
 import time
 from typing import Any, Final
 
 import click
 
 from actors import limits
-from actors.errors import Forbidden, NotFound
+from actors.errors import Forbidden
+from actors.model.hook import own_secret
 from jobd.cli.base.complete import HOOK
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.health_columns import HEALTH_COLUMN
@@ -90,31 +90,28 @@ def delete(session: Session, name: str, if_match: int | None) -> None:
     delete_hook(session, session.current.call(Ops.get_hook(name)), if_match)
 
 
-def own_secret(name: str) -> dict[str, str]:
-    """Return the `to` of an alert that `jobctl alert add` has created."""
-    return {"secret": f"alert-{name}"}
+def has_own_secret(found: dict[str, Any]) -> bool:
+    """Return whether a hook is an alert such as `jobctl alert add` creates."""
+    return bool(
+        (found["spec"].get("alert") or {}).get("to") == {"secret": own_secret(found["name"])}
+    )
 
 
 def delete_hook(session: Session, found: dict[str, Any], if_match: int | None = None) -> None:
-    """Delete a hook, and an alert's own secret unless another hook uses it."""
+    """Delete a hook, and say what has become of an alert's own secret."""
     client, name = session.client, found["name"]
     client.call(Ops.delete_hook(name).only_if(if_match))
     note(f"hook/{name} deleted")
-    if (found["spec"].get("alert") or {}).get("to") != own_secret(name):
+    if not has_own_secret(found):
         return
-    secret = own_secret(name)["secret"]
-    for each in client.run(all_items(Ops.list_hooks(limit=500))):
-        other = client.find(Ops.get_hook(each["name"]))
-        if other and json.dumps(secret) in json.dumps(other["spec"]):
-            note(f"secret/{secret} stays, because the hook {each['name']} uses it")
-            return
+    secret = own_secret(name)
+    remedy = f"remove it with `jobctl secret delete {secret}`"
     try:
-        client.call(Ops.delete_secret(secret))
-        note(f"secret/{secret} deleted")
-    except NotFound:
-        return
+        stays = any(each["name"] == secret for each in client.run(all_items(Ops.list_secrets())))
     except Forbidden:
-        note(f"the URL stays stored; an admin can remove it with `jobctl secret delete {secret}`")
+        note(f"the URL stays stored; an admin can {remedy}")
+        return
+    note(f"secret/{secret} " + (f"stays; once nothing uses it, {remedy}" if stays else "deleted"))
 
 
 @hook.command("deliveries")
