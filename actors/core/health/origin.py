@@ -40,8 +40,9 @@ def first_cause(view: View, cause: Cause | None) -> Cause | None:
 def origin_of(view: View, key: str, cause: Cause | None) -> Origin:
     """Return the origin of a job or a run. Only a schedule's runs and servers are regular."""
     match cause:
-        case Cause("request", server) if server.startswith(keys.TRIGGERS):
-            return REGULAR
+        case Cause("request", starter) if starter.startswith(keys.TRIGGERS):
+            trigger = view.get(keys.trigger(keys.last(starter)))
+            return REGULAR if trigger is None or trigger.noun.serve else SEPARATE
         case Cause("schedule", fire):
             schedule = view.get(keys.schedule(fire.rpartition("@")[0]))
             fires = schedule.noun.recent if schedule else ()

@@ -80,8 +80,8 @@ def _starter(view: View, cause: Cause | None) -> str:
             return keys.schedule(fire.rpartition("@")[0])
         case Cause("event" | "stream" | "hook", via=(*_, starter)):
             return starter
-        case Cause("request", server) if server.startswith(keys.TRIGGERS):
-            return server
+        case Cause("request", trigger) if trigger.startswith(keys.TRIGGERS):
+            return trigger
         case Cause("webhook", request):
             owner = view.get(keys.webhook(request.partition("/")[0]))
             return keys.trigger(owner.noun) if owner else ""

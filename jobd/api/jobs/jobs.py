@@ -21,8 +21,19 @@ from actors.core.job.resume import with_old_files
 from actors.core.records.source_text import with_source
 from actors.core.spec import job_schema, parse_job
 from actors.core.store.view import View
-from actors.errors import Conflict, Forbidden, IdempotencyMismatch, InvalidSpec, JobdError, Problem
+from actors.errors import (
+    Conflict,
+    Forbidden,
+    IdempotencyMismatch,
+    InvalidSpec,
+    JobdError,
+    NotFound,
+    Problem,
+)
+from actors.model import keys
+from actors.model.cause import Cause, retried
 from actors.model.spec import JobSpec
+from actors.model.target import Target
 from jobd.api.base.exchange import BASE_HEADER
 from jobd.api.base.problem import Place, problem_of
 from jobd.api.base.reading import read_text
@@ -73,6 +84,8 @@ class SubmitQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=
 
     resume: Annotated[str, Meta(min_length=1, max_length=64)] | None = None
     base: Annotated[str, Meta(min_length=1, max_length=64)] | None = None
+    trigger: Annotated[str, Meta(min_length=1, max_length=128)] | None = None
+    retry_of: Annotated[str, Meta(min_length=1, max_length=64)] | None = None
 
 
 class RetryQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -105,6 +118,9 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
     If the response has a `JobD-Base` header, you can submit the same spec again by passing that
     value as `base`, with only `input` in the body. After a 404, send the whole spec.
 
+    With `trigger`, the job counts as a run of that trigger, and with `retry_of` as a retry of that
+    job. Its result then affects the health of the definition.
+
     When you call the API from inside a job, send the value of `JOBD_JOB_ID` in the `JobD-Job`
     header. Your job is then recorded as the cause of the jobs, runs and events that the request
     creates. jobctl and the Python client do this automatically.
@@ -123,11 +139,29 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
         idempotency_key=call.idempotency_key,
         body_hash=body_hash,
         resumes=resumes,
-        cause=await submitter_of(call),
+        retry_of=call.query.retry_of,
+        cause=await submitter_of(call) or await _stated_cause(call),
     )
     if resumes:
         warnings += resume_warnings(call.gateway.view, resumes, made.job_id, spec)
     return _accepted(made, warnings, base)
+
+
+async def _stated_cause(call: Call[SubmitQuery, bytes]) -> Cause | None:
+    """Return the cause that the query names. Raises NotFound, Conflict."""
+    name, old_id = call.query.trigger, call.query.retry_of
+    if name and old_id:
+        raise Conflict("a job can't have both `trigger` and `retry_of`", remedy="leave one out")
+    if old_id:
+        return retried(old_id, find_job(await view_of(call.gateway, old_id), old_id).noun.cause)
+    if not name:
+        return None
+    entry = call.gateway.view.get(keys.trigger(name))
+    if entry is None:
+        raise NotFound(f"there is no trigger {name}", remedy="`jobctl trigger list` lists them.")
+    if entry.noun.can_pause or entry.noun.target != Target("job", name):
+        raise Conflict(f"the trigger {name} has no job that can run by itself")
+    return Cause("request", keys.trigger(name))
 
 
 async def _read(call: Call[SubmitQuery, bytes]) -> ReadSpec:

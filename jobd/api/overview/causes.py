@@ -96,7 +96,7 @@ async def _behind(
     by_name = token.noun.name if token is not None else ""
     asked = CauseLink(kind="request", at=link.at, by=principal, by_name=by_name)
     if cause is None or cause.kind == "request":
-        through = cause.id if cause is not None else ""  # the trigger of a server
+        through = cause.id if cause is not None else ""  # a trigger
         return _Found([link, replace(asked, through=through)], "")
     if cause.kind == "retry":
         again = replace(asked, kind="retry", id=cause.id)

@@ -489,7 +489,7 @@ def _print_made(form: str, made: dict[str, Any]) -> None:
 
 
 def submit_spec(
-    session: Session, spec: _Spec, key: str | None, resumes: str | None
+    session: Session, spec: _Spec, key: str | None, resumes: str | None, retry_of: str | None = None
 ) -> dict[str, Any]:
     """Submit a spec whose files have been sent, and return the response. Raises Failure."""
     body, key = spec.text if isinstance(spec, Document) else spec, mint_key(key)
@@ -500,9 +500,8 @@ def submit_spec(
     )
     try:
         with advising_on_signal(advice):
-            return dict(
-                session.client.call(Ops.submit_job(body=body, resume=resumes).with_key(key))
-            )
+            request = Ops.submit_job(body=body, resume=resumes, retry_of=retry_of)
+            return dict(session.client.call(request.with_key(key)))
     except InvalidSpec as error:
         said = [each.message for each in error.problems if each.path == "$.interactive"]
         if any(message.startswith("unknown") for message in said):

@@ -55,7 +55,9 @@ def retry(
             note(f"jobctl: {warning['message']}")
     else:
         spec = _changed_spec(session, job_id, file, inputs, resume=resume)
-        made = submit_spec(session, spec, None, job_id if resume else None)
+        made = submit_spec(
+            session, spec, None, job_id if resume else None, None if file else job_id
+        )
         note_warnings(None, made.get("warnings", ()))
     with suppress(JobdError):  # the job has been accepted, so its id must be printed
         if is_interactive(session.client, made["id"]):

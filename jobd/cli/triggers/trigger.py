@@ -87,8 +87,8 @@ def run_trigger(
 ) -> None:
     """Start a trigger's job or pipeline now, and print the id.
 
-    Use --input for the input that an event or a webhook would bring. The job or run is yours
-    rather than the trigger's, so refer to it by its id.
+    Use --input for the input that an event or a webhook would bring. Alerts report a failure
+    as they do for an event.
     """
     client = session.client
     found = client.call(Ops.get_trigger(name))
@@ -99,7 +99,7 @@ def run_trigger(
         )
     elif kind and not (found.get("serve") or found.get("stream")):
         source = client.call(Ops.get_trigger_source(name))["source"]
-        request = Ops.submit_job(body=as_single_job(source, inputs))
+        request = Ops.submit_job(body=as_single_job(source, inputs), trigger=name)
         start(client, "job", request, wait=wait, follow=follow, form=form)
     else:
         raise Failure(
