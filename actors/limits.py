@@ -476,6 +476,8 @@ HEALTH_AWAY_S: Final = 24 * 3600
 HEALTH_VOTER_AWAY_S: Final = 120
 # A schedule stays healthy after an outage if its next run is due within this time.
 HEALTH_NEXT_RUN_S: Final = 3600
+# An app's health is kept for this time after its last failed call.
+HEALTH_APP_S: Final = 24 * 3600
 # The length of a problem's description. The rest is cut off.
 HEALTH_DETAIL_CHARS: Final = 300
 # Failed runs of one definition that its health lists, and that a message links to. Older ones are

@@ -158,7 +158,9 @@ class HealthWatch(StoreActor):
                 for subject in self._index.read(key):
                     self._due.set(subject, 0)
             else:
-                self._due.set(self._index.read_definition(key.removeprefix(keys.HEALTH)), 0)
+                is_health = key.startswith(keys.HEALTH)
+                subject = key.removeprefix(keys.HEALTH)
+                self._due.set(subject if is_health else self._index.read_definition(key), 0)
         return len(batch) < _READ_PER_TURN and self._cursor == self.view.revision
 
     def _due_subjects(self, now_ms: int) -> list[str]:

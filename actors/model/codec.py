@@ -114,8 +114,12 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Group: lambda group: max(
         [6 if each.seat.rejoin_ms else 5 for each in group.members if each.seat], default=4
     ),
-    HealthRecord: lambda health: SEPARATE_SCHEMA if health.separate else HEALTH_SCHEMA,
-    HookRecord: lambda hook: HEALTH_SCHEMA if hook.alert else 1,
+    HealthRecord: lambda health: (
+        SEPARATE_SCHEMA if health.separate or health.failed_events else HEALTH_SCHEMA
+    ),
+    HookRecord: lambda hook: (
+        SEPARATE_SCHEMA if hook.failed_events else HEALTH_SCHEMA if hook.alert else 1
+    ),
     Job: lambda job: (
         8
         if any(_JOB_FIELDS_OF_8(job)) or _has_shared_fields_of_8(job)
@@ -173,7 +177,13 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     ),
     Topic: lambda _: 4,
     TriggerRecord: lambda trigger: (
-        trigger.serve.schema if trigger.serve else 4 if trigger.stream else 1
+        SEPARATE_SCHEMA
+        if trigger.failed_events
+        else trigger.serve.schema
+        if trigger.serve
+        else 4
+        if trigger.stream
+        else 1
     ),
 }
 

@@ -1,10 +1,12 @@
-"""The health of a schedule, a trigger, a pipeline, a hook, watched work or a node."""
+"""The health of a schedule, a trigger, a pipeline, a hook, an app, watched work or a node."""
 
 from __future__ import annotations
 
 from typing import Final, Literal
 
 import msgspec
+
+from actors import limits
 
 HEALTH_SCHEMA: Final = 7
 SEPARATE_SCHEMA: Final = 8
@@ -25,12 +27,35 @@ class HealthFinding(msgspec.Struct, frozen=True, array_like=True):
     node: str = ""
 
 
+def shortened(finding: HealthFinding, chars: int = limits.HEALTH_DETAIL_CHARS) -> HealthFinding:
+    """Cut off the end of a long detail."""
+    if len(finding.detail) <= chars:
+        return finding
+    return msgspec.structs.replace(finding, detail=finding.detail[: chars - 1] + "…")
+
+
 class SeparateFailure(msgspec.Struct, frozen=True, array_like=True):
     """A failure that the next run doesn't make up for. `input` is like `event 42-0`, or empty."""
 
     finding: HealthFinding
     input: str
     in_a_row: int
+
+
+class FailedEvent(msgspec.Struct, frozen=True, array_like=True):
+    """An event that couldn't start a run, or whose delivery was given up."""
+
+    id: str
+    finding: HealthFinding
+
+
+class FailedEvents(msgspec.Struct, frozen=True, array_like=True):
+    """The failed events of a trigger or a hook since `since_ms`, which count for `subject`."""
+
+    subject: str
+    since_ms: int
+    count: int = 0
+    newest: tuple[FailedEvent, ...] = ()  # oldest first
 
 
 class Announced(msgspec.Struct, frozen=True, array_like=True):
@@ -57,6 +82,7 @@ class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     separate: tuple[SeparateFailure, ...] = ()  # the newest, oldest first
     separate_count: int = 0  # including those that are no longer listed
     untold: dict[str, int] = {}  # how many of the newest a destination hasn't heard of
+    failed_events: dict[str, int] = {}  # how many it has counted, by `<definition>@<since_ms>`
 
     def is_separate(self, finding: HealthFinding | None) -> bool:
         """Return whether a finding is the newest separate failure."""

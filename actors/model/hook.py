@@ -7,6 +7,7 @@ from typing import Any, Final, Literal
 import msgspec
 
 from actors.model.event import Event, Place
+from actors.model.health import FailedEvents
 from actors.model.target import Target
 from actors.model.trigger import EventSource
 
@@ -65,9 +66,7 @@ class HookRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     last_ms: int = 0
     spec: dict[str, Any] = {}  # as it was written
     alert: Alert | None = None  # an alert matches no events
-    # A node of an earlier version that writes the record loses these, as it does a trigger's.
-    refusal: str = ""  # why it refused last
-    refused_ms: int = 0
+    failed_events: FailedEvents | None = None
 
     @property
     def delivers(self) -> bool:

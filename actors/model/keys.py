@@ -107,6 +107,8 @@ TEMPLATES: Final[Key[JobSpec]] = "template/"
 TOPICS: Final[Key[Topic]] = "topic/"
 TRIGGERS: Final[Key[TriggerRecord]] = "trigger/"
 
+APPS: Final = "app/"  # subjects of health, without records of their own
+
 # The records of the cluster itself.
 AUTHORITY: Final[Key[Authority]] = "authority/cluster"
 LEADER: Final[Key[Leader]] = "cluster/leader"
@@ -442,6 +444,11 @@ def webhook(path: str) -> Key[str]:
 def consumer(topic_name: str, group_name: str) -> Key[str]:
     """The name of a group's trigger; without a group, the prefix of all of a topic."""
     return f"consumer/{topic_name}/{group_name}"
+
+
+def app(name: str) -> str:
+    """The subject of an app's health."""
+    return f"{APPS}{name}"
 
 
 def health(subject: str) -> Key[HealthRecord]:

@@ -12,6 +12,7 @@ from typing import Any, Final, Literal
 import msgspec
 
 from actors.model.event import Place, Where
+from actors.model.health import FailedEvents
 from actors.model.target import Target
 from actors.model.topic import Start
 
@@ -109,6 +110,7 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     serve: ServeSource | None = None
     is_ready: bool = False  # the server's `last` job has passed its readiness probe
     failed_starts: int = 0  # in a row, before the `last` job
+    failed_events: FailedEvents | None = None
 
     @property
     def can_pause(self) -> bool:

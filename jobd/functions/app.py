@@ -10,9 +10,10 @@ import re
 from collections.abc import Callable, Coroutine, Mapping
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, overload
 
+from actors.core.python.app_name import APP, APP_NAME
 from actors.core.python.inlined import inlined
 from actors.core.python.loading import loading
-from jobd.functions.app_keys import APP, APP_VARIABLE, AppKeys
+from jobd.functions.app_keys import APP_VARIABLE, AppKeys
 from jobd.functions.function import JobDecorator, JobFunction
 from jobd.functions.server import server
 from jobd.functions.spec_keys import name_for
@@ -33,7 +34,7 @@ class App:
     """
 
     def __init__(self, name: str, **defaults: Any) -> None:
-        if not re.fullmatch(r"[a-z0-9][a-z0-9_-]{0,30}", name):
+        if not re.fullmatch(APP_NAME, name):
             raise ValueError(
                 f"{name!r} can't name an app; use up to 31 lowercase letters, digits, _ and -"
             )

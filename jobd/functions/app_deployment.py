@@ -7,9 +7,10 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, Literal, NamedTuple
 
+from actors.core.python.app_name import APP
 from actors.errors import Conflict, NotFound
 from jobd.client import Client
-from jobd.functions.app_keys import APP, AppKeys
+from jobd.functions.app_keys import AppKeys
 from jobd.functions.clients import blocking_client
 from jobd.functions.deployment import delete_server
 from jobd.functions.loaded import LoadedModule

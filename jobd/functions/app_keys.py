@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-APP: Final = "jobd.app"  # the label with an app's name; among a decorator's keys, its `AppKeys`
+from actors.core.python.app_name import APP
+
 APP_VARIABLE: Final = "JOBD_APP"
 _NAME_CHARS: Final = 63
 _OF_CALLS: Final = (
@@ -23,7 +24,7 @@ _OF_CALLS: Final = (
 
 
 class AppKeys:
-    """The part of an app that its functions know."""
+    """The part of an app that its functions know. A decorator's keys have it under `APP`."""
 
     def __init__(self, name: str) -> None:
         self.name = name

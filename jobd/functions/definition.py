@@ -12,6 +12,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from actors.core.job.owner import OWNER
+from actors.core.python.app_name import APP
 from actors.core.python.conversion import Annotations
 from actors.core.python.durable import refuse
 from actors.core.python.public_methods import public_methods
@@ -26,7 +27,6 @@ from jobd.client.sent_files import sent_values
 from jobd.files.large_module import with_large_code, without_large_code
 from jobd.files.project import with_defaults, with_script_lock
 from jobd.files.sources import with_absolute_paths
-from jobd.functions.app_keys import APP
 from jobd.functions.arguments import Arguments, with_argument_files
 from jobd.functions.clients import blocking_client
 from jobd.functions.env_file import with_env_file

@@ -18,8 +18,8 @@ from typing import (
     overload,
 )
 
+from actors.core.python.app_name import APP
 from actors.core.python.loading import StopsLoading, loading
-from jobd.functions.app_keys import APP
 from jobd.functions.loaded import LoadedModule
 
 if TYPE_CHECKING:

@@ -29,6 +29,7 @@ from actors.core.python.conversion import mismatch
 from actors.core.python.failures import exit_code_in, split_reason
 from actors.core.python.groups import (
     ARGUMENTS,
+    CAUSED_BY_AN_ITEM,
     ERRORS,
     FIRST,
     ITEMS,
@@ -64,7 +65,6 @@ _ITEM_BYTES: Final = 64  # that a value takes in memory, besides its text
 _FAILURE_BYTES: Final = 1024  # likewise
 _UNFINISHED: Final = ["scheduled", "waiting", "pending", "running"]
 _NOT_FOR_MAPS: Final = ("trigger", "tasks", "idempotency", "input_schema", "output_schema")
-_CAUSED_BY_AN_ITEM: Final = ("exit", "signal", "oom", "timeout", "idle_timeout", "output")
 
 
 @dataclass
@@ -329,7 +329,7 @@ class _Map:
     def _failed(self, group: _Group, failure: JobFailed, *, may_repeat: bool) -> list[_Part]:
         """Return a failure for each item of a failed job, or halves in which to find the cause."""
         half = len(group.items) // 2
-        if half and may_repeat and failure.reason in _CAUSED_BY_AN_ITEM:
+        if half and may_repeat and failure.reason in CAUSED_BY_AN_ITEM:
             halves = {group.first: group.items[:half], group.first + half: group.items[half:]}
             return [_Group(first, items, repeats="failed") for first, items in halves.items()]
         failures = [failure.of_item(group.first + i) for i in range(len(group.items))]

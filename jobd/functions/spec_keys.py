@@ -7,8 +7,9 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any
 
+from actors.core.python.app_name import APP
 from actors.core.python.failures import class_name
-from jobd.functions.app_keys import APP, AppKeys
+from jobd.functions.app_keys import AppKeys
 
 
 def name_for(function: Callable[..., Any]) -> str:

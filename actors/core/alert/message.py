@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.health.results import listed
+from actors.core.python.app_name import APP
 from actors.core.spec.quantity import duration_text
 from actors.model.health import HealthFinding, SeparateFailure
 from actors.model.hook import Delivery
@@ -215,4 +216,6 @@ def _page(notice: Notice) -> str:
 
 def _page_of(key: str) -> str:
     kind, name, *_ = key.split("/")
+    if kind == "app":
+        return f"/jobs?label={APP}%3D{name}&state=failed"
     return f"/{kind}?{'id' if kind in ('job', 'run', 'node') else 'name'}={name}"

@@ -1,4 +1,4 @@
-"""Derive the health of a schedule, a trigger, a pipeline, a hook or a watched job or run.
+"""Derive the health of a schedule, a trigger, a pipeline, a hook, an app, or watched work.
 
 Rules:
 H1  Each finished job or run counts once, in the order of the commits. Steps don't count, and a
@@ -6,12 +6,17 @@ H1  Each finished job or run counts once, in the order of the commits. Steps don
     a failed batch whose records get further jobs.
 H2  A skipped run counts as a failure, unless the earlier run was held up by a node that slept.
     Sleep excuses a run only for `HEALTH_AWAY_S`, or nightly sleep would hide a hang for ever.
-H3  A run that couldn't start counts as a failure. A run that was missed during an outage counts
-    only if no other run has taken its place, or will within `HEALTH_NEXT_RUN_S`.
+H3  A run that couldn't start counts as a failure, and so does a delivery that was given up. A run
+    that was missed during an outage counts only if no other run has taken its place, or will
+    within `HEALTH_NEXT_RUN_S`.
 H4  A failure is a problem until the next success. A delay is a problem while it lasts.
 H5  Separate failures (`origin.py`) are also listed and counted, and no success takes them back.
     Work with its own input neither repairs nor replaces the failure of a schedule's regular run.
-H6  A hook has a problem while it is disabled. Older nodes don't know that hooks have health.
+H6  A hook has a problem while it is disabled.
+H7  Nobody deletes an app, so its record exists only for `HEALTH_APP_S` after a failed call. A
+    call's delay is no problem of its app.
+H8  Older nodes don't know that hooks and apps have health. What failed before the last of them was
+    upgraded is no news.
 """
 
 from __future__ import annotations
@@ -23,17 +28,25 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.health.apps import result_of_call
 from actors.core.health.delays import delay_of, has_slept
-from actors.core.health.origin import REGULAR, SEPARATE, Origin, origin_of
-from actors.core.health.results import is_inconclusive, listed, result_of, shortened, with_log
-from actors.core.health.subjects import subject_of
+from actors.core.health.origin import REGULAR, Origin, origin_of
+from actors.core.health.results import is_inconclusive, listed, result_of, with_log
 from actors.core.health.work_index import SubjectWork
 from actors.core.placement import NodeRoom
 from actors.core.recurrence.times import due_ms
 from actors.core.store.level import level_of
 from actors.core.store.view import View
+from actors.core.trigger.failed_events import refusal_finding
+from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
-from actors.model.health import SEPARATE_SCHEMA, HealthFinding, HealthRecord, SeparateFailure
+from actors.model.health import (
+    SEPARATE_SCHEMA,
+    HealthFinding,
+    HealthRecord,
+    SeparateFailure,
+    shortened,
+)
 from actors.model.hook import HookRecord
 from actors.model.job import Job
 from actors.model.run import Run
@@ -42,6 +55,7 @@ from actors.model.trigger import TriggerRecord
 
 FAILURES: Final = frozenset(("failed", "expired", "missed", "skipped"))
 _INTENDED: Final = ("paused", "changed", "duplicate")
+_NEW_SUBJECTS: Final = (keys.HOOKS, keys.APPS)
 _LATE: Final = ("catchup", "starting_deadline")
 _COMMIT_MS: Final = 60_000  # by which a failure's time may precede results that were counted first
 
@@ -52,9 +66,13 @@ def assess(
     view: View, rooms: Sequence[NodeRoom], subject: str, work: SubjectWork, now_ms: int
 ) -> HealthRecord | None:
     """Return a subject's health, or None if there is nothing to record."""
-    defined, stored = view.get(subject), view.get(keys.health(subject))
     is_older = level_of(view) < SEPARATE_SCHEMA
-    if defined is None or (is_older and isinstance(defined.noun, HookRecord)):
+    if is_older and subject.startswith(_NEW_SUBJECTS):
+        return None
+    if subject.startswith(keys.APPS):
+        return _assess_app(view, subject, work, now_ms)
+    defined, stored = view.get(subject), view.get(keys.health(subject))
+    if defined is None:
         return None
     is_watched = isinstance(defined.noun, Job | Run)
     created_ms = 0 if is_watched else getattr(defined.noun, "created_ms", 0)
@@ -63,18 +81,18 @@ def assess(
         health = stored.noun
     health, results = _new_results(view, subject, health, work)
     after_ms, schedule = health.unstarted_ms, _schedule_of(view, subject)
-    unstarted = [(each, SEPARATE) for each in _refused(work, after_ms)]
+    unstarted = list(_last_refusals(work, after_ms)) if is_older else []
     if schedule is not None:
-        findings = _unstarted(view, rooms, keys.last(subject), schedule, work, after_ms)
-        unstarted += [(each, REGULAR) for each in findings]
+        unstarted += _unstarted(view, rooms, keys.last(subject), schedule, work, after_ms)
     if unstarted:
-        health = replace(health, unstarted_ms=max(each.at_ms for each, _ in unstarted))
-        results = sorted(results + unstarted, key=lambda result: result[0].at_ms)
+        health = replace(health, unstarted_ms=max(each.at_ms for each in unstarted))
+    health, events = _new_failed_events(health, work)
+    if others := [(each, REGULAR) for each in unstarted] + events:
+        results = sorted(results + others, key=lambda result: result[0].at_ms)
     if is_watched or is_older:
         results = [(each, REGULAR) for each, _ in results]
     health = _counted(health, results, is_scheduled=schedule is not None)
-    is_serving = isinstance(defined.noun, TriggerRecord) and defined.noun.is_ready and work.open
-    if is_serving or is_watched:
+    if is_watched or (health.failures and _works_again(view, subject, defined.noun, health, work)):
         health = replace(health, failures=0)
     unfinished = {} if isinstance(defined.noun, Run) else work.open  # its pipeline has its delays
     delays = (delay_of(view, rooms, key, each, now_ms) for key, each in unfinished.items())
@@ -86,6 +104,15 @@ def assess(
     else:
         health = with_problem(health, health.last if health.failures else None, now_ms)
     return None if health == blank else health
+
+
+def _assess_app(view: View, subject: str, work: SubjectWork, now_ms: int) -> HealthRecord | None:
+    stored, from_ms = view.get(keys.health(subject)), now_ms - limits.HEALTH_APP_S * 1000
+    health = stored.noun if stored else HealthRecord(created_ms=from_ms + 1)
+    health = _counted(*_new_results(view, subject, health, work), is_scheduled=False)
+    if all(each.finding.at_ms <= from_ms for each in health.separate):
+        return None
+    return with_problem(health, health.last if health.failures else None, now_ms)
 
 
 def with_problem(health: HealthRecord, problem: HealthFinding | None, now_ms: int) -> HealthRecord:
@@ -111,10 +138,13 @@ def _new_results(
         and key not in known
         and entry.noun.since_ms >= (failed_from_ms if entry.noun.state in FAILURES else from_ms)
     }
+    level = view.get(keys.LEVEL)
+    is_first = subject.startswith(_NEW_SUBJECTS) and not health.separate_count
+    upgraded = level.revision if level and is_first else 0
     results = [
-        (result_of(view, key, entry.noun), origin_of(view, key, entry.noun.cause))
+        result if entry.revision > upgraded else (result[0], result[1]._replace(is_news=False))
         for key, entry in new.items()
-        if key == subject or not is_inconclusive(view, key, entry.noun)
+        if (result := _result(view, subject, key, entry.noun))
     ]
     recent = (
         *health.recent,
@@ -122,6 +152,15 @@ def _new_results(
     )
     counted = max((entry.revision for entry in new.values()), default=health.counted)
     return replace(health, recent=recent[-limits.SCHEDULE_RECENT :], counted=counted), results
+
+
+def _result(view: View, subject: str, key: str, work: Job | Run) -> _Result | None:
+    if isinstance(work, Job) and subject.startswith(keys.APPS):
+        finding = result_of_call(view, key, work)
+        return (finding, Origin(True, f"a call of {work.name}")) if finding else None
+    if key != subject and is_inconclusive(view, key, work):
+        return None
+    return result_of(view, key, work), origin_of(view, key, work.cause)
 
 
 def _counted(
@@ -138,9 +177,8 @@ def _counted(
             if origin.is_separate:
                 failure = SeparateFailure(result, origin.input, health.failures)
                 separate = listed((*health.separate, failure))
-                health = replace(
-                    health, separate=separate, separate_count=health.separate_count + 1
-                )
+                count = health.separate_count + origin.is_news
+                health = replace(health, separate=separate, separate_count=count)
         elif result.state == "succeeded" and not is_aside:
             health = replace(health, last=result, failures=0, success_ms=result.at_ms)
         elif not health.failures:
@@ -154,11 +192,46 @@ def _schedule_of(view: View, subject: str) -> Schedule | None:
     return entry.noun if entry is not None and subject_of(view, key) == subject else None
 
 
-def _refused(work: SubjectWork, after_ms: int) -> Iterator[HealthFinding]:
-    """Yield each starter's last event that couldn't start a run, if that was after a time (H3)."""
-    for at_ms, refusal in work.refusals:
-        if at_ms > after_ms and not refusal.startswith(_INTENDED):
-            yield HealthFinding("missed", at_ms, f"an event could not start a run ({refusal})")
+def _last_refusals(work: SubjectWork, after_ms: int) -> Iterator[HealthFinding]:
+    """Yield each trigger's last refusal after a time, which is all that older nodes store."""
+    for each in work.starters.values():
+        if (
+            isinstance(each, TriggerRecord)
+            and each.refused_ms > after_ms
+            and (finding := refusal_finding(each.refusal, each.refused_ms))
+        ):
+            yield finding
+
+
+def _new_failed_events(
+    health: HealthRecord, work: SubjectWork
+) -> tuple[HealthRecord, list[_Result]]:
+    """Take the uncounted failed events, and count those that are no longer listed (H3)."""
+    counts, results, unlisted = {}, list[_Result](), 0
+    for key, starter in work.starters.items():
+        if (failed := starter.failed_events) is None:
+            continue
+        name = f"{key}@{failed.since_ms}"
+        counts[name], new = failed.count, failed.count - health.failed_events.get(name, 0)
+        newest = failed.newest[-new:] if new > 0 else ()
+        own = [each for each in newest if each.finding.at_ms >= health.created_ms]
+        results += [(each.finding, Origin(True, f"event {each.id}")) for each in own]
+        unlisted += new - len(own) if own and len(own) == len(newest) else 0
+    failures, count = health.failures + unlisted, health.separate_count + unlisted
+    return replace(health, failed_events=counts, failures=failures, separate_count=count), results
+
+
+def _works_again(
+    view: View, subject: str, defined: object, health: HealthRecord, work: SubjectWork
+) -> bool:
+    """Return whether a server is ready, a webhook has delivered, or a pipeline is back (H4)."""
+    if isinstance(defined, TriggerRecord) and defined.is_ready and work.open:
+        return True
+    if isinstance(defined, HookRecord) and defined.sends and health.last:
+        deliveries = (each.noun for _, each in view.scan(keys.deliveries_of(keys.last(subject))))
+        failed_ms = health.last.at_ms
+        return any(each.state == "delivered" and each.last_ms > failed_ms for each in deliveries)
+    return subject_of(view, subject) != subject
 
 
 def _unstarted(

@@ -13,10 +13,14 @@ from actors.model.cause import Cause
 
 
 class Origin(NamedTuple):
-    """Work is separate if a person has started it, or if it has its own `input`."""
+    """Work is separate if a person has started it, or if it has its own `input`.
+
+    A separate failure that isn't news is listed, but no alert reports it.
+    """
 
     is_separate: bool
     input: str = ""
+    is_news: bool = True
 
 
 REGULAR: Final = Origin(is_separate=False)

@@ -17,7 +17,7 @@ from actors.core.job.end_causes import released_cause
 from actors.core.job.failure_text import failure_text
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.health import HealthFinding, SeparateFailure
+from actors.model.health import HealthFinding, SeparateFailure, shortened
 from actors.model.job import Job, Progress
 from actors.model.run import RUN_SUCCEEDED, Run
 
@@ -38,13 +38,6 @@ def result_of(view: View, key: str, work: Job | Run) -> HealthFinding:
     elif isinstance(work, Job) and state == "failed":
         detail = failure_text(work) or detail
     return with_log(view, HealthFinding(state, work.since_ms, detail, key))
-
-
-def shortened(finding: HealthFinding, chars: int = limits.HEALTH_DETAIL_CHARS) -> HealthFinding:
-    """Cut off the end of a long detail."""
-    if len(finding.detail) <= chars:
-        return finding
-    return replace(finding, detail=finding.detail[: chars - 1] + "…")
 
 
 def listed(failures: Sequence[SeparateFailure]) -> tuple[SeparateFailure, ...]:

@@ -7,28 +7,16 @@ from typing import Final
 
 from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
+from actors.core.health.apps import app_of
 from actors.core.health.origin import first_cause
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.cause import Cause
-from actors.model.hook import HookRecord
 from actors.model.job import Job
 from actors.model.run import Run
-from actors.model.schedule import Schedule
 from actors.model.spec import JobSpec
-from actors.model.trigger import TriggerRecord
 
 DEFINED_KINDS: Final = ("schedule", "trigger", "pipeline", "hook")
-
-
-def subject_of(view: View, key: str) -> str:
-    """Return a definition's subject. A pipeline shares its health with whatever starts it."""
-    entry = view.get(key)
-    if entry is not None and isinstance(entry.noun, Schedule | TriggerRecord | HookRecord):
-        target = entry.noun.target
-        if target is not None and target.kind == "pipeline":
-            return keys.pipeline(target.name)
-    return key
 
 
 def subject_name(view: View, subject: str) -> str:
@@ -46,7 +34,8 @@ def subjects_of_job(view: View, key: str, job: Job, spec: JobSpec) -> tuple[str,
     run = view.get(keys.run(job.run)) if job.run else None
     starter = _outermost(view, run.noun) if run else _starter(view, job.cause)
     own = (key,) if spec.notify or (spec.warn_after_ms and not starter) else ()
-    return (starter, *own) if starter else own
+    whose = starter or app_of(job, spec)
+    return (whose, *own) if whose else own
 
 
 def subjects_of_run(view: View, key: str, run: Run) -> tuple[str, ...]:

@@ -5,10 +5,11 @@ from __future__ import annotations
 from itertools import islice
 from typing import Final, NamedTuple
 
-from actors.core.health.subjects import subject_of, subjects_of_job, subjects_of_run
+from actors.core.health.subjects import subjects_of_job, subjects_of_run
 from actors.core.job.work import peek_spec
 from actors.core.store.state import State
 from actors.core.store.view import Entry
+from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from actors.model.hook import HookRecord
 from actors.model.job import TERMINAL, Job
@@ -23,23 +24,23 @@ _RESULTS: Final = 256  # are counted at once, with all others of the last one's 
 class SubjectWork(NamedTuple):
     """A subject's oldest unfinished work, and its next results in the order of their commits.
 
-    `refusals` has when and why each definition that starts its work last refused an event.
+    `starters` are the triggers and hooks whose events have failed, by their keys.
     """
 
     open: dict[str, Job | Run]
     finished: dict[str, Entry[Job | Run]]
-    refusals: list[tuple[int, str]]
+    starters: dict[str, TriggerRecord | HookRecord]
 
 
 class WorkIndex:
-    """Holds only keys, revisions and refusals. Jobs without a subject leave no trace in it."""
+    """Holds only keys and revisions. Jobs without a subject leave no trace in it."""
 
     def __init__(self, state: State) -> None:
         self._state = state
         self._subjects: dict[str, tuple[str, ...]] = {}  # of unfinished work
         self._open: dict[str, dict[str, None]] = {}
         self._finished: dict[str, dict[str, int]] = {}
-        self._refusals: dict[str, tuple[str, tuple[int, str]]] = {}  # by key, with its subject
+        self._failing: dict[str, str] = {}  # the subjects of definitions whose events have failed
 
     def is_open(self, key: str) -> bool:
         """Return whether a job or run was unfinished when it was last read."""
@@ -69,10 +70,12 @@ class WorkIndex:
         """Read a new, changed or deleted definition, and return its subject."""
         entry, subject = self._state.get(key), subject_of(self._state, key)
         record = entry.noun if entry is not None else None
-        if isinstance(record, TriggerRecord | HookRecord) and record.events and record.refused_ms:
-            self._refusals[key] = subject, (record.refused_ms, record.refusal)
+        if isinstance(record, TriggerRecord | HookRecord) and record.failed_events:
+            self._failing[key] = record.failed_events.subject
+        elif isinstance(record, TriggerRecord) and record.events and record.refused_ms:
+            self._failing[key] = subject
         else:
-            self._refusals.pop(key, None)
+            self._failing.pop(key, None)
         return subject
 
     def work_of(self, subject: str) -> SubjectWork:
@@ -85,7 +88,13 @@ class WorkIndex:
                 for revision, key in self._next_results(subject)
                 if (entry := self._peek(key))
             },
-            [refusal for of, refusal in self._refusals.values() if of == subject],
+            {
+                key: held.noun
+                for key, of in self._failing.items()
+                if of == subject
+                and (held := self._state.get(key))
+                and isinstance(held.noun, TriggerRecord | HookRecord)
+            },
         )
 
     def forget(self, subject: str, upto: int) -> None:

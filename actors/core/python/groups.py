@@ -31,6 +31,9 @@ LOAD: Final = "load"  # the seconds before the first item; nodes of 0.3.0 don't 
 
 RESULT_BYTES: Final = 8 * 1024 * 1024
 
+# A map repeats a job that fails for one of these reasons in halves, if its items may run again.
+CAUSED_BY_AN_ITEM: Final = ("exit", "signal", "oom", "timeout", "idle_timeout", "output")
+
 LISTED_BY_JOB: Final = 20
 _BEGINNING: Final = f'{{"{SUMMARY}":"'.encode()
 

@@ -67,6 +67,17 @@ def map_of(job: Job) -> str:
     return map_id if is_id(map_id) and job.type == "python" and not job.retry_of else ""
 
 
+def has_failed_items(job: Job) -> bool:
+    """Return whether a map's job has succeeded although some of its items have failed."""
+    return job.state == "succeeded" and bool(_FAILED.search(job.detail) and map_of(job))
+
+
+def has_several_items(job: Job) -> bool:
+    """Return whether a job belongs to a map, and has more than one item."""
+    given = _RANGE.fullmatch(job.labels.get(RANGE, ""))
+    return bool(given and given[1] != given[2] and map_of(job))
+
+
 def progress_of(jobs: Iterable[MapJob]) -> MapProgress:
     """Return the progress of the map with these jobs. Jobs without a range count for nothing."""
     total, succeeded, failed = None, 0, 0

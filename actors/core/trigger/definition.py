@@ -71,6 +71,7 @@ def define_trigger(view: View, name: str, record: TriggerRecord, *, resumes: boo
             last_ms=before.last_ms,
             refusal=before.refusal,
             refused_ms=before.refused_ms,
+            failed_events=before.failed_events,
             paused=before.paused and record.can_pause,
             is_ready=before.is_ready and record.serve is not None,
         )

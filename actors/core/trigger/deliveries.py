@@ -34,10 +34,12 @@ from actors.core.job.work import brief
 from actors.core.records.content import chunked, is_known, joined
 from actors.core.store.txn import Op, Txn, absent, at
 from actors.core.store.view import View
+from actors.core.trigger.failed_events import with_failed_events
 from actors.core.webhook.retry_after import asked_pause_ms
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event, EventDraft, Place, is_where, matches
+from actors.model.health import FailedEvent, HealthFinding
 from actors.model.hook import ALERT_NEWS, Delivery, HookRecord
 from actors.model.keys import Key
 
@@ -224,6 +226,9 @@ def sent(view: View, key: Key[Delivery], result: Sent, *, now_ms: int) -> Txn | 
             record = msgspec.structs.replace(record, due_ms=now_ms + RETRIES_MS[-1])
         else:
             record = msgspec.structs.replace(record, state="failed")
+            if hook is not None and (counted := _given_up(view, name, hook.noun, record)):
+                checks.append(at(keys.hook(name), hook.revision))
+                ops.append((keys.hook(name), encode(counted)))
         events.append(_told("failed", name, record, attempts=record.attempts))
     else:
         asked_ms = min(asked_pause_ms(result.retry_after, now_ms), RETRIES_MS[-1])
@@ -240,6 +245,18 @@ def _with_recipients(record: Delivery, result: Sent) -> Delivery:
         reached=tuple(dict.fromkeys(record.reached + result.reached))[: limits.ALERT_RECIPIENTS],
         is_unconfirmed=record.is_unconfirmed or result.is_unconfirmed,
     )
+
+
+def _given_up(view: View, name: str, hook: HookRecord, record: Delivery) -> HookRecord | None:
+    """Return a webhook with a failed delivery noted for its health. A test doesn't count (L6)."""
+    key = keys.hook(name)
+    if hook.sends is None or record.event.subject == key:
+        return None
+    finding = HealthFinding(
+        "failed", record.last_ms, f"its delivery was given up ({record.detail})"
+    )
+    counted = with_failed_events(view, key, hook, [FailedEvent(record.event.id, finding)])
+    return None if counted is hook else counted
 
 
 def _is_still_owed(view: View, name: str, hook: HookRecord, record: Delivery) -> bool:

@@ -19,7 +19,6 @@ E7  A registered trigger starts nothing beyond its limit or its time to live.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple
 
@@ -32,6 +31,7 @@ from actors.core.spec.effort import Effort
 from actors.core.spec.event_types import START_NOTHING
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
+from actors.core.trigger.failed_events import refusal_finding, with_failed_events
 from actors.core.trigger.start import Refused, start
 from actors.errors import Busy
 from actors.model import keys
@@ -47,6 +47,7 @@ from actors.model.event import (
     matches,
     shown_event,
 )
+from actors.model.health import FailedEvent
 from actors.model.hook import HookRecord
 from actors.model.keys import Key
 from actors.model.trigger import TriggerRecord
@@ -125,8 +126,7 @@ class _Firing:
         self._checks: dict[Check, None] = {}
         self._ops: dict[str, Op] = {}
         self._events: list[EventDraft] = []
-        self._refused: Counter[str] = Counter()
-        self._refusal: tuple[Event, Refused] | None = None
+        self._refused: list[tuple[Event, Refused]] = []
         self._fires = 0
         self._checked = 0  # steps of checks
         self._bytes = 0
@@ -174,12 +174,11 @@ class _Firing:
         return True
 
     def _refuse(self, event: Event, why: Refused) -> bool:
-        self._refused[why.reason] += 1
-        self._refusal = self._refusal or (event, why)
+        self._refused.append((event, why))
         return True
 
     def txn(self, check: Check, upto: Place, now_ms: int) -> Txn:
-        record, refused = self._record, self._refused.total()
+        record, refused = self._record, len(self._refused)
         moved = msgspec.structs.replace(
             record,
             after=upto,
@@ -188,10 +187,16 @@ class _Firing:
             last=self._last or record.last,
             last_ms=now_ms if self._fires else record.last_ms,
         )
-        if self._refusal is not None:
-            event, why = self._refusal
-            told = brief(f"{why.reason}: {why.detail}")
-            moved = msgspec.structs.replace(moved, refusal=told, refused_ms=now_ms)
+        if refused:
+            failed = [
+                FailedEvent(event.id, finding)
+                for event, why in self._refused
+                if (finding := refusal_finding(_text(why), now_ms))
+            ]
+            moved = with_failed_events(self._view, self._key, moved, failed)
+            event, why = self._refused[0]
+            if isinstance(moved, TriggerRecord):
+                moved = msgspec.structs.replace(moved, refusal=_text(why), refused_ms=now_ms)
             data = {
                 "event": event.id,
                 "reason": why.reason,
@@ -222,6 +227,10 @@ def miss(view: View, key: Key[Record], floor: Place, now_ms: int) -> Txn | None:
     assert entry is not None, "it was there"
     data = {"after": event_id(*entry.noun.after), "upto": event_id(*floor)}
     return msgspec.structs.replace(txn, events=(_told("gap", key, data),))
+
+
+def _text(why: Refused) -> str:
+    return brief(f"{why.reason}: {why.detail}")
 
 
 def _is_live(record: Record) -> bool:

@@ -296,8 +296,7 @@ def _again(record: HookRecord, before: HookRecord) -> HookRecord:
         after=record.after if before.disabled else before.after,
         fires=before.fires,
         refused=before.refused,
-        refusal=before.refusal,
-        refused_ms=before.refused_ms,
+        failed_events=before.failed_events,
         last=before.last,
         last_ms=before.last_ms,
     )

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from actors.core.health.subjects import subject_of
 from actors.core.store.view import View
+from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.views.health_views import FailedWork, WorkHealth

@@ -5,14 +5,15 @@ from __future__ import annotations
 from typing import Any
 
 import msgspec
+import pytest
 
 from actors.core import dag
-from actors.core.health.subjects import subject_of
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.store.txn import Txn
 from actors.core.trigger import Sent, sent
-from actors.core.trigger.deliveries import OwnMessage, enqueue_own
+from actors.core.trigger.deliveries import RETRIES_MS, OwnMessage, enqueue, enqueue_own
 from actors.core.trigger.firing import SearchResult, fire
+from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.event import Event
@@ -21,10 +22,11 @@ from actors.model.ids import make_id
 from actors.model.pipeline import Pipeline
 from actors.model.target import Target
 from actors.model.trigger import EventSource, TriggerRecord
+from jobd.api.view_builders.health import health_view
 from tests.unit.health.watched import Alerted
 from tests.unit.schedule.scheduled import NAME
 
-HOOK = keys.hook("clean")
+HOOK, PIPELINE = keys.hook("clean"), keys.pipeline("p")
 
 
 def put(world: Alerted, **action: Any) -> None:
@@ -33,59 +35,150 @@ def put(world: Alerted, **action: Any) -> None:
     world.commit(Txn((), ((HOOK, encode(hook)),)))
 
 
+def emit(world: Alerted, key: Any, *revisions: int) -> str:
+    """Let a trigger or a hook see these events, and return the id of what it starts."""
+    events = [Event(each, 0, world.now, "disk:full", "s", {}) for each in revisions]
+    found, new_id = SearchResult(events, (revisions[-1], 0)), make_id(world.now, revisions[0])
+    world.commit(fire(world.state, key, found, new_id=lambda: new_id, now_ms=world.now))
+    return new_id
+
+
+def news(world: Alerted, key: str) -> list[str]:
+    world.look(subject_of(world.state, key))
+    return [line for message in world.deliver() for line in message.lines]
+
+
 def test_the_failure_of_a_hooks_job_is_reported() -> None:
     world = Alerted()
     put(world, target=Target("job", NAME))
-    found = SearchResult([Event(7, 0, world.now, "disk:full", "s", {})], (7, 0))
-    job_id = make_id(world.now, 1)
-    world.commit(fire(world.state, HOOK, found, new_id=lambda: job_id, now_ms=world.now))
-    world.finish(world.claim(job_id), "failed", exit_code=3)
+    world.finish(world.claim(emit(world, HOOK, 7)), "failed", exit_code=3)
     assert world.look(HOOK).failures == 1
     assert world.deliver()[0].lines == ["Hook clean failed for event 7-0 on pc: exit code 3."]
 
 
-def test_a_hook_shares_the_health_of_its_pipeline() -> None:
+def test_a_failure_from_before_the_upgrade_is_shown_but_is_no_news() -> None:
     world = Alerted()
-    put(world, target=Target("pipeline", "p"))
-    assert subject_of(world.state, HOOK) == keys.pipeline("p")
+    world.set_level(7)
+    put(world, target=Target("job", NAME))
+    world.finish(world.claim(emit(world, HOOK, 7)), "failed", exit_code=3)
+    world.set_level(8)
+    assert (news(world, HOOK), world.look(HOOK).failures) == ([], 1)
+    world.finish(world.claim(emit(world, HOOK, 8)), "failed", exit_code=4)
+    assert news(world, HOOK) == ["Hook clean failed for event 8-0 on pc: exit code 4."]
 
 
-def refused(world: Alerted, key: Any) -> list[str]:
-    """Send an event that can't start the pipeline p, and return the lines of the alert."""
+def define(world: Alerted) -> None:
+    """Store the pipeline p, which no event can start."""
     inputs = {"properties": {"id": {}}, "required": ["id"]}
     written = {"name": "p", "inputs": inputs, "jobs": {"a": {"gate": {}}}}
     digest, ops = dag.define(pipeline_from_mapping(written, now_ms=world.now).spec)
     pipeline = Pipeline(definition=digest, steps=1, updated_ms=0)
-    world.commit(Txn((), (*ops, (keys.pipeline("p"), encode(pipeline)))))
-    found = SearchResult([Event(7, 0, world.now, "disk:full", "s", {})], (7, 0))
-    world.commit(fire(world.state, key, found, new_id=lambda: "unused", now_ms=world.now))
-    world.look(keys.pipeline("p"))
-    return [line for message in world.deliver() for line in message.lines]
+    world.commit(Txn((), (*ops, (PIPELINE, encode(pipeline)))))
 
 
-def test_an_event_that_a_standalone_trigger_refuses_is_reported() -> None:
-    world, key = Alerted(), keys.trigger("other")
+def with_starter(key: str) -> Alerted:
+    world = Alerted()
+    define(world)
     more: dict[str, Any] = {
         "events": EventSource(("disk:full",)),
         "target": Target("pipeline", "p"),
     }
-    record = TriggerRecord(principal="t", created_ms=1, updated_ms=1, **more)
-    world.commit(Txn((), ((key, encode(record)),)))
-    [line] = refused(world, key)
-    assert line.startswith("Pipeline p missed a run: an event could not start a run (inputs: ")
+    kind = HookRecord if key == HOOK else TriggerRecord
+    world.commit(Txn((), ((key, encode(kind(principal="t", created_ms=1, updated_ms=1, **more))),)))
+    return world
 
 
-def test_an_event_that_a_hook_refuses_is_reported() -> None:
-    world = Alerted()
-    put(world, target=Target("pipeline", "p"))
-    [line] = refused(world, HOOK)
-    assert line.startswith("Pipeline p missed a run: an event could not start a run (inputs: ")
+STARTERS = pytest.mark.parametrize("key", [HOOK, keys.trigger("clean")])
+REFUSED = "an event could not start a run"
 
 
-def test_a_hook_of_an_earlier_release_has_no_refusal() -> None:
+@STARTERS
+def test_each_refused_event_is_reported_for_the_pipeline(key: str) -> None:
+    world = with_starter(key)
+    emit(world, key, 7)
+    [line] = news(world, key)
+    assert line.startswith(f"Pipeline p missed a run for event 7-0: {REFUSED} (inputs: ")
+    emit(world, key, 8, 9)
+    emit(world, key, 10)
+    head, *rows = news(world, key)
+    assert head == "Pipeline p: 3 runs failed since the last message."
+    assert [row.partition(":")[0] for row in rows] == [
+        f"- Missed for event {each}-0" for each in (8, 9, 10)
+    ]
+    emit(world, key, *range(20, 35))
+    head, *rows = news(world, key)
+    assert head.endswith("15 runs failed since the last message. These are the last 10.")
+    assert not news(world, key)
+
+
+@STARTERS
+def test_the_starter_of_a_deleted_pipeline_has_its_own_health(key: str) -> None:
+    world = with_starter(key)
+    emit(world, key, 7)
+    news(world, key)
+    for revision in (8, 9):
+        world.commit(Txn((), ((PIPELINE, None),)))
+        assert not news(world, key)
+        emit(world, key, revision)
+        [line] = news(world, key)
+        assert f" clean missed a run for event {revision}-0: {REFUSED} (pipeline: " in line
+        assert getattr(health_view(world.state, key), "state", "") == "missed"
+        define(world)
+        assert world.look(key).problem is None
+
+
+def test_a_refusal_is_stored_as_before_while_there_are_older_nodes() -> None:
+    key = keys.trigger("clean")
+    world = with_starter(key)
+    world.set_level(7)
+    emit(world, key, 7)
+    [line] = news(world, key)
+    assert line.startswith(f"Pipeline p missed a run: {REFUSED} (inputs: ")
+    assert [encode(entry.noun)[0] for _, entry in world.state.scan(keys.TRIGGERS)] == [1]
+
+
+def test_records_of_an_earlier_release_have_no_failed_events() -> None:
     old = ["t", 1, 1, [["x"], []], None, None, [0, 0], "", 0, 2, "", 0, {}, None]
     hook = decode("hook", b"\x01" + msgspec.msgpack.encode(old))
-    assert (hook.refused, hook.refusal, hook.refused_ms) == (2, "", 0)
+    assert (hook.refused, hook.failed_events) == (2, None)
+    old = ["t", 1, 1, None, "", [["x"], []], None, [0, 0], 0, 2, "", 0, {}, "why", 5]
+    trigger = decode(
+        "trigger", b"\x01" + msgspec.msgpack.encode([*old, None, False, None, False, 0])
+    )
+    assert (trigger.refused_ms, trigger.failed_events) == (5, None)
+
+
+def deliver(world: Alerted, revision: int, *statuses: int) -> None:
+    event = Event(revision, 0, world.now, "disk:full", "s", {})
+    world.commit(enqueue(world.state, "clean", [event], event.place, now_ms=world.now))
+    for status in statuses:
+        result = Sent(status, f"status {status}", 1)
+        key = keys.delivery("clean", revision, 0)
+        world.commit(sent(world.state, key, result, now_ms=world.now))
+
+
+def test_a_delivery_is_reported_when_it_is_given_up() -> None:
+    world = Alerted()
+    put(world, sends=Sending(url="https://example.org"))
+    deliver(world, 7, *[503] * len(RETRIES_MS), 200)
+    assert not news(world, HOOK)
+    deliver(world, 8, *[503] * len(RETRIES_MS), 500)
+    assert news(world, HOOK) == [
+        "Hook clean failed for event 8-0: its delivery was given up (status 500)."
+    ]
+    assert world.look(HOOK).problem is not None
+    world.now += 1
+    deliver(world, 9, 200)
+    assert (news(world, HOOK), world.look(HOOK).problem) == ([], None)
+
+
+def test_a_failed_test_of_a_webhook_is_no_news() -> None:
+    world = Alerted()
+    put(world, sends=Sending(url="https://example.org"))
+    test = OwnMessage("test", HOOK, {}, 0, is_retried=False)
+    world.commit(enqueue_own(world.state, "clean", [test], world.now))
+    world.fail_delivery()
+    assert not news(world, HOOK)
 
 
 def test_a_disabled_webhook_is_reported_once_all_nodes_are_upgraded() -> None:

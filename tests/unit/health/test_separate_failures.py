@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 from msgspec.structs import astuple, replace
 
 from actors import limits
-from actors.core import job, schedule
+from actors.core import schedule
 from actors.core.alert.body import write_alert
 from actors.core.store.txn import Txn
 from actors.core.trigger import Sent, sent
@@ -16,52 +14,14 @@ from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import decode, encode
 from actors.model.health import HealthRecord
-from actors.model.ids import make_id
-from actors.model.spec import JobSpec, Retry
+from actors.model.spec import Retry
 from actors.model.topic import Batch
-from actors.model.trigger import EventSource, TriggerRecord
 from jobd.api.view_builders.health import health_view
-from tests.unit.health.watched import HOUR_MS, Alerted
+from tests.unit.health.orders import SHIP, Orders
+from tests.unit.health.watched import HOUR_MS
 from tests.unit.schedule.scheduled import KEY, NAME
 
-SHIP = keys.trigger("ship")
 DAY = "2026-05-03T00:00:00Z"
-
-
-class Orders(Alerted):
-    def __init__(self, **settings: Any) -> None:
-        super().__init__(**settings)
-        record = TriggerRecord(principal="t", created_ms=1, updated_ms=1, events=EventSource(()))
-        self.commit(Txn((), ((SHIP, encode(record)),)))
-
-    def new_id(self) -> str:
-        self.minted += 1
-        return make_id(self.now, self.minted)
-
-    def end_with(self, job_id: str, code: int, **more: Any) -> str:
-        outcome = "failed" if code else "succeeded"
-        self.finish(self.claim(job_id), outcome, exit_code=code, **more)
-        return job_id
-
-    def start(self, cause: Cause, **spec: Any) -> str:
-        job_id, wanted = self.new_id(), JobSpec(name="work", type="command", **spec)
-        more: dict[str, Any] = {"now_ms": self.now, "principal": "t", "body_hash": ""}
-        self.commit(job.accept(self.state, wanted, job_id, cause=cause, **more))
-        return job_id
-
-    def order(self, **spec: Any) -> str:
-        return self.start(Cause("event", f"{self.minted}-0", via=(SHIP,)), **spec)
-
-    def orders(self, *codes: int) -> list[str]:
-        """Run these orders between two looks, and return the jobs that failed."""
-        failed = [each for code in codes if (each := self.end_with(self.order(), code)) and code]
-        self.look(SHIP)
-        return failed
-
-    def text(self, after_ms: int = 300_000) -> str:
-        return "\n".join(
-            line for each in self.deliver(after_ms) for line in each.linked_lines("ui")
-        )
 
 
 def test_an_order_that_fails_between_two_successes_is_reported_once() -> None:
@@ -75,6 +35,14 @@ def test_an_order_that_fails_between_two_successes_is_reported_once() -> None:
     shown = health_view(world.state, SHIP)
     assert shown is not None
     assert [each.work for each in shown.failed_work] == [keys.job(failed)]
+
+
+def test_a_success_hides_no_failure_of_a_trigger_that_was_run_by_hand() -> None:
+    world = Orders()
+    for code in (3, 0):
+        world.end_with(world.start(Cause("request", SHIP)), code)
+    world.look(SHIP)
+    assert world.text() == "Trigger ship failed on pc: exit code 3."
 
 
 def test_failures_add_up_until_the_message_is_sent() -> None:

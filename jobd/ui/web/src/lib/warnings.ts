@@ -106,20 +106,23 @@ async function hooks(): Promise<Warning[]> {
       detail: disabled ?? failure,
     }));
   const starters = items.filter(({ starts }) => starts);
-  return [...senders, ...unhealthyAmong("hook", starters)];
+  return [...senders, ...(await unhealthyAmong("hook", starters))];
 }
 
 type Defined = "schedule" | "trigger" | "pipeline";
 
 const unhealthy = async (kind: Defined) => unhealthyAmong(kind, await readAll(`/${kind}s`));
 
-/** A pipeline shares its health with whatever starts it, so only the pipeline is listed. */
-function unhealthyAmong(
+/** A pipeline shares its health with whatever starts it, so it is listed instead of them. */
+async function unhealthyAmong(
   kind: Defined | "hook",
   items: { name: string; starts?: string | null; health?: WorkHealth | null }[],
-): Warning[] {
-  return items.flatMap(({ name, starts, health }) =>
-    health && health.state !== "healthy" && !starts?.startsWith("pipeline")
+): Promise<Warning[]> {
+  const broken = items.filter(({ health }) => health && health.state !== "healthy");
+  const mayShare = broken.some(({ starts }) => starts?.startsWith("pipeline"));
+  const pipelines = mayShare ? await readAll("/pipelines") : [];
+  return broken.flatMap(({ name, starts, health }) =>
+    health && !pipelines.some((each) => starts === `pipeline/${each.name}`)
       ? {
           name,
           href: pageOf(kind, name),
