@@ -101,6 +101,12 @@ CONTENTS_BYTES: Final = 512 * 1024 * 1024
 CONTENTS_RESERVE_BYTES: Final = 128 * 1024 * 1024
 # Stored JavaScript modules. A further module is rejected with Busy (429).
 MODULES: Final = 1_000
+# Deployed apps. A further app is rejected with Busy (429).
+APPS: Final = 1_000
+# The functions of a deployed app. A deploy with more is rejected with InvalidInput (400).
+APP_FUNCTIONS: Final = 1_000
+# The unfinished calls of a narrow token. A further call is rejected with Busy (429).
+CALLS_PER_NARROW_TOKEN: Final = 10_000
 # A larger input or output is split over several keys.
 CONTENT_CHUNK_BYTES: Final = 48 * 1024
 # Operations in one transaction. More are rejected with TooLarge.

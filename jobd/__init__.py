@@ -32,6 +32,7 @@ keep_old_paths(
 __all__ = [
     "App",
     "Call",
+    "DeployedFunction",
     "Fatal",
     "File",
     "JobFailed",
@@ -41,6 +42,7 @@ __all__ = [
     "Server",
     "ServerUnavailable",
     "__version__",
+    "get_function",
     "get_server",
     "job",
     "method",
@@ -54,6 +56,7 @@ __all__ = [
 _PLACES: Final = {
     "App": "jobd.functions.app",
     "Call": "jobd.functions.call",
+    "DeployedFunction": "jobd.functions.by_name",
     "Fatal": "actors.core.python.failures",
     "File": "actors.values.file",
     "JobFailed": "jobd.functions.failure",
@@ -62,6 +65,7 @@ _PLACES: Final = {
     "Retry": "jobd.functions.failure",
     "Server": "jobd.functions.server",
     "ServerUnavailable": "jobd.functions.failure",
+    "get_function": "jobd.functions.by_name",
     "get_server": "jobd.functions.server",
     "job": "jobd.functions.function",
     "method": "jobd.functions.server",
@@ -77,6 +81,7 @@ if TYPE_CHECKING:
     from actors.values.file import File
     from jobd import testing
     from jobd.functions.app import App
+    from jobd.functions.by_name import DeployedFunction, get_function
     from jobd.functions.call import Call
     from jobd.functions.failure import JobFailed, Retry, ServerUnavailable
     from jobd.functions.function import JobFunction, job

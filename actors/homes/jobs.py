@@ -1,8 +1,8 @@
 """The controller for jobs, their tasks and their attempts.
 
 It handles retries, delays and `at`, expiry, timeouts and lost attempts. It also advances fan-outs,
-expires permits and passes them on, wakes durable functions, cancels jobs with their owners, and
-forgets idempotency keys and closed buckets.
+expires permits and passes them on, wakes durable functions, cancels jobs with their owners, moves
+calls to their app's new version, and forgets idempotency keys and closed buckets.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ class JobHome(Home):
     kinds: ClassVar = ("job/", "task/", *_OTHER_KINDS)
     follows: ClassVar = (
         *("job", "task", "attempt", "idempotency", "closed"),
-        *("permit", "session", "node", "pool"),
+        *("permit", "session", "node", "pool", "app"),
     )
 
     def __init__(self, state: State, peers: Peers) -> None:
@@ -88,6 +88,9 @@ class JobHome(Home):
         elif change.key.startswith(("session/", "node/", "pool/")):
             self._node_changed(keys.last(change.key))
             self._look_at_displaced()
+        elif change.key.startswith(keys.APPS):
+            for key in self._state.jobs.calls():
+                self._turns.set(key, self.due_at(key))
         return super().changed(change)
 
     def update(self, key: str) -> None:

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 import msgspec
 
+from actors.model.app import APP_SCHEMA, App
 from actors.model.broadcast import Broadcast
 from actors.model.cache import CachedResult
 from actors.model.call import CallRecord
@@ -55,7 +56,9 @@ SCHEMA: Final = 8  # the newest that this node reads
 
 _SHARED_FIELDS_OF_7: Final = ("place_ms", "reservation", "displaced_by", "unsaved", "metrics")
 _TASK_FIELDS_OF_7: Final = attrgetter(*_SHARED_FIELDS_OF_7)
-_JOB_FIELDS_OF_8: Final = attrgetter("stop_cause", "fresh_start", "callers", "cache_lookup")
+_JOB_FIELDS_OF_8: Final = attrgetter(
+    "stop_cause", "fresh_start", "callers", "cache_lookup", "caller"
+)
 _JOB_FIELDS_OF_7: Final = attrgetter(
     "is_awaited",
     "child_inputs",
@@ -77,6 +80,7 @@ def _has_shared_fields_of_8(record: Job | Task) -> bool:
 
 # Which schema a noun needs that has fields of a later one than the first, by its type.
 _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
+    App: lambda _: APP_SCHEMA,
     Attempt: lambda attempt: (
         7
         if attempt.can_set_timeout
@@ -188,6 +192,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
 }
 
 NOUNS: Final[dict[str, Any]] = {
+    "app": App,
     "attempt": Attempt,
     "authority": Authority,
     "broadcast": Broadcast,

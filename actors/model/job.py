@@ -133,6 +133,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     left: Leftovers | None = None  # the files that exist only on its nodes
     callers: tuple[str, ...] = ()  # the first `CALLERS` jobs for which a server's job `is_awaited`
     cache_lookup: CacheLookup | None = None  # replaces that of its spec once its commits are known
+    caller: str = ""  # of a call by name: the token that submitted it; `principal` is the deployer
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -15,6 +15,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final, Generic, TypeGuard, TypeVar
 
 if TYPE_CHECKING:
+    from actors.model.app import App
     from actors.model.broadcast import Broadcast
     from actors.model.cache import CachedResult
     from actors.model.call import CallRecord
@@ -104,10 +105,9 @@ SPECS: Final[Key[JobSpec]] = "spec/"
 STEPS: Final[Key[Step]] = "step/"
 TASKS: Final[Key[Task]] = "task/"
 TEMPLATES: Final[Key[JobSpec]] = "template/"
+APPS: Final[Key[App]] = "app/"
 TOPICS: Final[Key[Topic]] = "topic/"
 TRIGGERS: Final[Key[TriggerRecord]] = "trigger/"
-
-APPS: Final = "app/"  # subjects of health, without records of their own
 
 # The records of the cluster itself.
 AUTHORITY: Final[Key[Authority]] = "authority/cluster"
@@ -396,6 +396,11 @@ def schedule(name: str) -> Key[Schedule]:
     return f"schedule/{name}"
 
 
+def app(name: str) -> Key[App]:
+    """The current version of a deployed app, and the subject of any app's health."""
+    return f"app/{name}"
+
+
 def module(name: str) -> Key[Module]:
     """A stored module."""
     return f"module/{name}"
@@ -444,11 +449,6 @@ def webhook(path: str) -> Key[str]:
 def consumer(topic_name: str, group_name: str) -> Key[str]:
     """The name of a group's trigger; without a group, the prefix of all of a topic."""
     return f"consumer/{topic_name}/{group_name}"
-
-
-def app(name: str) -> str:
-    """The subject of an app's health."""
-    return f"{APPS}{name}"
 
 
 def health(subject: str) -> Key[HealthRecord]:

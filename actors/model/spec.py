@@ -1,7 +1,8 @@
 """A job's normalized spec: durations in milliseconds, sizes in bytes and defaults filled in.
 
-The spec is written once, with the job, and never changes. Fields are only ever appended, because
-the spec is stored as an array. Each field's annotation has its facts (`key_facts.py`).
+The spec is written once, with the job. Only that of a queued call by name is replaced, by a deploy.
+Fields are only ever appended, because the spec is stored as an array. Each field's annotation has
+its facts (`key_facts.py`).
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from typing import Annotated, Any, Final, Literal
 
 import msgspec
 
+from actors.model.app import APP_SCHEMA, AppCall
 from actors.model.cache import Cache
 from actors.model.cache_lookup import CacheLookup
 from actors.model.gpu import GpuRequest
@@ -248,6 +250,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     notify: Annotated[bool, Requires(7), UNCACHED] = False
     poll: Annotated[Poll | None, Requires(7), UNCACHED] = None
     description: Annotated[str, Requires(7), UNCACHED] = ""
+    app_call: Annotated[AppCall | None, Requires(APP_SCHEMA), UNCACHED] = None
 
     @property
     def executor(self) -> str:

@@ -14,8 +14,8 @@ from actors.model.ids import NAME_RE
 
 SCOPES: Final = ("read", "run", "write", "admin")
 JOB_SCOPES: Final = ("read", "run", "write")  # the most that a job gets: never `admin`
-GrantKind = Literal["pipeline", "trigger"]
-GRANT_RE: Final = re.compile(f"(pipeline|trigger)/{NAME_RE.pattern}")
+GrantKind = Literal["app", "pipeline", "trigger"]
+GRANT_RE: Final = re.compile(f"(app|pipeline|trigger)/{NAME_RE.pattern}")
 
 
 class Identity(msgspec.Struct, frozen=True, array_like=True):

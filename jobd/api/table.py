@@ -25,6 +25,7 @@ from jobd.api.cluster import (
 from jobd.api.files import dataset_pushes, datasets, file_sets
 from jobd.api.history import sql
 from jobd.api.jobs import (
+    apps,
     calls,
     job_comparison,
     job_details,
@@ -82,6 +83,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *hooks.ROUTES,
     *webhooks.ROUTES,
     *kv.ROUTES,
+    *apps.ROUTES,
     *modules.ROUTES,
     *file_sets.ROUTES,
     *datasets.ROUTES,

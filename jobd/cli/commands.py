@@ -64,6 +64,10 @@ _SECTIONS: Final = {
             "jobd.cli.triggers.trigger:trigger",
             "Manage triggers for events, webhooks, streams and servers.",
         ),
+        "app": (
+            "jobd.cli.jobs.app:app",
+            "Deploy Python apps, whose functions you can then call by name.",
+        ),
         "server": ("jobd.cli.triggers.server:server", "List the servers that start on demand."),
         "alert": (
             "jobd.cli.triggers.alert:alert",

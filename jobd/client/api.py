@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Self, TypeVar
 
 from jobd.client.access import AuditRecords, IdentityProviders
+from jobd.client.apps import Apps
 from jobd.client.broadcasts import Broadcasts
 from jobd.client.datasets import Datasets
 from jobd.client.groups import Groups
@@ -40,6 +41,7 @@ class Api(JobVerbs[C], FileVerbs[C], EventVerbs[C], NodeVerbs[C]):
     members: Members[C] = Members()
     schedules: Schedules[C] = Schedules()
     streams: Streams[C] = Streams()
+    apps: Apps[C] = Apps()
     modules: StoredModules[C] = StoredModules()
     sso: IdentityProviders[C] = IdentityProviders()
     audit: AuditRecords[C] = AuditRecords()

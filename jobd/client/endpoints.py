@@ -211,6 +211,12 @@ class Ops:
     get_value = Endpoint("GET /kv/{namespace}/{key:.+}", "read")
     put_value = Endpoint("PUT /kv/{namespace}/{key:.+}", "once", _BYTES)
     delete_value = Endpoint("DELETE /kv/{namespace}/{key:.+}", "once")
+    list_apps = Endpoint("GET /apps", "read")
+    get_app = Endpoint("GET /apps/{name}", "read")
+    put_app = Endpoint("PUT /apps/{name}", "safe")
+    delete_app = Endpoint("DELETE /apps/{name}", "once")
+    call_function = Endpoint("POST /apps/{name}/functions/{function}", "keyed")
+
     list_modules = Endpoint("GET /modules", "read")
     get_module = Endpoint("GET /modules/{module}", "read")
     put_module = Endpoint("PUT /modules/{module}", "once")

@@ -26,6 +26,7 @@ from jobd.api.views.access_views import (
     SessionView,
     TokenView,
 )
+from jobd.api.views.app_views import AppView
 from jobd.api.views.audit_views import AuditView, VerdictView
 from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastView, NodeResult
 from jobd.api.views.cluster_views import (
@@ -171,6 +172,7 @@ __all__ = [
     "ActorRow",
     "ActorView",
     "ApiReply",
+    "AppView",
     "ArtifactView",
     "AsyncClient",
     "AsyncConsumer",

@@ -45,6 +45,7 @@ from jobd.discovery.places import is_url
 HURRY_S: Final = 10.0  # for a node that may be frozen, while there are others to ask
 KEY_LIFE_S: Final = 600.0  # after this, the cluster may have forgotten a key that we generated
 _TIMEOUT_S: Final = 30.0  # of a call, unless the caller says otherwise
+_WEB_REQUEST_S: Final = 15.0  # the last try may take 10 s more, and gunicorn allows 30 s
 _SHORTEST_TRY_S: Final = 1.0
 _QUICK_BYTES: Final = 64 * 1024  # a larger body may still be on its way while the node is silent
 _FIRST_PAUSE_S: Final = 0.05
@@ -88,6 +89,11 @@ def outlasting(
         yield
     finally:
         _block.reset(before)
+
+
+def briefly() -> AbstractContextManager[None]:
+    """Give up early enough for a web request to handle the error. A job's client still waits."""
+    return outlasting(deadline_s=time.monotonic() + _WEB_REQUEST_S)
 
 
 def without_waiting() -> AbstractContextManager[None]:

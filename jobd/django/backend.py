@@ -9,13 +9,15 @@ from typing import Any, Final
 
 from django.core.exceptions import ImproperlyConfigured
 
+from actors.core.python.app_name import APP
+from actors.core.python.durable import running
 from actors.errors import Conflict, InvalidInput, NotFound
 from jobd.django.entry import entry_function
 from jobd.django.framework import BaseTaskBackend, missing_result, signals
 from jobd.django.in_tests import is_testing, run_in_test, test_results
-from jobd.django.patience import briefly
 from jobd.django.task_call import call_of, ready_result
 from jobd.django.transactions import uncommitted
+from jobd.functions.app_keys import AppKeys
 from jobd.functions.function import JobFunction
 from jobd.functions.spec_keys import name_for
 
@@ -45,27 +47,56 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
         call = call_of(task, args, kwargs)
         usual = _function(self._keys, name_for(task.func), task.queue_name, task.priority)
         at = task.run_after and task.run_after.astimezone(UTC)
-        function = usual.options(trigger={"at": at}) if at and at > datetime.now(UTC) else usual
+        at = at if at and at > datetime.now(UTC) else None
+        function = usual.options(trigger={"at": at}) if at else usual
         if is_testing():
             return run_in_test(function, task, call, self._announce)
+        from jobd.client.retry import briefly  # workers need no client
+        from jobd.django.pending import PendingTask
+        from jobd.django.submission import ByName, WithCode
+
+        submission: ByName | WithCode
+        if self._app.calls_by_name and running.attempt is None:
+            queue = task.queue_name if task.queue_name in self.declared_queues else None
+            chosen = {"queue": queue, "priority": _priority(task.priority), "at": at}
+            submission = ByName(self.app_name, task.module_path, chosen)
+        else:
+            submission = WithCode(function._definition, usual._definition)
         with briefly():
             if awaited := uncommitted():
-                from jobd.django.pending import PendingTask, check_options
-
-                check_options(usual._definition)
-                waiting = PendingTask(function._definition, task, call)
+                waiting = PendingTask(submission, task, call)
                 waiting.submit_after(awaited, self._announce)
                 return waiting.result
-            result = ready_result(task, call, function.submit(**call).id)
+            result = ready_result(task, call, submission.submit(call))
         self._announce(result)
         return result
+
+    @property
+    def _app(self) -> AppKeys:
+        app: AppKeys = _entry(self._keys)._keys[APP]
+        return app
+
+    @property
+    def app_name(self) -> str:
+        """The name under which the project is deployed."""
+        return self._app.name
+
+    @property
+    def declared_queues(self) -> list[str]:
+        """The queues that a call by name may choose."""
+        return sorted({*self.queues, *self._keys.by_queue})
+
+    def function_of(self, queue: str) -> JobFunction[..., Any, Any]:
+        """Return the function that runs the tasks of a queue."""
+        return _function(self._keys, "task", queue, 0)
 
     def _announce(self, result: Any) -> None:
         signals.task_enqueued.send(type(self), task_result=result)
 
     def get_result(self, result_id: str) -> Any:
         """Return a task's result, for as long as its job is kept. Raises TaskResultDoesNotExist."""
-        from jobd.django.results import stored_result  # workers need no client
+        from jobd.client.retry import briefly  # workers need no client
+        from jobd.django.results import stored_result
         from jobd.functions.clients import blocking_client
 
         if is_testing():
@@ -94,10 +125,20 @@ class _Keys:
         return isinstance(other, _Keys) and other._options == self._options
 
 
+@lru_cache(maxsize=16)
+def _entry(keys: _Keys) -> JobFunction[..., Any, Any]:
+    return entry_function(keys.shared)
+
+
 @lru_cache(maxsize=1024)
 def _function(keys: _Keys, name: str, queue: str, priority: int) -> JobFunction[..., Any, Any]:
-    function = entry_function(keys.shared).options(**keys.by_queue.get(queue, {}))
-    if priority:  # Django has twice as many levels, and any of them must differ from the default
-        steps = math.ceil(priority / 2) if priority > 0 else math.floor(priority / 2)
-        function = function.options(priority=_USUAL_PRIORITY + steps)
+    function = _entry(keys).options(**keys.by_queue.get(queue, {}))
+    if priority:
+        function = function.options(priority=_priority(priority))
     return function.options(name=name, labels={"django.queue": queue})
+
+
+def _priority(priority: int) -> int | None:
+    """Django has twice as many levels, and any of them must differ from the default."""
+    steps = math.ceil(priority / 2) if priority > 0 else math.floor(priority / 2)
+    return _USUAL_PRIORITY + steps if priority else None

@@ -43,16 +43,17 @@ def entry_function(options: dict[str, Any]) -> JobFunction[..., Any, Any]:
         raise ImproperlyConfigured(f"JobD's workers need your settings, so set {_SETTINGS}")
     keys = dict(options)
     package = re.sub(r"[^a-z0-9_]", "", settings.partition(".")[0].lower()).strip("_")[:31]
-    app = _app(keys.pop("name", package or "django"), settings)
+    app = _app(keys.pop("name", package or "django"), settings, keys.pop("deployed", False))
     return app.job(_plain_function(settings), **keys)
 
 
 @cache
-def _app(name: str, settings: str) -> App:
+def _app(name: str, settings: str, deployed: bool) -> App:
     # Django 6 needs a newer Python than a node may have.
     version = f"3.{sys.version_info.minor}" if django.VERSION[0] >= 6 else None
     variables = {_SETTINGS: settings}
-    return App(name, project=True, setup="django:setup", python=version, environment=variables)
+    keys: dict[str, Any] = {"project": True, "setup": "django:setup", "python": version}
+    return App(name, deployed=deployed, environment=variables, **keys)
 
 
 @cache

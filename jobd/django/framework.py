@@ -6,7 +6,7 @@ import sys
 from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
-from typing import Final
+from typing import Any, Final
 
 from django.conf import settings
 
@@ -20,6 +20,17 @@ if not find_spec(_PACKAGE):
 base: Final = import_module(f"{_PACKAGE}.base")
 signals: Final = import_module(f"{_PACKAGE}.signals")
 BaseTaskBackend: Final = import_module(f"{_PACKAGE}.backends.base").BaseTaskBackend
+
+
+def task_backends() -> Any:
+    """Return the project's backends by their aliases."""
+    return import_module(_PACKAGE).task_backends
+
+
+def task_classes() -> tuple[type, ...]:
+    """Return the class `Task` of each loaded framework."""
+    modules = (sys.modules.get(f"{name}.base") for name in ("django.tasks", "django_tasks"))
+    return tuple(each.Task for each in modules if each)
 
 
 def missing_result(result_id: str) -> Exception:

@@ -1,7 +1,8 @@
 """Hold a task until its transactions have committed, or it would read the data from before them.
 
 Its result needs an id at once. That id is the submission's idempotency key, which a node uses as
-the job's id while it is recent. After a long transaction, the job has it in a label instead.
+the job's id while it is recent. After a long transaction, a job with its own code has it in a
+label instead, and a call by name changes the id of its result.
 """
 
 from __future__ import annotations
@@ -10,46 +11,27 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from copy import deepcopy
-from functools import lru_cache
 from typing import Any, Final
 from weakref import WeakValueDictionary
 
-from actors.errors import ActorUnavailable, Conflict, Forbidden, JobdError, OutcomeUnknown
+from actors.errors import ActorUnavailable, Conflict, JobdError, OutcomeUnknown
 from actors.model.ids import id_time_ms
 from jobd.client.operation import mint_key
-from jobd.client.retry import KEY_LIFE_S
-from jobd.django.patience import briefly
+from jobd.client.retry import KEY_LIFE_S, briefly
+from jobd.django.submission import ByName, WithCode
 from jobd.django.task_call import ready_result, update
 from jobd.django.transactions import after_commits
-from jobd.functions.call import submit_spec
-from jobd.functions.definition import Definition
-from jobd.functions.local_spec import local_spec
 
-RESULT_LABEL: Final = "django.result"
 # By id. On a rollback, Django drops its callbacks, which are the only other references.
 pending: Final[WeakValueDictionary[str, PendingTask]] = WeakValueDictionary()
-
-
-@lru_cache(maxsize=1024)
-def check_options(definition: Definition) -> None:
-    """Raise InvalidSpec while the transaction can be undone, if every submission would raise it."""
-    if secrets := local_spec(definition).secret_names:
-        # Only an admin may list the secrets, but a pipeline's validation looks them up too.
-        variables = {f"SECRET_{i}": {"secret": name} for i, name in enumerate(secrets)}
-        step = {"type": "command", "cmd": "true", "environment": variables}
-        with suppress(Forbidden):
-            definition.client.pipelines.validate({"name": "django", "jobs": {"task": step}})
 
 
 class PendingTask:
     """A task whose code is uploaded at once, so that most errors still undo the transaction."""
 
-    def __init__(self, definition: Definition, task: Any, call: dict[str, Any]) -> None:
+    def __init__(self, submission: ByName | WithCode, task: Any, call: dict[str, Any]) -> None:
         self.result = ready_result(task, deepcopy(call), mint_key(None))
-        self._definition = definition
-        named = definition.signature.input_of((), call | {"id": self.result.id}, definition.form)
-        self._spec = definition.call_spec(named)
-        definition.prepared(self._spec)
+        self._send = submission.prepare(call | {"id": self.result.id})
 
     def submit_after(self, connections: list[Any], announce: Callable[[Any], None]) -> None:
         """Submit the task when the last of these connections commits, and announce its result."""
@@ -73,13 +55,13 @@ class PendingTask:
         self._announce(self.result)
 
     def _submit(self) -> None:
-        spec, promised = self._spec, self.result.id
+        promised = self.result.id
         if time.time() - id_time_ms(promised) / 1000 < KEY_LIFE_S / 2:
             with suppress(Conflict):  # a busy cluster stops accepting an id sooner
                 # With `idempotency` among the options, this may be an earlier job.
-                update(self.result, "READY", id=submit_spec(self._definition, spec, promised).id)
+                update(self.result, "READY", id=self._send(promised))
                 return
-        submit_spec(self._definition, spec | {"labels": spec["labels"] | {RESULT_LABEL: promised}})
+        update(self.result, "READY", id=self._send(None))
 
 
 def _release_others(connections: list[Any], error: JobdError) -> None:

@@ -10,14 +10,15 @@ from django.conf import settings
 from django.utils import timezone
 
 from actors.core.python.tags import FILE, TAG
-from actors.errors import NotFound
+from actors.errors import Forbidden, NotFound
 from actors.model.ids import is_id
 from actors.values.tagging import untagged
 from actors.values.value_files import ValueFiles
 from jobd.client import Client, JobDetail
 from jobd.django.entry import FUNCTION
 from jobd.django.framework import base
-from jobd.django.pending import RESULT_LABEL, pending
+from jobd.django.pending import pending
+from jobd.django.submission import RESULT_LABEL
 from jobd.django.task_call import ready_result, task_of, update
 from jobd.functions.call import Call, failure_of, traceback_of
 from jobd.functions.failure import JobFailed
@@ -34,7 +35,10 @@ def stored_result(client: Client, result_id: str) -> Any:
     if waiting := pending.get(result_id):
         return waiting.result
     job = _job_of(client, result_id)
-    if job.spec.get("backend", {}).get("function") != FUNCTION or "input" not in job.spec:
+    is_task = job.spec.get("backend", {}).get("function") == FUNCTION
+    if "app_call" in job.spec:  # a narrow token sees no more than that
+        is_task = job.spec.get("input", {}).get("task") == job.spec["app_call"]["function"]
+    if not is_task or "input" not in job.spec:
         raise NotFound(f"job {job.id} is not a Django task")
     attempts = [each for each in client.attempts(job) if each.attempt <= job.attempt]
     attempts.sort(key=lambda each: each.attempt)
@@ -71,8 +75,9 @@ def _job_of(client: Client, result_id: str) -> JobDetail:
     if is_id(result_id):
         with suppress(NotFound):
             return client.get_job(result_id)
-        for job in client.list_jobs(label=f"{RESULT_LABEL}={result_id}", limit=1):
-            return client.get_job(job)
+        with suppress(Forbidden):
+            for job in client.list_jobs(label=f"{RESULT_LABEL}={result_id}", limit=1):
+                return client.get_job(job)
     raise NotFound(f"there is no task {result_id}")
 
 

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 import traceback
 from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
+from django.core.exceptions import ImproperlyConfigured
 from django.utils import timezone
+from django.utils.crypto import salted_hmac
 from django.utils.module_loading import import_string
 
 from actors.core.python.failures import class_name
@@ -28,7 +31,32 @@ def call_of(task: Any, args: Any, kwargs: Any) -> dict[str, Any]:
         "takes_context": task.takes_context,
         "run_after": task.run_after and task.run_after.isoformat(),
         "enqueued_at": timezone.now().isoformat(),
+        "key_mark": key_mark(),
     }
+
+
+def key_mark() -> str:
+    """Return a few characters that differ for another `SECRET_KEY`, or "" without a key."""
+    try:
+        return str(salted_hmac("jobd.django", "key", algorithm="sha256").hexdigest()[:6])
+    except ImproperlyConfigured:
+        return ""
+
+
+def _key_warning(site_mark: str | None) -> str:
+    if not site_mark or site_mark == key_mark():
+        return ""
+    return (
+        "the tasks have another SECRET_KEY than the site, which will reject the tokens and "
+        "signatures that they make; give them the site's key in the backend's `environment`"
+    )
+
+
+def try_tasks(paths: list[str], site_mark: str) -> str:
+    """Import the tasks of a new version, and return a warning or "". Raises ImportError."""
+    for path in paths:
+        import_string(path)
+    return _key_warning(site_mark)
 
 
 def _as_json(value: Any) -> Any:
@@ -72,6 +100,8 @@ def update(result: Any, status: str, **fields: Any) -> None:
 def run_call(call: dict[str, Any]) -> Any:
     """Run an attempt of a task, and send Django's signals."""
     task, now = task_of(call), timezone.now()
+    if warning := _key_warning(call.get("key_mark")):
+        sys.stderr.write(f"warning: {warning}\n")
     result = ready_result(task, call, call.get("id") or os.environ["JOBD_JOB_ID"])
     sender = type(task.get_backend())
     workers = [os.environ.get("JOBD_NODE", "")] * int(os.environ["JOBD_ATTEMPT"])

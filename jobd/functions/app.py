@@ -30,17 +30,19 @@ class App:
     """An application. `defaults` are spec keys for all of its functions and servers.
 
     The app's code is uploaded once for each process. Its functions run in reused workers, unless
-    they need a GPU or have `reuse=False`. Raises ValueError for an unusable name.
+    they need a GPU or have `reuse=False`. With `deployed`, `submit` sends no code, and calls the
+    version that `deploy` has stored. Raises ValueError for an unusable name.
     """
 
-    def __init__(self, name: str, **defaults: Any) -> None:
+    def __init__(self, name: str, *, deployed: bool = False, **defaults: Any) -> None:
         if not re.fullmatch(APP_NAME, name):
             raise ValueError(
                 f"{name!r} can't name an app; use up to 31 lowercase letters, digits, _ and -"
             )
         self.name = name
-        self._keys = AppKeys(name)
+        self._keys = AppKeys(name, deployed=deployed)
         self._defaults = defaults | {APP: self._keys}
+        self._functions: dict[tuple[str, str], JobFunction[..., Any, Any]] = {}
         self._schedules: dict[str, dict[str, Any]] = {}
         self._servers: dict[str, type] = {}
 
@@ -64,6 +66,7 @@ class App:
             return lambda decorated: self.job(decorated, **keys)
         made: Any = JobFunction(function, {})  # which checks the function
         made._keys = self._keys.merged(self._defaults, {"name": name_for(made)} | keys)
+        self._functions[made.__module__, made.__name__] = made
         return made
 
     @overload
@@ -106,10 +109,15 @@ class App:
     def deploy(self, *, prune: bool = False, check: bool = False) -> list[Change]:
         """Store the app's schedules and servers, and print and return the changes.
 
+        With `deployed`, it first checks the app's code on a node, and makes it the current version.
         `prune` deletes those that the app no longer declares, and `check` is as for a server's
         `deploy`. The app's own jobs import this call too, and skip it, because their code may be
-        outdated. Raises Conflict if a name is taken, and the errors of `Client.submit`.
+        outdated. Raises Conflict if a name is taken, JobFailed if a node can't import the code, and
+        the errors of `Client.submit`.
         """
+        return self._deploy(by_name=self._keys.deployed, prune=prune, check=check)
+
+    def _deploy(self, *, by_name: bool, prune: bool, check: bool) -> list[Change]:
         if loading.is_active or os.environ.get(APP_VARIABLE) == self.name:
             return []
         if inlined.cluster is not None:
@@ -118,4 +126,7 @@ class App:
             return []
         from jobd.functions.app_deployment import deploy_app
 
-        return deploy_app(self._keys, self._schedules, self._servers, prune=prune, check=check)
+        functions = [each._definition for each in self._functions.values()] if by_name else None
+        return deploy_app(
+            self._keys, functions, self._schedules, self._servers, prune=prune, check=check
+        )

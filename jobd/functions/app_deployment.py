@@ -1,26 +1,30 @@
-"""Bring the cluster's schedules and servers into line with those that an app declares."""
+"""Bring an app's version, schedules and servers in the cluster into line with its code."""
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from typing import Any, Literal, NamedTuple
 
 from actors.core.python.app_name import APP
 from actors.errors import Conflict, NotFound
 from jobd.client import Client
+from jobd.files.sizes import some_of
 from jobd.functions.app_keys import AppKeys
+from jobd.functions.app_version import Version
 from jobd.functions.clients import blocking_client
+from jobd.functions.definition import Definition
 from jobd.functions.deployment import delete_server
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.snapshots import with_app_version
 
-Kind = Literal["schedule", "server"]
+Kind = Literal["app", "schedule", "server"]
 
 
 class Change(NamedTuple):
-    """A schedule or a server that `deploy` has changed."""
+    """An app's version, a schedule or a server that `deploy` has changed."""
 
     action: Literal["created", "updated", "deleted"]
     kind: Kind
@@ -34,6 +38,7 @@ class _Stored(NamedTuple):
 
 def deploy_app(
     app: AppKeys,
+    functions: list[Definition] | None,
     schedules: dict[str, dict[str, Any]],
     servers: dict[str, Any],
     *,
@@ -45,19 +50,25 @@ def deploy_app(
     declared: list[tuple[Kind, str]] = [("server", name) for name in servers]
     declared += [("schedule", name) for name in schedules]
     before = {each: _own(client, app, *each) for each in declared}
-    specs = {name: _checked(client, app, spec) for name, spec in schedules.items()}
-    changes: list[Change] = []
+    version = Version(client, app.name, partial(say, app.name))
+    for definition in functions or ():
+        version.add_function(definition)
+    specs = {
+        name: _checked(client, app, version.by_name(spec) or spec)
+        for name, spec in schedules.items()
+    }
+    changes = [] if functions is None else store_version(app.name, version)
 
     def note(change: Change) -> None:
         changes.append(change)
-        _say(app, " ".join(change))
+        say(app.name, " ".join(change))
 
     for (kind, name), old in before.items():
         if kind == "server":
             servers[name].deploy(check=check)
         else:
             for warning in client.schedules.put(specs[name]).warnings:
-                _say(app, f"warning: {name}: {warning.message}")
+                say(app.name, f"warning: {name}: {warning.message}")
         if _stored(client, kind, name) != old:
             note(Change("updated" if old else "created", kind, name))
     for kind, name in [each for each in _labelled(client, app) if each not in before]:
@@ -68,14 +79,27 @@ def deploy_app(
                 client.schedules.delete(name)
             note(Change("deleted", kind, name))
         else:
-            _say(app, f"the {kind} {name} is no longer declared; deploy(prune=True) deletes it")
-    if not changes:
-        _say(app, "nothing changed")
+            say(app.name, f"the {kind} {name} is no longer declared; deploy(prune=True) deletes it")
+    if not changes and functions is None:
+        say(app.name, "nothing changed")
     return changes
 
 
-def _say(app: AppKeys, line: str) -> None:
-    sys.stderr.write(f"{app.name}: {line}\n")
+def store_version(app: str, version: Version, trial: str = "") -> list[Change]:
+    """Make a version current, and print and return the change. Raises JobFailed, JobdError."""
+    before, now = version.make_current(trial)
+    if before and before.version == now.version:
+        say(app, f"version {now.version} is still current")
+        return []
+    say(app, f"version {now.version} is current, with the functions {some_of(now.functions)}")
+    if gone := set(before.functions if before else ()).difference(now.functions):
+        say(app, f"warning: waiting calls of {some_of(gone)} will fail, because they are gone")
+    return [Change("updated" if before else "created", "app", app)]
+
+
+def say(app: str, line: str) -> None:
+    """Print a line about an app's deploy."""
+    sys.stderr.write(f"{app}: {line}\n")
 
 
 def _checked(client: Client, app: AppKeys, spec: dict[str, Any]) -> dict[str, Any]:

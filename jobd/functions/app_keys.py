@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from typing import Any, Final
 
 from actors.core.python.app_name import APP
+from actors.core.python.variables import DEPLOYED
 
 APP_VARIABLE: Final = "JOBD_APP"
 _NAME_CHARS: Final = 63
@@ -26,8 +28,14 @@ _OF_CALLS: Final = (
 class AppKeys:
     """The part of an app that its functions know. A decorator's keys have it under `APP`."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, *, deployed: bool = False) -> None:
         self.name = name
+        self.deployed = deployed
+
+    @property
+    def calls_by_name(self) -> bool:
+        """Whether `submit` goes by name. It also does so inside a call by name of this app."""
+        return self.deployed or (DEPLOYED in os.environ and os.environ[APP_VARIABLE] == self.name)
 
     def merged(self, keys: Mapping[str, Any], given: dict[str, Any]) -> dict[str, Any]:
         """Return keys with others on top. None removes a key, and a name gets the app's prefix."""

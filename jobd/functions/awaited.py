@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, Final
 
+from actors.core.job.owner import OWNER
 from actors.core.python.stop import stop
 from actors.errors import Conflict, JobdError, NotFound
 from jobd.client import Client
@@ -20,6 +21,13 @@ from jobd.client import Client
 kept: Final = stop.kept_calls
 _waits: Final[list[None]] = []  # an entry for each wait; those of asyncio end in any order
 _TIMEOUT_S: Final = 5.0
+
+
+def own_job_label(*, of_attempt: bool) -> dict[str, str]:
+    """Return the label that ties a job to the job that runs this process, or to its attempt."""
+    names = ("JOBD_JOB_ID", "JOBD_TASK_INDEX", "JOBD_ATTEMPT")[: 3 if of_attempt else 1]
+    parts = [os.environ.get(name, "") for name in names]
+    return {OWNER: "/".join(parts)} if all(parts) else {}
 
 
 @contextmanager

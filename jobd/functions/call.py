@@ -131,7 +131,7 @@ class Call(Generic[R]):
 
     def _checked(self, job: JobDetail) -> JobDetail:
         """Refuse the job of another function, because a web application's visitors choose ids."""
-        called = job.spec.get("backend", {}).get("function")
+        called = (job.spec.get("app_call") or job.spec.get("backend", {})).get("function")
         if self._function and job.spec and called != self._function:  # a spec may be hidden
             raise NotFound(f"job {self.id} is not a call of {self._function}")
         return job

@@ -5,18 +5,15 @@ from __future__ import annotations
 import copy
 import inspect
 import logging
-import os
 from collections.abc import Callable
 from contextlib import suppress
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
-from actors.core.job.owner import OWNER
 from actors.core.python.app_name import APP
 from actors.core.python.conversion import Annotations
 from actors.core.python.durable import refuse
 from actors.core.python.public_methods import public_methods
-from actors.core.python.unset_fields import Form
 from actors.core.python.variables import MARK_UNSET
 from actors.errors import TooLarge
 from actors.limits import CODE_BYTES
@@ -28,9 +25,10 @@ from jobd.files.large_module import with_large_code, without_large_code
 from jobd.files.project import with_defaults, with_script_lock
 from jobd.files.sources import with_absolute_paths
 from jobd.functions.arguments import Arguments, with_argument_files
+from jobd.functions.awaited import own_job_label
 from jobd.functions.clients import blocking_client
 from jobd.functions.env_file import with_env_file
-from jobd.functions.key_templates import arguments_in_keys
+from jobd.functions.key_templates import arguments_in_keys, form_for
 from jobd.functions.literal_defaults import literal_defaults
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.module_copy import file_with
@@ -74,9 +72,7 @@ class Definition:
         self._app = keys.pop(APP, None)
         keys = self._app.completed(keys) if self._app else keys
         self.key_arguments = arguments_in_keys(keys)
-        self.form: Form = "marked" if self.key_arguments else "compatible"  # keys need all fields
-        if keys.get("input_schema"):  # it may forbid the marks
-            self.form = "unmarked" if self.key_arguments else "shortened"
+        self.form = form_for(keys)
         self._wants_marks = _wants_marks(function, self.signature, keys)
         detached = self.detached = keys.pop("detached", None)
         self.is_attached = detached is False
@@ -146,10 +142,12 @@ class Definition:
         return accepted
 
     def owner_label(self, *, of_attempt: bool) -> dict[str, str]:
-        """Return the label that ties a job to the job that runs this process, or to its attempt."""
-        names = ("JOBD_JOB_ID", "JOBD_TASK_INDEX", "JOBD_ATTEMPT")[: 3 if of_attempt else 1]
-        parts = [os.environ.get(name, "") for name in names]
-        return {OWNER: "/".join(parts)} if all(parts) and not self._is_detached else {}
+        """Return `own_job_label`, unless the function is detached."""
+        return {} if self._is_detached else own_job_label(of_attempt=of_attempt)
+
+    def deployed_schemas(self) -> dict[str, Any]:
+        """Return the schemas for calls by name, whose arguments only a node can check."""
+        return self._schemas | {"input_schema": self.signature.arguments_schema()}
 
     def keys(self) -> dict[str, Any]:
         """Return the spec without an input and without the schemas of the annotations."""

@@ -24,6 +24,7 @@ from jobd.functions.loaded import LoadedModule
 
 if TYPE_CHECKING:
     from jobd.client import AsyncClient, Client
+    from jobd.functions.by_name import DeployedFunction
     from jobd.functions.call import Call
     from jobd.functions.definition import Definition
     from jobd.functions.failure import JobFailed
@@ -70,6 +71,7 @@ class JobFunction(Generic[P, R, Returned]):
             self._loaded = LoadedModule(function.__module__)
         self._reloaded: JobFunction[P, R, Returned] | None = None
         self._cached: Definition | None = None
+        self._named: DeployedFunction[R] | None = None
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Returned:
         """Call the function in this process."""
@@ -123,6 +125,29 @@ class JobFunction(Generic[P, R, Returned]):
         warn_of_changed_constants(now._loaded.module, now._cached.code)
         return now._cached
 
+    @property
+    def _by_name(self) -> DeployedFunction[R] | None:
+        """The function in its deployed app, if calls go there. Raises TypeError for its options."""
+        from actors.core.python.durable import running
+        from actors.core.python.inlined import inlined
+
+        app = self._keys.get(APP)
+        if not (app and app.calls_by_name) or inlined.cluster or running.attempt is not None:
+            return None
+        if self._named is None:
+            loading.stop()
+            from jobd.functions.by_name import deployed_as
+
+            chosen: dict[str, Any] = functools.reduce(app.merged, self._options, {})
+            try:
+                named = deployed_as(app.name, self._function, self._keys, chosen)
+            except TypeError:
+                if app.deployed:
+                    raise
+                return None  # its code travels with the call, as it does outside of jobs
+            self._named = named.options(client=self._client)
+        return self._named
+
     def options(
         self, *, client: Client | AsyncClient | None = None, **keys: Any
     ) -> JobFunction[P, R, Returned]:
@@ -134,7 +159,7 @@ class JobFunction(Generic[P, R, Returned]):
         from jobd.functions.spec_keys import with_options
 
         changed: JobFunction[P, R, Returned] = object.__new__(type(self))
-        vars(changed).update(vars(self), _reloaded=None, _cached=None)
+        vars(changed).update(vars(self), _reloaded=None, _cached=None, _named=None)
         changed._keys = with_options(self._keys, keys, f"{self.__name__}.options")
         changed._options = (*self._options, keys)
         changed._client = client or self._client
@@ -155,6 +180,8 @@ class JobFunction(Generic[P, R, Returned]):
         Raises TypeError for arguments that don't fit the function, and the errors of
         `Client.submit`.
         """
+        if named := self._by_name:
+            return named.submit(*args, **kwargs)
         definition = self._definition
         from actors.core.python.durable import running
         from actors.core.python.inlined import inlined
@@ -171,12 +198,16 @@ class JobFunction(Generic[P, R, Returned]):
 
     async def submit_async(self, /, *args: P.args, **kwargs: P.kwargs) -> Call[R]:
         """Submit a job without blocking the event loop. Await the call for its result."""
+        if named := self._by_name:
+            return await named.submit_async(*args, **kwargs)
         import asyncio
 
         return await asyncio.to_thread(self.submit, *args, **kwargs)
 
     def call(self, job_id: str) -> Call[R]:
         """Return an earlier call of this function by its id, even in another process."""
+        if named := self._by_name:
+            return named.call(job_id)
         definition = self._definition
         from actors.core.python.inlined import inlined
         from jobd.functions.call import call_of

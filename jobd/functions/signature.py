@@ -51,6 +51,11 @@ class Signature:
         parameters = self._annotated.parameters
         self._types = {name: each.schema_type for name, each in parameters.items()}
         self.is_plain = self._annotated.is_plain
+        self.positional = [
+            name
+            for name, each in self._signature.parameters.items()
+            if each.kind is each.POSITIONAL_OR_KEYWORD
+        ]
         self.result = self._annotated.result
         self.item_name, self.item = next(iter(parameters.items()), ("", UNCHANGED))
 
@@ -92,6 +97,10 @@ class Signature:
         """
         if all(each is Any for each in self._types.values()):
             return None
+        return self.arguments_schema(accepts_whole=accepts_whole)
+
+    def arguments_schema(self, *, accepts_whole: bool = False) -> dict[str, Any]:
+        """Like `input_schema`, but also for parameters without types."""
         schemas, definitions = msgspec.json.schema_components(self._types.values())
         schema: dict[str, Any] = {"type": "object", "properties": {}, "required": []}
         schema["additionalProperties"] = False

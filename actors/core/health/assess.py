@@ -13,7 +13,7 @@ H4  A failure is a problem until the next success. A delay is a problem while it
 H5  Separate failures (`origin.py`) are also listed and counted, and no success takes them back.
     Work with its own input neither repairs nor replaces the failure of a schedule's regular run.
 H6  A hook has a problem while it is disabled.
-H7  Nobody deletes an app, so its record exists only for `HEALTH_APP_S` after a failed call. A
+H7  An app needn't be deployed, so its health exists only for `HEALTH_APP_S` after a failed call. A
     call's delay is no problem of its app.
 H8  Older nodes don't know that hooks and apps have health. What failed before the last of them was
     upgraded is no news.

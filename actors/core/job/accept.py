@@ -8,17 +8,21 @@ A3  An input too large for a record is written as a blob, together with the job.
     also a blob, and the job refers to its current version. So is a Python function's code.
 A4  The same transaction refers to the file sets of the job's `files` (see `files.py`).
 A5  A job whose result is cached is created as `succeeded`, without an attempt (see `cache.py`).
+A6  A call by name gets its app's current version (see `deployed.py`). If that fails, the job is
+    stored as outdated, and its controller fails it with the cause.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 import msgspec
 
 from actors.core.job import cache, permits, rates
 from actors.core.job.child_inputs import add_to_ancestors
+from actors.core.job.deployed import as_deployed
 from actors.core.job.files import keep_files
 from actors.core.job.input import keep_input
 from actors.core.job.modules import keep_module
@@ -30,7 +34,7 @@ from actors.core.records import buckets
 from actors.core.records.content import Change, combined
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import View
-from actors.errors import Conflict
+from actors.errors import Conflict, JobdError
 from actors.model import keys
 from actors.model.cache import CACHED
 from actors.model.cause import Cause, retried
@@ -78,6 +82,12 @@ def accept(
 
     `resumes` is a job whose checkpoint the new job takes over. That raises NotFound or Conflict.
     """
+    caller = ""
+    if spec.app_call is not None:
+        caller, app = principal, view.get(keys.app(spec.app_call.app))
+        principal = principal if app is None else app.noun.principal
+        with suppress(JobdError):  # A6
+            spec = spec if resumes else as_deployed(view, spec)
     if busy := rates.lack_of_permits(view, spec):
         raise busy
     code = spec.shareable_code
@@ -86,9 +96,26 @@ def accept(
     if resumes:
         directory, taken = take_checkpoint(view, resumes, job_id, spec, older_copy=older_copy)
         spec, held = cache.refreshing(spec), combined(held, taken)
+    record = msgspec.structs.replace(
+        _new_job(view, spec, now_ms),
+        retry_of=retry_of,
+        principal=principal,
+        caller=caller,
+        body_hash=body_hash,
+        trace=trace,
+        cause=cause,
+        run=run,
+        step=step,
+        parent=parent,
+        resumes=directory,
+    )
+    return _stored(view, job_id, spec, record, held, idempotency, code)
+
+
+def _new_job(view: View, spec: JobSpec, now_ms: int) -> Job:
     due_ms = first_due_ms(spec, now_ms)
     state = first_state(view, spec, due_ms, now_ms)
-    record = Job(
+    return Job(
         state=first(Job, "accept", state),
         since_ms=now_ms,
         due_ms=due_ms if state == "scheduled" else 0,
@@ -100,17 +127,7 @@ def accept(
         tasks=spec.tasks,
         priority=spec.priority,
         labels=spec.labels,
-        retry_of=retry_of,
-        principal=principal,
-        body_hash=body_hash,
-        trace=trace,
-        cause=cause,
-        run=run,
-        step=step,
-        parent=parent,
-        resumes=directory,
     )
-    return _stored(view, job_id, spec, record, held, idempotency, code)
 
 
 def _stored(

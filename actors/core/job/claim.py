@@ -16,6 +16,7 @@ C7  The transaction that creates a job may also claim it, unless other work may 
 C8  A claim for a pool checks `at(pool/<name>)`, so only the pool's holder starts attempts in it.
 C9  The claim of a job that is `waiting` for a key also admits it, so the job doesn't lose its turn
     to a job that is already `pending`.
+C10 The claim of a call by name checks `at(app/<name>)`, so no call starts on an outdated version.
 
 Under C6, the finish and the claim stay separate transactions, because cancelling either job would
 otherwise undo the other job's step.
@@ -30,6 +31,7 @@ from msgspec.structs import replace
 
 from actors.core.job import permits
 from actors.core.job.checkpoint_wait import fresh_start, required_node
+from actors.core.job.deployed import is_outdated, version_checks
 from actors.core.job.due import as_pending
 from actors.core.job.finish import Ending
 from actors.core.job.moves import at_claim
@@ -94,7 +96,7 @@ def claim(
         displaced_by="",
         started_ms=work.record.started_ms or now_ms,
     )
-    checks = [*work.checks(), *map(absent, behind)]
+    checks = [*work.checks(), *map(absent, behind), *version_checks(work)]
     if work.spec.fanned_out:
         checks.append(at(keys.job(job_id), work.job_revision))
     checks += (absent(attempt), at(keys.session(node), session_revision))
@@ -130,6 +132,8 @@ def _obstacle(view: View, work: Work, node: str, gpus: tuple[GpuGrant, ...]) -> 
         return Wait("stopping", "it was asked to stop")
     if work.job.is_held:
         return Wait("held", "it is on hold")
+    if is_outdated(view, work):
+        return Wait("version", "it is about to get its app's new version")
     if required_node(view, work) not in ("", node):
         return Wait("checkpoint", "another node has its checkpoint")
     if full := permits.first_full(view, work.spec):

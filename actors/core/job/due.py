@@ -20,9 +20,11 @@ import msgspec
 from actors.core.job import calls, permits, rates, retry
 from actors.core.job.accept import first_due_ms
 from actors.core.job.cancel import cancel, flag
+from actors.core.job.deployed import is_outdated
 from actors.core.job.displace import displacer, has_given_way
 from actors.core.job.finish import lose, loss_due_at
 from actors.core.job.owner import OWNER, why_abandoned
+from actors.core.job.redeploy import update_call
 from actors.core.job.states import move
 from actors.core.job.stop_reasons import EXPIRED, TOTAL_TIMEOUT
 from actors.core.job.work import Work, load_job, load_task, put, waits_since_ms
@@ -85,6 +87,7 @@ def waits_only_for_a_slot(job: Job, spec: JobSpec) -> bool:
     """Return whether a job is pending, and neither time nor another record can change that."""
     has_deadline = spec.expires_ms or spec.total_timeout_ms or spec.schedule_timeout_ms
     has_ties = spec.concurrency or job.tasks > 1 or job.parent or OWNER in job.labels
+    has_ties = has_ties or spec.app_call is not None
     return job.state == "pending" and not (
         has_deadline or has_ties or job.cancel_ms or has_given_way(job)
     )
@@ -99,7 +102,7 @@ def _job_due_at(view: View, work: Work) -> int | None:
         times.append(_attempt_due_at(view, work))
     if (spec.concurrency and _limited(view, work, job.since_ms)) or _admissible(view, work):
         times.append(job.since_ms)
-    if why_abandoned(view, job):
+    if why_abandoned(view, job) or is_outdated(view, work):
         times.append(job.submitted_ms)
     return earliest(*times)
 
@@ -116,6 +119,8 @@ def _job_due(view: View, work: Work, now_ms: int, rand: float) -> Txn | None:
         if job.state == "running":
             return flag(work.job_id, job, work.job_revision, TOTAL_TIMEOUT, now_ms)
         return _end(work, "timeout", "failed", now_ms, "timeout", "total_timeout expired")
+    if is_outdated(view, work) and now_ms >= job.submitted_ms:
+        return update_call(view, work, now_ms)
     limited = _limited(view, work, now_ms)
     if limited is not None:
         return limited

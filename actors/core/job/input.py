@@ -1,16 +1,55 @@
-"""Store and load a job's input: in its spec, or as a blob if it is too large for a record."""
+"""Give a job its input, and store that in its spec, or as a blob if it is too large for that."""
 
 from __future__ import annotations
+
+from typing import Any
 
 import msgspec
 
 from actors import limits
 from actors.core.job.modules import with_module
 from actors.core.records import content
+from actors.core.spec.json_schema import value_problems
+from actors.core.spec.problems import Problems, TooManyProblemsError
+from actors.core.spec.template import fill
 from actors.core.store.view import View
+from actors.errors import InvalidInput, InvalidSpec
 from actors.model import keys
 from actors.model.codec import stored_size
 from actors.model.spec import JobSpec
+
+
+def with_input(template: JobSpec, given: Any) -> JobSpec:
+    """Fill in a template's keys from an input, or from its own if None. Raises InvalidInput."""
+    value = template.input if given is None else given
+    if given is not None and template.input_schema is not None:
+        found = value_problems(template.input_schema, given)
+        if found:
+            raise InvalidInput(found[0][1])
+    problems = Problems()
+    try:
+        filled = tuple(
+            msgspec.structs.replace(
+                entry, key=fill(entry.key, value, ("concurrency", i, "key"), problems)
+            )
+            for i, entry in enumerate(template.concurrency)
+        )
+        own = template.idempotency_key
+        if own is not None:
+            own = fill(own, value, ("idempotency", "key"), problems)
+        problems.raise_if_any(lambda path: (0, 0))
+    except TooManyProblemsError:
+        raise InvalidInput("the templates in the job's keys can't be filled in") from None
+    except InvalidSpec as error:
+        raise InvalidInput(f"{error.problems[0].path}: {error.message}") from None
+    return msgspec.structs.replace(
+        template,
+        source="",  # that text defines the schedule or trigger, not this job
+        input=value,
+        has_input=template.has_input or given is not None,
+        concurrency=filled,
+        idempotency_key=own,
+    )
 
 
 def keep_input(

@@ -45,6 +45,7 @@ JOB: Final = rows("""
     scheduled                  due      waiting|pending
     waiting                    admit    pending
     waiting|pending            limit    cancelled|failed
+    waiting|pending            redeploy failed
     waiting|pending            claim    running
     pending                    fan_out  running
     pending                    retry    scheduled

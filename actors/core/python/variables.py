@@ -24,6 +24,7 @@ MARK_UNSET: Final = "JOBD_MARK_UNSET"  # a variable by which a caller asks for m
 SETUP: Final = "JOBD_SETUP"  # a variable with the `setup` of a job
 RETRY_FOR: Final = "JOBD_RETRY_FOR"  # a variable with the names in `retry_for`, between spaces
 PROJECT_ROOT: Final = "JOBD_PROJECT_ROOT"  # a variable with a subfolder to import modules from
+DEPLOYED: Final = "JOBD_DEPLOYED"  # a variable that is set in a call by name
 WORKER: Final = "JOBD_REUSED_WORKER"  # a variable with the folder of a reused worker
 ARGUMENT_FILES: Final = ".jobd-arguments"  # the target of the files with a call's large arguments
 ARGUMENTS: Final = "JOBD_ARGUMENT_FILES"  # a variable with the folder to which they have moved

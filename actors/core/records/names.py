@@ -21,7 +21,7 @@ _REMEDIES: Final[dict[_Kind, str]] = {
 }
 
 
-def unknown(view: View, kind: _Kind | Literal["trigger"], name: str) -> str:
+def unknown(view: View, kind: _Kind | Literal["app", "trigger"], name: str) -> str:
     """Return that a name is unknown, and which one may be meant; "" for a known name."""
     if view.get(f"{kind}/{name}") is not None:
         return ""

@@ -97,11 +97,7 @@ def parse_job(
     document = read_document(source, filename, AS_WRITTEN)
     reading = document.reading
     spec = _accept(document.value, reading.problems, reading.place, now_ms)
-    code = spec.shareable_code if shares_code and not spec.trigger.defines else ""
-    if code and len(json.dumps(code)) <= CODE_BYTES:  # in the form that a fork server gets
-        check_size(msgspec.structs.replace(spec, backend=spec.backend | {"code": ""}))
-    else:
-        check_size(spec)
+    check_size(_without_shared_code(spec) if shares_code and not spec.trigger.defines else spec)
     if warnings is not None:
         holes = unfilled_in_job(document.value) if may_have_templates(source) else ()
         events = trigger_warnings(document.value.get("trigger"), ("trigger",))
@@ -123,6 +119,20 @@ def job_from_mapping(obj: dict[str, Any], *, now_ms: int, is_stored: bool = Fals
     return spec
 
 
+def template_from_mapping(obj: dict[str, Any], *, is_stored: bool) -> JobSpec:
+    """Like `job_from_mapping`, for a deployed function, whose calls bring their own input."""
+    spec = _accept(obj, Problems(), lambda path: (0, 0), 0, is_stored=is_stored, is_template=True)
+    check_size(_without_shared_code(spec))
+    return spec
+
+
+def _without_shared_code(spec: JobSpec) -> JobSpec:
+    code = spec.shareable_code
+    if code and len(json.dumps(code)) <= CODE_BYTES:  # in the form that a fork server gets
+        return msgspec.structs.replace(spec, backend=spec.backend | {"code": ""})
+    return spec
+
+
 def with_other_input(spec: JobSpec, text: bytes) -> JobSpec | None:
     """Return a job's spec with this JSON as its input, or None if `parse_job` must judge it.
 
@@ -140,12 +150,18 @@ def with_other_input(spec: JobSpec, text: bytes) -> JobSpec | None:
 
 
 def _accept(
-    value: Any, problems: Problems, place: Place, now_ms: int, *, is_stored: bool = False
+    value: Any,
+    problems: Problems,
+    place: Place,
+    now_ms: int,
+    *,
+    is_stored: bool = False,
+    is_template: bool = False,
 ) -> JobSpec:
     spec = None
     try:
         if type(value) is dict:
-            spec = read_job(value, problems, now_ms, is_stored=is_stored)
+            spec = read_job(value, problems, now_ms, is_stored=is_stored, is_template=is_template)
         else:
             problems.add((), f"expected a mapping with name and type, got {shown(value)}")
     except TooManyProblemsError:
@@ -185,10 +201,15 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
 
 
 def read_job(
-    obj: Values, problems: Problems, now_ms: int, *, is_stored: bool = False
+    obj: Values,
+    problems: Problems,
+    now_ms: int,
+    *,
+    is_stored: bool = False,
+    is_template: bool = False,
 ) -> JobSpec | None:
     """Read a spec from a mapping. If it is invalid, add to `problems` and return None."""
-    values = _read_values(obj, problems, now_ms, is_stored=is_stored)
+    values = _read_values(obj, problems, now_ms, is_stored=is_stored, is_template=is_template)
     return None if problems else JobSpec(**values)
 
 
@@ -214,7 +235,9 @@ def fields_as_written(obj: Values) -> Values:
     return fields | resources if type(resources) is dict else fields  # `gpu` is a field
 
 
-def _read_values(obj: Values, problems: Problems, now_ms: int, *, is_stored: bool) -> Values:
+def _read_values(
+    obj: Values, problems: Problems, now_ms: int, *, is_stored: bool, is_template: bool = False
+) -> Values:
     type_ = obj.get("type")
     type_ = ALSO.get(type_, type_) if type(type_) is str else ""
     if type_ not in JOB_TYPES:
@@ -238,9 +261,13 @@ def _read_values(obj: Values, problems: Problems, now_ms: int, *, is_stored: boo
     if not is_stored:
         _check_delays(obj, values, problems)
         _check_schemas(values, problems)
-    _take_input(obj, values, problems)
+    values["has_input"] = "input" in obj
+    awaits_input = is_template or values.get("trigger", _AT_ONCE).is_given_input
+    if not awaits_input:  # or else each input is checked when it comes
+        _check_input(obj, values, problems)
     check_rates(values, problems)
-    _take_keys(values, problems)
+    if problems.clean("input"):
+        _leave_keys(values) if awaits_input else _take_keys(values, problems)
     _take_fan_out(values, problems)
     _check_trigger(values, problems, now_ms)
     _take_stream(obj, values, problems)
@@ -314,11 +341,8 @@ def _check_schemas(values: Values, problems: Problems) -> None:
             _add_found(schema_problems(values[key]), key, problems)
 
 
-def _take_input(obj: Values, values: Values, problems: Problems) -> None:
+def _check_input(obj: Values, values: Values, problems: Problems) -> None:
     """Check the input against its schema."""
-    values["has_input"] = "input" in obj
-    if values.get("trigger", _AT_ONCE).is_given_input:
-        return  # each input is checked when it comes
     if "input_schema" in values and problems.clean("input", "input_schema"):
         if not values["has_input"]:
             problems.add(("input",), "input is missing, but input_schema requires it")
@@ -340,14 +364,7 @@ def _take_keys(values: Values, problems: Problems) -> None:
 
     A schedule or a trigger keeps the templates, and fills them in for each job that it starts.
     """
-    if not problems.clean("input"):
-        return
-    data = values.get("input")
-    trigger = values.get("trigger", _AT_ONCE)
-    if trigger.is_given_input:
-        _leave_keys(values)
-        return
-    defines = trigger.defines
+    data, defines = values.get("input"), values.get("trigger", _AT_ONCE).defines
     seen: set[tuple[str, int]] = set()
     entries = []
     for i, entry in enumerate(values.get("concurrency", ())):

@@ -6,6 +6,7 @@ Most stored jobs have finished. With this index, an actor that rescans needn't d
 from __future__ import annotations
 
 import sys
+from collections import Counter
 from collections.abc import Iterator
 from typing import Final, get_args
 
@@ -24,6 +25,8 @@ class JobIndex:
     def __init__(self) -> None:
         self._revisions: dict[str, dict[Key[Job], int]] = {each: {} for each in get_args(JobState)}
         self._principals: dict[Key[Job], str] = {}  # of the unfinished jobs
+        self._callers: dict[Key[Job], str] = {}  # of the unfinished calls by name
+        self._calls = Counter[str]()
 
     def add(self, key: Key[Job], revision: int, value: bytes) -> None:
         """Add a job that isn't in the index."""
@@ -33,12 +36,17 @@ class JobIndex:
                 self._revisions[job.state][key] = revision
                 if job.state not in TERMINAL:
                     self._principals[key] = sys.intern(job.principal)
+                    if job.caller:
+                        self._callers[key] = sys.intern(job.caller)
+                        self._calls[job.caller] += 1
         except (msgspec.DecodeError, ValueError, RecursionError):
             return  # a commit must not fail; the error shows when the job is read
 
     def discard(self, key: Key[Job]) -> None:
         """Remove a job, if it is in the index."""
         self._principals.pop(key, None)
+        if caller := self._callers.pop(key, ""):
+            self._calls -= Counter([caller])
         for jobs in self._revisions.values():
             if jobs.pop(key, None) is not None:
                 return
@@ -55,6 +63,14 @@ class JobIndex:
     def principals(self) -> set[str]:
         """Return the ids of the tokens that have unfinished jobs."""
         return set(self._principals.values())
+
+    def calls(self) -> list[Key[Job]]:
+        """Return the keys of the unfinished calls by name, in order."""
+        return sorted(self._callers)
+
+    def calls_of(self, caller: str) -> int:
+        """Return the number of a token's unfinished calls by name."""
+        return self._calls[caller]
 
     def finished(self) -> Iterator[tuple[int, Key[Job]]]:
         """Yield the revision and the key of each finished job, in no particular order."""

@@ -13,7 +13,7 @@ S4  A chain of causes is at most `CAUSE_DEPTH` long, which ends any loop that a 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -21,14 +21,12 @@ from actors import limits
 from actors.core.dag import NotBegun, stop, trigger
 from actors.core.job import KeyUse, accept, cancel
 from actors.core.job.end_causes import sentence
+from actors.core.job.input import with_input
 from actors.core.job.rates import lack_of_permits
 from actors.core.records.content import lack_of_space
-from actors.core.spec.json_schema import value_problems
-from actors.core.spec.problems import Problems, TooManyProblemsError
-from actors.core.spec.template import fill
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
-from actors.errors import Busy, InvalidSpec, TooLarge
+from actors.errors import Busy, InvalidInput, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.idempotency import hash_key
@@ -36,8 +34,6 @@ from actors.model.job import TERMINAL
 from actors.model.run import RUN_TERMINAL
 from actors.model.spec import JobSpec
 from actors.model.target import Target
-
-_NOWHERE: Final = (0, 0)
 
 
 class Refused(NamedTuple):
@@ -86,9 +82,10 @@ def start(
     template = view.get(key)
     if template is None:
         return Refused("no_template", f"there is no {key}")
-    spec = _with_input(template.noun, given_input)
-    if isinstance(spec, Refused):
-        return spec
+    try:
+        spec = with_input(template.noun, given_input)
+    except InvalidInput as error:
+        return Refused("input", error.message)
     uses = _own_key(spec)
     if known := _made_before(view, uses, now_ms):
         return Refused("duplicate", f"the idempotency key was already used by {known}")
@@ -148,39 +145,6 @@ def end(view: View, target: Target, started: str, now_ms: int) -> Txn | None:
     if target.kind == "pipeline":
         return stop(view, started, sentence("next_run"), now_ms, cause="next_run")
     return cancel(view, started, sentence("next_run"), now_ms, cause="next_run")
-
-
-def _with_input(template: JobSpec, given: Any) -> JobSpec | Refused:
-    """Fill a template's keys by the input that the job will have."""
-    value = template.input if given is None else given
-    if given is not None and template.input_schema is not None:
-        found = value_problems(template.input_schema, given)
-        if found:
-            return Refused("input", found[0][1])
-    problems = Problems()
-    try:
-        filled = tuple(
-            msgspec.structs.replace(
-                entry, key=fill(entry.key, value, ("concurrency", i, "key"), problems)
-            )
-            for i, entry in enumerate(template.concurrency)
-        )
-        own = template.idempotency_key
-        if own is not None:
-            own = fill(own, value, ("idempotency", "key"), problems)
-        problems.raise_if_any(lambda path: _NOWHERE)
-    except TooManyProblemsError:
-        return Refused("input", "the templates in the job's keys can't be filled in")
-    except InvalidSpec as error:
-        return Refused("input", f"{error.problems[0].path}: {error.message}")
-    return msgspec.structs.replace(
-        template,
-        source="",  # that text defines the schedule or trigger, not this job
-        input=value,
-        has_input=template.has_input or given is not None,
-        concurrency=filled,
-        idempotency_key=own,
-    )
 
 
 def _own_key(spec: JobSpec) -> list[KeyUse]:

@@ -38,7 +38,7 @@ def permissions_of(scopes: Scopes, only: Grants) -> tuple[tuple[str, ...], tuple
         if not GRANT_RE.fullmatch(grant):
             raise InvalidInput(
                 f"{grant[:_SHOWN_CHARS]!r} is not a valid grant",
-                remedy="Use pipeline/NAME or trigger/NAME, with an exact name and no wildcards.",
+                remedy="Use app/NAME, pipeline/NAME or trigger/NAME, with an exact name.",
             )
     return tuple(sorted(set(scopes))), grants
 
@@ -47,6 +47,7 @@ def grant_warnings(view: View, grants: tuple[str, ...]) -> list[str]:
     """Return warnings about granted names that don't exist, and about risky templates."""
     pipelines = granted(grants, "pipeline")
     missing = [unknown(view, "pipeline", name) for name in pipelines]
+    missing += [unknown(view, "app", name) for name in granted(grants, "app")]
     missing += [
         unknown(view, "trigger", name) or _not_a_server(view, name)
         for name in granted(grants, "trigger")

@@ -29,6 +29,7 @@ from jobd.api.base.catch_up import StrangersBarrier
 from jobd.api.gateway import RequestKey, StagedBackup, Written
 from jobd.api.gateway.access import Access
 from jobd.api.gateway.actor_rows import ActorRows
+from jobd.api.gateway.apps import Apps
 from jobd.api.gateway.broadcasts import Broadcasts
 from jobd.api.gateway.cluster import Cluster
 from jobd.api.gateway.consumers import Consumers
@@ -113,6 +114,7 @@ class Gateway:
         self.webhooks = Webhooks(repeats, vault)
         self.servers = Servers(repeats, reads, own.explain)
         self.modules = Modules(state, writer, clock=clock, check=own.check_module)
+        self.apps = Apps(repeats, self._check_spec)
         self.pipelines = Pipelines(repeats, reads.wait)
         self.retention = Retention(repeats, host)
         self.kv = KeyValues(repeats)

@@ -9,12 +9,13 @@ import msgspec
 from actors.core.job import KeyUse, accept, cancel, evict, held_by, retry_job, within
 from actors.core.job.cache import forget
 from actors.core.job.calls import record_call
+from actors.core.job.deployed import as_deployed
 from actors.core.job.inheritance import as_child
 from actors.core.job.work import Work, load_job
 from actors.core.records import buckets
 from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import Entry, View
-from actors.errors import Conflict, NotFound
+from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
 from actors.model.cache_lookup import CacheLookup
 from actors.model.call import CallRecord
@@ -72,22 +73,30 @@ class Jobs:
         may_start: bool = True,
         resumes: str = "",
         new_id: str = "",
+        most_queued: int | None = None,
     ) -> Submitted:
         """Accept a job durably. With `may_start`, it may be claimed in the same commit.
 
         A key that has the form of an id, and was generated within ten minutes of now, becomes the
-        job's id and needs no record. Any other key is stored until it expires.
+        job's id and needs no record. Any other key is stored until it expires. `most_queued` limits
+        the principal's unfinished calls by name.
 
         Raises IdempotencyMismatch if the key was used with another body, Conflict if the first
         request is still in progress, and Busy, ReadOnly or OutcomeUnknown.
         """
         now_ms = self._clock.now_ms()
         known_as = await self._identify(idempotency_key, principal, now_ms, new_id)
+        spec = as_deployed(self._state, spec)
         if spec.idempotency_key is not None and not resumes:  # the key would return the old job
             own = KeyUse("spec", hash_key(spec.idempotency_key), spec.idempotency_ttl_ms)
             known_as.uses.append(own)
 
         def make() -> tuple[JobSpec, Txn]:
+            if most_queued is not None and self._state.jobs.calls_of(principal) >= most_queued:
+                raise Busy(
+                    f"this token has {most_queued} unfinished calls (CALLS_PER_NARROW_TOKEN)",
+                    remedy="Wait for some of them to finish, or cancel them.",
+                )
             return spec, accept(
                 self._state,
                 spec,

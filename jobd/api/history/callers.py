@@ -22,12 +22,23 @@ async def own_run(call: Call[Any, Any]) -> str:
 
 
 async def own_job(call: Call[Any, Any]) -> str:
-    """Check that the job in the path is a step of one of the caller's runs. Raises NotFound."""
+    """Check that the job in the path is the caller's call or step. Raises NotFound."""
     job_id = call.path("id")
     entry = call.gateway.view.get(keys.job(job_id))
     if entry is None and is_id(job_id) and (past := await call.gateway.past.find(job_id)):
         entry = past.get(keys.job(job_id))
+    if entry is not None and entry.noun.caller and not entry.noun.run:
+        return _checked(call, entry.noun.caller, f"job {job_id!r}")
     return await _own(call, entry.noun.run if entry is not None else "", f"job {job_id!r}")
+
+
+async def own_call(call: Call[Any, Any]) -> str:
+    """Like `own_job`, but a step doesn't count. Raises NotFound, Forbidden."""
+    await own_job(call)
+    entry = call.gateway.view.get(keys.job(call.path("id")))
+    if entry is not None and entry.noun.run:
+        raise forbidden(call.gateway.view, call.principal, "the scope run")
+    return OWN
 
 
 async def own_steps(call: Call[Any, Any]) -> str:
@@ -41,10 +52,14 @@ async def own_steps(call: Call[Any, Any]) -> str:
 
 
 async def _own(call: Call[Any, Any], run_id: str, shown: str) -> str:
-    own, caller = call.principal.token_id, await _caller_of(call, run_id)
+    return _checked(call, await _caller_of(call, run_id), shown)
+
+
+def _checked(call: Call[Any, Any], caller: str, shown: str) -> str:
+    own = call.principal.token_id
     if caller != own and not continues(call.gateway.view, own, caller):
         raise NotFound(
-            f"there is no {shown}", remedy="This token can see only the runs that it has started."
+            f"there is no {shown}", remedy="This token can see only the work that it has started."
         )
     return OWN
 

@@ -39,7 +39,7 @@ from jobd.api.base.problem import Place, problem_of
 from jobd.api.base.reading import read_text
 from jobd.api.gateway import Submitted
 from jobd.api.gateway.known_specs import ReadSpec
-from jobd.api.history.callers import own_job, own_steps
+from jobd.api.history.callers import own_call, own_job, own_steps
 from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.hidden_specs import shown_to
@@ -144,7 +144,7 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
     )
     if resumes:
         warnings += resume_warnings(call.gateway.view, resumes, made.job_id, spec)
-    return _accepted(made, warnings, base)
+    return accepted(made, warnings, base)
 
 
 async def _stated_cause(call: Call[SubmitQuery, bytes]) -> Cause | None:
@@ -262,13 +262,12 @@ async def cancel_job(call: Call[ChangeQuery, CancelBody]) -> Reply:
     job_id = call.path("id")
     view = await view_of(call.gateway, job_id)
     if view is not call.gateway.view:  # it ended long ago, and stays as it is
-        return _detail(view, job_id)
+        return _detail(call, view, job_id)
     if call.if_match is None and not call.principal.attempt:
         revision = await call.gateway.stopping.cancel(job_id, call.body.reason)
     else:  # only the cluster can check a revision, or that the calling attempt is still valid
         revision = await call.gateway.jobs.cancel(job_id, call.body.reason, call.if_match)
-    reply = _detail(view, job_id)
-    return replace(reply, value=_with_local_cancel(call, reply.value), revision=revision)
+    return replace(_detail(call, view, job_id), revision=revision)
 
 
 def _with_local_end(call: Call[Any, Any], job: _Job) -> _Job:
@@ -304,12 +303,12 @@ async def retry_job(call: Call[RetryQuery, None]) -> Reply:
         older_copy=call.query.older_copy,
     )
     warnings = retry_warnings(call.gateway.view, call.path("id"), resume=call.query.resume)
-    return _accepted(made, list(warnings))
+    return accepted(made, list(warnings))
 
 
-def _detail(view: View, job_id: str) -> Reply:
-    detail = detail_of(view, job_id, find_job(view, job_id))
-    return Reply(detail, etag=detail.revision)
+def _detail(call: Call[Any, Any], view: View, job_id: str) -> Reply:
+    detail = _with_local_cancel(call, detail_of(view, job_id, find_job(view, job_id)))
+    return Reply(shown_to(call.principal, detail), etag=detail.revision)
 
 
 async def _define(call: Call[SubmitQuery, bytes], spec: JobSpec, warnings: list[Place]) -> Reply:
@@ -339,7 +338,8 @@ async def _define(call: Call[SubmitQuery, bytes], spec: JobSpec, warnings: list[
     return reply if written.replayed else replace(reply, status=201)
 
 
-def _accepted(made: Submitted, warnings: Sequence[Place] = (), base: str = "") -> Reply:
+def accepted(made: Submitted, warnings: Sequence[Place] = (), base: str = "") -> Reply:
+    """Return the response for a job that was submitted."""
     headers = {"Location": f"/api/v1/jobs/{made.job_id}"} | ({BASE_HEADER: base} if base else {})
     return once(made, Accepted(made.job_id, made.key, warnings=list(warnings)), headers=headers)
 
@@ -440,6 +440,7 @@ ROUTES: Final = (
         returns=JobDetail,
         etag=True,
         conditional=True,
+        subject=own_call,
     ),
     Route(
         "POST",

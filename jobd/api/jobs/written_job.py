@@ -20,6 +20,7 @@ _UNITS: Final = {
 }
 _VERBATIM: Final = ("environment", "input", "input_schema", "labels", "modules", "output_schema")
 _FOLDED_IN: Final = (
+    "app_call",
     "argv",
     "backend",
     "batch",
@@ -34,6 +35,8 @@ _FOLDED_IN: Final = (
 
 def written_job(spec: JobSpec) -> dict[str, Any]:
     """Return a mapping that reads as the spec of a job or a schedule, with few defaults."""
+    if (call := spec.app_call) is not None and not call.version:  # a schedule's call by name
+        spec = replace(spec, backend={"deployed": f"{call.app}/{call.function}"})
     fields = {"name": spec.name, "type": spec.type, **_program(spec), **normal_form(spec)}
     if "umask" in fields:
         fields["umask"] = f"{spec.umask:03o}"

@@ -22,9 +22,9 @@ from jobd.client.short_ids import id_with_end
 SCOPES: Final = click.Choice(["read", "run", "write", "admin"])
 only_option = click.option(
     "--only",
-    metavar="pipeline/NAME|trigger/NAME",
+    metavar="KIND/NAME",
     multiple=True,
-    help="Instead of scopes, allow only this pipeline or on-demand server. Repeatable.",
+    help="Instead of scopes, allow only app/NAME, pipeline/NAME or trigger/NAME. Repeatable.",
 )
 
 
@@ -91,7 +91,7 @@ def create(
     """Create an API token.
 
     The token is shown only once. With --only it is a narrow token, which can start the pipelines
-    and call the servers that you name, and can read and cancel only its own runs.
+    and call the apps and servers that you name, and can read and cancel only its own work.
     """
     body = {"name": name} | permissions(scopes, only) | ({"ttl": ttl} if ttl else {})
     made = mint_token(session.client, Ops.create_token, Ops.revoke_token, body)

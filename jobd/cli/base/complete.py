@@ -136,6 +136,11 @@ def _secrets(client: Client, typed: str) -> Iterator[Proposal]:
         yield secret["name"], f"of {secret['updated_at']}"
 
 
+def _apps(client: Client, typed: str) -> Iterator[Proposal]:
+    for app in client.call(Ops.list_apps(limit=LIMIT))["items"]:
+        yield app["name"], f"version {app['version']}"
+
+
 def _datasets(client: Client, typed: str) -> Iterator[Proposal]:
     for dataset in client.call(Ops.list_datasets(limit=LIMIT))["items"]:
         yield dataset["name"], ", ".join(dataset["nodes"])
@@ -186,6 +191,7 @@ def _targets(client: Client, typed: str) -> Iterator[Proposal]:
 
 ACTOR: Final = Live("address", _actors)
 ALERT: Final = Live("alert", _alerts, kind="alert")
+APP: Final = Live("app", _apps, kind="app")
 HOOK: Final = Live("hook", _hooks, kind="hook")
 JOB: Final = Live("job", _jobs, kind="job")
 KV: Final = Live("value", _values)
@@ -203,5 +209,18 @@ TRIGGER: Final = Live("trigger", _triggers, kind="trigger")
 TARGET: Final = Live("target", _targets)
 BY_KIND: Final[dict[str, Live]] = {
     each.kind: each
-    for each in (ALERT, BROADCAST, HOOK, JOB, NODE, PIPELINE, POOL, RUN, SCHEDULE, TOPIC, TRIGGER)
+    for each in (
+        ALERT,
+        APP,
+        BROADCAST,
+        HOOK,
+        JOB,
+        NODE,
+        PIPELINE,
+        POOL,
+        RUN,
+        SCHEDULE,
+        TOPIC,
+        TRIGGER,
+    )
 }

@@ -1,11 +1,11 @@
-"""List the pipelines, schedules, triggers and hooks that are broken, for `jobctl status`."""
+"""List the pipelines, schedules, triggers, hooks and apps that are broken, for `jobctl status`."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import Any, Final
 
-from actors.errors import Forbidden, JobdError
+from actors.errors import Forbidden, JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.health_columns import health_text
 from jobd.cli.base.output import Column, age, table_lines
@@ -37,8 +37,8 @@ def broken_lines(client: Client) -> list[str]:
 
 def _broken(client: Client) -> Iterator[dict[str, Any]]:
     of_pipelines = []  # their schedules and triggers share it
-    for kind in DEFINITIONS:
-        for item in client.run(all_items(endpoint_named(f"list_{kind}s")(limit=500))):
+    for kind in (*DEFINITIONS, "app"):
+        for item in _listed(client, kind):
             health = item.get("health") or {}
             is_shared = (item.get("starts") or "").startswith("pipeline") and health in of_pipelines
             if health.get("state", "healthy") == "healthy" or is_shared:
@@ -47,3 +47,10 @@ def _broken(client: Client) -> Iterator[dict[str, Any]]:
                 of_pipelines.append(health)
             if health or item.get("disabled"):
                 yield item | {"name": f"{kind}/{item['name']}", "health": health}
+
+
+def _listed(client: Client, kind: str) -> list[dict[str, Any]]:
+    try:
+        return client.run(all_items(endpoint_named(f"list_{kind}s")(limit=500)))
+    except NotFound:  # an older node has no apps
+        return []

@@ -65,7 +65,7 @@ _WIDE: Final[tuple[Column, ...]] = (
 def status(session: Session, watching: bool, form: str) -> None:
     """Show what is broken, and the node's status.
 
-    The first table lists the unhealthy pipelines, schedules, triggers and hooks, if there are any.
+    The first table lists the unhealthy pipelines, schedules, triggers, hooks and apps, if any.
     With -o json, you get only the node's status.
     """
     read_for, broken = None, list[str]()

@@ -59,6 +59,7 @@ SCOPE_OF: Final = {
         "get_job_archive",
         "get_job_file",
         "get_job_source",
+        *("get_app", "list_apps"),
         "get_map",
         "get_module",
         "get_node",
@@ -138,6 +139,7 @@ SCOPE_OF: Final = {
         "add_chunks",
         "answer_gate",
         "backfill_schedule",
+        "call_function",
         "cancel_broadcast",
         "cancel_job",
         *("hold_job", "release_job", "start_job_next", "update_job"),
@@ -158,6 +160,7 @@ SCOPE_OF: Final = {
     "write": {
         "commit_offsets",
         "cordon_node",
+        *("delete_app", "put_app"),
         "delete_group",
         "delete_hook",
         "delete_job",

@@ -19,6 +19,8 @@ class Shop(ControlledNode):
         super().__init__()
         self.define("embed")
         self.define("payroll")
+        function = {"name": "f", "type": "python", "code": HIDDEN, "function": "f"}
+        self.call("PUT", "/apps/site", {"bases": [function], "functions": {"site": {}}})
         self.narrow = self.mint("pipeline/embed", "trigger/ollama")
 
     def define(self, name: str, token: str = "", **steps: Any) -> Any:
@@ -30,6 +32,9 @@ class Shop(ControlledNode):
 
     def trigger(self, token: str, name: str = "embed", **more: Any) -> str:
         return self.call("POST", f"/pipelines/{name}/trigger", {}, token=token, **more)["run_id"]
+
+    def call_by_name(self, token: str) -> str:
+        return self.call("POST", "/apps/site/functions/site", {"delay": "1h"}, token=token)["id"]
 
     def finished_run(self, token: str) -> dict[str, Any]:
         """Start `embed`, run its jobs, and return the run as its caller sees it."""

@@ -31,6 +31,8 @@ OPEN = {
     "cancel_run": "run",
     "list_jobs": "steps",
     "get_job": "job",
+    "cancel_job": "call",
+    "call_function": "app",
     "list_attempts": "job",
     "get_job_metrics": "job",
     "read_logs": "job",
@@ -61,6 +63,7 @@ Ask = Callable[[Route, str], tuple[int, str]]
 @pytest.fixture(scope="module")
 def shop() -> Iterator[Shop]:
     with closing(Shop()) as node:
+        node.narrow = node.mint("app/site", "pipeline/embed", "trigger/ollama")
         yield node
 
 
@@ -87,6 +90,8 @@ def subjects(shop: Shop) -> dict[str, tuple[str, ...]]:
         "token": ("",),
         "pipeline": ("embed", "payroll", "ollama"),
         "trigger": ("ollama", "whisper", "embed"),
+        "app": ("site", "embed"),
+        "call": (*map(shop.call_by_name, (shop.narrow, shop.token)), shop.submit()),
         "run": run_ids,
         "steps": run_ids,
         "job": (*(run["graph"][0]["job"] for run in runs), shop.submit(), shop.node.new_id()),
@@ -146,10 +151,15 @@ def test_a_listed_route_serves_only_its_own_subject_and_shows_no_spec(ask, subje
             assert HIDDEN not in text, route.operation
             for other in others:
                 status, text = ask(route, other)
-                if kind in ("pipeline", "trigger"):
+                if kind in ("app", "pipeline", "trigger"):
                     assert (status, f"grant {kind}/{other}" in text) == (403, True), route.operation
                 else:
                     assert (status, "there is no" in text) == (404, True), (route.operation, text)
+
+
+def test_a_step_cannot_be_cancelled_alone(ask, subjects):
+    route = next(route for route in ROUTES if route.operation == "cancel_job")
+    assert ask(route, subjects["job"][0])[0] == 403
 
 
 def test_perform_rejects_a_closed_route_without_the_help_of_a_transport(shop):

@@ -29,12 +29,14 @@ WITHOUT_CLIENT = {
     "for curl": "get_folder_archive get_job_archive get_job_file upload_archive receive_webhook",
     "for browsers": "create_session end_session get_series get_sign_in_choices stream_changes",
     "for the UI's viewer": "get_live_file list_live_folder",
+    "for `jobd.get_function`": "call_function",
     "for jobs": "put_registration delete_registration record_call",
     "the steps of a push": "begin_push offer_chunks push_chunks finish_push",
 }
 ONLY_IN_LIBRARY = {
     "shared transfers": "add_chunks put_file_set get_listing_chunk list_results open_job_folder "
     "put_dataset read_dataset_chunks read_folder_chunks read_job_chunks",
+    "for the Python in which jobctl deploys": "put_app",
     "binary records": "fetch_batches produce_batch",
     "made for the UI": "get_map list_namespaces summarize_jobs "
     "get_pipeline_source get_schedule_source"

@@ -953,6 +953,31 @@ async def delete_module(a: Node, b: Node) -> None:
     assert seen(a, keys.module("m.js")) is None
 
 
+def app_with(function: str) -> dict[str, Any]:
+    base = {"name": "f", "type": "python", "code": "pass", "function": function}
+    return {"bases": [base], "functions": {function: {}}}
+
+
+@case
+async def put_app(a: Node, b: Node) -> None:
+    await b.ask("put_app", app_with("f"), name="shop")
+    await a.ask("put_app", app_with("g"), name="shop")
+    assert (await b.ask("put_app", app_with("f"), name="shop")).value.version == 3
+
+
+@case
+async def delete_app(a: Node, b: Node) -> None:
+    await a.ask("put_app", app_with("f"), name="shop")
+    await b.ask("delete_app", name="shop")
+    assert seen(a, keys.app("shop")) is None
+
+
+@case
+async def call_function(a: Node, b: Node) -> None:
+    await a.ask("put_app", app_with("f"), name="shop")
+    assert (await b.ask("call_function", {}, name="shop", function="f")).value.id
+
+
 async def ticker(node: Node) -> dict[str, str]:
     """Return a registration for the module of a new job."""
     job = await node.ask("submit_job", {"name": "j", "type": "js", "code": "function tick() {}"})

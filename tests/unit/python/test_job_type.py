@@ -79,7 +79,7 @@ def test_the_keys_add_to_the_script_block_and_read_back_the_same():
 @pytest.mark.parametrize(
     ("keys", "message"),
     [
-        ({"code": None}, "module or code is missing"),
+        ({"code": None}, "module or code or deployed is missing"),
         ({"module": "../a.py"}, "expected a relative path"),
         ({"module": "/a.py"}, "expected a relative path"),
         ({"dependencies": ["JobD>=1"]}, "another project"),

@@ -9,6 +9,7 @@ import msgspec
 from actors.core.python.preload import PRELOAD, trusted_packages
 from actors.core.python.variables import CONVERT, METHODS, RETRY_FOR, SETUP
 from actors.core.spec.job_types.command import COMMAND
+from actors.core.spec.job_types.deployed import DEPLOYED, take_deployed
 from actors.core.spec.job_types.durable import take_durable
 from actors.core.spec.job_types.job_type import JobType, LaunchContext, Values
 from actors.core.spec.job_types.requirements import (
@@ -64,6 +65,7 @@ _FORM: Final = {
         "the function to call with the job's input; its result is the job's output",
         "run the module as a script",
     ),
+    "deployed": DEPLOYED,
     "convert": Field(
         "convert",
         BOOLEAN,
@@ -132,6 +134,7 @@ _FORM: Final = {
 
 
 def _normalize(written: Values, values: Values, problems: Problems) -> None:
+    take_deployed(written, values, problems)
     take_durable(values, problems)
     check_reuse(values, problems)
     if "umask" in values:
@@ -178,6 +181,10 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
 
 
 def _summary(spec: JobSpec, keys: PythonKeys) -> str:
+    if (call := spec.app_call) is not None:
+        return f"{call.app}/{call.function}" + (
+            f" (version {call.version})" if call.version else ""
+        )
     if keys.function is not None:
         return f"{keys.module}:{keys.function}"
     return " ".join((spec.backend.get("module") or keys.code or "", *keys.args))
@@ -207,7 +214,7 @@ def _launch(launch: Launch, context: LaunchContext[PythonKeys, None]) -> Launch:
 PYTHON: Final = JobType(
     name="python",
     form=_FORM,
-    needs=("module", "code"),
+    needs=("module", "code", "deployed"),
     keys=PythonKeys,
     normalize=_normalize,
     summary=_summary,

@@ -1,0 +1,56 @@
+"""`app/<name>`: the current version of a deployed app, and the calls that follow that version."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import msgspec
+from msgspec import Meta
+
+APP_SCHEMA: Final = 8
+
+_Index = Annotated[int, Meta(ge=0)]
+
+
+class Function(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+    """A function that can be called by name. Its job spec is one of the `bases`, plus its `keys`.
+
+    `queues` has the base for each queue that a caller may choose. `parameters` names the positional
+    arguments. A caller can replace the arguments in `defaults`, but not those in `fixed`.
+    """
+
+    base: _Index = 0
+    keys: dict[str, Any] = {}
+    queues: dict[str, _Index] = {}
+    parameters: list[str] = []
+    defaults: dict[str, Any] = {}
+    fixed: dict[str, Any] = {}
+
+
+class AppCode(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The functions of one version of an app. `bases` are the parts of specs that they share."""
+
+    bases: list[dict[str, Any]]
+    functions: dict[str, Function]
+
+
+class App(msgspec.Struct, frozen=True, array_like=True):
+    """An app as it was last deployed. Its `AppCode` is the blob `digest`."""
+
+    version: int
+    digest: str
+    sets: tuple[str, ...]  # the file sets of its functions
+    deployed_ms: int
+    principal: str  # the token as which its calls act
+    is_checked: bool  # a node has imported this version
+
+
+class AppCall(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """Marks a spec as a call by name. The rest of the spec comes from the app's `version`."""
+
+    app: str
+    function: str
+    queue: str = ""
+    priority: int | None = None  # if the caller has chosen it
+    version: int = 0  # 0 until the spec has been filled in
+    revision: int = 0  # of the app's record, which also changes with its token

@@ -1,0 +1,231 @@
+"""Handlers for /apps: deploy a Python app, and call its functions by name."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from typing import Annotated, Any, Final
+
+import msgspec
+from msgspec import Meta
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.job.deployed import Deployed, code_of, filled_in, find_app, find_function
+from actors.core.job.priority import URGENT
+from actors.core.job.redeploy import templates_of
+from actors.core.python.app_name import APP_NAME, FUNCTION_NAME
+from actors.core.python.variables import ARGUMENT_FILES
+from actors.core.store.view import Entry, View
+from actors.errors import Forbidden, InvalidInput
+from actors.model import keys
+from actors.model.app import App, AppCall, AppCode, Function
+from actors.model.job_files import FileSource
+from jobd.api.base.reading import read_text
+from jobd.api.base.stamp import stamp
+from jobd.api.jobs.jobs import accepted, read_spec
+from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.cursor import page_of
+from jobd.api.routing.grants import named
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
+from jobd.api.routing.route import Route
+from jobd.api.routing.submitter import submitter_of
+from jobd.api.view_builders.health import health_view
+from jobd.api.views.app_views import AppPage, AppView
+from jobd.api.views.job_views import Accepted
+
+_Name = Annotated[str, Meta(pattern=f"^{FUNCTION_NAME}$")]
+_Short = Annotated[str, Meta(min_length=1, max_length=200)]
+
+
+class AppBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The functions of a new version. `bases` are the parts of job specs that they share.
+
+    Set `checked` if a node has installed and imported this code.
+    """
+
+    bases: Annotated[list[dict[str, Any]], Meta(max_length=limits.APP_FUNCTIONS)]
+    functions: Annotated[dict[_Name, Function], Meta(max_length=limits.APP_FUNCTIONS)]
+    checked: bool = False
+
+
+class FunctionCall(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The arguments and options of a call. `delay` is a duration such as `10m`, and `at` a time.
+
+    A call with the `idempotency_key` of an earlier call of the function returns that call for a
+    day. `files` is the file set with the arguments that the Python library has moved to files.
+    """
+
+    args: list[Any] = []
+    kwargs: dict[str, Any] = {}
+    delay: _Short | None = None
+    at: _Short | None = None
+    idempotency_key: _Short | None = None
+    queue: _Short | None = None
+    priority: int | None = None
+    labels: dict[str, str] = {}
+    files: Annotated[str, Meta(pattern="^[0-9a-f]{64}$")] | None = None
+
+
+def _view(view: View, name: str, entry: Entry[App]) -> AppView:
+    app = entry.noun
+    return AppView(
+        name=name,
+        version=app.version,
+        revision=entry.revision,
+        deployed_at=stamp(app.deployed_ms),
+        principal=app.principal,
+        checked=app.is_checked,
+        functions=sorted(code_of(view, app).functions),
+        health=health_view(view, keys.app(name)),
+    )
+
+
+async def list_apps(call: Call[ListQuery, None]) -> Reply:
+    """List the deployed apps."""
+    view = call.gateway.view
+    return Reply(AppPage(*page_of(call, keys.APPS, lambda name, entry: _view(view, name, entry))))
+
+
+async def get_app(call: Call[ReadQuery, None]) -> Reply:
+    """Return the current version of an app."""
+    name, view = call.path("name"), call.gateway.view
+    entry = find_app(view, name)
+    return Reply(_view(view, name, entry), etag=entry.revision)
+
+
+async def put_app(call: Call[ChangeQuery, AppBody]) -> Reply:
+    """Make a version of an app current. `jobctl app deploy` sends this request.
+
+    Queued calls move to the new version, and act as your token from then on. You also need the
+    scope `run`. Supports `If-Match` and `If-None-Match: *`.
+    """
+    call.principal.check_defines()
+    if not re.fullmatch(APP_NAME, name := call.path("name")):
+        raise InvalidInput("an app's name has up to 31 lowercase letters, digits, _ and -")
+    code = AppCode(call.body.bases, call.body.functions)
+    revision = await call.gateway.apps.put(
+        name,
+        code,
+        await read_text(lambda: templates_of(code), len(call.raw)),
+        principal=call.principal.token_id,
+        is_checked=call.body.checked,
+        if_match=call.if_match,
+        if_none_match=call.if_none_match,
+    )
+    view = call.gateway.view
+    return Reply(_view(view, name, find_app(view, name)), revision=revision, etag=revision)
+
+
+async def delete_app(call: Call[ChangeQuery, None]) -> Reply:
+    """Delete an app. Its running calls finish, and its waiting calls fail when they are due.
+
+    Supports `If-Match`.
+    """
+    return Reply(revision=await call.gateway.apps.delete(call.path("name"), if_match=call.if_match))
+
+
+async def call_function(call: Call[ChangeQuery, FunctionCall]) -> Reply:
+    """Call a function of an app. The response is 202 once the job is stored durably.
+
+    The job runs the version that is current when its attempt starts, and acts as the deployer. To
+    get its result, request `GET /jobs/{id}?wait=60s&output=true`. A narrow token can set neither
+    `labels` nor an urgent priority.
+    """
+    body, app, name = call.body, call.path("name"), call.path("function")
+    if call.principal.is_narrow and (body.labels or body.files or (body.priority or 0) >= URGENT):
+        raise Forbidden(f"a narrow token can set neither labels nor a priority above {URGENT - 1}")
+    named_call = AppCall(app, name, body.queue or "", body.priority)
+    deployed = find_function(call.gateway.view, named_call)
+    times = {key: time for key, time in (("delay", body.delay), ("at", body.at)) if time}
+    written = {
+        "name": deployed.template.name,
+        "type": "python",
+        "deployed": f"{app}/{name}",
+        "priority": body.priority,
+        "labels": body.labels,
+        "trigger": times or None,
+        "input": _arguments(name, deployed, body),
+    }
+    spec = replace(
+        await read_spec(msgspec.json.encode(written), call.clock()),
+        app_call=named_call,
+        files=(FileSource(set=body.files, target=ARGUMENT_FILES),) if body.files else (),
+        idempotency_key=body.idempotency_key and f"app/{app}/{name}/{body.idempotency_key}",
+    )
+    made = await call.gateway.jobs.submit(
+        await read_text(lambda: filled_in(spec, deployed), len(call.raw)),
+        principal=call.principal.token_id,
+        idempotency_key=call.idempotency_key,
+        body_hash=hashlib.sha256(f"{app}/{name} ".encode() + call.raw).hexdigest(),
+        cause=None if call.principal.is_narrow else await submitter_of(call),
+        most_queued=limits.CALLS_PER_NARROW_TOKEN if call.principal.is_narrow else None,
+    )
+    return accepted(made)
+
+
+def _arguments(name: str, deployed: Deployed, body: FunctionCall) -> dict[str, Any]:
+    parameters = deployed.function.parameters
+    if len(body.args) > len(parameters):
+        raise InvalidInput(
+            f"{name}({', '.join(parameters)}) can't take {len(body.args)} positional arguments"
+        )
+    positional = dict(zip(parameters, body.args, strict=False))
+    if twice := positional.keys() & body.kwargs.keys():
+        raise InvalidInput(f"{name} got two values for its argument {min(twice)}")
+    return positional | body.kwargs
+
+
+_EXAMPLE_FUNCTION: Final = {"name": "f", "type": "python", "code": "def f(): pass", "function": "f"}
+
+ROUTES: Final = (
+    Route("GET", "/apps", "read", list_apps, "List apps", query=ListQuery, returns=AppPage),
+    Route(
+        "GET",
+        "/apps/{name}",
+        "read",
+        get_app,
+        "Get an app",
+        query=ReadQuery,
+        returns=AppView,
+        etag=True,
+    ),
+    Route(
+        "PUT",
+        "/apps/{name}",
+        "write",
+        put_app,
+        "Deploy a version of an app",
+        body=AppBody,
+        example={"bases": [_EXAMPLE_FUNCTION], "functions": {"f": {}}},
+        returns=AppView,
+        errors=("invalid_spec", "not_found", "conflict"),
+        etag=True,
+        conditional=True,
+    ),
+    Route(
+        "DELETE",
+        "/apps/{name}",
+        "write",
+        delete_app,
+        "Delete an app",
+        status=204,
+        conditional=True,
+        errors=("conflict",),
+    ),
+    Route(
+        "POST",
+        "/apps/{name}/functions/{function}",
+        "run",
+        call_function,
+        "Call a function of an app",
+        body=FunctionCall,
+        example={"args": [["a text"]]},
+        returns=Accepted,
+        status=202,
+        repeatable=True,
+        headers=("Location",),
+        errors=("invalid_spec", "conflict"),
+        subject=named("app"),
+    ),
+)

@@ -1,0 +1,30 @@
+"""Deployed apps."""
+
+from __future__ import annotations
+
+import msgspec
+
+from jobd.api.base.stamp import Stamp
+from jobd.api.views.health_views import WorkHealth
+from jobd.api.views.page import Page
+
+
+class AppView(msgspec.Struct, frozen=True, kw_only=True):
+    """The current version of an app. Its calls act as the token `principal`.
+
+    `checked` says whether a node had installed and imported this version when it was deployed.
+    An app has `health` for a day after a call has failed.
+    """
+
+    name: str
+    version: int
+    revision: int
+    deployed_at: Stamp
+    principal: str
+    checked: bool
+    functions: list[str]
+    health: WorkHealth | None = None
+
+
+class AppPage(Page[AppView], frozen=True):
+    """A page of apps, sorted by name."""

@@ -1,0 +1,55 @@
+"""The part of `jobctl app deploy` that runs in the project's own Python, which can import the app.
+
+python -m jobd.deploy_command MODULE[:NAME] [--prune]
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from importlib import import_module
+from pathlib import Path
+
+from actors.errors import InvalidInput, JobdError
+from jobd.files.project import code_folder
+from jobd.functions.app import App
+from jobd.functions.failure import JobFailed
+
+
+def deploy(target: str, *, prune: bool) -> None:
+    """Deploy an `App`, or a backend in a module with Django's settings. Raises JobdError."""
+    path, _, name = target.partition(":")
+    sys.path[:0] = dict.fromkeys(map(str, (Path.cwd(), code_folder(Path.cwd()))))
+    module = import_module(path.removesuffix(".py").replace("/", "."))
+    if hasattr(module, "INSTALLED_APPS"):
+        import django
+
+        os.environ["DJANGO_SETTINGS_MODULE"] = module.__name__
+        django.setup()
+        from jobd.django.deployment import deploy_backend
+
+        deploy_backend(name or "default")
+        return
+    apps = {key: each for key, each in vars(module).items() if type(each) is App}
+    if not (app := apps.get(name or (min(apps) if len(apps) == 1 else ""))):
+        raise InvalidInput(
+            f"{path} has no jobd.App named {name}" if name else f"{path} has {len(apps)} apps",
+            remedy=f"Name an app as in `{path}:{min(apps, default='app')}`, or name the module of "
+            "your Django settings.",
+        )
+    app._deploy(by_name=True, prune=prune, check=True)
+
+
+if __name__ == "__main__":
+    try:
+        deploy(sys.argv[1], prune="--prune" in sys.argv[2:])
+    except JobFailed as failed:
+        sys.exit(
+            "\n".join(
+                [failed.remote_traceback + f"Error: {failed.message}", *failed.__notes__[-1:]]
+            )
+        )
+    except JobdError as error:
+        sys.exit(f"Error: {error.message}\n{error.remedy}".strip())
+    except KeyboardInterrupt:
+        sys.exit(130)

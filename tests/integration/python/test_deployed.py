@@ -1,0 +1,216 @@
+"""An app is deployed once, and a service with a narrow token calls it by name."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import subprocess
+import sys
+from importlib.util import find_spec
+
+import pytest
+
+import jobd
+from actors.errors import Forbidden, InvalidInput, NotFound
+from jobd.client import Client
+from jobd.client.endpoints import Ops
+from tests.integration.node_process import until
+
+_TASKS = """\
+import pathlib, time, jobd
+app = jobd.App("store", project=True, environment={{"PASSWORD": "hidden"}})
+
+@app.job
+def price(item: str, times: int = 1):
+    return [item * times, pathlib.Path("price.txt").read_text(), {version}]
+
+@app.job
+def size(data: bytes) -> int:
+    return len(data)
+
+@app.job
+def relay(gate: str):
+    while not pathlib.Path(gate).exists():
+        time.sleep(0.05)
+    return [{version}, price.submit("a").result()[-1]]
+
+@app.job(durable=True)
+def workflow(gate: str):
+    return [{version}, relay.submit(gate).result()[0]]
+
+@app.job(resources={{"gpu": 1}})
+def embed(text): ...
+
+@app.job
+def broken():
+    return len(1)
+
+app.schedule("nightly", price.spec("b"), cron="0 3 * * *")
+{more}
+"""
+
+
+@pytest.fixture
+def deploy(node, tmp_path):
+    files = {"requirements.txt": "", "price.txt": "5", ".gitignore": "*.mo", "es.mo": ""}
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+
+    def deploy(version, more="", code=0):
+        (tmp_path / "store.py").write_text(_TASKS.format(version=version, more=more))
+        argv = [sys.executable, "-m", "jobd.cli", "--data", node.data, "app", "deploy", "store:app"]
+        env = os.environ | {"PYTHONDONTWRITEBYTECODE": "1"}
+        ran = subprocess.run(
+            argv, cwd=tmp_path, env=env, capture_output=True, text=True, check=False
+        )
+        assert ran.returncode == code, ran.stderr
+        return ran.stderr
+
+    yield deploy
+    node.call("DELETE", "/schedules/store-nightly")
+    node.call("DELETE", "/apps/store")
+
+
+@pytest.fixture
+def admin(node):
+    with Client(node.url, token=node.token) as client:
+        yield client
+
+
+def narrow(admin, node, grant="app/store"):
+    return Client(node.url, token=admin.tokens.create("site", only=[grant]).token)
+
+
+def function(client, name, **options):
+    return jobd.get_function("store", name).options(client=client, **options)
+
+
+def test_a_deploy_reaches_the_work_that_exists_unless_it_is_broken(deploy, admin, node, tmp_path):
+    said = deploy(1)
+    assert "version 1 is current" in said and "ignored files are left out: es.mo" in said
+    assert "unchecked" in said and not admin.apps.get("store").checked  # no node has a GPU
+    site, gate = narrow(admin, node), tmp_path.parent / f"{tmp_path.name}-gate"
+    assert function(site, "price").submit("a", times=2).result(60) == ["aa", "5", 1]
+    held = function(site, "price", delay="1ms").submit("a")
+    held.result(60)
+    queued = function(site, "price", delay="5s").submit("a")
+    admin.hold(queued.id)
+    relay, workflow = (function(site, name).submit(str(gate)) for name in ("relay", "workflow"))
+    until(lambda: admin.get_job(relay).state == "running" and admin.get_job(workflow).attempt)
+
+    assert "no_such_module" in deploy(
+        2, "if 'JOBD_JOB_ID' in __import__('os').environ: import no_such_module", 1
+    )
+    assert admin.apps.get("store").version == 1
+    deploy(2)
+    gate.touch()
+    admin.release(queued.id)
+    assert queued.result(60)[-1] == 2
+    assert relay.result(60) == [1, 2], "a call to the own app gets the new version"
+    assert workflow.result(60) == [1, 1], "a durable function and its children keep theirs"
+    assert admin.get_job(queued).spec["app_call"]["version"] == 2
+    assert admin.schedules.get("store-nightly").spec["app_call"]["function"] == "price"
+    assert jobd.Call(admin.schedules.fire("store-nightly").id, admin).result(60) == ["b", "5", 2]
+    assert jobd.Call(admin.retry(held.id), admin).result(60)[-1] == 2
+
+
+def test_a_narrow_token_reaches_only_its_own_calls(deploy, admin, node):
+    deploy(1)
+    site, other = narrow(admin, node), narrow(admin, node)
+    later = function(site, "price", delay="1h", idempotency_key="a").submit("a")
+    assert function(site, "price", idempotency_key="a").submit("b").id == later.id
+    assert function(site, "price").call(later.id).done() is False
+    for request in other.get_job, other.cancel:
+        with pytest.raises(NotFound):
+            request(later.id)
+    assert "hidden" not in repr([site.get_job(later), site.cancel(later)])
+    assert admin.get_job(later).state == "cancelled"
+    for options in {"priority": 90}, {"labels": {"a": "b"}}:
+        with pytest.raises(Forbidden):
+            function(site, "price", **options).submit("a")
+    with pytest.raises(Forbidden):
+        function(narrow(admin, node, "app/other"), "price").submit("a")
+    with pytest.raises(NotFound, match="did you mean"):
+        function(site, "prize").submit("a")
+    for args, kwargs in ((1,), {}), ((), {}), (("a", 1, 2), {}), (("a",), {"item": "b"}):
+        with pytest.raises(InvalidInput):
+            function(site, "price").submit(*args, **kwargs)
+    with pytest.raises(InvalidInput, match="no queue"):
+        function(site, "price", queue="fast").submit("a")
+    with pytest.raises(InvalidInput):
+        site.run(Ops.call_function("store", "embed", body={"kwargs": {"jobd.items": []}}))
+
+    with pytest.raises(jobd.JobFailed, match="TypeError"):
+        function(site, "broken").submit().result(60)
+    until(lambda: admin.apps.get("store").health)
+
+    async def sizes():
+        small = await function(site, "size").submit_async(b"\xff")
+        return await small, await (await function(admin, "size").submit_async(b"a" * 2**21))
+
+    assert asyncio.run(sizes()) == (1, 2**21)
+
+
+_SETTINGS = """\
+import os
+SECRET_KEY = os.environ.get("KEY", "made up")
+INSTALLED_APPS = ["orders"]
+OPTIONS = {"deployed": True, "queues": {"mail": {"timeout": "1m"}}}
+QUEUES = ["default", "mail"]
+TASKS = {"default": {"BACKEND": "jobd.django.Backend", "QUEUES": QUEUES, "OPTIONS": OPTIONS}}
+DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}}
+"""
+_DJANGO_TASKS = """\
+from {0} import task
+
+@task
+def double(number):
+    return 2 * number
+
+@task
+def delegate():
+    return double.enqueue(4).id
+"""
+_SITE = """\
+import django, jobd
+django.setup()
+from django.db import transaction
+from orders.tasks import *
+with transaction.atomic():
+    result = double.using(queue_name="mail", priority=10).enqueue(2)
+assert jobd.Call(result.id).result(60) == 4
+result.refresh()
+assert (result.return_value, result.args, result.task.queue_name) == (4, [2], "mail")
+jobd.Call(child := delegate.enqueue().id).result(60)
+call = jobd.client.Client().get_job(result.id).spec["input"] | {"task": "os.getpid", "args": [3]}
+assert jobd.get_function("mall", "orders.tasks.double").submit(**call).result(60) == 6
+print(result.id, jobd.Call(child).result())
+"""
+
+
+@pytest.mark.slow
+def test_a_django_site_needs_only_a_narrow_token(admin, node, tmp_path):
+    framework = "django.tasks" if find_spec("django.tasks") else "django_tasks"
+    files = {"requirements.txt": "", "mall/__init__.py": "", "mall/settings.py": _SETTINGS}
+    files |= {"orders/__init__.py": "", "orders/tasks.py": _DJANGO_TASKS.format(framework)}
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text)
+
+    def run(token, *argv, **variables):
+        env = os.environ | {"JOBD_URL": node.url, "JOBD_TOKEN": token, "KEY": "real"} | variables
+        argv = [sys.executable, *argv]
+        ran = subprocess.run(
+            argv, cwd=tmp_path, env=env, capture_output=True, text=True, check=False
+        )
+        assert ran.returncode == 0, ran.stderr
+        return ran
+
+    said = run(node.token, "-m", "jobd.cli", "app", "deploy", "mall.settings").stderr
+    assert "another SECRET_KEY" in said and admin.apps.get("mall").checked
+    site = narrow(admin, node, "app/mall").token
+    first, child = run(site, "-c", _SITE, DJANGO_SETTINGS_MODULE="mall.settings").stdout.split()
+    job = admin.get_job(first)
+    assert (job.name, job.priority, job.spec["timeout_ms"]) == ("mall-double", 55, 60_000)
+    assert any("another SECRET_KEY" in getattr(line, "text", "") for line in admin.logs(first))
+    assert admin.wait(child).spec["app_call"]["function"] == "orders.tasks.double"
