@@ -93,6 +93,10 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
     def _announce(self, result: Any) -> None:
         signals.task_enqueued.send(type(self), task_result=result)
 
+    def save_metadata(self, *_: object) -> None:
+        """Raise NotImplementedError. Only django-tasks 0.11 has this method, and requires it."""
+        raise NotImplementedError("JobD doesn't store a task's metadata; use jobd.report instead")
+
     def get_result(self, result_id: str) -> Any:
         """Return a task's result, for as long as its job is kept. Raises TaskResultDoesNotExist."""
         from jobd.client.retry import briefly  # workers need no client

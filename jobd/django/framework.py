@@ -14,12 +14,15 @@ _IS_BACKPORT: Final = not find_spec("django.tasks") or (
     settings.configured and "django_tasks" in settings.INSTALLED_APPS
 )
 _PACKAGE: Final = "django_tasks" if _IS_BACKPORT else "django.tasks"
-if not find_spec(_PACKAGE):
-    raise ImportError("jobd.django needs Django 6, or the package django-tasks")
+if not (find_spec(_PACKAGE) and find_spec(f"{_PACKAGE}.base")):
+    raise ImportError("jobd.django needs Django 6, or the package django-tasks 0.9 or later")
 
 base: Final = import_module(f"{_PACKAGE}.base")
 signals: Final = import_module(f"{_PACKAGE}.signals")
 BaseTaskBackend: Final = import_module(f"{_PACKAGE}.backends.base").BaseTaskBackend
+# Before 0.12, django-tasks had another name for this status. Only 0.11 had metadata.
+SUCCESSFUL: Final = "SUCCESSFUL" if hasattr(base.TaskResultStatus, "SUCCESSFUL") else "SUCCEEDED"
+HAS_METADATA: Final = "metadata" in base.TaskResult.__dataclass_fields__
 
 
 def task_backends() -> Any:

@@ -16,7 +16,7 @@ from actors.values.tagging import untagged
 from actors.values.value_files import ValueFiles
 from jobd.client import Client, JobDetail
 from jobd.django.entry import FUNCTION
-from jobd.django.framework import base
+from jobd.django.framework import SUCCESSFUL, base
 from jobd.django.pending import pending
 from jobd.django.submission import RESULT_LABEL
 from jobd.django.task_call import ready_result, task_of, update
@@ -25,7 +25,7 @@ from jobd.functions.failure import JobFailed
 
 _STATUSES: Final = {
     "running": "RUNNING",
-    "succeeded": "SUCCESSFUL",
+    "succeeded": SUCCESSFUL,
     **dict.fromkeys(("failed", "cancelled", "expired"), "FAILED"),
 }
 
@@ -99,7 +99,7 @@ def take_inline_result(result: Any, call: Any) -> None:
     workers = [""] * len(call.failures)
     update(result, "FAILED", errors=list(map(_error, call.failures)), worker_ids=workers, **times)
     with suppress(JobFailed):
-        update(result, "SUCCESSFUL", _return_value=call.result(), worker_ids=[*workers, ""])
+        update(result, SUCCESSFUL, _return_value=call.result(), worker_ids=[*workers, ""])
 
 
 def _error(failure: JobFailed) -> Any:

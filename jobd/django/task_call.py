@@ -16,7 +16,7 @@ from django.utils.crypto import salted_hmac
 from django.utils.module_loading import import_string
 
 from actors.core.python.failures import class_name
-from jobd.django.framework import base, signals
+from jobd.django.framework import HAS_METADATA, SUCCESSFUL, base, signals
 
 
 def call_of(task: Any, args: Any, kwargs: Any) -> dict[str, Any]:
@@ -88,6 +88,7 @@ def ready_result(task: Any, call: dict[str, Any], job_id: str) -> Any:
         backend=call["backend"],
         errors=[],
         worker_ids=[],
+        **({"metadata": {}} if HAS_METADATA else {}),
     )
 
 
@@ -116,6 +117,6 @@ def run_call(call: dict[str, Any]) -> Any:
         update(result, "FAILED", finished_at=timezone.now(), errors=errors)
         signals.task_finished.send_robust(sender, task_result=result)
         raise
-    update(result, "SUCCESSFUL", finished_at=timezone.now(), _return_value=value)
+    update(result, SUCCESSFUL, finished_at=timezone.now(), _return_value=value)
     signals.task_finished.send_robust(sender, task_result=result)  # an error would repeat the task
     return value
