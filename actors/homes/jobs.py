@@ -89,8 +89,8 @@ class JobHome(Home):
             self._node_changed(keys.last(change.key))
             self._look_at_displaced()
         elif change.key.startswith(keys.APPS):
-            for key in self._state.jobs.calls():
-                self._turns.set(key, self.due_at(key))
+            for key in self._state.jobs.calls():  # to ask each when it is due would take too long
+                self._turns.set(key, self.clock.now_ms())
         return super().changed(change)
 
     def update(self, key: str) -> None:

@@ -149,6 +149,21 @@ def _allowing_tags(template: JobSpec, given: dict[str, Any]) -> JobSpec:
     return replace(template, input_schema=schema, backend=template.backend | {"tagged_input": True})
 
 
+def as_named(spec: JobSpec) -> JobSpec:
+    """Return a call by name without its function's keys, if a written spec can express that."""
+    call = spec.app_call
+    if call is None or call.queue or any(each.target == ARGUMENT_FILES for each in spec.files):
+        return spec
+    named = JobSpec(name=spec.name, type=spec.type, labels=spec.labels, trigger=spec.trigger)
+    return replace(
+        named,
+        input=spec.input,
+        has_input=spec.has_input,
+        priority=named.priority if call.priority is None else call.priority,
+        app_call=AppCall(call.app, call.function),
+    )
+
+
 def followed_call(job: Job, spec: JobSpec) -> AppCall | None:
     """Return a job's call by name, unless the job keeps its version (P3)."""
     keeps = job.resumes or (job.n and (spec.durable or spec.checkpoint is not None))

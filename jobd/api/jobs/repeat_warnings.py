@@ -34,6 +34,8 @@ def retry_warnings(view: View, old_id: str, *, resume: bool) -> Iterator[Place]:
             f"and run `jobctl job retry {old_id} --resume`"
         )
         yield Place("$.checkpoint", 0, 0, text)
+    if old.spec.app_call is not None and not resume:  # it gets its app's current version
+        return
     if starter := _changed_starter(view, old):
         kind, _, name = starter.partition("/")
         remedy = "cause its event again" if kind == "hook" else f"run `jobctl {kind} run {name}`"

@@ -35,7 +35,7 @@ _FOLDED_IN: Final = (
 
 def written_job(spec: JobSpec) -> dict[str, Any]:
     """Return a mapping that reads as the spec of a job or a schedule, with few defaults."""
-    if (call := spec.app_call) is not None and not call.version:  # a schedule's call by name
+    if (call := spec.app_call) is not None and not call.version:  # it hasn't been filled in
         spec = replace(spec, backend={"deployed": f"{call.app}/{call.function}"})
     fields = {"name": spec.name, "type": spec.type, **_program(spec), **normal_form(spec)}
     if "umask" in fields:

@@ -10,6 +10,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from actors.core.job import whole
+from actors.core.job.deployed import as_named
 from actors.core.job.resume import resumed_spec
 from actors.core.job.shared_code import with_shared_code
 from actors.errors import NotFound
@@ -52,7 +53,9 @@ async def get_job_source(call: Call[JobSourceQuery, None]) -> Reply:
     spec = with_shared_code(view, resumed or entry.noun)
     if spec.source:
         return Reply(Source(spec.source, entry.revision))
-    written, note = written_job(whole(view, replace(spec, module_digest=""))), ""
+    spec = whole(view, replace(spec, module_digest=""))
+    spec = spec if resumed else as_named(spec)
+    written, note = written_job(spec), ""
     if spec.environment and view is not call.gateway.view:
         written["environment"] |= dict.fromkeys(spec.environment)  # null is refused, "" would run
         note = _NO_VALUES

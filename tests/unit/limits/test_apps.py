@@ -1,0 +1,86 @@
+"""Calls by name through the API, with the real controllers."""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+import pytest
+
+from actors import limits
+from tests.integration.node_process import Refused
+from tests.unit.limits.node import ControlledNode
+
+NAMED = {"type": "python", "deployed": "shop/f"}
+
+
+@pytest.fixture
+def node():
+    with closing(ControlledNode()) as node:
+        deploy(node, "old")
+        yield node
+
+
+def deploy(node, code, name="f"):
+    base = {"name": "f", "type": "python", "module": "a.py", "code": code, "function": "f"}
+    node.call("PUT", "/apps/shop", {"bases": [base], "functions": {name: {"parameters": ["x"]}}})
+    node.pass_time(0)
+
+
+def call(node, **body):
+    return node.call("POST", "/apps/shop/functions/f", body)["id"]
+
+
+def code_of(node, job_id):
+    return node.call("GET", f"/jobs/{job_id}")["spec"]["backend"]["code"]
+
+
+def test_a_deploy_updates_queued_calls_at_once_and_later_calls_when_they_are_due(node):
+    queued, later = call(node), call(node, delay="1h")
+    deploy(node, "new")
+    assert (code_of(node, queued), code_of(node, later)) == ("new", "old")
+    node.pass_time(3600)
+    assert code_of(node, later) == "new"
+
+
+def test_a_repeat_goes_by_name_and_claims_no_old_files(node):
+    node.run(first := call(node, args=[1], priority=60), code=1)
+    deploy(node, "new")
+    retried = node.call("POST", f"/jobs/{first}/retry")
+    assert "warnings" not in retried and code_of(node, retried["id"]) == "new"
+    text = node.call("GET", f"/jobs/{first}/source")["source"].encode()
+    again = node.call("POST", "/jobs", text, headers={"Content-Type": "application/yaml"})["id"]
+    job = node.call("GET", f"/jobs/{again}")
+    assert (code_of(node, again), job["spec"]["input"], job["priority"]) == ("new", {"x": 1}, 60)
+
+
+def test_a_step_and_a_schedule_can_call_by_name(node):
+    node.call("PUT", "/pipelines/p", {"name": "p", "jobs": {"a": NAMED | {"input": {"x": 1}}}})
+    node.call("POST", "/jobs", NAMED | {"name": "s", "trigger": {"every": "1h"}})
+    deploy(node, "new")
+    node.call("POST", "/pipelines/p/trigger", {})
+    node.pass_time(3600)
+    assert [code_of(node, job_id) for job_id in node.stored("job")] == ["new", "new"]
+    with pytest.raises(Refused, match="still has schedules: s"):
+        node.call("DELETE", "/apps/shop")
+
+
+def test_a_schedule_whose_function_is_gone_fails_its_job(node):
+    node.call("POST", "/jobs", NAMED | {"name": "s", "trigger": {"every": "1h"}})
+    deploy(node, "new", name="g")
+    node.pass_time(3600)
+    (job,) = node.call("GET", "/jobs")["items"]
+    assert (job["state"], job["reason"]) == ("failed", "version")
+
+
+@pytest.mark.limits("APPS")
+def test_too_many_apps(node):
+    with pytest.raises(Refused, match="APPS"):
+        for number in range(limits.APPS):
+            node.call("PUT", f"/apps/a{number}", {"bases": [], "functions": {}})
+
+
+@pytest.mark.limits("APP_FUNCTIONS")
+def test_too_many_functions(node):
+    functions = {f"f{number}": {} for number in range(limits.APP_FUNCTIONS + 1)}
+    with pytest.raises(Refused, match="length"):
+        node.call("PUT", "/apps/shop", {"bases": [], "functions": functions})
