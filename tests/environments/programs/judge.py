@@ -28,6 +28,7 @@ from tests.support.parts import need
 
 _PROJECTS = Path(__file__).with_name("projects")
 _SETTINGS = {
+    "PYTHONHASHSEED": "0",  # or two shell runs may agree on the order of a set by chance
     "LC_ALL": "C.UTF-8",
     "PYTHONUNBUFFERED": "1",  # as on a terminal
     "OMP_NUM_THREADS": "1",  # for repeatable sums
