@@ -305,7 +305,8 @@ INVITE_FILE_BYTES: Final = 64 * 1024
 INVITE_JOIN_S: Final = 15
 # How long a node's certificate is valid. It is renewed when a third of this time is left.
 CERTIFICATE_DAYS: Final = 90
-# How long an expired token stays listed. After that, creating a token deletes it.
+# How long an expired token stays listed, and a revoked token without work can get a successor.
+# After that, creating a token deletes it.
 EXPIRED_TOKEN_KEEP_S: Final = 30 * 24 * 3600
 # The grants of a narrow token. More are rejected with InvalidInput (400).
 TOKEN_GRANTS: Final = 32

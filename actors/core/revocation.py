@@ -17,6 +17,7 @@ from collections.abc import Container, Iterator
 
 from actors import limits
 from actors.core.dag.narrow import seats_of
+from actors.core.security.succession import remains
 from actors.core.security.token_chains import comes_from, extended
 from actors.core.store.txn import Op, Txn
 from actors.core.store.view import View
@@ -47,7 +48,7 @@ def sweep(view: View, token_id: str, *, caller: str, recursive: bool, now_ms: in
         own_id = keys.last(key)
         between = chain[chain.index(token_id) + 1 :] if token_id in chain else chain[-1:]
         if comes_from(chain, token_id) and own_id != token_id and caller not in (*between, own_id):
-            ops += [(key, None), *belongings(view, own_id)]
+            ops += [(key, None), *belongings(view, own_id), *remains(view, own_id, now_ms)]
         if len(ops) >= limits.TXN_OPS // 2:  # the rest is for seats, and for the token itself
             break
     return Txn((), tuple(ops), now_ms=now_ms) if ops else None

@@ -48,7 +48,7 @@ from actors.model.secret import SealKey, Secret
 from actors.model.session import FORMER_SCHEMA, Session
 from actors.model.spec import JobSpec
 from actors.model.spec_needs import schema_of_spec
-from actors.model.token import Token
+from actors.model.token import REVOKED_SCHEMA, RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import TriggerRecord
 
@@ -153,6 +153,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     PoolLease: lambda _: 5,
     Provider: lambda provider: provider.schema,
     RetentionPolicy: lambda _: 6,
+    RevokedToken: lambda _: REVOKED_SCHEMA,
     Run: lambda run: (
         8
         if run.stop_cause or run.timeout_ms
@@ -234,6 +235,7 @@ NOUNS: Final[dict[str, Any]] = {
     "reference": bool,
     "registration": Registration,
     "result": ArtifactRecord,
+    "revoked": RevokedToken,
     "run": Run,
     "runslot": RunSlot,
     "schedule": Schedule,

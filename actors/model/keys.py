@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from actors.model.secret import SealKey, Secret
     from actors.model.session import Session
     from actors.model.spec import JobSpec
-    from actors.model.token import Token
+    from actors.model.token import RevokedToken, Token
     from actors.model.topic import Cursor, Grant, Group, Topic
     from actors.model.trigger import TriggerRecord
 
@@ -97,6 +97,7 @@ POOLS: Final[Key[PoolLease]] = "pool/"
 PROVIDERS: Final[Key[Provider]] = "provider/"
 REGISTRATIONS: Final[Key[Registration]] = "registration/"
 ARTIFACTS: Final[Key[ArtifactRecord]] = "result/"
+REVOKED_TOKENS: Final[Key[RevokedToken]] = "revoked/"
 RUNS: Final[Key[Run]] = "run/"
 SCHEDULES: Final[Key[Schedule]] = "schedule/"
 SEATS: Final[Key[str]] = "seat/"
@@ -359,6 +360,11 @@ def closed(bucket: str) -> Key[bool]:
 def token(token_id: str) -> Key[Token]:
     """An access token, its secret hashed."""
     return f"token/{token_id}"
+
+
+def revoked_token(token_id: str) -> Key[RevokedToken]:
+    """The remains of a revoked token, and its successor."""
+    return f"revoked/{token_id}"
 
 
 def seat(token_id: str, i: int) -> Key[str]:

@@ -14,6 +14,7 @@ from actors.model.ids import NAME_RE
 
 SCOPES: Final = ("read", "run", "write", "admin")
 JOB_SCOPES: Final = ("read", "run", "write")  # the most that a job gets: never `admin`
+REVOKED_SCHEMA: Final = 8
 GrantKind = Literal["app", "pipeline", "trigger"]
 GRANT_RE: Final = re.compile(f"(app|pipeline|trigger)/{NAME_RE.pattern}")
 
@@ -53,6 +54,23 @@ class Token(msgspec.Struct, frozen=True, array_like=True):
     def has_expired(self, now_ms: int) -> bool:
         """Return whether the token has expired."""
         return 0 < self.expires_ms <= now_ms
+
+
+class RevokedToken(msgspec.Struct, frozen=True, array_like=True):
+    """revoked/<id>: what the work of a revoked token needs to go on under a `successor`.
+
+    The tokens of its attempts come from `key`, or from `earlier_key` if they began before the
+    revision `since`. A `since` of 0 stands for the revision of this record.
+    """
+
+    name: str
+    scopes: tuple[str, ...]
+    only: tuple[str, ...]
+    revoked_ms: int
+    successor: str = ""
+    key: bytes = b""
+    earlier_key: bytes = b""
+    since: int = 0
 
 
 def granted(grants: Iterable[str], kind: GrantKind) -> list[str]:

@@ -12,6 +12,8 @@ from jobd.api.views.access_views import (
     ClientKeyPage,
     ClientKeyPut,
     ClientKeyView,
+    Dependents,
+    DependentsPage,
     InvitePage,
     InviteView,
     JoinTokenPage,
@@ -182,13 +184,23 @@ class Tokens(Section[C]):
         return Ops.revoke_session(code.partition("_")[0])
 
     @verb
-    def revoke(self, token_id: str, *, recursive: bool = False) -> Flow[None]:
+    def dependents(self, token_id: str) -> Operation[Sequence[Dependents]]:
+        """Return the definitions and unfinished work that depend on a token, by their kind."""
+        return Ops.list_dependents(token_id).into_items(DependentsPage)
+
+    @verb
+    def revoke(
+        self, token_id: str, *, recursive: bool = False, replace_with: str | None = None
+    ) -> Flow[None]:
         """Revoke a token and its unused invites. Raises NotFound.
 
         `recursive` also revokes the tokens that it has created, except for this client's token.
+        `replace_with` is the id of a token that takes over its jobs and definitions.
         """
         token_id = (yield from id_with_end("token", token_id)) or token_id
-        yield Ops.revoke_token(token_id, recursive=recursive or None)
+        if replace_with:
+            replace_with = (yield from id_with_end("token", replace_with)) or replace_with
+        yield Ops.revoke_token(token_id, recursive=recursive or None, replace_with=replace_with)
 
 
 class Members(Section[C]):

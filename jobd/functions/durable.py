@@ -134,7 +134,7 @@ class Calls:
         except Unauthenticated:
             self._attempt.fail(
                 "the token that submitted this job has expired or was revoked; "
-                "submit durable functions with a token that outlasts them"
+                "to change tokens safely, use `jobctl token revoke --replace-with`"
             )
         except JobdError as error:
             self._attempt.fail("; ".join(filter(None, (error.message, error.remedy))))

@@ -36,7 +36,7 @@ class LocalGuard:
     async def middleware(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Check a request that the guard has admitted."""
         principal, transport = request[EXCHANGE].principal, request.transport
-        if principal is None or not (principal.credentials or principal.attempt):
+        if principal is None or not (principal.credentials(self._view) or principal.attempt):
             return await handler(request)
         view, here = self._view, self._node
         if not self._trusts():

@@ -168,7 +168,7 @@ class Connection:
                 remedy="upgrade every node",
             )
         request = await _coded(partial(_request, frame, api.request))
-        with CatchUp(session.principal.credentials):
+        with CatchUp(lambda: session.principal.credentials(session.view)):
             return header.version, await self._handlers[api.request](request)
 
     # -- responses

@@ -8,6 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors.core.cluster.node_state import is_alone
+from actors.core.security.succession import remains
 from actors.core.store.txn import Op, Txn, at
 from actors.core.store.view import View
 from actors.model import keys
@@ -38,7 +39,9 @@ def adopt(view: View, text: str, node: str, node_name: str, now_ms: int) -> Txn 
     return Txn((at(key, entry.revision),), ((key, encode(token)),), now_ms=now_ms)
 
 
-def revocations(view: View, nodes: Container[str]) -> tuple[Op, ...]:
-    """Return the operations that delete the tokens of these nodes."""
-    tokens = view.scan(keys.token(""))
-    return tuple((key, None) for key, entry in tokens if entry.noun.node in nodes)
+def revocations(view: View, nodes: Container[str], now_ms: int) -> tuple[Op, ...]:
+    """Return the operations that revoke the tokens of these nodes."""
+    tokens = [key for key, entry in view.scan(keys.token("")) if entry.noun.node in nodes]
+    return tuple(
+        op for key in tokens for op in ((key, None), *remains(view, keys.last(key), now_ms))
+    )

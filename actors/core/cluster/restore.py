@@ -77,7 +77,7 @@ def forced_txns(
     data = {"cluster": old, "new_cluster": cluster, "node": node, "revision": revision}
     told = EventDraft("jobd:cluster:forced", "cluster", data)
     lost = {keys.last(key) for key, _ in view.scan(keys.SESSIONS)} - {node}
-    ops = (*_records(view, but=node), *revocations(view, lost), *withdrawals(view))
+    ops = (*_records(view, but=node), *revocations(view, lost, now_ms), *withdrawals(view))
     return [*_losses(view, now_ms, but=node), Txn((), ops, (told,), now_ms=now_ms)]
 
 

@@ -25,6 +25,7 @@ from actors.core.job.states import move
 from actors.core.job.work import Work, load_job, put
 from actors.core.python.durable import WARNING
 from actors.core.security.expired_tokens import has_ended
+from actors.core.security.succession import standing
 from actors.core.store.level import level_of
 from actors.core.store.txn import Op, Txn, absent, at
 from actors.core.store.view import View
@@ -58,10 +59,10 @@ def record_call(
         )
     if number > 1 and view.get(keys.call(job_id, number - 1)) is None:
         raise Conflict(f"job {job_id} has not made call {number - 1} yet")
-    token = view.get(keys.token(work.job.principal))
-    if token is not None and has_ended(view, work.job.principal, call.wake_ms):
+    found = standing(view, work.job.principal)
+    if found is not None and has_ended(view, work.job.principal, call.wake_ms):
         raise Conflict(
-            f"the token {token.noun.name}, which submitted this job, expires before the sleep ends",
+            f"the token {found.token.name}, as which this job acts, expires before the sleep ends",
             remedy="submit durable functions with a token that outlasts them",
         )
     if not records_options(view, job_id):

@@ -1,7 +1,8 @@
 """Recognize tokens that have ended, and delete those that expired long ago.
 
 Work acts as the token that submitted or defined it. A sign-in expires within hours, so its work
-depends on the provider's rules instead, and its record stays for as long as that work exists.
+depends on the provider's rules instead, and its record stays for as long as that work exists. So
+does the record of a revoked token, whose work may have a successor (`succession.py`).
 """
 
 from __future__ import annotations
@@ -12,22 +13,23 @@ from itertools import islice
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.security.dependents import dependents
+from actors.core.security.succession import standing
 from actors.core.sso.rules import still_admits
 from actors.core.store.state import State
 from actors.core.store.txn import Op
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.ids import is_id
-from actors.model.run import RUN_TERMINAL
 from actors.model.token import JOB_SCOPES
 
 
 def has_ended(view: View, principal: str, now_ms: int) -> bool:
     """Return whether a principal's jobs and definitions can no longer act as its token."""
-    entry = view.get(keys.token(principal))
-    if entry is None:
+    found = standing(view, principal)
+    if found is None:
         return is_id(principal)  # without authentication there is no token
-    token, identity = entry.noun, entry.noun.identity
+    token, identity = found.token, found.token.identity
     if identity is None:
         return token.has_expired(now_ms)
     provider = view.get(keys.provider(identity.provider))
@@ -36,8 +38,13 @@ def has_ended(view: View, principal: str, now_ms: int) -> bool:
 
 
 def deletions(state: State, now_ms: int) -> list[Op]:
-    """Return the deletions of some tokens that expired long ago."""
-    return delete(state, deletable(state, now_ms - limits.EXPIRED_TOKEN_KEEP_S * 1000))
+    """Return the deletions of some tokens that expired or were revoked long ago."""
+    before_ms = now_ms - limits.EXPIRED_TOKEN_KEEP_S * 1000
+    revoked = state.scan(keys.REVOKED_TOKENS)
+    old = {keys.last(key) for key, entry in revoked if entry.noun.revoked_ms <= before_ms}
+    unused = sorted(old.difference(_in_use(state)))[: limits.TXN_OPS // 4] if old else ()
+    forgotten = ((keys.revoked_token(token_id), None) for token_id in unused)
+    return [*delete(state, deletable(state, before_ms)), *forgotten]
 
 
 def delete(view: View, tokens: Iterable[str]) -> list[Op]:
@@ -61,14 +68,5 @@ def _in_use(state: State) -> Iterator[str]:
     for rows in state.scan(keys.token("")), state.scan(keys.INVITES), state.scan(keys.JOIN_TOKENS):
         for _, credential in rows:
             yield from credential.noun.creators[:1]  # `jobctl sso revoke` starts from the sign-in
-    yield from (entry.noun.principal for _, entry in state.scan(keys.PIPELINES))
-    for _, schedule in state.scan(keys.SCHEDULES):
-        yield schedule.noun.principal
-        yield from (each.principal for each in schedule.noun.backfills)
-    yield from (entry.noun.principal for _, entry in state.scan(keys.TRIGGERS))
-    yield from (entry.noun.principal for _, entry in state.scan(keys.HOOKS))
-    yield from (entry.noun.principal for _, entry in state.scan(keys.BROADCASTS))
-    for _, run in state.newest(keys.RUNS):
-        if run.noun.state not in RUN_TERMINAL:
-            yield from (run.noun.principal, run.noun.caller)
-    yield from state.jobs.principals()
+    yield from (entry.noun.successor for _, entry in state.scan(keys.REVOKED_TOKENS))
+    yield from (principal for _, principal in dependents(state))

@@ -4,6 +4,7 @@
 
 Nothing is stored for it. Its secret is derived from the attempt's record and from the stored hash
 of the submitter's token, so every node can check it, and it ends with either of the two records.
+It survives a handover of the submitter's work to another token (`succession.py`).
 
 A stored token would add a record to every claim and finish, although few jobs use the API. Anyone
 who can read the store's files can compute these tokens, but the admin token lies next to them.
@@ -17,19 +18,20 @@ import re
 from typing import Final, NamedTuple
 
 from actors.core.security.expired_tokens import has_ended
+from actors.core.security.succession import attempt_key, standing
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.token import Token, format_token
+from actors.model.token import format_token
 
 _ID: Final = re.compile(r"job\.([0-9a-z]{1,64})\.([0-9]{1,5})\.([0-9]{1,9})")
 
 
 class Holder(NamedTuple):
-    """An attempt's key, its submitter's token, and the secret of its own token."""
+    """An attempt's key, its submitter's token and scopes, and the secret of its own token."""
 
     attempt: str
     token_id: str
-    token: Token
+    scopes: tuple[str, ...]
     secret: str
 
 
@@ -54,10 +56,10 @@ def find_holder(view: View, token_id: str, secret: str, now_ms: int) -> Holder |
 def _holder(view: View, attempt: str) -> Holder | None:
     job_id, task, n = keys.attempt_parts(attempt)
     running, job = view.get(keys.attempt(job_id, task, n)), view.get(keys.job(job_id))
-    submitter = view.get(keys.token(job.noun.principal)) if job is not None else None
+    submitter = standing(view, job.noun.principal) if job is not None else None
     if running is None or job is None or submitter is None:
         return None
     about = f"{attempt} {running.revision} {running.noun.supervisor}".encode()
-    key = submitter.noun.secret_hash
+    key = attempt_key(view, job.noun.principal, running.revision)
     secret = hashlib.blake2b(about, key=key, digest_size=32, person=b"jobd-job-token").hexdigest()
-    return Holder(attempt, job.noun.principal, submitter.noun, secret)
+    return Holder(attempt, job.noun.principal, submitter.scopes, secret)

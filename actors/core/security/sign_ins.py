@@ -17,6 +17,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.security import client_keys, expired_tokens
+from actors.core.security.succession import lineage
 from actors.core.sso.rules import may_demote, still_admits
 from actors.core.store.state import State
 from actors.core.store.txn import Op, Txn, absent, at
@@ -63,7 +64,12 @@ def _make_room(state: State, name: str, now_ms: int) -> list[Op]:
 
 
 def continues(view: View, token_id: str, other_id: str) -> bool:
-    """Return whether a sign-in has the account of another sign-in, and all of its grants."""
+    """Return whether a token may see another token's work as its own.
+
+    It may if it is that token's successor, or a sign-in of the same account with all its grants.
+    """
+    if (other_id := lineage(view, other_id)[-1]) == token_id:
+        return True
     own, other = view.get(keys.token(token_id)), view.get(keys.token(other_id))
     if not (own and other and own.noun.identity and other.noun.identity):
         return False

@@ -60,9 +60,10 @@ class JobIndex:
         states = self._revisions.keys() - TERMINAL
         return sorted(key for state in states for key in self._revisions[state])
 
-    def principals(self) -> set[str]:
-        """Return the ids of the tokens that have unfinished jobs."""
-        return set(self._principals.values())
+    def tokens(self) -> Iterator[tuple[Key[Job], str]]:
+        """Yield the key of each unfinished job with its principal, and again with any caller."""
+        yield from self._principals.items()
+        yield from self._callers.items()
 
     def calls(self) -> list[Key[Job]]:
         """Return the keys of the unfinished calls by name, in order."""

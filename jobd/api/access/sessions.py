@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import msgspec
 
+from actors.core.security.succession import standing
 from actors.core.store.view import View
 from actors.errors import Conflict, Forbidden, NotFound, Unauthenticated
 from actors.model import keys
@@ -83,13 +84,13 @@ async def revoke_session(call: Call[ChangeQuery, None]) -> Reply:
 
 
 def _fields(view: View, principal: Principal) -> dict[str, Any]:
-    token = view.get(keys.token(principal.token_id))
-    ends = [entry.noun.expires_ms for key in principal.credentials if (entry := view.get(key))]
-    if principal.attempt and token is not None and token.noun.identity:
+    found, needed = standing(view, principal.token_id), principal.credentials(view)
+    ends = [entry.noun.expires_ms for key in needed if (entry := view.get(key))]
+    if principal.attempt and found is not None and found.token.identity:
         ends = []  # a job outlasts its sign-in
     return {
         "id": principal.session or None,
-        "name": token.noun.name if token is not None else principal.token_id,
+        "name": found.token.name if found is not None else principal.token_id,
         "token_id": principal.token_id,
         "scopes": list(filter(principal.may, SCOPES)),
         "only": grants_of(view, principal),

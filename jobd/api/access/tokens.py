@@ -17,7 +17,7 @@ from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import Route
-from jobd.api.views.access_views import Minted, TokenPage, TokenView
+from jobd.api.views.access_views import Dependents, DependentsPage, Minted, TokenPage, TokenView
 
 
 class TokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -33,9 +33,13 @@ class TokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class RevokeQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """`recursive` also revokes the tokens that the token has created, directly or indirectly."""
+    """`recursive` also revokes the tokens that the token has created, directly or indirectly.
+
+    `replace_with` is the id of a token that takes over the token's work.
+    """
 
     recursive: bool = False
+    replace_with: Annotated[str, Meta(min_length=1, max_length=64)] | None = None
 
 
 async def list_tokens(call: Call[ReadQuery, None]) -> Reply:
@@ -81,17 +85,28 @@ async def create_token(call: Call[ChangeQuery, TokenBody]) -> Reply:
     return once(minted.written, value, etag=minted.written.revision)
 
 
+async def list_dependents(call: Call[ReadQuery, None]) -> Reply:
+    """List the definitions and the unfinished work that depend on a token, even a revoked one."""
+    found = call.gateway.tokens.dependents(call.path("id")).items()
+    items = [Dependents(kind, len(names), names[: limits.LIST_ITEMS]) for kind, names in found]
+    return Reply(DependentsPage(items, None))
+
+
 async def revoke_token(call: Call[RevokeQuery, Any]) -> Reply:
     """Revoke an API token, or withdraw the unused invite with this id. Supports `If-Match`.
 
     The client key of its login, and the unused invites and join tokens that come from it, are
     revoked too. The caller's token and the credentials that the caller has created are exempt.
+
+    With `replace_with`, its jobs and definitions keep their scopes, and last as long as that token.
+    You can name a successor later too. A revocation without one ends an earlier handover.
     """
     revision = await call.gateway.tokens.revoke(
         call.path("id"),
         if_match=call.if_match,
         caller=call.principal.token_id,
         recursive=call.query.recursive,
+        successor=call.query.replace_with or "",
     )
     return Reply(revision=revision)
 
@@ -113,6 +128,15 @@ ROUTES: Final = (
         repeatable=True,
         confidential=True,
         etag=True,
+    ),
+    Route(
+        "GET",
+        "/tokens/{id}/dependents",
+        "admin",
+        list_dependents,
+        "List the work that depends on a token",
+        query=ReadQuery,
+        returns=DependentsPage,
     ),
     Route(
         "DELETE",

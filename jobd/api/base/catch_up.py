@@ -28,12 +28,13 @@ Barrier = Callable[[], Awaitable[None]]  # returns once all that was acknowledge
 class CatchUp:
     """Tracks whether this node has applied every write acknowledged before a request arrived.
 
-    `credentials` are the keys of the request's token and browser session, if any. `script` is the
-    call of a JavaScript job for which the request is made, if any.
+    `credentials` returns the keys of the request's token and browser session, if any. They change
+    when a job's token is replaced. `script` is the call of a JavaScript job for which the request
+    is made, if any.
     """
 
     def __init__(
-        self, credentials: tuple[str, ...] = (), script: ScriptWrite | None = None
+        self, credentials: Callable[[], tuple[str, ...]] = tuple, script: ScriptWrite | None = None
     ) -> None:
         self.is_done = False
         self.credentials = credentials

@@ -248,7 +248,7 @@ class Cluster:
             )
         check_removal(self._state, node)
         checks = tuple(at(name, entry.revision) for name, entry in known)
-        tokens = node_tokens.revocations(self._state, {node})
+        tokens = node_tokens.revocations(self._state, {node}, self._clock.now_ms())
         invites = revocation.own_invites(self._state, {keys.last(key) for key, _ in tokens})
         ops = (*((name, None) for name, _ in known), *tokens, *invites)
         release = references.drop_all(self._state, keys.node(node))  # of an unfinished upgrade

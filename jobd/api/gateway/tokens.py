@@ -8,10 +8,11 @@ from msgspec.structs import replace
 
 from actors.core import revocation
 from actors.core.cluster import node_tokens
-from actors.core.security import expired_tokens
+from actors.core.security import expired_tokens, succession
+from actors.core.security.dependents import dependents_of
 from actors.core.security.token_chains import marked
-from actors.core.store.txn import Txn, absent
-from actors.errors import Conflict
+from actors.core.store.txn import Txn, absent, at
+from actors.errors import Conflict, InvalidInput, NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.token import Token, format_token, hash_secret
@@ -20,7 +21,7 @@ from jobd.api.gateway import (
     RequestKey,
 )
 from jobd.api.gateway.repeats import Repeats
-from jobd.api.gateway.writer import deletion
+from jobd.api.gateway.writer import check_match, deletion
 
 
 class Tokens:
@@ -67,6 +68,10 @@ class Tokens:
         if isinstance(decide(), Txn):  # at most starts there is nothing to wait for
             await self._writer.write(decide)
 
+    def dependents(self, token_id: str) -> dict[str, list[str]]:
+        """Return the names of the definitions and unfinished work that depend on a token."""
+        return dependents_of(self._state, token_id)
+
     async def revoke(
         self,
         token_id: str,
@@ -74,17 +79,23 @@ class Tokens:
         if_match: int | None = None,
         caller: str = "",
         recursive: bool = False,
+        successor: str = "",
     ) -> int:
         """Delete a token and its unused invites, or the unused invite with this id.
 
         `recursive` also deletes the tokens that come from it, even if it has been revoked already.
-        Raises NotFound, PreconditionFailed, Conflict.
+        A `successor` takes over its work. Raises NotFound, PreconditionFailed, Conflict.
         """
+        if recursive and successor:
+            raise InvalidInput(
+                "a recursive revocation can't hand work over",
+                remedy="Revoke recursively first, and then again with the successor.",
+            )
         if recursive and caller == token_id:
             raise Conflict(
                 "a token can't revoke itself recursively", remedy="Use another admin token."
             )
-        state, invite = self._state, keys.invite(token_id)
+        state = self._state
 
         def sweep() -> Txn | None:
             return revocation.sweep(
@@ -92,11 +103,13 @@ class Tokens:
             )
 
         def decide() -> Txn:
-            stored = keys.token(token_id) if state.get(invite) is None else invite
             offspring = sweep()
-            if offspring and state.get(stored) is None and if_match is None:
-                return offspring
-            txn = deletion(state, stored, f"token {token_id}", if_match, self._now_ms())
+            try:
+                txn = self._ending(token_id, successor, if_match)
+            except NotFound:
+                if offspring and if_match is None and not successor:
+                    return offspring
+                raise
             more = (*revocation.belongings(state, token_id), *(offspring.ops if offspring else ()))
             return replace(txn, ops=(*txn.ops, *more))
 
@@ -106,3 +119,19 @@ class Tokens:
         while caller != token_id and sweep():
             revision = await self._writer.write(lambda: sweep() or state.revision, frees=True)
         return revision
+
+    def _ending(self, token_id: str, successor: str, if_match: int | None) -> Txn:
+        """Return the transaction that ends an invite, a token or an earlier handover."""
+        state, now_ms, key = self._state, self._now_ms(), keys.token(token_id)
+        token, revoked = state.get(key), state.get(keys.revoked_token(token_id))
+        if successor:
+            txn = succession.hand_over(state, token_id, successor, secrets.token_bytes(32), now_ms)
+            check_match(token.revision if token else 0, if_match)
+            return replace(txn, ops=(*txn.ops, (key, None))) if token else txn
+        remains = succession.remains(state, token_id, now_ms)
+        if token is None and revoked and revoked.noun.successor and if_match is None:
+            check = at(keys.revoked_token(token_id), revoked.revision)
+            return Txn((check,), tuple(remains), now_ms=now_ms)
+        stored = keys.invite(token_id) if state.get(keys.invite(token_id)) else key
+        txn = deletion(state, stored, f"token {token_id}", if_match, now_ms)
+        return replace(txn, ops=(*txn.ops, *remains))

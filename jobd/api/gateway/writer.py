@@ -113,8 +113,8 @@ class Writer:
             txn = await self._decided(decide, catch_up)
             if not isinstance(txn, Txn | ChangeEpoch):
                 return txn
-            if catch_up.credentials and isinstance(txn, Txn):
-                txn = with_checks(txn, tuple(map(exists, catch_up.credentials)))
+            if (needed := catch_up.credentials()) and isinstance(txn, Txn):
+                txn = with_checks(txn, tuple(map(exists, needed)))
             if catch_up.script and isinstance(txn, Txn):
                 txn = catch_up.script.guarded(txn)
             self._contact.check("the write was not submitted")
@@ -195,7 +195,7 @@ class Writer:
 
 def _check_caller(catch_up: CatchUp, conflict: Conflict) -> None:
     """Raise Unauthenticated or InFlight for a conflict that no new decision can resolve."""
-    if any((each, ABSENT) in conflict.keys for each in catch_up.credentials):
+    if any((each, ABSENT) in conflict.keys for each in catch_up.credentials()):
         raise Unauthenticated("the token of this request has just been revoked")
     if catch_up.script and catch_up.script.is_overtaken(conflict):
         raise InFlight("this call was already made by an earlier try, or its attempt has finished")

@@ -1,7 +1,8 @@
 """The subjects of the routes for runs and their jobs, which belong to the token that started them.
 
 A run keeps its caller when it moves to the history. A narrow token gets the same response for
-another token's run or job as for an id that doesn't exist. An account's sign-ins share their runs.
+another token's run or job as for an id that doesn't exist. An account's sign-ins share their runs,
+and a token's successor takes them over.
 """
 
 from __future__ import annotations
@@ -56,8 +57,7 @@ async def _own(call: Call[Any, Any], run_id: str, shown: str) -> str:
 
 
 def _checked(call: Call[Any, Any], caller: str, shown: str) -> str:
-    own = call.principal.token_id
-    if caller != own and not continues(call.gateway.view, own, caller):
+    if not continues(call.gateway.view, call.principal.token_id, caller):
         raise NotFound(
             f"there is no {shown}", remedy="This token can see only the work that it has started."
         )

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple, cast
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.security.succession import known
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.broadcast import Broadcast
@@ -92,8 +93,8 @@ async def _behind(
     run, step = of
     if run:
         return _Found([link, CauseLink(kind="step", id=f"{run}/{step}", name=step)], keys.run(run))
-    token = gateway.view.get(keys.token(principal))
-    by_name = token.noun.name if token is not None else ""
+    token = known(gateway.view, principal)
+    by_name = token.name if token is not None else ""
     asked = CauseLink(kind="request", at=link.at, by=principal, by_name=by_name)
     if cause is None or cause.kind == "request":
         through = cause.id if cause is not None else ""  # a trigger

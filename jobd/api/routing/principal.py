@@ -16,6 +16,7 @@ import msgspec
 from actors.core.security.expired_tokens import has_ended
 from actors.core.security.job_token import find_holder
 from actors.core.security.logins import find_login, is_live
+from actors.core.security.succession import lineage, standing
 from actors.core.store.view import View
 from actors.errors import Forbidden, Unauthenticated
 from actors.model import keys
@@ -53,12 +54,11 @@ class Principal(msgspec.Struct, frozen=True):
         """Return the principal that this token's jobs act as."""
         return Principal(self.token_id, tuple(filter(self.may, JOB_SCOPES)), attempt=attempt)
 
-    @property
-    def credentials(self) -> tuple[Key[Token | Login], ...]:
-        """The keys that must exist for its changes to commit."""
+    def credentials(self, view: View) -> tuple[Key[Token | Login], ...]:
+        """Return the keys that must exist for its changes to commit. A job follows successors."""
         if self.token_id in _WITHOUT_TOKEN:
             return ()
-        token = keys.token(self.token_id)
+        token = keys.token(lineage(view, self.token_id)[-1] if self.attempt else self.token_id)
         return (token, keys.login(self.session)) if self.session else (token,)
 
     @property
@@ -94,7 +94,7 @@ def authenticate(view: View, authorization: str | None, now_ms: int) -> Principa
     entry = view.get(keys.token(token_id))
     if entry is None:
         if holder := find_holder(view, token_id, secret, now_ms):
-            return Principal(holder.token_id, holder.token.scopes).as_job(holder.attempt)
+            return Principal(holder.token_id, holder.scopes).as_job(holder.attempt)
         return _of_session(view, token_id, secret, now_ms)
     return Principal(token_id, entry.noun.scopes) if entry.noun.accepts(secret, now_ms) else None
 
@@ -160,7 +160,7 @@ def is_valid(view: View, principal: Principal, now_ms: int) -> bool:
     if principal.session:
         login = view.get(keys.login(principal.session))
         return login is not None and is_live(view, login.noun, now_ms)
-    entry = view.get(keys.token(principal.token_id))
-    if entry is not None and principal.attempt:
+    if principal.attempt and standing(view, principal.token_id):
         return not has_ended(view, principal.token_id, now_ms)
+    entry = view.get(keys.token(principal.token_id))
     return entry is not None and not entry.noun.has_expired(now_ms)

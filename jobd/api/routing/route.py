@@ -181,7 +181,7 @@ async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request
     validity = Validity(gateway.view, LOCAL if by_anybody else request.principal, clock)
     with (
         _naming_nodes(gateway),
-        CatchUp(request.principal.credentials, request.script) as catch_up,
+        CatchUp(partial(request.principal.credentials, gateway.view), request.script) as catch_up,
     ):
         if request.principal.is_narrow:
             await _check_narrow(route, gateway, clock, request, catch_up)

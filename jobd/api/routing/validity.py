@@ -31,7 +31,7 @@ class Validity(NamedTuple):
     def guard(self, txn: Txn) -> Txn:
         """Return a transaction that conflicts if another node has revoked the token meanwhile."""
         self.check()
-        needed = filter(None, (*self.principal.credentials, self.principal.attempt))
+        needed = filter(None, (*self.principal.credentials(self.view), self.principal.attempt))
         return with_checks(txn, tuple(map(exists, needed)))
 
     async def each(self, pieces: AsyncGenerator[T, None]) -> AsyncGenerator[T, None]:

@@ -119,7 +119,7 @@ def _destination(call: Call[Any, Any], topic_id: str | None = None) -> Topic:
 
 async def _create(call: Call[Any, Any]) -> None:
     """Create the topic. This leaves no receipt, or a script's repeat would skip its records."""
-    with CatchUp(call.principal.credentials):
+    with CatchUp(lambda: call.principal.credentials(call.gateway.view)):
         await call.gateway.topics.put(call.path("topic"), {})
 
 

@@ -67,6 +67,18 @@ class TokenPage(Page[TokenView], frozen=True):
     """All tokens."""
 
 
+class Dependents(msgspec.Struct, frozen=True):
+    """The records of one kind that depend on a token: their number, and the first names or ids."""
+
+    kind: str
+    count: int
+    names: list[str]
+
+
+class DependentsPage(Page[Dependents], frozen=True):
+    """All kinds of records that depend on a token."""
+
+
 class Minted(msgspec.Struct, frozen=True, omit_defaults=True):
     """A new API token. The token itself is included only in the first response, not in a replay.
 

@@ -72,7 +72,10 @@ def log_in(argument: str, name: str | None) -> None:
         config.write()
     note(f"Logged in to {url} with the scopes {', '.join(scopes)}; context/{name} is in use.")
     if replaced is not None and (old := _token_id(replaced)) not in ("", invite.id):
-        note(f"  The context's earlier token stays valid until `jobctl token revoke {old}`.")
+        note(
+            "  The context's earlier token is still valid. To revoke it and keep its work going:",
+            f"    jobctl token revoke {old} --replace-with {invite.id}",
+        )
     note_overrides()
 
 

@@ -9,7 +9,7 @@ import click
 
 from actors.core.security.token_chains import comes_from
 from actors.errors import Forbidden, JobdError, NotFound, Unauthenticated
-from jobd.cli.access.token_changes import note_changes
+from jobd.cli.access.token_changes import SHOWN_PER_KIND, note_changes
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import TOKEN
 from jobd.cli.base.failure import NOT_FOUND, of_error, too_old
@@ -124,16 +124,31 @@ def list_(session: Session, form: str) -> None:
     is_flag=True,
     help="Also revoke the tokens that it has created, directly or indirectly, except for yours.",
 )
+@click.option(
+    "--replace-with",
+    "successor",
+    metavar="ID",
+    type=TOKEN,
+    help="Hand its jobs and definitions over to this token. This also works after a revocation.",
+)
 @pass_session
-def revoke(session: Session, token_id: str, recursive: bool) -> None:
+def revoke(session: Session, token_id: str, recursive: bool, successor: str | None) -> None:
     """Revoke the API token with this id.
 
     Its sessions, login links and unused invites end too. The tokens that it has created are listed,
     and stay valid unless you add --recursive, which you can also do later. Its jobs and definitions
-    keep running, but can no longer call JobD. The command then lists every change that the revoked
-    tokens have made, and you can repeat it to see that list again.
+    are listed too. They keep running, but can no longer call JobD unless you add --replace-with.
+    Without that option, the command also lists every change that the revoked tokens have made, and
+    you can repeat it to see that list again.
     """
-    revoke_all(session.client, [token_id], recursive=recursive)
+    client = session.client
+    if successor is None:
+        revoke_all(client, [token_id], recursive=recursive)
+    elif recursive or not successor:
+        raise click.UsageError("--replace-with needs an id, and can't be combined with --recursive")
+    else:
+        successor = client.run(id_with_end("token", successor)) or successor
+        _revoke(client, token_id, recursive=False, successor=successor)
 
 
 def revoke_all(client: Client, ids: list[str], *, recursive: bool) -> None:
@@ -161,25 +176,52 @@ def _note_changes(client: Client, family: set[str]) -> None:
         note_changes(client, family, {item["id"] for item in tokens if not _has_expired(item)})
 
 
-def _revoke(client: Client, token_id: str, *, recursive: bool) -> None:
+def _revoke(
+    client: Client, token_id: str, *, recursive: bool, successor: str | None = None
+) -> None:
     token_id = client.run(id_with_end("token", token_id)) or token_id
-    before = _offspring(client, token_id)
+    before, work = _offspring(client, token_id), _dependents(client, token_id)
     try:
-        client.call(Ops.revoke_token(token_id, recursive=recursive or None))
+        client.call(Ops.revoke_token(token_id, recursive=recursive or None, replace_with=successor))
     except JobdError as refusal:
         if refusal.status == 400 and "recursive" in refusal.message:
             raise too_old("recursive revocation") from None
+        if refusal.status == 400 and "replace_with" in refusal.message:
+            raise too_old("--replace-with") from None
         if of_error(refusal) == NOT_FOUND:  # it was revoked earlier, or expired long ago
+            _note_work(work, token_id)
             _note_valid(before, token_id, recursive=recursive)
         raise
     note(f"token/{token_id} revoked")
+    _note_work(work, token_id, successor)
     try:
         left = _offspring(client, token_id)
     except (Unauthenticated, Forbidden):
         left = [each for each in before if each.startswith("token/")]  # it has revoked itself
     for each in sorted(set(before) - set(left)):
         note(f"{each} revoked")
+        kind, _, own_id = each.partition(" ")[0].partition("/")
+        if kind == "token":
+            _note_work(_dependents(client, own_id), own_id)
     _note_valid(left, token_id, recursive=recursive)
+
+
+def _dependents(client: Client, token_id: str) -> list[str]:
+    """Describe the definitions and the unfinished work that depend on a token."""
+    lines = []
+    for each in (client.find(Ops.list_dependents(token_id)) or {"items": ()})["items"]:
+        lines += [f"  {each['kind']}/{name}" for name in each["names"][:SHOWN_PER_KIND]]
+        if (more := each["count"] - SHOWN_PER_KIND) > 0:
+            lines.append(f"  and {more} more")
+    return lines
+
+
+def _note_work(work: list[str], token_id: str, successor: str | None = None) -> None:
+    if work and successor:
+        note(f"token/{successor} has taken over these definitions and unfinished jobs:", *work)
+    elif work:
+        note("These definitions and unfinished jobs depend on that token:", *work)
+        note(f"If they are all yours, run `jobctl token revoke {token_id} --replace-with ID`.")
 
 
 def _note_valid(offspring: list[str], token_id: str, *, recursive: bool) -> None:

@@ -19,7 +19,7 @@ from jobd.client.endpoints import Ops
 _REJECTED: Final = ("forbidden", "invalid_input", "invalid_spec", "not_found", "too_large")
 _TOKEN_PATHS: Final = ("/tokens", "/invites")  # an invite's id becomes that of its token
 _TOKENS_PER_REQUEST: Final = 100
-_SHOWN_PER_KIND: Final = 20
+SHOWN_PER_KIND: Final = 20
 
 
 def note_changes(client: Client, tokens: set[str], valid: set[str]) -> None:
@@ -35,9 +35,9 @@ def note_changes(client: Client, tokens: set[str], valid: set[str]) -> None:
         return
     note("Revoking doesn't undo these changes, so check them if the token was stolen:")
     for (operation, _), paths in sorted(kinds.items()):
-        for path in list(paths)[:_SHOWN_PER_KIND]:
+        for path in list(paths)[:SHOWN_PER_KIND]:
             note(f"  {operation} {path} ({paths[path]})")
-        if (more := len(paths) - _SHOWN_PER_KIND) > 0:
+        if (more := len(paths) - SHOWN_PER_KIND) > 0:
             note(f"  and {more} more: `jobctl audit --operation {operation} --node NODE -o wide`")
 
 

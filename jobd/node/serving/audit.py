@@ -32,10 +32,10 @@ from actors.core.security.audit import (
     Verdict,
 )
 from actors.core.security.audit_port import AuditLog, AuditPage
+from actors.core.security.succession import known
 from actors.core.store.view import View
 from actors.errors import Busy, JobdError, ReadOnly
 from actors.history.audit_trail import AppendAudit
-from actors.model import keys
 from actors.runtime import Clock, LoopHost
 
 _log: Final = logging.getLogger(__name__)
@@ -74,8 +74,8 @@ class NodeAudit:
 
     def note(self, draft: AuditDraft) -> None:
         """Record what was done, or what it failed with."""
-        entry = self._view.get(keys.token(draft.actor)) if draft.actor else None
-        name = entry.noun.name if entry is not None else ""
+        token = known(self._view, draft.actor) if draft.actor else None
+        name = token.name if token is not None else ""
         self._waiting.append(replace(draft, name=name))
         if self._writing is None:
             self._writing = self._host.beside(self._write())

@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from actors import addresses, limits
+from actors.core.security.succession import known
 from actors.core.store.script_write import next_write, receipt_of
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ANSWER_BYTES, Answer, Call
@@ -182,8 +183,8 @@ class JobCalls(LoopActor):
         """Return who a job acts as now; the door refuses a token that is no longer valid."""
         if token_id == LOCAL.token_id:
             return LOCAL.as_job()
-        entry = self._view.get(keys.token(token_id))
-        return Principal(token_id, entry.noun.scopes if entry is not None else ()).as_job(attempt)
+        token = known(self._view, token_id)
+        return Principal(token_id, token.scopes if token is not None else ()).as_job(attempt)
 
     def _has_room(self, token_id: str) -> bool:
         """Return whether scripts of a token may submit one more job here."""

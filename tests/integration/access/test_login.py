@@ -84,6 +84,18 @@ def test_a_login_is_safe_to_repeat_but_works_for_one_machine(cloud, jobctl, lapt
     assert not list((laptop.parent / "another").rglob("*.*"))
 
 
+def test_a_new_login_prints_the_command_that_keeps_the_old_work(cloud, jobctl):
+    jobctl("login", invite_of(cloud))
+    with Client() as client:
+        old, later = client.tokens.current().token_id, {"trigger": {"delay": "1h"}}
+        job = client.submit({"name": "later", "type": "command", "cmd": "true"} | later)
+    command = jobctl("login", invite_of(cloud)).err.splitlines()[-1].split()
+    assert command[:5] == ["jobctl", "token", "revoke", old, "--replace-with"]
+    assert f"job/{job.id}" in jobctl(*command[1:]).err
+    with Client() as client:
+        assert client.tokens.dependents(client.tokens.current().token_id)[0].names == [job.id]
+
+
 def test_revoking_the_token_revokes_the_key_or_the_unused_invite(cloud, jobctl):
     used, unused = invite_of(cloud), invite_of(cloud)
     used_id, unused_id = (parse_person_invite(text).id for text in (used, unused))

@@ -220,6 +220,7 @@ SCOPE_OF: Final = {
         "upgrade_node",
         "list_audit",
         "list_client_keys",
+        "list_dependents",
         "list_invites",
         "list_join_tokens",
         "list_providers",

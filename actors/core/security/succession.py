@@ -1,0 +1,121 @@
+"""Find the token as which work acts, and hand the work of a revoked token over to a successor.
+
+Rules:
+H1  No record of work is ever rewritten. It keeps the id of its first token, and so does the work
+    that it submits. Every lookup of that id goes through `standing`, which follows the successors.
+H2  Work keeps the scopes of its first token, and ends with the last successor. A successor must
+    have those scopes or grants itself, so a handover gives neither side more than it had.
+H3  An attempt that began before the handover keeps its token. Later attempts get theirs from a new
+    key, which the holder of the old token doesn't know.
+H4  A plain revocation leaves a record without a successor and without keys. It thus also undoes a
+    handover, and the attempts that are running then lose their tokens for good.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from actors.core.store.level import level_of
+from actors.core.store.txn import Op, Txn, at, exists
+from actors.core.store.view import View
+from actors.errors import Conflict, NotFound
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.token import JOB_SCOPES, REVOKED_SCHEMA, RevokedToken, Token
+
+
+class Standing(NamedTuple):
+    """The stored token that answers for some work, and the scopes of that work (H2)."""
+
+    token_id: str
+    token: Token
+    scopes: tuple[str, ...]
+
+
+def standing(view: View, principal: str) -> Standing | None:
+    """Return the token that answers for a principal's work, even if it has expired (H1)."""
+    token_id = lineage(view, principal)[-1]
+    entry, first = view.get(keys.token(token_id)), known(view, principal)
+    return Standing(token_id, entry.noun, first.scopes) if entry and first else None
+
+
+def lineage(view: View, principal: str) -> list[str]:
+    """Return the ids of a token and of its successors, the oldest first."""
+    found = {principal: None}
+    while view.get(keys.token(principal)) is None:
+        entry = view.get(keys.revoked_token(principal))
+        if entry is None or not (principal := entry.noun.successor) or principal in found:
+            break
+        found[principal] = None
+    return list(found)
+
+
+def known(view: View, token_id: str) -> Token | RevokedToken | None:
+    """Return the record of a token, whether or not it has been revoked."""
+    if (token := view.get(keys.token(token_id))) is not None:
+        return token.noun
+    entry = view.get(keys.revoked_token(token_id))
+    return entry.noun if entry is not None else None
+
+
+def attempt_key(view: View, principal: str, began: int) -> bytes:
+    """Return the key for the token of an attempt that began at a revision (H3)."""
+    if (token := view.get(keys.token(principal))) is not None:
+        return token.noun.secret_hash
+    entry = view.get(keys.revoked_token(principal))
+    assert entry is not None, "the principal has a standing"
+    is_earlier = began < (entry.noun.since or entry.revision)
+    return (is_earlier and entry.noun.earlier_key) or entry.noun.key
+
+
+def remains(view: View, token_id: str, now_ms: int) -> list[Op]:
+    """Return the write that records a plain revocation, if the cluster can store it yet (H4)."""
+    token = known(view, token_id)
+    if token is None or level_of(view) < REVOKED_SCHEMA:
+        return []
+    record = RevokedToken(token.name, token.scopes, token.only, now_ms)
+    return [(keys.revoked_token(token_id), encode(record))]
+
+
+def hand_over(view: View, token_id: str, successor: str, new_key: bytes, now_ms: int) -> Txn:
+    """Return the transaction that gives a token a successor. Raises NotFound, Conflict.
+
+    The caller adds the deletion of the token, unless it has been revoked already.
+    """
+    key = keys.revoked_token(token_id)
+    token, entry = view.get(keys.token(token_id)), view.get(key)
+    if token is not None:
+        old, check = token.noun, at(keys.token(token_id), token.revision)
+        record = RevokedToken(old.name, old.scopes, old.only, now_ms, earlier_key=old.secret_hash)
+    elif entry is not None:
+        record = replace(entry.noun, since=entry.noun.since or entry.revision)
+        check = at(key, entry.revision)
+    else:
+        raise NotFound(
+            f"there is no token {token_id}",
+            remedy="If it ended long ago, apply its definitions again with another token.",
+        )
+    _check_fit(view, token_id, record, successor, now_ms)
+    record = replace(record, successor=successor, key=record.key or new_key)
+    return Txn((check, exists(keys.token(successor))), ((key, encode(record)),), now_ms=now_ms)
+
+
+def _check_fit(view: View, token_id: str, old: RevokedToken, successor: str, now_ms: int) -> None:
+    entry = view.get(keys.token(successor))
+    if entry is None or entry.noun.has_expired(now_ms) or successor == token_id:
+        raise Conflict(
+            f"the successor {successor[:80]} must be another token that is still valid",
+            remedy="`jobctl token list` shows the tokens.",
+        )
+    if lacking := sorted(_powers(old) - _powers(entry.noun)):
+        raise Conflict(
+            f"the token {successor} lacks {', '.join(lacking)}, so it can't take over the work of "
+            f"the token {token_id}",
+            remedy="Choose a successor with the same scopes or grants. It doesn't need `admin`.",
+        )
+
+
+def _powers(token: Token | RevokedToken) -> set[str]:
+    return {*(JOB_SCOPES if "admin" in token.scopes else token.scopes), *token.only}
