@@ -107,6 +107,14 @@ APPS: Final = 1_000
 APP_FUNCTIONS: Final = 1_000
 # The unfinished calls of a narrow token. A further call is rejected with Busy (429).
 CALLS_PER_NARROW_TOKEN: Final = 10_000
+# What a narrow token has uploaded to one node for calls that haven't finished. A further upload is
+# rejected with Busy (429), or with TooLarge (413) if it exceeds the limit on its own.
+NARROW_UPLOAD_BYTES: Final = 4 * 1024**3
+# The files in those uploads. More are rejected in the same way.
+NARROW_UPLOAD_FILES: Final = 5_000
+# How long a narrow token's upload waits for its call. Then it stops counting, and a call that names
+# it is rejected with NotFound (404).
+NARROW_UPLOAD_S: Final = 600
 # A larger input or output is split over several keys.
 CONTENT_CHUNK_BYTES: Final = 48 * 1024
 # Operations in one transaction. More are rejected with TooLarge.

@@ -28,6 +28,7 @@ from actors.errors import Busy, Corrupt, InvalidInput, NotFound
 from actors.files.durability import Durability
 from actors.files.holdings import Guard, Holdings
 from actors.files.messages import ChunkData, ReadChunks, SetCopied
+from actors.files.narrow_uploads import NarrowUploads
 from actors.files.peer_chunks import PeerChunks, serve
 from actors.files.threads import FileThreads, Lane, Worker
 from actors.files.transfers import Progress, Transfer, Transfers, together
@@ -80,6 +81,7 @@ class NodeFiles:
         self.store = store
         self.threads = FileThreads()
         self.holdings = Holdings(host, view, peers, store, self.threads)
+        self.narrow = NarrowUploads(view, store, self.holdings, self.threads, host.clock.now_ms)
         self.others = PeerChunks(host, view, peers, self.threads)
         self.fetches = Transfers()
         self.checks = Transfers()  # of pushed datasets
@@ -134,9 +136,12 @@ class NodeFiles:
                     await self.threads.run(self.store.unpin, digest)
                     raise
 
-    async def add(self, digest: str, bundle: bytes) -> None:
+    async def add(self, digest: str, bundle: bytes, narrow_token: str = "") -> None:
         """Store a bundle of missing chunks. Raises InvalidInput, Conflict, ReadOnly."""
-        await self.holdings.add(digest, len(bundle), partial(unbundle, bundle))
+        if narrow_token:
+            await self.narrow.add(narrow_token, digest, bundle)
+        else:
+            await self.holdings.add(digest, len(bundle), partial(unbundle, bundle))
         self.uploaded_bytes += len(bundle)
 
     async def take(

@@ -14,12 +14,13 @@ from actors.core.python.conversion import UNCHANGED
 from actors.core.python.durable import running
 from actors.core.python.loading import loading
 from actors.core.python.unset_fields import Form
-from actors.errors import InvalidInput
+from actors.errors import InvalidInput, NotFound
 from jobd.client import Accepted, AsyncClient, Client
 from jobd.client.durations import with_durations
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow
 from jobd.client.json_value import json_of
+from jobd.client.operation import mint_key
 from jobd.client.retry import briefly
 from jobd.client.sent_files import sent_values
 from jobd.functions.arguments import Arguments, with_argument_files
@@ -116,11 +117,21 @@ class DeployedFunction(Generic[R]):
         named = list(arguments.items())
         body = self._options | {"args": [each for _, each in named[:positional]]}
         body["kwargs"] = dict(named[positional:])
-        if files := with_argument_files({"input": arguments}).get("files"):
-            sent = yield from sent_values({"type": "python", "files": files})
-            body["files"] = sent["files"][0]["set"]
         if self._detached is False and (owner := own_job_label(of_attempt=False)):
             body["labels"] = body.get("labels", {}) | owner
+        if not (files := with_argument_files({"input": arguments}).get("files")):
+            return (yield from self._calling(body, key))
+        key, sources = mint_key(key), {"type": "python", "files": files}
+        body["files"] = (yield from sent_values(sources))["files"][0]["set"]
+        try:
+            return (yield from self._calling(body, key))
+        except NotFound as error:
+            if body["files"] not in error.message:
+                raise
+        yield from sent_values(sources)  # only the node that got a narrow token's upload knows it
+        return (yield from self._calling(body, key))
+
+    def _calling(self, body: dict[str, Any], key: str | None) -> Flow[Accepted]:
         request = Ops.call_function(self._app, self._name, body=json_of(body)).with_key(key)
         accepted: Accepted = yield request.into(Accepted)
         return accepted

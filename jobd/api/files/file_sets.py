@@ -10,10 +10,12 @@ import msgspec
 from actors import limits
 from actors.core.files.holders import record_of
 from actors.core.files.listing import is_digest, read_root
+from actors.core.files.port import Missing
 from actors.core.files.references import no_such_set
 from actors.errors import InvalidInput, NotFound
 from actors.files.holdings import Guard
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.grants import any_app
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import Route
 from jobd.api.routing.validity import Validity
@@ -63,23 +65,19 @@ async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
     Repeat this request until the state is `stored`, and send the `missing` chunks to the same node
     in between. A stored set is on a majority of the voters. It is kept for a day, and for as long
     as a job, schedule, trigger or pipeline refers to it.
+
+    A narrow token with a grant for an app must send every chunk, and then its call, to one node.
     """
     digest, files = _digest(call), call.gateway.files
+    if call.principal.is_narrow:
+        unsent = await files.narrow.missing(call.principal.token_id, digest)
+        if unsent.digests:
+            return _incomplete(digest, unsent)
     await call.gateway.barrier()  # another node may have evicted its copy just now
     if not files.durability.is_reached(digest) or files.holdings.is_held(digest):
         missing = await files.receive(digest, _guard(call), rereads=True)
         if missing.digests:
-            summary = missing.summary
-            return Reply(
-                FileSetView(
-                    set=digest,
-                    state="incomplete",
-                    files=summary.files if summary is not None else 0,
-                    size_bytes=summary.size_bytes if summary is not None else 0,
-                    missing=missing.digests,
-                    missing_bytes=missing.size_bytes,
-                )
-            )
+            return _incomplete(digest, missing)
     copy = await files.durability.advance(digest, _COPYING_S)
     record = record_of(call.gateway.view, digest)
     if record is None:
@@ -95,13 +93,28 @@ async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
     )
 
 
+def _incomplete(digest: str, missing: Missing) -> Reply:
+    summary = missing.summary
+    return Reply(
+        FileSetView(
+            set=digest,
+            state="incomplete",
+            files=summary.files if summary is not None else 0,
+            size_bytes=summary.size_bytes if summary is not None else 0,
+            missing=missing.digests,
+            missing_bytes=missing.size_bytes,
+        )
+    )
+
+
 async def add_chunks(call: Call[ChangeQuery, bytes]) -> Reply:
     """Send chunks that the node has reported as missing from a file set.
 
     The body is a sequence of chunks, each preceded by its SHA-256 digest (32 bytes) and its length
     (4 bytes, big-endian).
     """
-    await call.gateway.files.add(_digest(call), call.body)
+    narrow_token = call.principal.token_id if call.principal.is_narrow else ""
+    await call.gateway.files.add(_digest(call), call.body, narrow_token)
     return Reply()
 
 
@@ -169,6 +182,7 @@ ROUTES: Final = (
         returns=FileSetView,
         counted=True,
         errors=("conflict", "too_large"),
+        subject=any_app,
     ),
     Route(
         "POST",
@@ -181,6 +195,7 @@ ROUTES: Final = (
         status=204,
         counted=True,
         errors=("conflict",),
+        subject=any_app,
     ),
     Route(
         "GET",

@@ -13,9 +13,10 @@ from actors.core.job.deployed import as_deployed
 from actors.core.job.inheritance import as_child
 from actors.core.job.work import Work, load_job
 from actors.core.records import buckets
+from actors.core.store.state import State
 from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import Entry, View
-from actors.errors import Busy, Conflict, NotFound
+from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.cache_lookup import CacheLookup
 from actors.model.call import CallRecord
@@ -73,13 +74,13 @@ class Jobs:
         may_start: bool = True,
         resumes: str = "",
         new_id: str = "",
-        most_queued: int | None = None,
+        admit: Callable[[State], None] | None = None,
     ) -> Submitted:
         """Accept a job durably. With `may_start`, it may be claimed in the same commit.
 
         A key that has the form of an id, and was generated within ten minutes of now, becomes the
-        job's id and needs no record. Any other key is stored until it expires. `most_queued` limits
-        the principal's unfinished calls by name.
+        job's id and needs no record. Any other key is stored until it expires. `admit` may raise an
+        error to refuse a job that isn't a repeat.
 
         Raises IdempotencyMismatch if the key was used with another body, Conflict if the first
         request is still in progress, and Busy, ReadOnly or OutcomeUnknown.
@@ -92,11 +93,8 @@ class Jobs:
             known_as.uses.append(own)
 
         def make() -> tuple[JobSpec, Txn]:
-            if most_queued is not None and self._state.jobs.calls_of(principal) >= most_queued:
-                raise Busy(
-                    f"this token has {most_queued} unfinished calls (CALLS_PER_NARROW_TOKEN)",
-                    remedy="Wait for some of them to finish, or cancel them.",
-                )
+            if admit is not None:
+                admit(self._state)
             return spec, accept(
                 self._state,
                 spec,

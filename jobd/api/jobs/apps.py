@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import re
+from functools import partial
 from typing import Annotated, Any, Final
 
 import msgspec
@@ -16,8 +17,9 @@ from actors.core.job.priority import URGENT
 from actors.core.job.redeploy import templates_of
 from actors.core.python.app_name import APP_NAME, FUNCTION_NAME
 from actors.core.python.variables import ARGUMENT_FILES
+from actors.core.store.state import State
 from actors.core.store.view import Entry, View
-from actors.errors import Forbidden, InvalidInput
+from actors.errors import Busy, Forbidden, InvalidInput
 from actors.model import keys
 from actors.model.app import App, AppCall, AppCode, Function
 from actors.model.job_files import FileSource
@@ -130,10 +132,10 @@ async def call_function(call: Call[ChangeQuery, FunctionCall]) -> Reply:
 
     The job runs the version that is current when its attempt starts, and acts as the deployer. To
     get its result, request `GET /jobs/{id}?wait=60s&output=true`. A narrow token can set neither
-    `labels` nor an urgent priority.
+    `labels` nor an urgent priority, and can name only `files` that it has uploaded to this node.
     """
     body, app, name = call.body, call.path("name"), call.path("function")
-    if call.principal.is_narrow and (body.labels or body.files or (body.priority or 0) >= URGENT):
+    if call.principal.is_narrow and (body.labels or (body.priority or 0) >= URGENT):
         raise Forbidden(f"a narrow token can set neither labels nor a priority above {URGENT - 1}")
     named_call = AppCall(app, name, body.queue or "", body.priority)
     deployed = find_function(call.gateway.view, named_call)
@@ -159,9 +161,22 @@ async def call_function(call: Call[ChangeQuery, FunctionCall]) -> Reply:
         idempotency_key=call.idempotency_key,
         body_hash=hashlib.sha256(f"{app}/{name} ".encode() + call.raw).hexdigest(),
         cause=None if call.principal.is_narrow else await submitter_of(call),
-        most_queued=limits.CALLS_PER_NARROW_TOKEN if call.principal.is_narrow else None,
+        admit=partial(_check_narrow, call) if call.principal.is_narrow else None,
     )
+    if body.files and call.principal.is_narrow:
+        call.gateway.files.narrow.note_call(call.principal.token_id, body.files, made.job_id)
     return accepted(made)
+
+
+def _check_narrow(call: Call[ChangeQuery, FunctionCall], state: State) -> None:
+    token_id, most = call.principal.token_id, limits.CALLS_PER_NARROW_TOKEN
+    if state.jobs.calls_of(token_id) >= most:
+        raise Busy(
+            f"this token has {most} unfinished calls (CALLS_PER_NARROW_TOKEN)",
+            remedy="Wait for some of them to finish, or cancel them.",
+        )
+    if call.body.files:
+        call.gateway.files.narrow.check_own(token_id, call.body.files)
 
 
 def _arguments(name: str, deployed: Deployed, body: FunctionCall) -> dict[str, Any]:

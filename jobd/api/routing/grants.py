@@ -13,7 +13,7 @@ from typing import Any, Final
 from actors.core.store.view import View
 from actors.errors import Forbidden
 from actors.model import keys
-from actors.model.token import GrantKind
+from actors.model.token import GrantKind, granted
 from jobd.api.routing.call import Call
 from jobd.api.routing.principal import Principal
 
@@ -35,6 +35,11 @@ def named(kind: GrantKind) -> Subject:
 async def own_token(call: Call[Any, Any]) -> str:
     """Return the subject of a route that only describes the caller."""
     return OWN
+
+
+async def any_app(call: Call[Any, Any]) -> str:
+    """Return the subject of a route that every token with a grant for an app may use."""
+    return OWN if granted(grants_of(call.gateway.view, call.principal), "app") else "app/NAME"
 
 
 def grants_of(view: View, principal: Principal) -> tuple[str, ...]:

@@ -7,7 +7,9 @@ import os
 import subprocess
 import sys
 from importlib.util import find_spec
+from pathlib import Path
 
+import numpy
 import pytest
 
 import jobd
@@ -27,6 +29,10 @@ def price(item: str, times: int = 1):
 @app.job
 def size(data: bytes) -> int:
     return len(data)
+
+@app.job
+def echo(value):
+    return value
 
 @app.job
 def relay(gate: str):
@@ -114,7 +120,7 @@ def test_a_deploy_reaches_the_work_that_exists_unless_it_is_broken(deploy, admin
     assert jobd.Call(admin.retry(held.id), admin).result(60)[-1] == 2
 
 
-def test_a_narrow_token_reaches_only_its_own_calls(deploy, admin, node):
+def test_a_narrow_token_reaches_only_its_own_calls(deploy, admin, node, tmp_path):
     deploy(1)
     site, other = narrow(admin, node), narrow(admin, node)
     later = function(site, "price", delay="1h", idempotency_key="a").submit("a")
@@ -146,9 +152,15 @@ def test_a_narrow_token_reaches_only_its_own_calls(deploy, admin, node):
 
     async def sizes():
         small = await function(site, "size").submit_async(b"\xff")
-        return await small, await (await function(admin, "size").submit_async(b"a" * 2**21))
+        return await small, await (await function(site, "size").submit_async(b"a" * 2**21))
 
     assert asyncio.run(sizes()) == (1, 2**21)
+    (tmp_path / "scan.bin").write_bytes(data := os.urandom(2**21))
+    value = {"bytes": data, "text": "a" * 2**21, "file": jobd.File(tmp_path / "scan.bin")}
+    echoed = function(site, "echo").submit(value).result(60)
+    assert echoed | {"file": Path(echoed["file"]).read_bytes()} == value | {"file": data}
+    array = numpy.arange(2**18)
+    assert (function(site, "echo").submit(array).result(60) == array).all()
 
 
 _SETTINGS = """\

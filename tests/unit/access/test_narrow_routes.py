@@ -24,6 +24,8 @@ from tests.unit.access.narrow import HIDDEN, UPGRADE, Shop
 # Every route that is open to narrow tokens, with the kind of its subject.
 OPEN = {
     "get_session": "token",
+    "put_file_set": "upload",
+    "add_chunks": "upload",
     "get_pipeline": "pipeline",
     "trigger_pipeline": "pipeline",
     "get_run": "run",
@@ -88,6 +90,7 @@ def subjects(shop: Shop) -> dict[str, tuple[str, ...]]:
     run_ids = (*(run["id"] for run in runs), shop.node.new_id())
     return {
         "token": ("",),
+        "upload": ("0" * 64,),
         "pipeline": ("embed", "payroll", "ollama"),
         "trigger": ("ollama", "whisper", "embed"),
         "app": ("site", "embed"),
