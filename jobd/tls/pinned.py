@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from actors.errors import ConfigError
+from jobd.system.connecting import connect
 from jobd.tls import FIXED_NAME, KEY_PIN
 
 if TYPE_CHECKING:
@@ -31,7 +32,7 @@ class FixedNameConnection(http.client.HTTPConnection):
 
     def connect(self) -> None:
         """Connect and shake hands. Raises OSError."""
-        with socket.create_connection(self._address, min(CONNECT_S, self._timeout_s)) as plain:
+        with connect(self._address, min(CONNECT_S, self._timeout_s)) as plain:
             plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             self.sock = self._tls.wrap_socket(plain, server_hostname=FIXED_NAME)
         self.sock.settimeout(self._timeout_s)

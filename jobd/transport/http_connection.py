@@ -22,6 +22,7 @@ from actors.errors import ActorUnavailable, ConfigError, InvalidInput, NoQuorum
 from jobd.api.base.exchange import ApiItem, ApiReply, ClientRequest
 from jobd.api.base.failure import PROXY_FAILURES, error_of
 from jobd.discovery import is_loopback
+from jobd.system.connecting import connect
 from jobd.transport.failures import check_listener, not_connected, unreachable, why
 from jobd.transport.interruptible import InterruptibleResponse
 from jobd.transport.origin import Origin
@@ -42,6 +43,7 @@ class HttpConnection:
         self._origin = Origin("client")
         self._http = _unopened(url, ca, timeout_s)
         self._http.auto_open = 0
+        vars(self._http)["_create_connection"] = connect
         if sys.platform == "win32":
             self._http.response_class = InterruptibleResponse
         try:
