@@ -92,6 +92,7 @@ def doctor(config_file: Path | None, data: str | None, recording: Path | None) -
     help="Restore a lost cluster from this backup. A worker's backup needs the recovery key, "
     "which you can type or pass on stdin.",
 )
+@click.option("--skip-damaged", is_flag=True, help="With --restore, leave out damaged files.")
 @click.option(
     "--local-network/--no-local-network",
     default=None,
@@ -106,6 +107,7 @@ def install(
     remote_upgrades: bool | None,
     shares: tuple[str, ...],
     restore: Path | None,
+    skip_damaged: bool,
     local_network: bool | None,
     dry_run: bool,
 ) -> None:
@@ -126,6 +128,8 @@ def install(
     from jobd.service.shareable import ask_for_folders, shareable
     from jobd.service.systemd import Systemd
 
+    if skip_damaged and restore is None:
+        raise click.UsageError("--skip-damaged works only with --restore")
     if restore is not None and invite is not None:
         raise click.UsageError("--restore creates a cluster, so it can't be combined with --join")
     try:
@@ -145,7 +149,9 @@ def install(
             folders = folders or ask_for_folders(layout, os.environ)
             if local_network is None and not public:
                 local_network = ask_for_local_network()
-        options = options._replace(restore=restore, shares=folders, local_network=local_network)
+        options = options._replace(
+            restore=restore, skip_damaged=skip_damaged, shares=folders, local_network=local_network
+        )
         installation.install(layout, Systemd.find(is_system=layout.is_system), options, click.echo)
 
 

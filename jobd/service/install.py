@@ -67,6 +67,7 @@ class Options(NamedTuple):
     remote_upgrades: bool | None = None
     shares: tuple[Path, ...] = ()
     restore: Path | None = None
+    skip_damaged: bool = False
     local_network: bool | None = None
     acme: str | None = None  # a directory URL, or "" for the earlier or default authority
 
@@ -101,7 +102,9 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
             remedy="Stop the node with SIGTERM or Ctrl-C, and repeat this command.",
         )
     if options.restore:
-        restore_service(plan, options.restore, options.public, say)
+        restore_service(
+            plan, options.restore, options.public, say, skip_damaged=options.skip_damaged
+        )
     _set_up(layout, plan, invite, say)
     if options.invite and not invite:
         as_owner_of(data, partial(leave_contacts, data, options.invite.nodes))

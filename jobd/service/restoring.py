@@ -29,7 +29,9 @@ def check_restore(plan: Plan, backup: Path) -> None:
         )
 
 
-def restore_service(plan: Plan, backup: Path, public: str, say: Callable[[str], None]) -> None:
+def restore_service(
+    plan: Plan, backup: Path, public: str, say: Callable[[str], None], *, skip_damaged: bool
+) -> None:
     """Restore the backup, unless an earlier run of the command has. Raises JobdError, OSError."""
     from jobd.node.wiring.backup import restore  # it loads the backends
 
@@ -41,7 +43,14 @@ def restore_service(plan: Plan, backup: Path, public: str, say: Callable[[str], 
     plan.data.mkdir(mode=0o700, parents=True, exist_ok=True)
     now_ms = time.time_ns() // 1_000_000
     try:
-        restored = restore(backup, plan.data, now_ms=now_ms, progress=lambda _: None, public=public)
+        restored = restore(
+            backup,
+            plan.data,
+            now_ms=now_ms,
+            progress=lambda _: None,
+            public=public,
+            skip_damaged=skip_damaged,
+        )
     except InvalidInput as error:
         raise ConfigError(error.message, remedy=error.remedy) from None
     for sentence in restored.lacking:

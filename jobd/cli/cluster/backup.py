@@ -127,13 +127,16 @@ def verify(backup: Path) -> None:
 
 @backup.command()
 @click.argument("backup", type=_BACKUP)
+@click.option(
+    "--skip-damaged", is_flag=True, help="Leave out damaged files, except the state and the keys."
+)
 @pass_session
-def restore(session: Session, backup: Path) -> None:
+def restore(session: Session, backup: Path, skip_damaged: bool) -> None:
     """Restore a backup into an empty data directory.
 
     Choose the directory with `jobctl --data`. The restored node is the first node of a new cluster.
     Attempts that were running at the time of the backup count as lost, and each job's `node_lost`
-    policy applies.
+    policy applies. Damaged logs are named and left out.
 
     A worker's backup asks for the recovery key, unless it is in JOBD_RECOVERY_KEY or on stdin.
     """
@@ -147,7 +150,11 @@ def restore(session: Session, backup: Path) -> None:
         manifest = read_manifest(backup)
         with _progress("restoring", manifest.bytes) as progress:
             revision, lacking, _ = restore_to(
-                backup, data, now_ms=time.time_ns() // 1_000_000, progress=progress
+                backup,
+                data,
+                now_ms=time.time_ns() // 1_000_000,
+                progress=progress,
+                skip_damaged=skip_damaged,
             )
     note(f"{_told(manifest)}: restored, continues at revision {revision}")
     for sentence in lacking:

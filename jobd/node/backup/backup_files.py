@@ -6,9 +6,11 @@
 
 Rules:
 1. A backup is called `<name>.part` until it is complete and durable.
-2. A file that is not in the manifest, or doesn't match it, is rejected by name. The checksums only
+2. A file that doesn't match the manifest is named, and other files are ignored. The checksums only
    detect accidents: anyone who can write to the backup can also rewrite its manifest.
 3. Only regular files are copied. Links are not followed, and no path may leave the directory.
+4. A restore needs the state and the keys. It skips a damaged log, and other damage on request. The
+   files of the events, the history, the audit trail or the topics can only be skipped together.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path, PurePath, PurePosixPath
-from typing import BinaryIO, Final
+from typing import BinaryIO, Final, NamedTuple
 
 import msgspec
 
@@ -33,6 +35,8 @@ FORMAT: Final = 1
 MANIFEST: Final = "manifest.json"
 ORIGIN: Final = "origin.json"
 TOPICS: Final = "topics"
+_SEPARATE: Final = ("artifacts", "files", "joblogs")
+_CONNECTED: Final = ("audit", "events", "history", TOPICS)
 _CHUNK: Final = 1 << 20
 _SPARE_BYTES: Final = 64 << 20  # left free on the disk that is copied to
 _REMEDY: Final = "this backup can't be used: use another one"
@@ -239,10 +243,11 @@ class _Form(msgspec.Struct):
 
 
 def check_files(backup: Path, manifest: Manifest, progress: Progress) -> None:
-    """Compare every file with the manifest. Raises Corrupt naming the first that differs."""
-    _check_names(backup, manifest)
-    for entry in manifest.files:
-        _check(backup / entry.path, entry, measure(backup, entry.path, progress))
+    """Compare every file with the manifest. Raises Corrupt, and names the worst damage."""
+    read = partial(measure, backup, progress=progress)
+    found = [each for entry in manifest.files if (each := _damage(backup, entry, read))]
+    if found:
+        raise min(found, key=lambda each: (each.is_skippable, each.is_log)).error(backup)
 
 
 def measure(backup: Path, name: str, progress: Progress = lambda _: None) -> BackupFile:
@@ -255,35 +260,70 @@ def measure(backup: Path, name: str, progress: Progress = lambda _: None) -> Bac
         return BackupFile(name, file.tell(), digest.hexdigest())
 
 
-def restore_files(backup: Path, manifest: Manifest, data: Path, progress: Progress) -> None:
-    """Copy every file into a data directory, each checked while it is read, and make them durable.
+def restore_files(
+    backup: Path, manifest: Manifest, data: Path, progress: Progress, *, skip_damaged: bool
+) -> list[str]:
+    """Copy the intact files into a data directory, and return a sentence for each skipped part.
 
     Raises Corrupt naming the file, ReadOnly when there is no room, OSError.
     """
-    _check_names(backup, manifest)
     need_room(data, manifest.bytes)
+    skipped: dict[str, str] = {}
     for entry in manifest.files:
-        path = backup / entry.path
-        _check(path, entry, _copy(path, data / entry.path, entry.path, progress))
+        copy = partial(_copy, backup / entry.path, data / entry.path, progress=progress)
+        if damage := _damage(backup, entry, copy):
+            if not (damage.is_log or (skip_damaged and damage.is_skippable)):
+                raise damage.error(backup)
+            skipped.setdefault(damage.part, f"{damage.path} {damage.problem}")
+    for part in skipped:
+        if (data / part).is_dir():
+            shutil.rmtree(data / part)
+        else:
+            (data / part).unlink(missing_ok=True)
     _sync_directories(data)
+    return [f"{part} was skipped, because {cause}" for part, cause in skipped.items()]
 
 
-def _check_names(backup: Path, manifest: Manifest) -> None:
-    found = {str(path) for path in files_below(backup)} - {MANIFEST}
-    named = {entry.path for entry in manifest.files}
-    for path in sorted(named - found):
-        raise Corrupt(f"{backup / path} is missing", remedy=_REMEDY)
-    for path in sorted(found - named):
-        raise Corrupt(
-            f"{backup / path} is not in the manifest",
-            remedy="remove what was added to the backup, if you know what it is",
-        )
+class _Damage(NamedTuple):
+    """A file of a backup that doesn't match the manifest (rule 4)."""
+
+    path: PurePosixPath
+    problem: str
+
+    @property
+    def is_log(self) -> bool:
+        return self.path.parts[0] == "joblogs"
+
+    @property
+    def is_skippable(self) -> bool:
+        return self.path.parts[0] in _SEPARATE + _CONNECTED
+
+    @property
+    def part(self) -> str:
+        """The file or the folder that a restore leaves out."""
+        if self.path.parts[0] in _CONNECTED:
+            return self.path.parts[0]
+        return str(self.path.parent if self.path.is_relative_to("joblogs/large") else self.path)
+
+    def error(self, backup: Path) -> Corrupt:
+        remedy = f"use another backup, or restore it without {self.part}: add --skip-damaged"
+        if self.is_log:
+            remedy = "a restore leaves out the logs in this file, and keeps everything else"
+        message = f"{backup / self.path} {self.problem}"
+        return Corrupt(message, remedy=remedy if self.is_skippable else _REMEDY)
 
 
-def _check(path: Path, wanted: BackupFile, found: BackupFile) -> None:
-    if found != wanted:
-        what = "size" if found.bytes != wanted.bytes else "sha256"
-        raise Corrupt(f"{path} is damaged: its {what} does not match the manifest", remedy=_REMEDY)
+def _damage(backup: Path, wanted: BackupFile, read: Callable[[str], BackupFile]) -> _Damage | None:
+    """Read a file by its name, and return its damage, if any."""
+    name, path = PurePosixPath(wanted.path), backup / wanted.path
+    if not os.path.lexists(path):
+        return _Damage(name, "is missing")
+    if not path.is_file() or path.resolve() != backup.resolve() / name:
+        return _Damage(name, "is not a plain file")
+    if (found := read(wanted.path)) == wanted:
+        return None
+    what = "size" if found.bytes != wanted.bytes else "sha256"
+    return _Damage(name, f"is damaged: its {what} does not match the manifest")
 
 
 def _signed(manifest: Manifest) -> Manifest:

@@ -164,7 +164,13 @@ def check_file_sets(backup: Path, progress: Progress) -> list[str]:
 
 
 def restore(
-    backup: Path, data: Path, *, now_ms: int, progress: Progress, public: str = ""
+    backup: Path,
+    data: Path,
+    *,
+    now_ms: int,
+    progress: Progress,
+    public: str = "",
+    skip_damaged: bool = False,
 ) -> Restored:
     """Restore a backup into an empty data directory.
 
@@ -174,8 +180,9 @@ def restore(
     manifest = read_manifest(backup)
     node = new_node_id()
     with filling(data, new_id=node, backup=manifest.sha256):
-        restore_files(backup, manifest, data, progress)
-        return _begin_anew(data, node, manifest.origin, now_ms, public)
+        skipped = restore_files(backup, manifest, data, progress, skip_damaged=skip_damaged)
+        restored = _begin_anew(data, node, manifest.origin, now_ms, public)
+        return restored._replace(lacking=[*skipped, *restored.lacking])
 
 
 def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int, public: str) -> Restored:

@@ -18,8 +18,8 @@ import pytest
 from actors.errors import JobdError
 from jobd.node.backup.backup_files import check_files, holding, read_manifest
 from jobd.node.wiring.backup import restore
-from tests.integration.backup.conftest import Source, backup
-from tests.integration.node_process import NodeProcess
+from tests.integration.backup.conftest import Source, backup, fill, lag_of, made
+from tests.integration.node_process import NodeProcess, running, until
 from tests.support.parts import need
 
 pytestmark = pytest.mark.slow
@@ -69,9 +69,41 @@ def test_harm_to_any_file_is_named(
     for file in files:
         path = copied(source, tmp_path)
         harm(path / file)
-        for error in refusals(path, tmp_path / "data"):
-            assert str(file) in error.message
+        if file.parts[0] != "joblogs":
+            for error in refusals(path, tmp_path / "data"):
+                assert str(file) in error.message
         shutil.rmtree(path)
+
+
+def test_a_damaged_log_is_named_and_skipped(source: Source, tmp_path: Path) -> None:
+    path = copied(source, tmp_path)
+    cut(path / "joblogs/packed/00000000.seg")
+    (path / ".DS_Store").write_text("x")
+    assert "a restore leaves out the logs" in backup(tmp_path, "verify", path).stderr
+    done = backup(tmp_path / "data", "restore", path)
+    assert done.returncode == 0 and "joblogs/packed/00000000.seg was skipped" in done.stderr
+    assert not (tmp_path / "data/.DS_Store").exists()
+
+
+def test_a_node_works_without_any_part_but_its_state_and_keys(tmp_path) -> None:
+    with running(tmp_path / "old", "--slots", "4") as old:
+        jobs = fill(old)
+        old.call("PUT", "/streams/t", {})
+        old.call("POST", "/streams/t/records", {"records": [{"data": 1}]})
+        until(lambda: (old.data / "history").exists() and lag_of(old) == 0)
+        path = made(old.data, tmp_path / "backups")
+    for part in "artifacts", "audit", "events", "history", "joblogs", "topics":
+        flip(max(filter(Path.is_file, (path / part).rglob("*")), key=os.path.getsize))
+    assert "add --skip-damaged" in backup(tmp_path / "data", "restore", path).stderr
+    done = backup(tmp_path / "data", "restore", path, "--skip-damaged")
+    assert done.returncode == 0 and done.stderr.count("was skipped") == 6, done.stderr
+    with running(tmp_path / "data") as node:
+        assert node.call("POST", "/streams/t/records", {"records": [{"data": 2}]})
+        node.ended(new := node.submit(shell="echo new"))
+        assert node.logs(new)[0]["text"] == "new\n"
+        assert node.call("GET", "/events")["items"] and node.job(jobs["small"])
+    flip(path / "state.sqlite")
+    assert backup(tmp_path / "other", "restore", path, "--skip-damaged").returncode == 70
 
 
 def test_a_refusal_ends_the_command(source: Source, tmp_path: Path) -> None:
@@ -82,14 +114,11 @@ def test_a_refusal_ends_the_command(source: Source, tmp_path: Path) -> None:
         assert "state.sqlite is damaged: its sha256" in done.stderr
 
 
-def test_what_was_added_is_named(source: Source, tmp_path: Path) -> None:
+def test_a_link_is_not_followed(source: Source, tmp_path: Path) -> None:
     path = copied(source, tmp_path)
-    (path / "artifacts" / "more").write_text("x")
-    assert "artifacts/more is not in the manifest" in backup(tmp_path, "verify", path).stderr
-    (path / "artifacts" / "more").unlink()
-    (path / "artifacts" / "link").symlink_to("/etc/passwd")
-    done = backup(tmp_path / "data", "restore", path)
-    assert "artifacts/link is not a plain file" in done.stderr
+    (path / "artifacts").rename(tmp_path / "elsewhere")
+    (path / "artifacts").symlink_to(tmp_path / "elsewhere")
+    assert "is not a plain file" in backup(tmp_path / "data", "restore", path).stderr
 
 
 def test_a_manifest_that_was_written_for_another_state(source: Source, tmp_path: Path) -> None:
