@@ -56,6 +56,7 @@ class PythonKeys(msgspec.Struct, frozen=True):
     reuse: Annotated[bool, Requires(7, "reuse")] = False
     tagged_input: Annotated[bool, Requires(7, "tagged_input")] = False
     setup: Annotated[str, Requires(7, "setup")] = ""
+    around: Annotated[str, Requires(8, "around")] = ""
     retry_for: Annotated[tuple[str, ...], Requires(7, "retry_for")] = ()
 
 

@@ -16,7 +16,7 @@ from jobd.functions.call import Call
 from jobd.functions.failure import JobFailed
 
 _OF_IMPORT: Final = (
-    *("type", "module", "code", "dependencies", "python", "files", "setup"),
+    *("type", "module", "code", "dependencies", "python", "files", "setup", "around"),
     *("environment", "cwd", "user", "placement"),
 )
 _ABSENT: Final = {"node_away", "no_node", "executor"}

@@ -13,6 +13,7 @@ APP_VARIABLE: Final = "JOBD_APP"
 _NAME_CHARS: Final = 63
 _OF_CALLS: Final = (
     "reuse",
+    "around",
     "retry",
     "on_failure",
     "cache",

@@ -6,11 +6,12 @@ import json
 import os
 import sys
 import time
-import types
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, Final
 
 from actors.backends.fork_server.note import with_note
+from actors.backends.python.boundary import Boundary
 from actors.backends.python.call_values import CallValues
 from actors.backends.python.sent_files import SentFiles
 from actors.backends.python.tracebacks import fail, masked_failure, reason_of
@@ -19,41 +20,14 @@ from actors.core.python import groups
 from actors.core.python.durable import RECORDED_CALLS, repeat_warning, running
 from actors.core.python.stop import stop
 from actors.core.python.tags import TAG
-from actors.core.python.variables import CONVERT, METHODS
+from actors.core.python.variables import CONVERT, METHODS, SETUP, WORKER
 
 _NO_INPUT: Final = object()
 _VARKEYWORDS: Final = 0x08  # inspect.CO_VARKEYWORDS
 
 
-class EventLoop:
-    """One event loop for all calls of a job, because cached clients belong to their first loop."""
-
-    _runner: Any = None
-
-    def run(self, coroutine: Any) -> Any:
-        """Return the result of a coroutine."""
-        if self._runner is None:
-            import asyncio
-
-            if not hasattr(asyncio, "Runner"):  # Ray may run Python 3.10
-                return asyncio.get_event_loop().run_until_complete(coroutine)
-            self._runner = asyncio.Runner()
-        return self._runner.run(coroutine)
-
-    def __enter__(self) -> EventLoop:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
-
-    def close(self) -> None:
-        """Cancel the tasks that are left, and wait for them."""
-        if self._runner is not None:
-            self._runner.close()
-
-
 def call_function(
-    load: Callable[[], Any], secrets: Sequence[str], loop: EventLoop, files: SentFiles
+    load: Callable[[], Any], secrets: Sequence[str], boundary: Boundary, files: SentFiles
 ) -> int:
     """Run the job, and return its exit code. `secrets` are the variables that hold secrets."""
     began = time.monotonic()
@@ -73,11 +47,13 @@ def call_function(
             from actors.backends.python.durable import durably
 
             function = durably(function, _secret_values(secrets))
-        with Unwinding(), loop:
+        with Unwinding(), boundary.loop:
             if type(given) is dict and groups.ITEMS in given:
-                text = _call_each(function, given, loop, values, began, _secret_values(secrets))
+                text = _call_each(function, given, boundary, values, began, _secret_values(secrets))
             else:
-                text = values.text_of(_awaited(_call(function, values.received(given)), loop))
+                text = values.text_of(
+                    boundary.call(partial(_call, function, values.received(given)))
+                )
         values.sync()
         note = files.report_changes()
         if running.attempt is not None and running.attempt.repeated:
@@ -148,14 +124,10 @@ def _takes_whole(function: Any, given: dict[str, Any]) -> bool:
     return code.co_varnames[0] not in given and not function.__defaults__
 
 
-def _awaited(result: Any, loop: EventLoop) -> Any:
-    return loop.run(result) if type(result) is types.CoroutineType else result
-
-
 def _call_each(
     function: Callable[..., Any],
     group: dict[str, Any],
-    loop: EventLoop,
+    boundary: Boundary,
     tags: CallValues,
     began: float,
     secrets: list[str],
@@ -166,9 +138,10 @@ def _call_each(
     first = group.get(groups.FIRST, 0)  # a client of release 0.2.0 doesn't send it
     size, first_at, stop_at = 0, 0.0, began + group[groups.SECONDS]
     load_s = time.monotonic() - began
+    shares_state = WORKER in os.environ or SETUP in os.environ
     for item in group[groups.ITEMS]:
         try:
-            text = tags.text_of(_awaited(function(tags.received(item)), loop))
+            text = tags.text_of(boundary.call(partial(function, tags.received(item))))
         except BaseException as error:
             if group[groups.RAISES] or stop.is_requested or isinstance(error, KeyboardInterrupt):
                 raise
@@ -181,6 +154,8 @@ def _call_each(
         now = time.monotonic()
         first_at = first_at or now
         if stop.is_requested or now >= stop_at or size + tags.result_bytes >= groups.RESULT_BYTES:
+            break
+        if boundary.is_spoiled and shares_state:
             break
     measured = [first_at - began, time.monotonic() - first_at, size + tags.result_bytes]
     rest = json.dumps({groups.ERRORS: errors, groups.MEASURED: measured, groups.LOAD: load_s})

@@ -43,7 +43,6 @@ def _refuse(file: Path) -> NoReturn:
     )
 
 
-@cache
 def protect_storages() -> None:
     """Refuse changes to the copy, and searches for uploads in it. Storages have no signals."""
     storage = import_module("django.core.files.storage").FileSystemStorage

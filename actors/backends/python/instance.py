@@ -14,7 +14,7 @@ from typing import Any, Final
 import msgspec
 
 from actors import limits
-from actors.backends.python.tracebacks import ArgumentError, ResultError, masked_failure
+from actors.backends.python.tracebacks import ArgumentError, ResultError, masked_failure, tell_hook
 from actors.core.python.call_lines import CallProblem
 from actors.core.python.conversion import Annotations, Conversion, form_of_results, mismatch
 from actors.core.python.marked_json import with_hidden_marks
@@ -57,6 +57,7 @@ class Instance:
             reason, line, text = masked_failure(error, self._secrets)
             if isinstance(error, ArgumentError):
                 return CallProblem.of(400, "invalid_input", f"{name}(): {line.partition(': ')[2]}")
+            tell_hook(error)
             sys.stderr.write(text)
             detail = f"{self._name}.{name} failed: {line}"
             return CallProblem.of(500, "job_failed", detail, reason=reason, traceback=text)

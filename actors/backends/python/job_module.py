@@ -11,16 +11,17 @@ import importlib.util
 import os
 import sys
 import types
-from collections.abc import Collection
-from contextlib import suppress
+from collections.abc import Collection, Iterator
+from contextlib import contextmanager, suppress
 from importlib.machinery import SourceFileLoader
 from itertools import islice
 from typing import Any, Final
 
+from actors.backends.python.boundary import imported
 from actors.backends.python.module_files import ModuleFiles
 from actors.backends.python.preloading import is_installed, preload
 from actors.core.python.loading import LoadingStopped, loading
-from actors.core.python.variables import OWN_PACKAGE, PROJECT, PROJECT_ROOT, SETUP, WORKER
+from actors.core.python.variables import AROUND, OWN_PACKAGE, PROJECT, PROJECT_ROOT, SETUP, WORKER
 
 _KEPT: Final = ("__main__", "actors")  # they run the job
 
@@ -77,7 +78,7 @@ class JobModule:
         self._execute(module)
 
     def load(self) -> None:
-        """Run the job's setup, and import the module.
+        """Run the job's setup, and import the module and the job's `around`.
 
         The import ends at the first statement that submits a job, which was meant for the machine
         that submitted this job.
@@ -111,6 +112,9 @@ class JobModule:
             with loading, suppress(LoadingStopped):
                 self._execute(module)
             _bind_in_package(module)
+        if AROUND in os.environ:
+            with _as_part_of_loading(f"the context manager {os.environ[AROUND]}"):
+                imported(os.environ[AROUND])
         self._module = module
 
     def load_beside_others(self) -> None:
@@ -150,12 +154,7 @@ class JobModule:
         if not callable(found := getattr(self._module, name, None)):
             raise AttributeError(f"{self.path} has no function {name!r}")
         is_decorated = type(found).__module__ == "jobd.functions.function"
-        found = getattr(found, "__wrapped__", found) if is_decorated else found
-        if SETUP in os.environ and "django.conf" in sys.modules and not isinstance(found, type):
-            from actors.backends.python.django_connections import as_request
-
-            return as_request(found)
-        return found
+        return getattr(found, "__wrapped__", found) if is_decorated else found
 
     def _needs_sent_package(self, top: str) -> bool:
         """Return whether the module's package came with it, and the job has no other copy."""
@@ -247,16 +246,20 @@ def _bind_in_package(module: types.ModuleType) -> None:
         vars(sys.modules[package]).setdefault(stem, module)
 
 
-def _set_up(name: str) -> None:
-    import pkgutil
-
+@contextmanager
+def _as_part_of_loading(subject: str) -> Iterator[None]:
     try:
         with loading:
-            result = pkgutil.resolve_name(name)()
+            yield
     except LoadingStopped:
         raise RuntimeError(
-            f"the setup {name} submits a job, or imports a module that does; move that submission"
+            f"{subject} submits a job, or imports a module that does; move that submission"
         ) from None
+
+
+def _set_up(name: str) -> None:
+    with _as_part_of_loading(f"the setup {name}"):
+        result = imported(name)()
     if type(result) is types.CoroutineType:
         result.close()
         raise TypeError(f"the setup {name} can't be async; define it with def")

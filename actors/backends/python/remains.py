@@ -178,7 +178,7 @@ def _frames() -> dict[threading.Thread, FrameType]:
 
 
 def _is_foreign(thread: threading.Thread) -> bool:
-    return not thread.name.startswith("jobd")
+    return not thread.name.startswith(("jobd", "sentry-sdk."))  # or a note ends the traceback
 
 
 def _waits(frame: FrameType) -> bool:

@@ -9,10 +9,12 @@ import sys
 from functools import partial
 from typing import Any, NoReturn
 
-from actors.backends.python.calls import EventLoop, call_function
+from actors.backends.python.boundary import Boundary
+from actors.backends.python.calls import call_function
+from actors.backends.python.event_loop import EventLoop
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.sent_files import SentFiles
-from actors.backends.python.tracebacks import fail
+from actors.backends.python.tracebacks import fail, install_hook
 from actors.backends.python.unwinding import die_if_stopped
 
 
@@ -20,13 +22,15 @@ def run(module: JobModule, call: Any) -> NoReturn:
     """Run a module. `call` is its function or None, its arguments, and its secrets' names."""
     function, args, secrets = call
     sys.argv = [module.path, *args]
+    install_hook()
     if function is None:
         try:
             module.run_as_script()
         except Exception as error:
             sys.exit(fail(error))
         sys.exit()
-    code = call_function(partial(module.function, function), secrets, EventLoop(), SentFiles())
+    boundary = Boundary(EventLoop())
+    code = call_function(partial(module.function, function), secrets, boundary, SentFiles())
     die_if_stopped()
     clean_up(module)
     os._exit(code)

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import os
 import sys
-from typing import Final
+from contextlib import suppress
+from typing import Any, Final
 
 from actors.backends.fork_server.failure import report_failure
-from actors.core.python.failures import exit_code_in, reason_for
+from actors.core.python.failures import RetryRequest, exit_code_in, reason_for
 from actors.core.python.variables import OWN_PACKAGE, PROJECT, RETRY_FOR
 
+_TOLD: Final = "_jobd_told"  # marks an exception that the hook has got
 _TRACEBACK_CHARS: Final = 16_384
 _OURS: Final = os.path.dirname(__file__)  # noqa: PTH120 - pathlib is slow to import
 _MISSING: Final = (
@@ -59,8 +61,29 @@ def _remedy(error: BaseException) -> str:
     return _MISSING if isinstance(error, ModuleNotFoundError) and error.name else ""
 
 
+def install_hook() -> None:
+    """Replace the `sys.excepthook` that prints, because a hook such as Sentry's also calls it."""
+    if getattr(sys.excepthook, "__module__", "") in ("sys", "apport_python_hook"):
+        sys.excepthook = _print_unless_logged
+
+
+def _print_unless_logged(kind: type[BaseException], error: BaseException, frames: Any) -> None:
+    if _TOLD not in vars(error):
+        sys.__excepthook__(kind, error, frames)
+
+
+def tell_hook(error: BaseException) -> None:
+    """Pass an uncaught exception to `sys.excepthook` once, unless it only asks for a retry."""
+    is_error = isinstance(error, Exception) and not isinstance(error, RetryRequest)
+    if is_error and _TOLD not in vars(error):
+        vars(error)[_TOLD] = True
+        with suppress(Exception, SystemExit):  # the call's own failure matters more
+            sys.excepthook(type(error), error, error.__traceback__)
+
+
 def fail(error: BaseException, reason: str = "") -> int:
     """Log an exception, make it the attempt's failure, and return the exit code."""
+    tell_hook(error)
     summary, text = describe(error)
     sys.stderr.write(text)
     report_failure(summary, reason)

@@ -2,6 +2,9 @@
 
 The job supervisor sends a `WorkerCall`, and the worker responds with a `CallEnd`. A worker that
 can't go on doesn't respond. It exits as a job without reuse does, and so ends its call.
+
+A worker that an exception has spoiled refuses further calls, responds, and exits as an idle worker
+does. The threads and processes of its setup then can't keep the failed call from ending.
 """
 
 from __future__ import annotations
@@ -20,11 +23,14 @@ from typing import Any, Final, NoReturn
 import msgspec
 
 from actors.backends.fork_server.server import PACKET_BYTES
+from actors.backends.python.boundary import Boundary
 from actors.backends.python.call_variables import CallVariables
-from actors.backends.python.calls import EventLoop, call_function
+from actors.backends.python.calls import call_function
+from actors.backends.python.event_loop import EventLoop
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.remains import Remains, children, is_library
 from actors.backends.python.running import clean_up
+from actors.backends.python.tracebacks import install_hook
 from actors.backends.python.unwinding import die_if_stopped, flush_output
 from actors.backends.python.watched_files import WatchedFiles
 from actors.core.python.durable import running
@@ -45,6 +51,7 @@ def work(first: JobModule) -> NoReturn:
     os.close(null)
     os.register_at_fork(after_in_child=channel.close)
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # or PyTorch spins after each short call
+    install_hook()
     worker, code = None, 0
     while call := _receive(channel):
         worker = worker or _Worker(first, has_cwd=not call.folder)
@@ -52,6 +59,8 @@ def work(first: JobModule) -> NoReturn:
         if not goes_on:
             break
         with suppress(OSError):  # the next read notices that the job supervisor is gone
+            if worker.boundary.is_spoiled:
+                channel.shutdown(socket.SHUT_RD)
             channel.send(msgspec.msgpack.encode(_end(code, worker.remains)))
     else:
         signal.signal(signal.SIGALRM, signal.SIG_DFL)
@@ -94,6 +103,7 @@ class _KeptLoop(EventLoop):
 class _Worker:
     def __init__(self, first: JobModule, *, has_cwd: bool) -> None:
         self.loop = _KeptLoop()
+        self.boundary = Boundary(self.loop)
         self._first = first
         self._files = WatchedFiles(_LIBC)
         self._pid = os.getpid()
@@ -111,7 +121,8 @@ class _Worker:
     def run(self, call: WorkerCall) -> tuple[int, bool]:
         """Return the exit code of a call, and whether another call may follow."""
         self._begin(call)
-        code = call_function(partial(self._function, call), call.secrets, self.loop, self._files)
+        load = partial(self._function, call)
+        code = call_function(load, call.secrets, self.boundary, self._files)
         if os.getpid() != self._pid:  # the function has forked
             return code, False
         is_tidy = self.remains.move_files(call.folder)

@@ -5,9 +5,10 @@
              "values": [result, ...], "errors": {"position": [reason, summary, traceback]},
              "measured": [seconds until the end of the first item, seconds for the rest, bytes]}
 
-The job starts no further item after `seconds`, or once its results are large. It then has fewer
-values than items, and the submitter sends the remaining items in other jobs. A failed item has the
-value null. With `raises` it fails the attempt instead, so that the job's `retry` applies.
+The job starts no further item after `seconds`, once its results are large, or if a failed item may
+have spoiled a worker or a setup. It then has fewer values than items, and the submitter sends the
+remaining items in other jobs. A failed item has the value null. With `raises` it fails the attempt
+instead, so that the job's `retry` applies.
 `first` is the index of the first item in the whole map. The summary becomes the job's `detail`.
 
 No parameter can be named `jobd.items`, so no ordinary call has this input.

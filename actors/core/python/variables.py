@@ -22,6 +22,7 @@ CALLER_PACKAGES: Final = "jobd-caller"  # an environment's folder with packages 
 METHODS: Final = "JOBD_METHODS"  # a variable with the `methods` of a warm class, as JSON
 MARK_UNSET: Final = "JOBD_MARK_UNSET"  # a variable by which a caller asks for marked results
 SETUP: Final = "JOBD_SETUP"  # a variable with the `setup` of a job
+AROUND: Final = "JOBD_AROUND"  # a variable with the `around` of a job
 RETRY_FOR: Final = "JOBD_RETRY_FOR"  # a variable with the names in `retry_for`, between spaces
 PROJECT_ROOT: Final = "JOBD_PROJECT_ROOT"  # a variable with a subfolder to import modules from
 DEPLOYED: Final = "JOBD_DEPLOYED"  # a variable that is set in a call by name

@@ -61,6 +61,7 @@ CAPABILITIES: Final = (
     "devices",
     "pool_files",
     "folder",
+    "around",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer

@@ -19,12 +19,13 @@ _CHECK_URL: Final = "Check that the URL leads to JobD, and includes any path tha
 _RAISE_LIMIT: Final = "Raise the proxy's limit for request bodies (nginx: client_max_body_size)."
 _CHECK_NODE: Final = "Check that the node behind the proxy is running."
 _RAISE_TIMEOUT: Final = "If it is, raise the proxy's timeout (nginx: proxy_read_timeout)."
-# The keys that the Python library sends, and that nodes before 0.4.0 don't know.
+# The keys that the Python library sends, and that older nodes don't know, with their release.
 _NEWER_KEYS: Final = {
-    "$.reuse": "jobd.App and reused workers",
-    "$.setup": "Python jobs with `setup`",
-    "$.retry_for": "Python functions with `retry_for`",
-    "$.tagged_input": "arguments such as bytes, arrays, tables and files",
+    "$.reuse": ("0.4.0", "jobd.App and reused workers"),
+    "$.setup": ("0.4.0", "Python jobs with `setup`"),
+    "$.retry_for": ("0.4.0", "Python functions with `retry_for`"),
+    "$.tagged_input": ("0.4.0", "arguments such as bytes, arrays, tables and files"),
+    "$.around": ("0.5.0", "Python functions with `around`"),
 }
 
 
@@ -85,8 +86,9 @@ def _invalid_spec(problems: list[errors.Problem], remedy: str) -> JobdError:
             problems[i] = each._replace(message=each.message.partition("; did you mean")[0])
             features.append(_NEWER_KEYS[each.path])
     if features:
+        releases, names = zip(*features, strict=True)
         remedy = (
-            f"You need JobD 0.4.0 or later for {', and for '.join(features)}. "
+            f"You need JobD {max(releases)} or later for {', and for '.join(names)}. "
             "If `jobctl node list` shows older nodes, upgrade them."
         )
     return errors.InvalidSpec(problems, remedy=remedy)

@@ -107,6 +107,7 @@ def test_a_deploy_reaches_the_work_that_exists_unless_it_is_broken(deploy, admin
     assert "no_such_module" in deploy(
         2, "if 'JOBD_JOB_ID' in __import__('os').environ: import no_such_module", 1
     )
+    assert "'typo'" in deploy(2, "app.job(around='store:typo')(broken.__wrapped__)", 1)
     assert admin.apps.get("store").version == 1
     deploy(2)
     gate.touch()

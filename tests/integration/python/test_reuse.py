@@ -81,7 +81,7 @@ def client(node, monkeypatch):
 def test_each_call_has_its_own_log_files_usage_and_outcome(calls):
     pid = calls.value()
     assert calls.log("print(1), os.system('echo 2')") == "1\n2\n"
-    assert calls.job("1 / 0")["detail"].startswith("ZeroDivisionError")
+    assert calls.job("object()")["reason"] == "output"
     assert "these files: left" in calls.log("open('left', 'w').close(), os.chdir('/')")
     assert calls.value("os.listdir()") == ["main.py"]
     assert calls.value("loop_id()") == calls.value("loop_id()")

@@ -1,4 +1,4 @@
-"""The keys `reuse` and `setup`."""
+"""The keys `reuse`, `setup` and `around`."""
 
 from __future__ import annotations
 
@@ -16,9 +16,15 @@ def spec_with(**keys):
 
 
 @pytest.mark.parametrize(
-    ("keys", "schema"), [({"reuse": True}, 7), ({"setup": "a.b:c"}, 7), ({"reuse": False}, 5)]
+    ("keys", "schema"),
+    [
+        ({"reuse": True}, 7),
+        ({"setup": "a.b:c"}, 7),
+        ({"around": "a:b.c"}, 8),
+        ({"reuse": False}, 5),
+    ],
 )
-def test_the_keys_need_schema_7_unless_they_are_off(keys, schema):
+def test_the_keys_need_a_newer_schema_unless_they_are_off(keys, schema):
     assert encode(spec_with(**keys))[0] == schema
 
 
@@ -28,6 +34,7 @@ def test_the_keys_need_schema_7_unless_they_are_off(keys, schema):
         ({"resources": {"gpu": 1}}, "GPU's memory"),
         ({"interactive": True}, "process of their own"),
         ({"setup": "django.setup"}, "MODULE:FUNCTION"),
+        ({"around": "a:b", "methods": {}, "trigger": {"serve": {}}}, "to a warm class"),
     ],
 )
 def test_some_settings_are_refused(keys, cause):

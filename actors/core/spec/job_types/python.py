@@ -7,7 +7,7 @@ from typing import Any, Final, cast
 import msgspec
 
 from actors.core.python.preload import PRELOAD, trusted_packages
-from actors.core.python.variables import CONVERT, METHODS, RETRY_FOR, SETUP
+from actors.core.python.variables import AROUND, CONVERT, METHODS, RETRY_FOR, SETUP
 from actors.core.spec.job_types.command import COMMAND
 from actors.core.spec.job_types.deployed import DEPLOYED, take_deployed
 from actors.core.spec.job_types.durable import take_durable
@@ -38,6 +38,7 @@ from actors.model.spec import JobSpec
 from actors.model.type_keys import PythonKeys
 
 _OF_COMMANDS: Final = COMMAND.form.keys() - {"cmd", "args", "shell"}
+_IMPORTED: Final = r"\w+(\.\w+)*:\w+(\.\w+)*"
 _METHODS: Final = {
     "threads": Field("threads", integer(1, 64), "how many calls run at once", "1"),
     **durations(
@@ -89,8 +90,13 @@ _FORM: Final = {
     ),
     "setup": Field(
         "setup",
-        text(r"\w+(\.\w+)*:\w+(\.\w+)*", "MODULE:FUNCTION, such as django:setup", most=256),
+        text(_IMPORTED, "MODULE:FUNCTION, such as django:setup", most=256),
         "a function such as `django:setup`, which each process calls before it imports `module`",
+    ),
+    "around": Field(
+        "around",
+        text(_IMPORTED, "MODULE:FUNCTION, such as shop:app.app_context", most=256),
+        "a function such as `shop:app.app_context`, which returns a context manager for each call",
     ),
     "retry_for": Field(
         "retry_for",
@@ -206,6 +212,8 @@ def _launch(launch: Launch, context: LaunchContext[PythonKeys, None]) -> Launch:
         variables[RETRY_FOR] = " ".join(keys.retry_for)
     if keys.setup:
         variables[SETUP] = keys.setup
+    if keys.around:
+        variables[AROUND] = keys.around
     if keys.methods is not None:
         variables[METHODS] = msgspec.json.encode(keys.methods).decode()
     return msgspec.structs.replace(as_command, python=python, environment=variables)

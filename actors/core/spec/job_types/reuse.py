@@ -1,4 +1,4 @@
-"""Check the rest of a spec that has `reuse` or `setup`."""
+"""Check the rest of a spec that has `reuse`, `setup` or `around`."""
 
 from __future__ import annotations
 
@@ -12,8 +12,10 @@ def check_reuse(values: Values, problems: Problems) -> None:
     if own.get("reuse") is False:  # the default, which needs no newer schema
         del own["reuse"]
     if not own.get("function") and problems.clean("function"):
-        for key in filter(own.get, ("reuse", "setup")):
+        for key in filter(own.get, ("reuse", "setup", "around")):
             problems.add((key,), f"only a function can have `{key}`; name it in `function`")
+    if own.get("around") and own.get("methods") is not None:
+        problems.add(("around",), "doesn't apply to a warm class; use `with` in its methods")
     if own.get("reuse") and (obstacle := _obstacle(values)):
         problems.add(("reuse",), f"{obstacle}; set `reuse` to false")
 
