@@ -18,8 +18,9 @@ def sleep(duration: str | float | timedelta) -> None:
     """
     time_ms = pause_ms(duration)
     if inlined.cluster is not None:
-        return
-    if running.attempt is None:
+        if record := inlined.cluster.record:
+            record.sleep(round(time_ms))
+    elif running.attempt is None:
         time.sleep(time_ms / 1000)
     else:
         from jobd.functions.durable import calls_of

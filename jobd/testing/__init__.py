@@ -17,11 +17,13 @@ def inline() -> Iterator[None]:
     """Run each call in this process as soon as it is submitted, from any thread.
 
     Values are converted and failures are retried as in a job, but delays and `jobd.sleep` take no
-    time. Keys that concern a job's process, such as `environment` and `setup`, have no effect.
+    time. Keys that concern a job's process, such as `setup` and `around`, have no effect.
+    At its end, the block raises AssertionError if a durable function has abandoned a child.
     """
     outer, inlined.cluster = inlined.cluster, InlineCluster()
     try:
         with restoring_job_variables():
             yield
+        inlined.cluster.check_children()
     finally:
         inlined.cluster = outer

@@ -46,6 +46,7 @@ class InlineCall(Call[Any]):
         self.arguments = self._carried(named)
         self.failures: list[JobFailed] = []
         self._results: list[Any] = []
+        self.abandoned: list[str] = []  # the names of the children that its return would cancel
 
     def run(self) -> InlineCall:
         """Run the call's tasks in order. A schedule or a trigger runs nothing."""
@@ -72,6 +73,7 @@ class InlineCall(Call[Any]):
                     continue
             else:
                 self._keep(result)
+                self.abandoned = sorted({*record.unfinished.values()}) if record else []
             return
 
     def _keep(self, result: Any) -> None:
@@ -85,6 +87,7 @@ class InlineCall(Call[Any]):
         """Return the function's result. Raises JobFailed."""
         if timeout_s is not None and current_record.get():
             refuse("result(timeout_s=…)", "set `total_timeout` on the child")
+        self._settle()
         name = f"the result of job {self.id}"
         if len(self._results) < self._spec.tasks:
             raise self.failures[-1]
@@ -105,4 +108,9 @@ class InlineCall(Call[Any]):
         """Return None, because the call has no log."""
 
     def cancel(self) -> None:
-        """Do nothing, because the call has finished."""
+        """Let its parent return without it. The call itself has finished."""
+        self._settle()
+
+    def _settle(self) -> None:
+        if parent := current_record.get():
+            parent.unfinished.pop(self.id, None)

@@ -37,7 +37,24 @@ class InlineCluster:
         """Run a call. Raises TypeError and InvalidSpec."""
         call = _call_of(function, local_spec(function._definition), args, kwargs)
         self._calls[call._accepted.id] = call
-        return self.record.once(function.__name__, call.run) if self.record else call.run()
+        if (parent := self.record) is None:
+            return call.run()
+
+        def run_as_child() -> InlineCall:
+            parent.unfinished[call._accepted.id] = function.__name__
+            return call.run()
+
+        return parent.once(function.__name__, run_as_child)
+
+    def check_children(self) -> None:
+        """Raise AssertionError if a call has run here, but could be cancelled on a node."""
+        for call in self._calls.values():
+            if call.abandoned:
+                raise AssertionError(
+                    f"the durable function {call.function.__name__} returned without waiting for "
+                    f"{', '.join(call.abandoned)}, and a node cancels unfinished children; "
+                    "call result() or cancel() on each call"
+                )
 
     def call(self, function: _Function, job_id: str) -> InlineCall:
         """Return an earlier call. Raises NotFound."""

@@ -25,6 +25,7 @@ class InlineRecord:
         self.job_id = job_id
         self._calls: list[tuple[str, Any]] = []
         self._made = 0
+        self.unfinished: dict[str, str] = {}  # the names of children that a node may still run
 
     def rewound(self) -> Self:
         """Begin an attempt."""
@@ -49,7 +50,8 @@ class InlineRecord:
         return _Step(self._made, "failed" if has_raised else "succeeded", text)
 
     def sleep(self, _time_ms: int) -> None:
-        """Skip the delay between the tries of a step."""
+        """Skip a delay, and assume that the children finish in that time."""
+        self.unfinished.clear()
 
     def masked(self, text: str) -> str:
         """Return a text as it is, because the call has no secrets."""

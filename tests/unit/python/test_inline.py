@@ -46,6 +46,16 @@ def order():
     return [type(receipt).__name__, extended, os.environ["JOBD_ATTEMPT"]]
 
 
+@jobd.job(durable=True)
+def checkout(ending):
+    call = extend.submit([])
+    if ending == "sleep":
+        jobd.sleep("1h")
+    elif ending:
+        getattr(call, ending)()
+    return "ok"
+
+
 @jobd.server
 class Calendar:
     def __init__(self):
@@ -94,6 +104,14 @@ def test_a_durable_function_repeats_no_step_and_no_child():
     assert order.submit().result() == ["list", [7, 1], "2"]
     assert (bank.charge.call_count, bank.note.call_count) == (2, 1)
     assert "JOBD_ATTEMPT" not in os.environ
+
+
+def test_a_child_that_a_node_would_cancel_fails_the_test():
+    for ending in "result", "cancel", "sleep":
+        assert checkout.submit(ending).result() == "ok"
+    message = "checkout returned without waiting for extend"
+    with pytest.raises(AssertionError, match=message), jobd.testing.inline():
+        checkout.submit("")
 
 
 def test_a_warm_class_is_constructed_once():
