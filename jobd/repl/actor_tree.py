@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from types import ModuleType
 from typing import Any
 
 from actors.errors import NotFound
@@ -49,11 +50,18 @@ class NodeActor:
         return self._client.watch(self.address, timeout_s)
 
 
-class Actors:
+class Actors(ModuleType):
     """The live tree; `actors["/scheduler"]` is one of it, `actors("/slot")` a part of it."""
 
-    def __init__(self, client: Client) -> None:
-        self._client = client
+    _client: Client
+
+    @classmethod
+    def added_to(cls, package: ModuleType, client: Client) -> Actors:
+        """Make a package the tree too, so that `import actors` at the prompt loses nothing."""
+        package.__class__ = cls
+        assert isinstance(package, Actors)
+        package._client = client
+        return package
 
     def __repr__(self) -> str:
         ordered = list(_depth_first(list(self._client.list_actors())))

@@ -24,6 +24,7 @@ aclient           the asynchronous client: await aclient.status()
 jobs              the newest jobs; jobs(state="failed"), jobs["name"].logs(), jobs.submit({...})
 nodes             the cluster's nodes
 actors            the live tree of actors; actors["/scheduler"].inspect(), .ping(), .watch()
+                  also the package for your own actors: @actors.remote
 get_actor(NAME)   one of your actors, wherever it runs: get_actor("counter").add.remote(1)
 status()          the node's status
 sql("select ...") query the history: sql("select name, state from jobs")
@@ -71,7 +72,7 @@ def namespace(client: Client, aclient: AsyncClient) -> dict[str, Any]:
         "__name__": "__console__",
         "JobdError": errors.JobdError,
         "aclient": aclient,
-        "actors": Actors(client),
+        "actors": Actors.added_to(user_actors, client),
         "client": client,
         "errors": errors,
         "events": events,

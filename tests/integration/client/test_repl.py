@@ -67,13 +67,19 @@ print(actors)
 print(actors["/scheduler"].inspect().state, actors["/home"].ping())
 print([row.address for row in actors("/slot/0")], nodes()[0].name)
 print(len(job.attempts()), events("jobd:job:completed")[-1].subject == f"job/{job.id}")
+@actors.remote
+class Echo:
+    def say(self, text): return text
+print(actors.get(Echo.remote().say.remote("own")))
+import actors
+print(actors["/home"].address, actors.remote.__name__)
 watch(status().name.upper, 0.01, 2)
 """
     code, out, err = run(node, tmp_path, program)
     assert (code, err) == (0, "")
     assert out.startswith("hello\nsucceeded 1 vm\n")
     assert re.search(r"^  /scheduler +Scheduler +running +\d", out, re.MULTILINE)
-    assert "\nrunning 1\n['/slot/0'] vm\n1 True\n" in out
+    assert "\nrunning 1\n['/slot/0'] vm\n1 True\nown\n/home remote\n" in out
     assert out.endswith("\n'VM'\n")
 
 

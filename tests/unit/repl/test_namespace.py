@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from types import ModuleType
 from typing import Any
 
 import pytest
@@ -72,7 +73,7 @@ def test_a_job_to_work_with(capsys: pytest.CaptureFixture[str]) -> None:
 def test_the_tree_has_children_below_their_parents() -> None:
     tree = (actor("/api"), actor("/slot/0", "/execution"), actor("/execution"))
     with at_hand(*tree) as (_, client):
-        actors = Actors(client)
+        actors = Actors.added_to(ModuleType("actors"), client)
         addresses = [line.split("  ")[:2] for line in repr(actors).splitlines()[1:]]
         assert [a[0] or "  " + a[1] for a in addresses] == ["/api", "/execution", "  /slot/0"]
         assert [row.address for row in actors("/slot")] == ["/slot/0"]
@@ -94,7 +95,8 @@ def test_what_is_not_open_to_clients_is_refused() -> None:
 
 def test_keys_are_completed() -> None:
     with at_hand(actor("/api"), actor("/agent"), actor("/home")) as (_, client):
-        names: dict[str, Any] = {"jobs": Jobs(client), "actors": Actors(client), "x": 1}
+        tree = Actors.added_to(ModuleType("actors"), client)
+        names: dict[str, Any] = {"jobs": Jobs(client), "actors": tree, "x": 1}
         completer = Completer(names)
         job = names["jobs"].submit(SPEC)
         assert completer.keys("actors", "/a") == ["/agent", "/api"]
