@@ -19,7 +19,10 @@ from jobd.functions.server import server
 from jobd.functions.spec_keys import name_for
 
 if TYPE_CHECKING:
+    from typing import Unpack  # a pool may run Python 3.10
+
     from jobd.functions.app_deployment import Change
+    from jobd.functions.options import AppOptions, JobOptions, ServerOptions
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -34,14 +37,16 @@ class App:
     version that `deploy` has stored. Raises ValueError for an unusable name.
     """
 
-    def __init__(self, name: str, *, deployed: bool = False, **defaults: Any) -> None:
+    def __init__(
+        self, name: str, *, deployed: bool = False, **defaults: Unpack[AppOptions]
+    ) -> None:
         if not re.fullmatch(APP_NAME, name):
             raise ValueError(
                 f"{name!r} can't name an app; use up to 31 lowercase letters, digits, _ and -"
             )
         self.name = name
         self._keys = AppKeys(name, deployed=deployed)
-        self._defaults = defaults | {APP: self._keys}
+        self._defaults = {**defaults, APP: self._keys}
         self._functions: dict[tuple[str, str], JobFunction[..., Any, Any]] = {}
         self._schedules: dict[str, dict[str, Any]] = {}
         self._servers: dict[str, type] = {}
@@ -51,14 +56,16 @@ class App:
 
     @overload
     def job(
-        self, function: Callable[P, Coroutine[Any, Any, R]], /, **keys: Any
+        self, function: Callable[P, Coroutine[Any, Any, R]], /, **keys: Unpack[JobOptions]
     ) -> JobFunction[P, R, Coroutine[Any, Any, R]]: ...
 
     @overload
-    def job(self, function: Callable[P, R], /, **keys: Any) -> JobFunction[P, R, R]: ...
+    def job(
+        self, function: Callable[P, R], /, **keys: Unpack[JobOptions]
+    ) -> JobFunction[P, R, R]: ...
 
     @overload
-    def job(self, /, **keys: Any) -> JobDecorator: ...
+    def job(self, /, **keys: Unpack[JobOptions]) -> JobDecorator: ...
 
     def job(self, function: Any = None, /, **keys: Any) -> Any:
         """Do the same as `jobd.job`, with the app's defaults. Mappings are merged."""
@@ -70,10 +77,10 @@ class App:
         return made
 
     @overload
-    def server(self, cls: type[T], /, **keys: Any) -> type[T]: ...
+    def server(self, cls: type[T], /, **keys: Unpack[ServerOptions]) -> type[T]: ...
 
     @overload
-    def server(self, /, **keys: Any) -> Callable[[type[T]], type[T]]: ...
+    def server(self, /, **keys: Unpack[ServerOptions]) -> Callable[[type[T]], type[T]]: ...
 
     def server(self, cls: Any = None, /, **keys: Any) -> Any:
         """Do the same as `jobd.server`, with those of the app's defaults that suit a server."""

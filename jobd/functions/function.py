@@ -23,11 +23,14 @@ from actors.core.python.loading import StopsLoading, loading
 from jobd.functions.loaded import LoadedModule
 
 if TYPE_CHECKING:
+    from typing import Unpack  # a pool may run Python 3.10
+
     from jobd.client import AsyncClient, Client
     from jobd.functions.by_name import DeployedFunction
     from jobd.functions.call import Call
     from jobd.functions.definition import Definition
     from jobd.functions.failure import JobFailed
+    from jobd.functions.options import JobOptions
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -149,7 +152,7 @@ class JobFunction(Generic[P, R, Returned]):
         return self._named
 
     def options(
-        self, *, client: Client | AsyncClient | None = None, **keys: Any
+        self, *, client: Client | AsyncClient | None = None, **keys: Unpack[JobOptions]
     ) -> JobFunction[P, R, Returned]:
         """Return the same function with other keys in its spec, or with another client.
 
@@ -160,8 +163,8 @@ class JobFunction(Generic[P, R, Returned]):
 
         changed: JobFunction[P, R, Returned] = object.__new__(type(self))
         vars(changed).update(vars(self), _reloaded=None, _cached=None, _named=None)
-        changed._keys = with_options(self._keys, keys, f"{self.__name__}.options")
-        changed._options = (*self._options, keys)
+        changed._keys = with_options(self._keys, {**keys}, f"{self.__name__}.options")
+        changed._options = (*self._options, {**keys})
         changed._client = client or self._client
         return changed
 
@@ -273,16 +276,16 @@ class JobDecorator(Protocol):
 
 @overload
 def job(
-    function: Callable[P, Coroutine[Any, Any, R]], /, **keys: Any
+    function: Callable[P, Coroutine[Any, Any, R]], /, **keys: Unpack[JobOptions]
 ) -> JobFunction[P, R, Coroutine[Any, Any, R]]: ...
 
 
 @overload
-def job(function: Callable[P, R], /, **keys: Any) -> JobFunction[P, R, R]: ...
+def job(function: Callable[P, R], /, **keys: Unpack[JobOptions]) -> JobFunction[P, R, R]: ...
 
 
 @overload
-def job(**keys: Any) -> JobDecorator: ...
+def job(**keys: Unpack[JobOptions]) -> JobDecorator: ...
 
 
 def job(function: Any = None, /, **keys: Any) -> Any:

@@ -29,7 +29,10 @@ from jobd.functions.loaded import LoadedModule
 from jobd.functions.spec_keys import name_for, with_options
 
 if TYPE_CHECKING:
+    from typing import Unpack  # a pool may run Python 3.10
+
     from jobd.functions.failure import JobFailed
+    from jobd.functions.options import ServerOptions
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -48,7 +51,7 @@ class Server:
     """An optional base class, which shows type checkers the `deploy` that `jobd.server` adds."""
 
     @classmethod
-    def deploy(cls, *, check: bool = False, **keys: Any) -> Self:
+    def deploy(cls, *, check: bool = False, **keys: Unpack[ServerOptions]) -> Self:
         """Store the class as a server, and return its handle. The first call starts the server.
 
         `keys` override those of the decorator. A running server is replaced only if something has
@@ -62,18 +65,18 @@ class Server:
 
         current = _current(cls)
         declared = _declared(current)
-        keys = with_options(declared.keys, keys, f"{cls.__name__}.deploy")
-        handle = RemoteServer(keys["name"], current)  # which checks the methods
-        deploy(current, declared.loaded, keys, handle._channel(), check=check)
+        merged = with_options(declared.keys, {**keys}, f"{cls.__name__}.deploy")
+        handle = RemoteServer(merged["name"], current)  # which checks the methods
+        deploy(current, declared.loaded, merged, handle._channel(), check=check)
         return cast("Self", handle)
 
 
 @overload
-def server(cls: type[T], /, **keys: Any) -> type[T]: ...
+def server(cls: type[T], /, **keys: Unpack[ServerOptions]) -> type[T]: ...
 
 
 @overload
-def server(**keys: Any) -> Callable[[type[T]], type[T]]: ...
+def server(**keys: Unpack[ServerOptions]) -> Callable[[type[T]], type[T]]: ...
 
 
 def server(cls: Any = None, /, **keys: Any) -> Any:

@@ -203,6 +203,15 @@ _TYPED = """
     @jobd.step(retry={"max_attempts": 2})
     def render(order: int) -> jobd.File: return jobd.File("a")
 
+    retry = {"max_attempts": 2}
+    bill.options(retry=retry, retry_for=(OSError, "KeyError"), timeout=None, project=True)
+    bill.options(priority="high")  # wrong
+    jobd.job(retries=3)  # wrong
+    jobd.App("shop", timeout=30)  # wrong
+    app.job(idle="1m")  # wrong
+    jobd.server(trigger={})  # wrong
+    app.server(threads="2")  # wrong
+    Till.deploy(idel="1m")  # wrong
     assert_type(render(1), jobd.File)
     render("1")  # wrong
     assert_type(bill.submit(1).result(logs=True), bytes)
