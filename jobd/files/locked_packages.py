@@ -1,32 +1,33 @@
-"""Read the packages that a lock file of uv or a `requirements.txt` asks for.
+"""Read the packages that a lock file of uv asks for.
 
 All functions raise InvalidInput.
 """
 
 from __future__ import annotations
 
-import codecs
 import json
 import logging
 import re
 import shutil
 import subprocess
 import tomllib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from functools import lru_cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
+from actors.core.python.distributions import OWN_DISTRIBUTIONS
 from actors.core.python.pylock import without_hashes
 from actors.errors import InvalidInput
 from actors.folders.uv_program import find_uv
-from jobd.files.package_indexes import Indexes, locked_indexes
+from jobd.files.listed_packages import Packages, packages_in, read_text, read_toml
+from jobd.files.package_indexes import locked_indexes
 
 _log: Final = logging.getLogger("jobd.client")
 _EXPORT: Final = (
     *("export", "--no-python-downloads", "--no-header", "--color=never"),
-    "--prune=jobd-cluster",  # the node supplies it
+    *(f"--prune={name}" for name in OWN_DISTRIBUTIONS),
 )
 _LOCAL_SOURCES: Final = frozenset(("directory", "editable", "virtual"))
 _BUILD_SETTING: Final = re.compile(
@@ -35,29 +36,6 @@ _BUILD_SETTING: Final = re.compile(
 _UNHASHED_FILE: Final = re.compile(r'(?m)^(?: +|sdist = )\{ url = "[^"]+"(?!.*\bhash = )')
 _LOCAL_REGISTRY: Final = re.compile(r'(?<=\{ registry = )"(?!\w+://)([^"]*)"')
 _PLACEHOLDER: Final = "0" * 64
-_CONSTRAINT: Final = ("-c", "--constraint")
-_OPTION: Final = re.compile(r"(--[\w-]+|-\w)?[\s=]*(.*)")
-_HASH: Final = re.compile(r"\s+--hash[=\s]\S+")
-
-
-class Packages(NamedTuple):
-    """Requirements, the folders of local projects, and the indexes that have the packages."""
-
-    requirements: tuple[str, ...]
-    folders: tuple[Path, ...] = ()
-    indexes: Indexes = Indexes()
-    hashes: str = ""  # the requirements that have hashes, in the format of `requirements.txt`
-    constraints: str = ""  # in the same format
-    pylock: str = ""  # the files of the requirements, in the format of `pylock.toml`
-    overrides: tuple[str, ...] = ()
-
-
-def read_toml(file: Path) -> dict[str, Any]:
-    """Return the tables of a file."""
-    try:
-        return tomllib.loads(_read(file))
-    except tomllib.TOMLDecodeError as error:
-        raise InvalidInput(f"{file} is not TOML: {error}") from None
 
 
 def locked_packages(lock: Path, owner: Path, choices: tuple[str, ...] = ()) -> Packages:
@@ -73,7 +51,7 @@ def _locked(lock: Path, owner: Path, choices: tuple[str, ...], _version: object)
     is_script = owner.name != "pyproject.toml"
     dev = () if "--group=dev" in choices else ("--no-dev",)
     options: tuple[str, ...] = () if is_script else ("--no-emit-project", *choices, *dev)
-    packages = _packages(_lines(_export(lock, owner, "--locked", *options), (lock,)), lock)
+    packages, _ = packages_in(_export(lock, owner, "--locked", *options), lock)
     entries = read_toml(lock).get("package", ())
     pins = {each.partition(" ")[0] for each in packages.requirements}
     registries = [
@@ -96,7 +74,7 @@ def _locked(lock: Path, owner: Path, choices: tuple[str, ...], _version: object)
 
 def _pylock(lock: Path, owner: Path, options: tuple[str, ...]) -> str:
     """Export a copy with placeholders for missing hashes, or uv would download all those files."""
-    text = _UNHASHED_FILE.sub(rf'\g<0>, hash = "sha256:{_PLACEHOLDER}"', _read(lock))
+    text = _UNHASHED_FILE.sub(rf'\g<0>, hash = "sha256:{_PLACEHOLDER}"', read_text(lock))
     text = _LOCAL_REGISTRY.sub(
         lambda path: json.dumps((lock.parent / path[1]).as_posix(), ensure_ascii=False), text
     )
@@ -152,7 +130,7 @@ def _script_settings(script: Path) -> dict[str, Any]:
     from actors.core.spec.job_types.requirements import script_block
 
     try:
-        return dict(tomllib.loads(script_block(_read(script))).get("tool", {}).get("uv", {}))
+        return dict(tomllib.loads(script_block(read_text(script))).get("tool", {}).get("uv", {}))
     except ValueError as error:
         raise InvalidInput(f"{script}: {error}") from None
 
@@ -161,65 +139,3 @@ def _overrides(settings: dict[str, Any]) -> Iterator[str]:
     for key, marker in ("override", ""), ("exclude", "; sys_platform == 'never'"):
         listed = settings.get(f"{key}-dependencies", ())
         yield from (each + marker for each in listed if isinstance(each, str))
-
-
-def listed_packages(file: Path) -> Packages:
-    """Return the packages of a `requirements.txt`, and of the files that it includes."""
-    return _packages(_lines(_read(file), (file,)), file)
-
-
-def _lines(text: str, files: tuple[Path, ...], plain: str = "") -> Iterator[tuple[str, str]]:
-    """Yield the option and the value of each line. `files` is the chain of includes.
-
-    A line without an option gets `plain`, which is `-c` in a file of constraints.
-    """
-    for line in re.sub(r"\\\r?\n", " ", text).splitlines():
-        option, value = _OPTION.findall(re.sub(r"(^|\s)#.*", "", line).strip())[0]
-        if option in _CONSTRAINT and re.match(r"https?://[^/@]+/", value):
-            yield "-c", f"-c {value}"  # the node downloads it
-        elif option in ("-r", "--requirement", *_CONSTRAINT):
-            if (included := (files[-1].parent / value).resolve()) not in files:
-                kind = "-c" if option in _CONSTRAINT else ""
-                yield from _lines(_read(included), (*files, included), kind)
-        elif option or value:
-            yield option or plain, value
-
-
-def _packages(lines: Iterable[tuple[str, str]], file: Path) -> Packages:
-    requirements, folders, extra, links, hashed, constraints = [], [], [], [], [], []
-    default = ""
-    for option, line in lines:
-        value = _HASH.sub("", line)
-        local = file.parent / value.partition(" ;")[0]
-        if option in ("-i", "--index-url"):
-            default = value
-        elif option == "--extra-index-url":
-            extra.append(value)
-        elif option in ("-f", "--find-links"):
-            links.append(value)
-        elif option == "-c":
-            constraints.append(line)
-        elif not option and not re.match(r"[./]|[\w+]+:", value):
-            requirements.append(value)
-            if value != line:
-                hashed.append(line)
-        elif option in ("", "-e", "--editable") and local.is_dir():
-            folders.append(local.resolve())
-        else:
-            raise InvalidInput(
-                f"a node can't install `{f'{option} {value}'.strip()}` from {file}",
-                remedy="Use a package from an index, `NAME @ URL`, or the folder of a project.",
-            )
-    indexes = Indexes(tuple(extra), default, tuple(links))
-    return Packages(
-        tuple(requirements), tuple(folders), indexes, "\n".join(hashed), "\n".join(constraints)
-    )
-
-
-def _read(file: Path) -> str:
-    try:
-        data = file.read_bytes()
-        is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))  # from PowerShell
-        return data.decode("utf-16" if is_wide else "utf-8-sig")
-    except (OSError, UnicodeDecodeError) as error:
-        raise InvalidInput(f"{file} can't be read: {error}") from None

@@ -25,15 +25,12 @@ from actors.core.python.variables import (
     PROJECT,
     PROJECT_CHOICES,
     PYLOCK,
+    REQUIREMENTS,
 )
 from actors.errors import InvalidInput
 from jobd.files.cache_files import cache_of, save
-from jobd.files.locked_packages import (
-    Packages,
-    listed_packages,
-    locked_packages,
-    read_toml,
-)
+from jobd.files.listed_packages import Packages, listed_packages, read_toml
+from jobd.files.locked_packages import locked_packages
 from jobd.files.project_marks import marks_of
 
 _log: Final = logging.getLogger("jobd.client")
@@ -233,7 +230,10 @@ def _installer_inputs(
     variables = {} if has_index else packages.indexes.variables()
     if packages.constraints:  # an older node then fails, instead of ignoring them
         variables["UV_CONSTRAINT"] = INSTALLER_FILES[CONSTRAINTS]
+    if packages.has_prereleases:
+        variables["UV_PRERELEASE"] = "allow"
     texts = {HASHES: packages.hashes, CONSTRAINTS: packages.constraints}  # too large for a spec
+    texts[REQUIREMENTS] = packages.other_lines
     if packages.pylock and not own.get(HASHES):  # a job's own hashes replace those of the lock
         settings = LockSettings(packages.requirements, packages.overrides, has_index)
         texts[PYLOCK] = with_settings(packages.pylock, settings)

@@ -25,8 +25,15 @@ from typing import Final
 from actors.backends.python import READY
 from actors.backends.python.retention import remove, remove_unused
 from actors.backends.syncfs import sync_file_system
+from actors.core.python.distributions import OWN_DISTRIBUTIONS, name_of, own_metadata
 from actors.core.python.pylock import LockSettings, settings_of, without_hashes
-from actors.core.python.variables import CALLER_PACKAGES, HASHES, INSTALLER_FILES, PYLOCK
+from actors.core.python.variables import (
+    CALLER_PACKAGES,
+    HASHES,
+    INSTALLER_FILES,
+    PYLOCK,
+    REQUIREMENTS,
+)
 from actors.folders.system_authorities import system_authorities
 from actors.folders.uv_program import find_uv
 
@@ -52,7 +59,9 @@ _CALLER: Final = (
 )
 _PYTHON_TOO_OLD: Final = re.compile(r"(requires|does not satisfy) Python ?>")
 _WITH_HASHES: Final = ("--requirement", INSTALLER_FILES[HASHES])
-_NEVER: Final = "jobd; sys_platform == 'never'\njobd-cluster; sys_platform == 'never'\n"
+_NEVER: Final = "".join(
+    f"{name}; sys_platform == 'never'\n" for name in ("jobd", *OWN_DISTRIBUTIONS)
+)
 
 
 def main(path: Path, python: str, requirements: list[str]) -> None:
@@ -147,8 +156,8 @@ def _install_locked(settings: LockSettings, hashes: str) -> None:
 def _add_to_locked(settings: LockSettings, requirements: list[str]) -> None:
     """Install the requirements that aren't from the lock, without changing a locked package."""
     if added := [each for each in requirements if each not in settings.pins]:
-        names = set(map(_name_of, added))  # an override would silently replace these requirements
-        kept = [each for each in settings.overrides if _name_of(each) not in names]
+        names = set(map(name_of, added))  # an override would silently replace these requirements
+        kept = [each for each in settings.overrides if name_of(each) not in names]
         Path("pins.txt").write_text("\n".join(settings.pins), "utf-8")
         own = os.environ.get("UV_CONSTRAINT", "").split()  # the option replaces this variable
         _resolve(added, [f"--constraint={file}" for file in ("pins.txt", *own)], kept)
@@ -161,7 +170,7 @@ def _resolve_hashed(requirements: list[str], hashed: list[str]) -> None:
             _resolve(requirements, _WITH_HASHES)
         except SystemExit as failure:
             names = re.findall(r"Hash mismatch for `([\w.-]+)==", str(failure))
-            lines = [line for line in hashed if _name_of(line) in names]
+            lines = [line for line in hashed if name_of(line) in names]
             if not (lines and _install_from_any_index(lines)):
                 raise
             hashed = [line for line in hashed if line not in lines]
@@ -177,22 +186,19 @@ def _install_from_any_index(lines: list[str]) -> bool:
     links = variables.pop("UV_FIND_LINKS", "").split(",")
     others += [{"UV_FIND_LINKS": url} for url in links if url]
     for source in ({}, *others) if others else ():
-        sys.stderr.write(f"Looking for {_name_of(lines[0])} on another index\n")
+        sys.stderr.write(f"Looking for {name_of(lines[0])} on another index\n")
         with suppress(SystemExit):
             _install("--no-deps", "--requirement", "rebuilt.txt", variables=variables | source)
             return True
     return False
 
 
-def _name_of(requirement: str) -> str:
-    return re.sub(r"[-_.]+", "-", re.split(r"[^\w.-]", requirement.strip())[0]).lower()
-
-
 def _resolve(
     requirements: list[str], options: Iterable[str], overrides: Iterable[str] = ()
 ) -> None:
     Path("overrides.txt").write_text(_NEVER + "\n".join(overrides), "utf-8")
-    _install("--override", "overrides.txt", *options, "--", *requirements)
+    listed = ("--requirement", INSTALLER_FILES[REQUIREMENTS]) if os.getenv(REQUIREMENTS) else ()
+    _install("--override", "overrides.txt", *listed, *options, "--", *requirements)
 
 
 def _install(*arguments: str, variables: dict[str, str] | None = None) -> None:
@@ -210,9 +216,9 @@ def _link(names: Iterable[str], packages: Path) -> None:
 def _add_own(packages: Path) -> None:
     """Link JobD and the packages of its client into an environment, unless it has its own."""
     _link((*_OWN, *CLIENT_PACKAGES), packages)
-    version = importlib.metadata.version("jobd-cluster")
-    (about := packages / f"jobd_cluster-{version}.dist-info").mkdir()
-    (about / "METADATA").write_text(f"Name: jobd-cluster\nVersion: {version}\n")
+    for name, text in own_metadata(importlib.metadata.version("jobd-cluster")).items():
+        (packages / name).parent.mkdir()
+        (packages / name).write_text(text)
 
 
 def _uv(*arguments: str, variables: dict[str, str] | None = None) -> None:

@@ -9,11 +9,13 @@ PROJECT: Final = "JOBD_PROJECT"  # a variable with NAME==VERSION, either of whic
 HASHES: Final = "JOBD_HASHES"  # a variable with a file of hashed pins, named after its contents
 PYLOCK: Final = "JOBD_PYLOCK"  # likewise, with a `pylock.toml`
 CONSTRAINTS: Final = "JOBD_CONSTRAINTS"  # likewise, with the constraints of a `requirements.txt`
+REQUIREMENTS: Final = "JOBD_REQUIREMENTS"  # likewise, with its lines that no key can express
 # The installer copies the files of those variables into the environment, where uv runs.
 INSTALLER_FILES: Final = {
     HASHES: "hashes.txt",
     PYLOCK: "pylock.toml",
     CONSTRAINTS: "constraints.txt",
+    REQUIREMENTS: "requirements.txt",
 }
 PROJECT_CHOICES: Final = "JOBD_PROJECT_CHOICES"  # a variable with uv's --extra and --group options
 FROM_PROJECT: Final = "JOBD_FROM_PROJECT"  # a variable that marks the values from `project`

@@ -177,6 +177,8 @@ def test_a_node_that_ignores_the_lock_still_gets_pins_and_indexes(project):
         ("-f URL/flat/\nscatter", "utf-8", {"scatter": "1 flat", "tqdm": "2 pypi"}),
         ("-c pins.txt\naugment", "utf-8", {"augment": "1 pypi", "cv": "1 pypi"}),
         ("-c URL/pins.txt\naugment", "utf-8", {"augment": "1 pypi", "cv": "1 pypi"}),
+        ("--prefer-binary\n--only-binary :all:\ncv==1", "utf-8", {"cv": "1 pypi"}),
+        ("URL/pypi/cv/cv-1-py3-none-any.whl", "utf-8", {"cv": "1 pypi"}),
         ("cv \\\r\n ==1\r\n", "utf-16", {"cv": "1 pypi"}),
     ],
 )
@@ -184,6 +186,13 @@ def test_requirements_mean_the_same_as_for_pip(project, lines, encoding, expecte
     project.write({"requirements.txt": f"-i URL/pypi\n{lines}", "pins.txt": "cv<2\ntqdm"}, encoding)
     shutil.copy(project.folder / "pins.txt", project.root)
     assert project.installed() == expected
+
+
+def test_requirements_can_ask_for_prereleases_and_an_unnamed_repository(project):
+    write_wheel(project.root / "pypi/cv", "cv", "# 3a1 pypi", version="3a1")
+    lines = "-i URL/pypi\n--pre\ncv\n-e git+file://ROOT/built-1.0"
+    project.write({"requirements.txt": lines})
+    assert project.installed() == {"cv": "3a1 pypi", "built": "1.0 source"}
 
 
 def test_hashes_choose_between_the_builds_of_several_indexes(project):

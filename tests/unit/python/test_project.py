@@ -15,6 +15,7 @@ from actors.errors import InvalidInput, InvalidSpec
 from actors.folders.uv_program import find_uv
 from jobd.cli.specs.module_files import with_module_files
 from jobd.files import project
+from jobd.files.listed_packages import Packages, listed_packages
 from jobd.files.sources import Source, prepare
 from tests.integration.python.conftest import write_wheel
 
@@ -147,12 +148,46 @@ def test_requirements_are_read_with_their_includes_and_indexes(tmp_path, write):
 
 
 @pytest.mark.parametrize(
+    "line",
+    [
+        "JobD_Client[deploy]>=0.5 --hash=sha256:00",
+        "jobd-cluster @ file:///gone/jobd_cluster-0.4.0-py3-none-any.whl",
+        "./vendor/jobd_cluster-0.4.0-py3-none-any.whl",
+        "vendor/jobd_client-0.5.0-py3-none-any.whl[deploy] ; python_version > '3'",
+        "jobd_cluster-0.4.0.tar.gz",
+        "https://example.com/jobd_client-0.5.0-py3-none-any.whl#sha256=00",
+        "-e git+https://example.com/a.git@v1#egg=jobd_cluster",
+        "-e ./checkout",
+    ],
+)
+def test_the_line_of_jobd_is_skipped(tmp_path, write, line):
+    write({"requirements.txt": line, "checkout/pyproject.toml": _project("jobd-cluster", "one")})
+    assert listed_packages(tmp_path / "requirements.txt") == Packages(())
+
+
+def test_a_local_folder_brings_what_it_and_its_extras_require(tmp_path, write, caplog):
+    extras = "optional-dependencies = {all = ['App[tr_ain]'], Tr-ain = ['torch'], dev = ['ruff']}"
+    write(
+        {
+            "requirements.txt": "-e .[all]\nlibs/old[gpu]\n./lib\none==1",
+            "pyproject.toml": _project("app", "one", "two", "lib", "jobd-client") + extras,
+            "lib/pyproject.toml": _project("lib"),
+            "libs/old/setup.py": "",
+        }
+    )
+    packages = listed_packages(tmp_path / "requirements.txt")
+    assert packages.folders == (tmp_path, tmp_path / "libs/old", tmp_path / "lib")
+    assert (packages.requirements, packages.other_lines.split()) == (("one==1",), ["two", "torch"])
+    assert "extra gpu" in caplog.text
+
+
+@pytest.mark.parametrize(
     ("files", "cause"),
     [
         ({"pyproject.toml": _project("a")}, "has neither"),
         ({"pyproject.toml": _project("a"), "uv.lock": "<<<<"}, "can't be used"),
         ({"requirements.txt": "./a.whl"}, "can't install `./a.whl`"),
-        ({"requirements.txt": "--no-binary one"}, "can't install `--no-binary one`"),
+        ({"requirements.txt": "-e gone[a]"}, "can't install `gone"),
         ({"requirements.txt": "-r gone.txt"}, "gone.txt can't be read"),
         ({"requirements.txt": "-i https://me:word@example.com"}, "index example.com is local or"),
     ],

@@ -22,7 +22,7 @@ from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.commands.spawn import Plan
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.python import READY, installer_settings, installer_variables
-from actors.core.python.variables import INSTALLER_FILES
+from actors.core.python.variables import INSTALLER_FILES, REQUIREMENTS
 
 
 class Environment(NamedTuple):
@@ -60,7 +60,7 @@ def environment_of(attempt: Attempt, plan: Plan) -> Environment | None:
     wanted = attempt.launch.python
     assert wanted is not None, "only Python jobs have environments"
     is_own = not wanted.versions or _is_own_version(wanted.versions)
-    if is_own and not wanted.dependencies:
+    if is_own and not (wanted.dependencies or plan.environment.get(REQUIREMENTS)):
         return None
     variables = installer_variables(plan.environment)
     python, packages = sys.executable if is_own else wanted.versions, sorted(wanted.dependencies)

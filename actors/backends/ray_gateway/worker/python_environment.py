@@ -18,7 +18,7 @@ from actors.backends.python import READY, installer_settings, installer_variable
 from actors.backends.ray_gateway.wire import Python
 from actors.backends.ray_gateway.worker import cache_folder, python_command
 from actors.backends.ray_gateway.worker.own_packages import has_msgspec
-from actors.core.python.variables import CONVERT
+from actors.core.python.variables import CONVERT, REQUIREMENTS
 
 NO_UV: Final = (
     "the Ray worker needs uv to install a job's dependencies; run `pip install uv` on the workers, "
@@ -45,7 +45,7 @@ class Environment(NamedTuple):
 def environment_of(wanted: Python, job_variables: Mapping[str, str]) -> Environment | None:
     """Return the environment that a job needs, or None if Ray's interpreter will do."""
     is_own = _is_own_version(wanted["versions"])
-    if is_own and not wanted["dependencies"]:
+    if is_own and not (wanted["dependencies"] or job_variables.get(REQUIREMENTS)):
         return None
     python = sys.executable if is_own else wanted["versions"]
     packages = sorted(wanted["dependencies"])

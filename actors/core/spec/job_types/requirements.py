@@ -11,6 +11,7 @@ from functools import lru_cache
 from itertools import takewhile
 from typing import Any, Final, NamedTuple
 
+from actors.core.python.distributions import OWN_DISTRIBUTIONS
 from actors.core.python.variables import PYLOCK
 from actors.core.spec.effort import take
 from actors.limits import PYTHON_DEPENDENCIES, SPEC_DEPTH
@@ -49,7 +50,8 @@ def checked_dependencies(texts: tuple[str, ...]) -> tuple[str, ...]:
         raise ValueError(
             "`jobd` on PyPI is another project; remove it, because every job can `import jobd`"
         )
-    return tuple(text for text, name in zip(texts, names, strict=True) if name != "jobd-cluster")
+    pairs = zip(texts, names, strict=True)
+    return tuple(text for text, name in pairs if name not in OWN_DISTRIBUTIONS)
 
 
 def _name_of(text: str) -> str:

@@ -14,12 +14,12 @@ from pathlib import Path
 
 from actors.backends.python.install import CLIENT_PACKAGES
 from actors.backends.ray_gateway import PACKAGES, ROOT
+from actors.core.python.distributions import own_metadata
 
 
 def _own_files() -> Iterator[tuple[str, bytes]]:
-    version = importlib.metadata.version("jobd-cluster")
-    about = f"Name: jobd-cluster\nVersion: {version}\n"
-    yield f"jobd_cluster-{version}.dist-info/METADATA", about.encode()
+    for name, text in own_metadata(importlib.metadata.version("jobd-cluster")).items():
+        yield name, text.encode()
     for package in ("actors", "jobd"):
         for folder, inner, names in os.walk(ROOT / package):
             inner[:] = sorted(inner) if "__init__.py" in names else ()  # not the UI's sources
