@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, Self, TypeVar, overload
 
 import msgspec
 
-from actors.errors import JobdError
+from actors.errors import ActorUnavailable, JobdError
 from actors.runtime.transport.zmq_context import ZmqContext
 from jobd.api.base.exchange import ApiItem, ApiReply
 from jobd.api.views.job_views import Accepted, JobDetail
@@ -30,6 +30,7 @@ from jobd.discovery.places import is_url
 from jobd.files.transfer import in_thread
 from jobd.transport.async_connection import AsyncConnection
 from jobd.transport.failures import unreachable
+from jobd.transport.own_threads import connections, requests
 
 if TYPE_CHECKING:
     from actors import ActorHandle
@@ -50,6 +51,7 @@ class AsyncClient(Api[Awaited]):
     _is_awaited = True
     _connection: AsyncConnection | None = None
     _token = ""  # of that connection
+    _failure: tuple[str, str, str] | None = None  # the address, message and remedy of the latest
 
     def __init__(
         self,
@@ -126,16 +128,14 @@ class AsyncClient(Api[Awaited]):
         connection, so an existing one is kept. Raises ActorUnavailable, Unauthenticated, Forbidden,
         Conflict.
         """
-        await asyncio.to_thread(connect_actors, self._nodes.cluster_port, self.token)
+        await requests.run(connect_actors, self._nodes.cluster_port, self.token)
 
     async def get_actor(self, name: str, *, namespace: str = NAMESPACE) -> ActorHandle:
         """Return a handle to a named user actor. Raises NotFound.
 
         Calls use the process's own connection, which is opened on first use.
         """
-        return await asyncio.to_thread(
-            find_actor, self._nodes.cluster_port, self.token, name, namespace
-        )
+        return await requests.run(find_actor, self._nodes.cluster_port, self.token, name, namespace)
 
     async def close(self) -> None:
         """Part with the nodes; what still waits fails."""
@@ -144,7 +144,7 @@ class AsyncClient(Api[Awaited]):
         async with self._opening:
             if self._connection is not None:
                 self._connection.close()
-        await asyncio.to_thread(self._context.term)
+        await connections.run(self._context.term)
 
     # -- what the verbs are made of
 
@@ -264,7 +264,7 @@ class AsyncClient(Api[Awaited]):
         connection = self._connection
         if connection is not None and self._is_good(connection):
             return connection
-        was_port = not is_url(self.address)
+        was_port, known = not is_url(self.address), self._failure
         async with self._opening:
             if self._is_closed:
                 raise RuntimeError("the client is closed")
@@ -275,13 +275,23 @@ class AsyncClient(Api[Awaited]):
                 if connection is not None:
                     connection.close()
                 address = self._nodes.cluster_port
-                connection = await AsyncConnection.open(self._context, address, self.token)
+                connection = await self._open(address, known)
                 self._connection, self._token = connection, self.token
                 self._nodes.met(address)
                 if (greeting := self._nodes.greeting(address)) is not None:
                     timeout_s = self._runner.patience.timeout_s
                     self._nodes.met(address, await connection.ask(greeting, timeout_s))
         return connection
+
+    async def _open(self, address: str, known: object) -> AsyncConnection:
+        """Connect, unless another call has failed to do so since the `known` failure."""
+        if self._failure and self._failure is not known and self._failure[0] == address:
+            raise ActorUnavailable(self._failure[1], maybe_executed=False, remedy=self._failure[2])
+        try:
+            return await AsyncConnection.open(self._context, address, self.token)
+        except ActorUnavailable as error:
+            self._failure = address, error.message, error.remedy
+            raise
 
     def _is_good(self, connection: AsyncConnection) -> bool:
         connection.origin.check()

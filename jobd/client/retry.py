@@ -146,9 +146,9 @@ class Retry:
         """Like `route`, but a probe of the local network doesn't block the event loop."""
         if not self._nodes.local.may_serve(asked):
             return asked, self._nodes.place_for(asked)
-        import asyncio
+        from jobd.transport.own_threads import connections
 
-        return await asyncio.to_thread(self.route, asked)
+        return await connections.run(self.route, asked)
 
     def receive(self, writer: PieceWriter, piece: bytes) -> None:
         """Write a piece of a download, which is progress unless the next try would repeat it."""

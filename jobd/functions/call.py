@@ -25,6 +25,7 @@ from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
 from jobd.functions.log_echo import LogEcho
 from jobd.functions.results import marked_output
+from jobd.transport.own_threads import OwnThreads, requests
 
 if TYPE_CHECKING:
     from jobd.client import AsyncClient
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
 R = TypeVar("R", covariant=True)
 _TRACEBACK_LINES: Final = 500
 _BEGINNINGS: Final = ("Traceback (most recent call last):", "  + Exception Group Traceback")
+_results: Final = OwnThreads()  # they wait out any outage, so they must not hold up `requests`
 
 
 class Call(Generic[R]):
@@ -81,7 +83,7 @@ class Call(Generic[R]):
 
     async def done_async(self) -> bool:
         """Do the same as `done` without blocking the event loop."""
-        return await asyncio.to_thread(self.done)
+        return await requests.run(self.done)
 
     def progress(self) -> JobProgress | None:
         """Return the latest progress in the log of the job's first task, or None without any."""
@@ -91,7 +93,7 @@ class Call(Generic[R]):
 
     async def progress_async(self) -> JobProgress | None:
         """Do the same as `progress` without blocking the event loop."""
-        return await asyncio.to_thread(self.progress)
+        return await requests.run(self.progress)
 
     def result(self, timeout_s: float | None = None, *, logs: bool = False) -> R:
         """Wait for the job, and return the function's result, or a list of them for `tasks`.
@@ -113,11 +115,11 @@ class Call(Generic[R]):
         deadline = _deadline(timeout_s)
         client = async_client(self._client, asyncio.get_running_loop())
         with cancelling_kept_calls(), outlasting(deadline_s=deadline, unless=REFUSALS):
-            with await asyncio.to_thread(self._echo, logs) if logs else nullcontext() as echo:
+            with await _results.run(self._echo, logs) if logs else nullcontext() as echo:
                 job = await client.run(self._wait(timeout_s))
                 if echo is not None:
-                    await asyncio.to_thread(echo.finish)
-            return await asyncio.to_thread(self._outcome, job)
+                    await _results.run(echo.finish)
+            return await _results.run(self._outcome, job)
 
     def _wait(self, timeout_s: float | None) -> Flow[JobDetail]:
         if self._function:  # checking it takes the spec
@@ -157,7 +159,7 @@ class Call(Generic[R]):
 
     async def cancel_async(self) -> None:
         """Do the same as `cancel` without blocking the event loop."""
-        await asyncio.to_thread(self.cancel)
+        await requests.run(self.cancel)
 
 
 def _deadline(timeout_s: float | None) -> float:

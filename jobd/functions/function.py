@@ -203,9 +203,9 @@ class JobFunction(Generic[P, R, Returned]):
         """Submit a job without blocking the event loop. Await the call for its result."""
         if named := self._by_name:
             return await named.submit_async(*args, **kwargs)
-        import asyncio
+        from jobd.transport.own_threads import requests
 
-        return await asyncio.to_thread(self.submit, *args, **kwargs)
+        return await requests.run(functools.partial(self.submit, *args, **kwargs))
 
     def call(self, job_id: str) -> Call[R]:
         """Return an earlier call of this function by its id, even in another process."""

@@ -32,6 +32,7 @@ from jobd.transport.connection import (
 )
 from jobd.transport.failures import unreachable
 from jobd.transport.origin import Origin
+from jobd.transport.own_threads import connections
 from jobd.transport.readable import when_readable
 from jobd.transport.session import Answer, Reading, Session, message_of
 
@@ -60,7 +61,7 @@ class AsyncConnection:
         cls, context: zmq.Context[zmq.Socket[bytes]], address: str, token: str
     ) -> AsyncConnection:
         """Connect and say hello. Raises ActorUnavailable, and what the node refuses it with."""
-        await asyncio.to_thread(probe, address, token)
+        await connections.run(probe, address, token)
         made = cls(context, address, token)
         try:
             made._send(made.session.hello())

@@ -5,10 +5,14 @@ There is no background thread, so two rules detect a dead link:
    as lost if it is silent for `PEER_TIMEOUT_S` or the connection breaks.
 2. A connection that has sent nothing for `IDLE_S` is not reused, because the node may have dropped
    it. A new connection costs about a millisecond.
+
+ZeroMQ waits in C, where gevent and eventlet can't switch to another request. If one of them has
+patched the standard library, the connection waits in `selectors` instead.
 """
 
 from __future__ import annotations
 
+import selectors
 import socket
 import struct
 import sys
@@ -127,7 +131,8 @@ class Connection:
         probe(address, token)
         self._dealer, self._monitor = socket_of(context, address)
         self._origin, self._is_open = Origin("client"), True
-        self._dealer.rcvtimeo = int(SLICE_S * 1_000)
+        self._is_green = socket.socket.__module__.startswith(("gevent.", "eventlet."))
+        self._dealer.rcvtimeo = 0 if self._is_green else int(SLICE_S * 1_000)
         self._sent_s = self._heard_s = time.monotonic()
         self._is_stale = False
         try:
@@ -252,6 +257,8 @@ class Connection:
 
     def _step(self) -> None:
         """Receive a message, or see after a moment that the link still is one."""
+        if self._is_green:
+            self._yield()
         try:
             frames = [receive_frame(self._dealer, 0, False)]
         except zmq.Again:
@@ -261,6 +268,13 @@ class Connection:
             frames.append(receive_frame(self._dealer, 0, False))
         self._heard_s = time.monotonic()
         self.session.receive([frame.bytes for frame in frames])
+
+    def _yield(self) -> None:
+        """Let other greenlets run. The descriptor tells only of what happens after `poll`."""
+        if not self._dealer.poll(0):
+            with selectors.DefaultSelector() as selector:
+                selector.register(self._dealer.fileno(), selectors.EVENT_READ)
+                selector.select(SLICE_S)
 
     def _look(self) -> None:
         now = time.monotonic()
