@@ -16,6 +16,7 @@ Names are loaded on first use (PEP 562), so `import jobd` loads almost nothing e
 from __future__ import annotations
 
 import importlib
+import os
 from typing import TYPE_CHECKING, Any, Final
 
 from actors.moved_modules import keep_old_paths
@@ -28,6 +29,29 @@ keep_old_paths(
         "system": "atomic_file loading platforms process_tree user_folders",
     },
 )
+
+
+def _warn_of_both_wheels() -> None:
+    """Warn if both wheels are installed here. A job's environment has both, but no RECORD."""
+    folder = os.path.dirname(__path__[0])  # noqa: PTH120 - pathlib takes long to load
+    try:
+        names = [name for name in os.listdir(folder) if name.startswith("jobd_cl")]  # noqa: PTH208
+    except OSError:
+        return
+    installed = (name for name in names if os.access(f"{folder}/{name}/RECORD", os.F_OK))
+    if {name.partition("-")[0] for name in installed} >= {"jobd_client", "jobd_cluster"}:
+        import warnings
+
+        warnings.warn(
+            f"jobd-client and jobd-cluster overwrite each other's files in {folder}. Run "
+            "`pip uninstall jobd-client jobd-cluster`, and install only one of them again; "
+            "jobd-cluster includes the client.",
+            RuntimeWarning,
+            stacklevel=1,
+        )
+
+
+_warn_of_both_wheels()
 
 __all__ = [
     "App",
@@ -95,9 +119,12 @@ else:
 
     def __getattr__(name: str) -> Any:
         if name == "__version__":  # reading metadata costs a command line 20 ms
-            from importlib.metadata import version
+            from importlib.metadata import PackageNotFoundError, version
 
-            return version("jobd-cluster")
+            try:
+                return version("jobd-cluster")
+            except PackageNotFoundError:
+                return version("jobd-client")
         if name == "testing":
             return importlib.import_module("jobd.testing")
         if name not in _PLACES:

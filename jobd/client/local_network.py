@@ -156,8 +156,10 @@ class LocalNetwork:
 
 def _nearby(listeners: list[LocalListener]) -> dict[str, str]:
     """Return the pinned key for each URL that lies in one of this machine's subnets."""
-    if not listeners:
-        return {}
+    from importlib.util import find_spec
+
+    if not (listeners and find_spec("ifaddr") and find_spec("cryptography")):
+        return {}  # without those packages, as in jobd-client, everything goes through a voter
     from jobd.system.subnets import is_neighbor, own_interfaces
 
     interfaces = own_interfaces()

@@ -15,6 +15,7 @@ from jobd.client.failover import Nodes
 from jobd.client.operation import Operation
 from jobd.client.retry import HURRY_S, Patience, Retry, without_waiting
 from jobd.files.transfer import in_thread
+from jobd.system.client_extras import require_package
 from jobd.tls.pinned import pinned_context
 from jobd.transport.failures import check_listener, not_connected
 from jobd.transport.http_connection import credential_of
@@ -49,7 +50,8 @@ async def _leg(nodes: Nodes, tunnel: Operation[Any]) -> AsyncIterator[Leg]:
 
 
 async def _dial(stack: AsyncExitStack, nodes: Nodes, url: str, request: ClientRequest) -> Leg:
-    from jobd.tunnel.websocket import Address, RejectedError, dial  # it loads aiohttp
+    require_package("aiohttp")
+    from jobd.tunnel.websocket import Address, RejectedError, dial
 
     url = await asyncio.wrap_future(in_thread(nodes.root_of, url, HURRY_S))
     ca = nodes.ca_for(url) if url.startswith("https://") else ""

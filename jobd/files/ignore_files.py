@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from actors.errors import InvalidInput
+from jobd.system.client_extras import require_package
 
 if TYPE_CHECKING:
     from dulwich.ignore import Pattern
@@ -73,6 +74,7 @@ def read_ignore_file(file: Path, start: int, *, ignores_case: bool = False) -> l
             f"can't read {file}: {error.strerror}",
             remedy="Make it readable, because it says which files must not be sent.",
         ) from None
+    require_package("dulwich")
     from dulwich.ignore import IgnoreFilter
 
     return [IgnoreFile(start, IgnoreFilter(_lines(text), ignores_case, str(file)).patterns[::-1])]

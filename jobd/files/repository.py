@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from actors.errors import InvalidInput
+from jobd.system.client_extras import require_package
 
 if TYPE_CHECKING:
     from dulwich.config import Config
@@ -116,6 +117,7 @@ def _default_excludes() -> str:
 
 def _read_files(top: Path, cause: str) -> Repository:
     """Read a repository without Git. Raises OSError, ValueError."""
+    require_package("dulwich")
     from dulwich.index import Index
     from dulwich.object_format import get_object_format
 
@@ -160,6 +162,7 @@ def _directories(top: Path) -> tuple[Path, Path]:
 
 
 def _read_config(own: Path, common: Path) -> Config:
+    require_package("dulwich")
     from dulwich.config import ConfigFile, StackedConfig
 
     conditions = {

@@ -47,6 +47,12 @@ except Unavailable as error:
 """
 _BUILD_WHEEL: Final = "from setuptools import build_meta; build_meta.build_wheel('dist')"
 _BUILD_SOURCE: Final = "from setuptools import build_meta; build_meta.build_sdist('dist')"
+_CLIENT_WHEEL: Final = "jobd.release.client_wheel"  # it needs a newer Python than this module
+_BUILD_CLIENT: Final = f"""
+from pathlib import Path
+from {_CLIENT_WHEEL} import build_client_wheel
+build_client_wheel(Path(), Path("dist"))
+"""
 _MAIN: Final = '''"""Install JobD: run this archive with Python, and add --help for the options."""
 
 import sys
@@ -68,7 +74,7 @@ def build_release(
     """Build `jobd-VERSION.zip` in a folder, and return its path. Raises InstallError and OSError.
 
     Nothing in the checkout changes. Only a machine that runs no node can do without the UI.
-    `with_packages` adds the wheel and the source archive for pip, which both contain the built UI.
+    `with_packages` adds both wheels and the source archive, for pip.
     """
     # Not in the shared temporary folder: uv and Node.js load files from the folders above.
     work = cache_folder(os.environ) / "build"
@@ -104,6 +110,8 @@ def _build_in(
     if with_packages:
         failure = "can't build the source archive"
         _run_python(python, _BUILD_SOURCE, source, failure, "Correct the checkout.")
+        failure = "can't build the client's wheel"
+        _run_python(python, _BUILD_CLIENT, source, failure, "Correct the checkout.")
         for package in wheel.parent.iterdir():
             shutil.copyfile(package, folder / package.name)
     return archive
@@ -195,7 +203,7 @@ def zipped(members: Mapping[str, bytes]) -> bytes:
 
 def _main() -> int:
     parser = argparse.ArgumentParser("python3 -m jobd.release.build")
-    parser.add_argument("--packages", action="store_true", help="add a wheel and a source archive")
+    parser.add_argument("--packages", action="store_true", help="add wheels and a source archive")
     parser.add_argument("folder", metavar="FOLDER", type=Path, help="gets jobd-VERSION.zip")
     options = parser.parse_args()
     say(str(build_release(CHECKOUT, options.folder, with_packages=options.packages)))

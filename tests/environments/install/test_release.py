@@ -19,10 +19,10 @@ WORKFLOWS = sorted((ROOT / ".github" / "workflows").iterdir())
 pytestmark = pytest.mark.timeout(900)
 
 
-def test_a_release_has_three_files_and_their_checksums(tmp_path):
+def test_a_release_has_four_files_and_their_checksums(tmp_path):
     subprocess.run([ROOT / "scripts" / "release", tmp_path], check=True)
     verified = subprocess.check_output(["sha256sum", "--check", "SHA256SUMS"], cwd=tmp_path)
-    assert sorted(re.findall(rb"(?m)\.(\w+): OK$", verified)) == [b"gz", b"whl", b"zip"]
+    assert sorted(re.findall(rb"(?m)\.(\w+): OK$", verified)) == [b"gz", b"whl", b"whl", b"zip"]
 
 
 def test_there_is_no_release_without_the_parts_from_npm(tmp_path):
