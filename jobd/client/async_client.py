@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, Self, TypeVar, overload
 
 import msgspec
 
-from actors.errors import ActorUnavailable, JobdError
+from actors.errors import JobdError
 from actors.runtime.transport.zmq_context import ZmqContext
 from jobd.api.base.exchange import ApiItem, ApiReply
 from jobd.api.views.job_views import Accepted, JobDetail
@@ -25,6 +25,7 @@ from jobd.client.jobs import submit
 from jobd.client.operation import Operation, Spec
 from jobd.client.retry import Patience, Retry, nodes_and_patience
 from jobd.client.runner import Runner, StreamPosition
+from jobd.client.silence import Silence
 from jobd.client.verb import Awaited
 from jobd.discovery.places import is_url
 from jobd.files.transfer import in_thread
@@ -51,7 +52,6 @@ class AsyncClient(Api[Awaited]):
     _is_awaited = True
     _connection: AsyncConnection | None = None
     _token = ""  # of that connection
-    _failure: tuple[str, str, str] | None = None  # the address, message and remedy of the latest
 
     def __init__(
         self,
@@ -75,6 +75,7 @@ class AsyncClient(Api[Awaited]):
         self._http = HttpThreads(self._runner)
         self._context = ZmqContext()
         self._opening = asyncio.Lock()
+        self._silence = Silence()
         self._transfers = asyncio.Semaphore(_TRANSFERS)
         self._is_closed = False
 
@@ -264,7 +265,7 @@ class AsyncClient(Api[Awaited]):
         connection = self._connection
         if connection is not None and self._is_good(connection):
             return connection
-        was_port, known = not is_url(self.address), self._failure
+        was_port, known = not is_url(self.address), self._silence.latest
         async with self._opening:
             if self._is_closed:
                 raise RuntimeError("the client is closed")
@@ -275,23 +276,15 @@ class AsyncClient(Api[Awaited]):
                 if connection is not None:
                     connection.close()
                 address = self._nodes.cluster_port
-                connection = await self._open(address, known)
+                self._silence.check(address, known)
+                with self._silence.noting(address):
+                    connection = await AsyncConnection.open(self._context, address, self.token)
                 self._connection, self._token = connection, self.token
                 self._nodes.met(address)
                 if (greeting := self._nodes.greeting(address)) is not None:
                     timeout_s = self._runner.patience.timeout_s
                     self._nodes.met(address, await connection.ask(greeting, timeout_s))
         return connection
-
-    async def _open(self, address: str, known: object) -> AsyncConnection:
-        """Connect, unless another call has failed to do so since the `known` failure."""
-        if self._failure and self._failure is not known and self._failure[0] == address:
-            raise ActorUnavailable(self._failure[1], maybe_executed=False, remedy=self._failure[2])
-        try:
-            return await AsyncConnection.open(self._context, address, self.token)
-        except ActorUnavailable as error:
-            self._failure = address, error.message, error.remedy
-            raise
 
     def _is_good(self, connection: AsyncConnection) -> bool:
         connection.origin.check()

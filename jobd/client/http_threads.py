@@ -14,6 +14,7 @@ from jobd.api.base.exchange import ApiItem, ApiReply
 from jobd.client.operation import Operation
 from jobd.client.retry import Retry
 from jobd.client.runner import Runner
+from jobd.client.silence import Silence
 from jobd.files.transfer import in_thread
 
 
@@ -25,13 +26,17 @@ class HttpThreads:
         self._calls = asyncio.Semaphore(limits.CLIENT_HTTP_CALLS)
         self._polls = asyncio.Semaphore(limits.CLIENT_HTTP_POLLS)
         self._tries: set[_Try] = set()
+        self._silence = Silence()
 
     async def send(self, asked: Operation[Any], place: str, retry: Retry) -> Any:
         """Return the node's response."""
+        known = self._silence.latest
         with retry.paused():
             asked, turn = await self._turn(asked)
         try:
-            with self._try() as once:
+            if retry.is_overdue:
+                self._silence.check(place, known)
+            with self._silence.noting(place), self._try() as once:
                 return await asyncio.wrap_future(in_thread(once.send, asked, place, retry))
         finally:
             turn.release()

@@ -137,6 +137,11 @@ class Retry:
         self._failing_since_s = 0.0
         self._doubt: JobdError | None = None  # after which the operation may have taken effect
 
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the deadline of a block such as `briefly` has passed."""
+        return time.monotonic() > self._cutoff_s
+
     def route(self, asked: Operation[Any]) -> tuple[Operation[Any], str]:
         """Return the operation and the place for the next try. Raises ConfigError."""
         nodes = self._nodes
