@@ -183,6 +183,6 @@ def test_an_unexpected_failure_fails_only_its_call(caplog):
     given = Given("run")
     (asked,) = given.call("submit_job")
     assert failure(given.answer(asked, ApiReply(202, {}, b"not JSON"))) == "Internal"
-    given.put(keys.token("t"), None)
+    given.put(keys.token("t"), SimpleNamespace())  # it has no scopes to read
     assert failure(*given.call(number=2)) == "Internal"
     assert caplog.text.count("Traceback") == 2
