@@ -44,11 +44,6 @@ class Alert(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     log_lines: int = 20
 
 
-def own_secret(alert: str) -> str:
-    """Return the name of the secret in which `jobctl alert add` stores an alert's URL."""
-    return f"alert-{alert}"
-
-
 class HookRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """hook/<name>: the events to match, and a webhook to send or a target to start."""
 

@@ -48,3 +48,8 @@ def short_id(id_: str) -> str:
 def is_short_id(text: str) -> bool:
     """Return whether a text has the form of a short id."""
     return len(text) == _SHORT_CHARS and not text.strip(_ALPHABET)
+
+
+def own_secret(alert: str) -> str:
+    """Return the name of the secret in which `jobctl alert add` stores an alert's URL."""
+    return f"alert-{alert}"

@@ -25,7 +25,7 @@ from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import LAST_K, EventDraft
-from actors.model.hook import own_secret
+from actors.model.ids import own_secret
 from actors.model.trigger import KEEP_SCHEMA, TriggerRecord
 
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 import click
 
 from actors.errors import JobdError
-from actors.model.hook import own_secret
+from actors.model.ids import own_secret
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import ALERT
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure

@@ -9,7 +9,7 @@ import click
 
 from actors import limits
 from actors.errors import Forbidden
-from actors.model.hook import own_secret
+from actors.model.ids import own_secret
 from jobd.cli.base.complete import HOOK
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.health_columns import HEALTH_COLUMN
