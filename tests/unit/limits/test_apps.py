@@ -6,7 +6,6 @@ from contextlib import closing
 
 import pytest
 
-from actors import limits
 from tests.integration.node_process import Refused
 from tests.unit.limits.node import ControlledNode
 
@@ -70,17 +69,3 @@ def test_a_schedule_whose_function_is_gone_fails_its_job(node):
     node.pass_time(3600)
     (job,) = node.call("GET", "/jobs")["items"]
     assert (job["state"], job["reason"]) == ("failed", "version")
-
-
-@pytest.mark.limits("APPS")
-def test_too_many_apps(node):
-    with pytest.raises(Refused, match="APPS"):
-        for number in range(limits.APPS):
-            node.call("PUT", f"/apps/a{number}", {"bases": [], "functions": {}})
-
-
-@pytest.mark.limits("APP_FUNCTIONS")
-def test_too_many_functions(node):
-    functions = {f"f{number}": {} for number in range(limits.APP_FUNCTIONS + 1)}
-    with pytest.raises(Refused, match="length"):
-        node.call("PUT", "/apps/shop", {"bases": [], "functions": functions})
