@@ -51,6 +51,7 @@ def memory(bench: Bench) -> None:
 
 _COMPARISONS: Final[dict[str, Callable[[Bench], None]]] = {
     "calls": calls.calls,
+    "by-name": calls.by_name,
     "django": calls.django,
     "torch": calls.torch,
     "modules": calls.modules,

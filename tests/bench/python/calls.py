@@ -31,6 +31,17 @@ def calls(bench: Bench) -> None:
     bench.ratio("empty call: JobD / Dramatiq", found["JobD"].cpu_s, found["Dramatiq"].cpu_s)
 
 
+def by_name(bench: Bench) -> None:
+    """The same function in a deployed app, beside a call that carries its code."""
+    app = "app = jobd.App('shop', deployed=True)"
+    systems = {
+        "by name": bench.jobd(bench.module(f"{for_jobd(_MODULE, 'app.job', app)}\napp.deploy()")),
+        "with its code": bench.jobd(bench.module(for_jobd(_MODULE))),
+    }
+    named, usual = bench.compare("empty call", systems).values()
+    bench.ratio("empty call: by name / with its code", named.cpu_s, usual.cpu_s, 1)
+
+
 def django(bench: Bench) -> None:
     """A query and a mail in a project of 200 files, and the caller's time to submit that task."""
     bench.use_packages(*_LIBRARIES)
