@@ -10,7 +10,7 @@ import sys
 from importlib import import_module
 from pathlib import Path
 
-from actors.errors import InvalidInput, JobdError
+from actors.errors import InvalidInput, InvalidSpec, JobdError
 from jobd.files.project import code_folder
 from jobd.functions.app import App
 from jobd.functions.failure import JobFailed
@@ -49,6 +49,9 @@ if __name__ == "__main__":
                 [failed.remote_traceback + f"Error: {failed.message}", *failed.__notes__[-1:]]
             )
         )
+    except InvalidSpec as error:
+        places = (f"{each.path.removeprefix('$.')}: {each.message}" for each in error.problems)
+        sys.exit("\n".join(["Error: the app is invalid", *places, error.remedy]).strip())
     except JobdError as error:
         sys.exit(f"Error: {error.message}\n{error.remedy}".strip())
     except KeyboardInterrupt:

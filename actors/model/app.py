@@ -17,6 +17,9 @@ class Function(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_def
 
     `queues` has the base for each queue that a caller may choose. `parameters` names the positional
     arguments. A caller can replace the arguments in `defaults`, but not those in `fixed`.
+
+    The input of a framework's `task` has `args`, `kwargs` and the call's `context`. A task is sent
+    after a commit, so its `input_schema` applies only when it moves to this version or is retried.
     """
 
     base: _Index = 0
@@ -25,6 +28,7 @@ class Function(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_def
     parameters: list[str] = []
     defaults: dict[str, Any] = {}
     fixed: dict[str, Any] = {}
+    task: bool = False
 
 
 class AppCode(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import inspect
 import sys
 from functools import partial
 from importlib import import_module
-from typing import Any
+from typing import Any, Final
 
 from django.conf import settings
 from django.utils.module_loading import autodiscover_modules
@@ -19,6 +20,8 @@ from jobd.functions.app_version import Task, Version
 from jobd.functions.clients import blocking_client
 from jobd.functions.spec_keys import name_for
 
+_VARIABLE: Final = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
+
 
 def deploy_backend(alias: str) -> None:
     """Record all tasks of the project for a backend. Raises JobdError."""
@@ -31,12 +34,32 @@ def deploy_backend(alias: str) -> None:
     version = Version(blocking_client(None), backend.app_name, partial(say, backend.app_name))
     queues = {each: backend.function_of(each)._definition for each in backend.declared_queues}
     for path, task in tasks.items():
-        fixed = {"task": path, "takes_context": task.takes_context, "backend": alias}
+        fixed = {"task": path, "takes_context": task.takes_context, "backend": alias, "id": ""}
+        defaults = {"queue_name": task.queue_name, "priority": task.priority, "run_after": None}
         usual = queues.get(task.queue_name) or backend.function_of(task.queue_name)._definition
         name = f"{backend.app_name}-{name_for(task.func)}"[:63]
-        version.add_task(path, Task(name, fixed, usual, queues))
+        version.add_task(path, Task(name, defaults, fixed, _schema_of(task), usual, queues))
     check = "__import__('jobd.django.task_call').django.task_call.try_tasks"
     store_version(backend.app_name, version, f"{check}({list(tasks)!r}, {key_mark()!r})")
+
+
+def _schema_of(task: Any) -> dict[str, Any]:
+    """Return the schema of the inputs whose `args` and `kwargs` fit a task's parameters."""
+    signature = inspect.signature(task.func, follow_wrapped=False)
+    parameters = list(signature.parameters.values())[task.takes_context :]
+    kinds = {each.kind for each in parameters}
+    named = [each for each in parameters if each.kind not in _VARIABLE]
+    positional = [each for each in named if each.kind is not each.KEYWORD_ONLY]
+    args = {} if inspect.Parameter.VAR_POSITIONAL in kinds else {"maxItems": len(positional)}
+    kwargs = {"properties": {each.name: {} for each in named}, "additionalProperties": False}
+    given = []
+    for i, each in enumerate(named):
+        if each.default is each.empty:
+            ways: list[Any] = [{"kwargs": {"required": [each.name]}}]
+            ways += [{"args": {"minItems": i + 1}}] if each in positional else []
+            given.append({"anyOf": [{"properties": way} for way in ways]})
+    parts = {"args": args, "kwargs": {} if inspect.Parameter.VAR_KEYWORD in kinds else kwargs}
+    return {"properties": parts} | ({"allOf": given} if given else {})
 
 
 def _declared_tasks() -> dict[str, Any]:

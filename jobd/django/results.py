@@ -83,7 +83,8 @@ def _job_of(client: Client, result_id: str) -> JobDetail:
 
 def _as_enqueued(arguments: Any) -> Any:
     """Decode a part of a job's input. Only the job can read the parts that have moved to files."""
-    if isinstance(arguments, dict) and TAG in arguments and FILE in arguments:
+    parts = arguments.values() if isinstance(arguments, dict) else arguments
+    if any(isinstance(each, dict) and {TAG, FILE} <= each.keys() for each in (arguments, *parts)):
         return _TooLarge()
     return untagged(arguments, "the arguments", ValueFiles())
 

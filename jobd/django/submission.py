@@ -55,12 +55,14 @@ class ByName:
 
     def submit(self, call: dict[str, Any]) -> str:
         """Submit a task now, and return its id."""
-        return self._function.submit(**call).id
+        return self.prepare(call)(None)
 
     def prepare(self, call: dict[str, Any]) -> Send:
         """Encode the arguments of a task. Its job's id will be the id of its result."""
-        encoded = self._function._encoded((), {k: v for k, v in call.items() if k != "id"})
-        return lambda key: self._function._submit(encoded, key).id
+        function, context = self._function.options(), dict(call)
+        encoded = function._encoded(context.pop("args"), context.pop("kwargs"))
+        function._options["context"] = context
+        return lambda key: function._submit(encoded, key).id
 
 
 @lru_cache(maxsize=1024)

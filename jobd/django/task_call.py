@@ -79,7 +79,7 @@ def ready_result(task: Any, call: dict[str, Any], job_id: str) -> Any:
         task=task,
         id=job_id,
         status=base.TaskResultStatus.READY,
-        enqueued_at=datetime.fromisoformat(call["enqueued_at"]),
+        enqueued_at=datetime.fromisoformat(at) if (at := call.get("enqueued_at")) else None,
         started_at=None,
         finished_at=None,
         last_attempted_at=None,

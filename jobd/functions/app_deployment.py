@@ -79,7 +79,10 @@ def deploy_app(
                 client.schedules.delete(name)
             note(Change("deleted", kind, name))
         else:
-            say(app.name, f"the {kind} {name} is no longer declared; deploy(prune=True) deletes it")
+            say(
+                app.name,
+                f"the {kind} {name} is no longer declared; delete it with --prune or prune=True",
+            )
     if not changes and functions is None:
         say(app.name, "nothing changed")
     return changes
@@ -93,7 +96,9 @@ def store_version(app: str, version: Version, trial: str = "") -> list[Change]:
         return []
     say(app, f"version {now.version} is current, with the functions {some_of(now.functions)}")
     if gone := set(before.functions if before else ()).difference(now.functions):
-        say(app, f"warning: waiting calls of {some_of(gone)} will fail, because they are gone")
+        say(
+            app, f"warning: {some_of(gone)} can no longer be called, so any waiting calls will fail"
+        )
     return [Change("updated" if before else "created", "app", app)]
 
 

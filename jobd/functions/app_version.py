@@ -26,7 +26,9 @@ class Task(NamedTuple):
     """A function that is reached through a framework's entry function, which gets `fixed`."""
 
     name: str  # of its jobs
+    defaults: dict[str, Any]
     fixed: dict[str, Any]
+    input_schema: dict[str, Any]
     usual: Definition
     queues: Mapping[str, Definition]
 
@@ -60,8 +62,10 @@ class Version:
         """Record a framework's task."""
         base = cache(lambda definition: self._base(self._spec(definition)))
         queues = {queue: base(definition) for queue, definition in task.queues.items()}
-        own = {"name": task.name}
-        self._functions[name] = Function(base(task.usual), own, queues, fixed=task.fixed)
+        own = {"name": task.name, "input_schema": task.input_schema}
+        self._functions[name] = Function(
+            base(task.usual), own, queues, defaults=task.defaults, fixed=task.fixed, task=True
+        )
 
     def _spec(self, definition: Definition) -> dict[str, Any]:
         if definition not in self._specs:

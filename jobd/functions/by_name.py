@@ -13,6 +13,7 @@ from actors.core.python.app_name import APP_NAME, FUNCTION_NAME
 from actors.core.python.conversion import UNCHANGED
 from actors.core.python.durable import running
 from actors.core.python.loading import loading
+from actors.core.python.plain_json import NotJson
 from actors.core.python.unset_fields import Form
 from actors.errors import InvalidInput, NotFound
 from jobd.client import Accepted, AsyncClient, Client
@@ -32,6 +33,10 @@ from jobd.functions.signature import Signature
 
 R = TypeVar("R")
 _DETACHING: Final = ("delay", "at", "idempotency_key")
+_NO_ANNOTATIONS: Final = (
+    "`get_function` can't see the function's annotations. Pass plain values, such as those of "
+    "`dataclasses.asdict` or `model_dump(mode='json')`, and the job converts them."
+)
 
 
 class Imported(NamedTuple):
@@ -108,7 +113,11 @@ class DeployedFunction(Generic[R]):
             return 0, self._imported.signature.input_of(args, kwargs, self._imported.form)
         arguments = Arguments()
         for name, each in (*((f"#{i}", each) for i, each in enumerate(args, 1)), *kwargs.items()):
-            arguments.add(name, each, f"the argument {name}", UNCHANGED, "compatible")
+            try:
+                arguments.add(name, each, f"the argument {name}", UNCHANGED, "compatible")
+            except NotJson as error:
+                error.add_note(_NO_ANNOTATIONS)
+                raise
         return len(args), arguments
 
     def _sending(

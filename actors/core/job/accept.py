@@ -84,7 +84,8 @@ def accept(
     """
     caller = ""
     if spec.app_call is not None:
-        caller, app = principal, view.get(keys.app(spec.app_call.app))
+        app, old = view.get(keys.app(spec.app_call.app)), view.get(keys.job(retry_of or job_id))
+        caller = (old and old.noun.caller) or principal  # a site can read the retry of its call
         principal = principal if app is None else app.noun.principal
         with suppress(JobdError):  # A6
             spec = spec if resumes else as_deployed(view, spec)

@@ -122,6 +122,8 @@ def filled_in(spec: JobSpec, deployed: Deployed) -> JobSpec:
     if type(given) is not dict or any(name.startswith(_OWN_KEYS) for name in given):
         raise InvalidInput(f"the input of {call.function} must map its parameters to arguments")
     given = function.defaults | given | function.fixed
+    if function.task and not call.version:
+        template = replace(template, input_schema=None)
     filled = with_input(_allowing_tags(template, given), given)
     keyed = spec if spec.idempotency_key is not None else filled
     return replace(

@@ -55,7 +55,10 @@ class FunctionCall(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The arguments and options of a call. `delay` is a duration such as `10m`, and `at` a time.
 
     A call with the `idempotency_key` of an earlier call of the function returns that call for a
-    day. `files` is the file set with the arguments that the Python library has moved to files.
+    day. Each narrow token has its own keys.
+
+    `files` is the file set with the arguments that the Python library has moved to files.
+    Django's backend describes its task in `context`.
     """
 
     args: list[Any] = []
@@ -66,6 +69,7 @@ class FunctionCall(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     queue: _Short | None = None
     priority: int | None = None
     labels: dict[str, str] = {}
+    context: dict[str, Any] = {}
     files: Annotated[str, Meta(pattern="^[0-9a-f]{64}$")] | None = None
 
 
@@ -149,11 +153,12 @@ async def call_function(call: Call[ChangeQuery, FunctionCall]) -> Reply:
         "trigger": times or None,
         "input": _arguments(name, deployed, body),
     }
+    whose = call.principal.token_id if call.principal.is_narrow else ""
     spec = replace(
         await read_spec(msgspec.json.encode(written), call.clock()),
         app_call=named_call,
         files=(FileSource(set=body.files, target=ARGUMENT_FILES),) if body.files else (),
-        idempotency_key=body.idempotency_key and f"app/{app}/{name}/{body.idempotency_key}",
+        idempotency_key=body.idempotency_key and f"app/{app}/{name}/{whose}/{body.idempotency_key}",
     )
     made = await call.gateway.jobs.submit(
         await read_text(lambda: filled_in(spec, deployed), len(call.raw)),
@@ -180,6 +185,10 @@ def _check_narrow(call: Call[ChangeQuery, FunctionCall], state: State) -> None:
 
 
 def _arguments(name: str, deployed: Deployed, body: FunctionCall) -> dict[str, Any]:
+    if deployed.function.task:
+        return body.context | {"args": body.args, "kwargs": body.kwargs}
+    if body.context:
+        raise InvalidInput(f"{name} is no framework's task, so it takes no `context`")
     parameters = deployed.function.parameters
     if len(body.args) > len(parameters):
         raise InvalidInput(

@@ -108,6 +108,7 @@ def test_a_deploy_reaches_the_work_that_exists_unless_it_is_broken(deploy, admin
         2, "if 'JOBD_JOB_ID' in __import__('os').environ: import no_such_module", 1
     )
     assert "'typo'" in deploy(2, "app.job(around='store:typo')(broken.__wrapped__)", 1)
+    assert "functions.f.cache: expected" in deploy(2, "@app.job(cache=True)\ndef f(): ...", 1)
     assert admin.apps.get("store").version == 1
     deploy(2)
     gate.touch()
@@ -118,7 +119,7 @@ def test_a_deploy_reaches_the_work_that_exists_unless_it_is_broken(deploy, admin
     assert admin.get_job(queued).spec["app_call"]["version"] == 2
     assert admin.schedules.get("store-nightly").spec["app_call"]["function"] == "price"
     assert jobd.Call(admin.schedules.fire("store-nightly").id, admin).result(60) == ["b", "5", 2]
-    assert jobd.Call(admin.retry(held.id), admin).result(60)[-1] == 2
+    assert jobd.Call(admin.retry(held.id), site).result(60)[-1] == 2
 
 
 def test_a_narrow_token_reaches_only_its_own_calls(deploy, admin, node, tmp_path):
@@ -126,6 +127,7 @@ def test_a_narrow_token_reaches_only_its_own_calls(deploy, admin, node, tmp_path
     site, other = narrow(admin, node), narrow(admin, node)
     later = function(site, "price", delay="1h", idempotency_key="a").submit("a")
     assert function(site, "price", idempotency_key="a").submit("b").id == later.id
+    assert function(other, "price", idempotency_key="a").submit("b").result(60)[0] == "b"
     assert function(site, "price").call(later.id).done() is False
     for request in other.get_job, other.cancel:
         with pytest.raises(NotFound):
@@ -142,6 +144,8 @@ def test_a_narrow_token_reaches_only_its_own_calls(deploy, admin, node, tmp_path
     for args, kwargs in ((1,), {}), ((), {}), (("a", 1, 2), {}), (("a",), {"item": "b"}):
         with pytest.raises(InvalidInput):
             function(site, "price").submit(*args, **kwargs)
+    with pytest.raises(jobd.NotJson, match="can't see the function's annotations"):
+        function(site, "price").submit(object())
     with pytest.raises(InvalidInput, match="no queue"):
         function(site, "price", queue="fast").submit("a")
     with pytest.raises(InvalidInput):
@@ -195,9 +199,14 @@ assert jobd.Call(result.id).result(60) == 4
 result.refresh()
 assert (result.return_value, result.args, result.task.queue_name) == (4, [2], "mail")
 jobd.Call(child := delegate.enqueue().id).result(60)
-call = jobd.client.Client().get_job(result.id).spec["input"] | {"task": "os.getpid", "args": [3]}
-assert jobd.get_function("mall", "orders.tasks.double").submit(**call).result(60) == 6
-print(result.id, jobd.Call(child).result())
+plain = jobd.get_function("mall", "orders.tasks.double")
+assert plain.submit(3).result(60) == plain.submit(number=3).result(60) == 6
+plain._options["context"] = {"task": "os.getpid"}
+assert plain.submit(3).result(60) == 6
+large = double.enqueue("a" * 2_000_000)
+assert len(jobd.Call(large.id).result(60)) == 4_000_000
+assert "too large" in repr(double.get_result(large.id).args)
+print(result.id, jobd.Call(child).result(), double.enqueue(amount=1).id, double.enqueue(1, 2).id)
 """
 
 
@@ -222,8 +231,23 @@ def test_a_django_site_needs_only_a_narrow_token(admin, node, tmp_path):
     said = run(node.token, "-m", "jobd.cli", "app", "deploy", "mall.settings").stderr
     assert "another SECRET_KEY" in said and admin.apps.get("mall").checked
     site = narrow(admin, node, "app/mall").token
-    first, child = run(site, "-c", _SITE, DJANGO_SETTINGS_MODULE="mall.settings").stdout.split()
+    first, child, renamed, extra = run(
+        site, "-c", _SITE, DJANGO_SETTINGS_MODULE="mall.settings"
+    ).stdout.split()
     job = admin.get_job(first)
     assert (job.name, job.priority, job.spec["timeout_ms"]) == ("mall-double", 55, 60_000)
     assert any("another SECRET_KEY" in getattr(line, "text", "") for line in admin.logs(first))
     assert admin.wait(child).spec["app_call"]["function"] == "orders.tasks.double"
+
+    for job_id in renamed, extra:
+        assert "TypeError" in admin.wait(job_id).detail, "a committed task is never refused"
+    tasks = tmp_path / "orders/tasks.py"
+    tasks.write_text(tasks.read_text().replace("number", "amount"))
+    run(node.token, "-m", "jobd.cli", "app", "deploy", "mall.settings")
+    assert jobd.Call(admin.retry(renamed), admin).result(60) == 2
+    misfit = admin.wait(admin.retry(extra))
+    assert (
+        misfit.reason == "version"
+        and "version 1" in misfit.detail
+        and "fit version 2" in misfit.detail
+    )
