@@ -20,6 +20,7 @@ class Function(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_def
 
     The input of a framework's `task` has `args`, `kwargs` and the call's `context`. A task is sent
     after a commit, so its `input_schema` applies only when it moves to this version or is retried.
+    A `private` function has the options of a schedule, and only a job spec can name it.
     """
 
     base: _Index = 0
@@ -29,6 +30,7 @@ class Function(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_def
     defaults: dict[str, Any] = {}
     fixed: dict[str, Any] = {}
     task: bool = False
+    private: bool = False
 
 
 class AppCode(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -58,3 +60,4 @@ class AppCall(msgspec.Struct, frozen=True, array_like=True, gc=False):
     priority: int | None = None  # if the caller has chosen it
     version: int = 0  # 0 until the spec has been filled in
     revision: int = 0  # of the app's record, which also changes with its token
+    first_version: int = 0  # for which it was queued

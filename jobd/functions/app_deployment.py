@@ -11,6 +11,8 @@ from typing import Any, Literal, NamedTuple
 from actors.core.python.app_name import APP
 from actors.errors import Conflict, NotFound
 from jobd.client import Client
+from jobd.client.durations import with_durations
+from jobd.client.sent_files import sent_values
 from jobd.files.sizes import some_of
 from jobd.functions.app_keys import AppKeys
 from jobd.functions.app_version import Version
@@ -53,10 +55,10 @@ def deploy_app(
     version = Version(client, app.name, partial(say, app.name))
     for definition in functions or ():
         version.add_function(definition)
-    specs = {
-        name: _checked(client, app, version.by_name(spec) or spec)
-        for name, spec in schedules.items()
-    }
+    if functions is not None:
+        uploaded = partial(_uploaded, client, app)
+        schedules = {name: version.add_schedule(each, uploaded) for name, each in schedules.items()}
+    specs = {name: _checked(client, app, spec) for name, spec in schedules.items()}
     changes = [] if functions is None else store_version(app.name, version)
 
     def note(change: Change) -> None:
@@ -113,6 +115,12 @@ def _checked(client: Client, app: AppKeys, spec: dict[str, Any]) -> dict[str, An
         spec = with_app_version(app, spec, LoadedModule(""), client)
     client.plan(spec)
     return spec
+
+
+def _uploaded(client: Client, app: AppKeys, spec: dict[str, Any]) -> dict[str, Any]:
+    with_code = with_app_version(app, spec, LoadedModule(""), client)
+    sent: dict[str, Any] = client.run(sent_values(with_durations(with_code)))
+    return sent
 
 
 def _own(client: Client, app: AppKeys, kind: Kind, name: str) -> _Stored | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import cache
@@ -19,7 +20,8 @@ from jobd.functions.definition import Definition
 from jobd.functions.left_out import left_out_of
 
 _CODE_KEYS: Final = ("type", "module", "code", "dependencies", "python", "files")
-_CHOSEN_BY_SCHEDULE: Final = ("name", "labels", "trigger", "input")
+_CHOSEN_BY_SCHEDULE: Final[tuple[str, ...]] = ("name", "labels", "trigger", "input")
+_DERIVED: Final = ("input_schema", "output_schema", "tagged_input")
 
 
 class Task(NamedTuple):
@@ -51,12 +53,12 @@ class Version:
             self._say(f"{name} can't be called by name, because it has `{min(unfit)}`")
             return
         spec = definition.deployed_schemas() | self._spec(definition)
-        self._functions[name] = Function(
-            self._base({key: spec[key] for key in _CODE_KEYS if key in spec}),
-            {key: value for key, value in spec.items() if key not in _CODE_KEYS},
-            parameters=signature.positional,
-            defaults=dict(signature.defaults(definition.key_arguments)),
-        )
+        defaults = dict(signature.defaults(definition.key_arguments))
+        self._add(name, spec, parameters=signature.positional, defaults=defaults)
+
+    def _add(self, name: str, spec: dict[str, Any], **fields: Any) -> None:
+        base = self._base({key: spec[key] for key in _CODE_KEYS if key in spec})
+        self._functions[name] = Function(base, _without(spec, _CODE_KEYS), **fields)
 
     def add_task(self, name: str, task: Task) -> None:
         """Record a framework's task."""
@@ -69,29 +71,30 @@ class Version:
 
     def _spec(self, definition: Definition) -> dict[str, Any]:
         if definition not in self._specs:
-            spec = definition.prepared(definition.keys(), self._client)
-            variables = spec.get("environment", {}) | {DEPLOYED: "1"}
-            variables.pop(MARK_UNSET, None)  # other languages would see the marks
-            self._specs[definition] = spec | {"environment": variables}
+            self._specs[definition] = _marked(definition.prepared(definition.keys(), self._client))
         return self._specs[definition]
 
     def _base(self, keys: dict[str, Any]) -> int:
         return self._bases.setdefault(json_of(keys), len(self._bases))
 
-    def by_name(self, schedule: dict[str, Any]) -> dict[str, Any] | None:
-        """Return a schedule as a call by name, unless its options or files differ."""
-
-        def rest(spec: dict[str, Any]) -> dict[str, Any]:
-            derived = (*_CHOSEN_BY_SCHEDULE, "input_schema", "output_schema", "tagged_input")
-            return {key: value for key, value in spec.items() if key not in derived}
-
-        named = (each for each in self._specs if each.name == schedule.get("function"))
-        if all(rest(each.keys()) != rest(schedule) for each in named):
-            return None
-        chosen: dict[str, Any] = {
-            key: schedule[key] for key in _CHOSEN_BY_SCHEDULE if key in schedule
-        }
-        return {"type": "python", "deployed": f"{self._app}/{schedule['function']}", **chosen}
+    def add_schedule(
+        self, schedule: dict[str, Any], prepared: Callable[[dict[str, Any]], dict[str, Any]]
+    ) -> dict[str, Any]:
+        """Return a function's schedule as a call by name. `prepared` uploads a spec's files."""
+        if "function" not in schedule or schedule["type"] != "python":
+            return schedule
+        if "tasks" in schedule:
+            self._say(f"the jobs of {schedule['name']} keep their version, because it has `tasks`")
+            return schedule
+        name, own = schedule["function"], _without(schedule, _CHOSEN_BY_SCHEDULE)
+        usual = (each.keys() for each in self._specs if each.name == name)
+        if _without(own, _DERIVED) not in (
+            _without(e, _CHOSEN_BY_SCHEDULE + _DERIVED) for e in usual
+        ):
+            name = f"{name}.{re.sub(r'[^a-z0-9.]', '_', schedule['name'])}"
+            self._add(name, _marked(prepared(own | {"name": schedule["name"]})), private=True)
+        chosen = {key: schedule[key] for key in _CHOSEN_BY_SCHEDULE if key in schedule}
+        return {"type": "python", "deployed": f"{self._app}/{name}", **chosen}
 
     def make_current(self, trial: str = "") -> tuple[AppView | None, AppView]:
         """Check and store this version, and return the app before and after that.
@@ -106,3 +109,14 @@ class Version:
             before = self._client.apps.get(self._app)
         bases = [msgspec.json.decode(text) for text in self._bases]
         return before, self._client.apps.put(self._app, bases, self._functions, checked=is_checked)
+
+
+def _marked(spec: dict[str, Any]) -> dict[str, Any]:
+    """Return a spec for calls by name. Other languages would see marks in their results."""
+    return spec | {
+        "environment": _without(spec.get("environment", {}), (MARK_UNSET,)) | {DEPLOYED: "1"}
+    }
+
+
+def _without(mapping: dict[str, Any], keys: tuple[str, ...]) -> dict[str, Any]:
+    return {key: value for key, value in mapping.items() if key not in keys}

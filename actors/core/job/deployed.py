@@ -125,6 +125,7 @@ def filled_in(spec: JobSpec, deployed: Deployed) -> JobSpec:
     if function.task and not call.version:
         template = replace(template, input_schema=None)
     filled = with_input(_allowing_tags(template, given), given)
+    own_files = (each for each in spec.files if each.target == ARGUMENT_FILES)
     keyed = spec if spec.idempotency_key is not None else filled
     return replace(
         filled,
@@ -135,8 +136,13 @@ def filled_in(spec: JobSpec, deployed: Deployed) -> JobSpec:
         priority=template.priority if call.priority is None else call.priority,
         idempotency_key=keyed.idempotency_key,
         idempotency_ttl_ms=keyed.idempotency_ttl_ms,
-        files=(*template.files, *(each for each in spec.files if each.target == ARGUMENT_FILES)),
-        app_call=replace(call, version=app.noun.version, revision=app.revision),
+        files=(*template.files, *(each for each in own_files if each not in template.files)),
+        app_call=replace(
+            call,
+            version=app.noun.version,
+            revision=app.revision,
+            first_version=call.first_version or app.noun.version,
+        ),
     )
 
 
@@ -149,6 +155,14 @@ def _allowing_tags(template: JobSpec, given: dict[str, Any]) -> JobSpec:
     if schema is not None and (named := schema.get("properties")):
         schema = schema | {"properties": named | {name: {} for name in tagged if name in named}}
     return replace(template, input_schema=schema, backend=template.backend | {"tagged_input": True})
+
+
+def misfit(call: AppCall, version: int, cause: str, *, of_arguments: bool) -> str:
+    """Return the detail of a call that fails on a version, and name its first version too."""
+    problem = "its arguments don't fit" if of_arguments else "it can't run on"
+    first = call.first_version
+    queued = f"it was queued for version {first} of {call.app}, but " if first else ""
+    return f"{queued}{problem} version {version}: {cause}"
 
 
 def as_named(spec: JobSpec) -> JobSpec:

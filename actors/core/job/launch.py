@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.job.checkpoint import CHECKPOINT_GONE
 from actors.core.job.copies import copy_every_ms
+from actors.core.job.deployed import misfit
 from actors.core.job.end_causes import released_cause
 from actors.core.job.finish import LOST, Ending, with_cause
 from actors.core.job.retry import may_retry
@@ -311,6 +312,8 @@ def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endin
         return _killed(failed, NO_CHECKPOINT)  # before its node was upgraded
     if spec.durable and (number := SUSPENSIONS.get(failed.reason)):
         return replace(failed, outcome="preempted", reason=SUSPENDED, exit_code=None, awaits=number)
+    if reason == "input" and (call := spec.app_call) and call.first_version != call.version:
+        return replace(failed, detail=misfit(call, call.version, failed.detail, of_arguments=True))
     return _with_output(failed, exit_, spec, filed) if _is_success(exit_) else failed
 
 

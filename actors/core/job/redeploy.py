@@ -20,7 +20,7 @@ from actors import limits
 from actors.core.files.references import drop, gain
 from actors.core.job import cache
 from actors.core.job.accept import keep_content
-from actors.core.job.deployed import as_deployed, find_app, template_of
+from actors.core.job.deployed import as_deployed, find_app, misfit, template_of
 from actors.core.job.files import drop_files
 from actors.core.job.states import move
 from actors.core.job.work import Work, brief, put
@@ -118,8 +118,9 @@ def _released(view: View, name: str) -> Change:
 
 def update_call(view: View, work: Work, now_ms: int) -> Txn:
     """Return the transaction that gives an outdated call the current version (R2, R3)."""
-    assert work.spec.app_call is not None, "only a call by name is outdated"
-    key = keys.app(work.spec.app_call.app)
+    call = work.spec.app_call
+    assert call is not None, "only a call by name is outdated"
+    key = keys.app(call.app)
     app = view.get(key)
     checks = (*work.checks(), absent(key) if app is None else at(key, app.revision))
     try:
@@ -130,7 +131,10 @@ def update_call(view: View, work: Work, now_ms: int) -> Txn:
             current = replace(current, cache_lookup=lookup)
         spec, held = keep_content(view, work.job_id, current, is_step=True)
     except JobdError as error:
-        detail = brief(_misfit(work.spec, app.noun if app else None, error))
+        detail = f"the app {call.app} has been deleted"
+        if app is not None:
+            is_input = isinstance(error, InvalidInput)
+            detail = brief(misfit(call, app.noun.version, error.message, of_arguments=is_input))
         failed = move(work.job, "redeploy", "failed", now_ms=now_ms, reason=OUTDATED, detail=detail)
         return Txn(checks, (put(work.key, failed),), (work.ended(failed),), now_ms)
     owner = keys.spec(work.job_id)
@@ -146,13 +150,3 @@ def update_call(view: View, work: Work, now_ms: int) -> Txn:
         Change(ops=(put(owner, spec), put(work.key, job))),
     )
     return Txn(*change, now_ms=now_ms)
-
-
-def _misfit(spec: JobSpec, app: App | None, error: JobdError) -> str:
-    assert spec.app_call is not None
-    name, version = spec.app_call.app, spec.app_call.version
-    queued = f"it was queued for version {version} of {name}, but " if version else ""
-    if app is None:
-        return f"{queued}the app {name} has been deleted"
-    cause = "its arguments don't fit" if isinstance(error, InvalidInput) else "it can't run on"
-    return f"{queued}{cause} version {app.version}: {error.message}"

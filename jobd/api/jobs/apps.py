@@ -17,8 +17,9 @@ from actors.core.job.priority import URGENT
 from actors.core.job.redeploy import templates_of
 from actors.core.python.app_name import APP_NAME, FUNCTION_NAME
 from actors.core.python.variables import ARGUMENT_FILES
+from actors.core.security.expired_tokens import has_ended
 from actors.core.store.state import State
-from actors.core.store.view import Entry, View
+from actors.core.store.view import Entry
 from actors.errors import Busy, Forbidden, InvalidInput
 from actors.model import keys
 from actors.model.app import App, AppCall, AppCode, Function
@@ -29,6 +30,7 @@ from jobd.api.jobs.jobs import accepted, read_spec
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.grants import named
+from jobd.api.routing.principal import LOCAL
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import Route
 from jobd.api.routing.submitter import submitter_of
@@ -38,6 +40,7 @@ from jobd.api.views.job_views import Accepted
 
 _Name = Annotated[str, Meta(pattern=f"^{FUNCTION_NAME}$")]
 _Short = Annotated[str, Meta(min_length=1, max_length=200)]
+_ORPHANED: Final = "its token has ended, so its calls can't use JobD; deploy it again"
 
 
 class AppBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -73,8 +76,9 @@ class FunctionCall(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     files: Annotated[str, Meta(pattern="^[0-9a-f]{64}$")] | None = None
 
 
-def _view(view: View, name: str, entry: Entry[App]) -> AppView:
-    app = entry.noun
+def _view(call: Call[Any, Any], name: str, entry: Entry[App]) -> AppView:
+    view, app, now_ms = call.gateway.view, entry.noun, call.clock()
+    functions = code_of(view, app).functions
     return AppView(
         name=name,
         version=app.version,
@@ -82,22 +86,24 @@ def _view(view: View, name: str, entry: Entry[App]) -> AppView:
         deployed_at=stamp(app.deployed_ms),
         principal=app.principal,
         checked=app.is_checked,
-        functions=sorted(code_of(view, app).functions),
+        functions=sorted(name for name, each in functions.items() if not each.private),
+        warning=_ORPHANED
+        if has_ended(view, app.principal, now_ms) and app.principal != LOCAL.token_id
+        else None,
         health=health_view(view, keys.app(name)),
     )
 
 
 async def list_apps(call: Call[ListQuery, None]) -> Reply:
     """List the deployed apps."""
-    view = call.gateway.view
-    return Reply(AppPage(*page_of(call, keys.APPS, lambda name, entry: _view(view, name, entry))))
+    return Reply(AppPage(*page_of(call, keys.APPS, partial(_view, call))))
 
 
 async def get_app(call: Call[ReadQuery, None]) -> Reply:
     """Return the current version of an app."""
     name, view = call.path("name"), call.gateway.view
     entry = find_app(view, name)
-    return Reply(_view(view, name, entry), etag=entry.revision)
+    return Reply(_view(call, name, entry), etag=entry.revision)
 
 
 async def put_app(call: Call[ChangeQuery, AppBody]) -> Reply:
@@ -119,8 +125,9 @@ async def put_app(call: Call[ChangeQuery, AppBody]) -> Reply:
         if_match=call.if_match,
         if_none_match=call.if_none_match,
     )
-    view = call.gateway.view
-    return Reply(_view(view, name, find_app(view, name)), revision=revision, etag=revision)
+    return Reply(
+        _view(call, name, find_app(call.gateway.view, name)), revision=revision, etag=revision
+    )
 
 
 async def delete_app(call: Call[ChangeQuery, None]) -> Reply:
@@ -143,6 +150,8 @@ async def call_function(call: Call[ChangeQuery, FunctionCall]) -> Reply:
         raise Forbidden(f"a narrow token can set neither labels nor a priority above {URGENT - 1}")
     named_call = AppCall(app, name, body.queue or "", body.priority)
     deployed = find_function(call.gateway.view, named_call)
+    if deployed.function.private:
+        raise Forbidden(f"{name} belongs to a schedule of the app {app}")
     times = {key: time for key, time in (("delay", body.delay), ("at", body.at)) if time}
     written = {
         "name": deployed.template.name,

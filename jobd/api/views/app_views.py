@@ -23,6 +23,7 @@ class AppView(msgspec.Struct, frozen=True, kw_only=True):
     principal: str
     checked: bool
     functions: list[str]
+    warning: str | None = None
     health: WorkHealth | None = None
 
 

@@ -221,6 +221,7 @@ def _note_work(work: list[str], token_id: str, successor: str | None = None) -> 
         note(f"token/{successor} has taken over these definitions and unfinished jobs:", *work)
     elif work:
         note("These definitions and unfinished jobs depend on that token:", *work)
+        note("They still run, but can't use JobD. Cancel or delete those that you don't know.")
         note(f"If they are all yours, run `jobctl token revoke {token_id} --replace-with ID`.")
 
 

@@ -11,7 +11,7 @@ from typing import Final
 import click
 
 from jobd.cli.base.complete import APP
-from jobd.cli.base.health_columns import HEALTH_COLUMN
+from jobd.cli.base.health_columns import health_text
 from jobd.cli.base.output import Column, age, print_one
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
@@ -23,7 +23,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("VERSION", lambda item: f"{item['version']}{'' if item['checked'] else ' (unchecked)'}"),
     ("FUNCTIONS", lambda item: str(len(item["functions"]))),
     ("DEPLOYED", lambda item: age(item["deployed_at"])),
-    HEALTH_COLUMN,
+    ("HEALTH", lambda item: item["warning"] or health_text(item)),
 )
 _PLACES: Final = ("url", "data", "context", "address")
 

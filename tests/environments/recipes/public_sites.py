@@ -1,6 +1,6 @@
 """Wagtail's starter site and I Hate Money, with the few files that connect them to JobD.
 
-Each site answers `POST /work/N` with the id of a call that stores row N and returns its `VERSION`.
+Each site answers `POST /order/N` with the id of a call that stores row N and returns its `VERSION`.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ def work(request, number):
     home.add_child(instance=HomePage(title=f"Loaf {number}", live=False))
     return HttpResponse(publish.enqueue(number).id)
 
-urlpatterns.insert(0, path("work/<int:number>", work))
+urlpatterns.insert(0, path("order/<int:number>", work))
 """,
     },
     migrate="echo '    fresh = models.BooleanField(db_default=True)' >> home/models.py && "
@@ -101,7 +101,7 @@ def open_project(number: int) -> int:
 import jobd
 from money import site
 
-@site.post("/work/<int:number>")
+@site.post("/order/<int:number>")
 def work(number):
     return jobd.get_function("money", "open_project").submit(number).id
 """,

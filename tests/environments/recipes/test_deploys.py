@@ -97,7 +97,7 @@ class Load(threading.Thread):
     def run(self):
         try:
             while not self.is_over.wait(1):
-                with urllib.request.urlopen(f"{self.url}/work/{len(self.ids) + 1}", b"") as reply:
+                with urllib.request.urlopen(f"{self.url}/order/{len(self.ids) + 1}", b"") as reply:
                     self.ids.append(reply.read().decode())
         except OSError as error:
             self.error = error

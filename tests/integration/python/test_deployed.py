@@ -52,6 +52,7 @@ def broken():
     return len(1)
 
 app.schedule("nightly", price.spec("b"), cron="0 3 * * *")
+app.schedule("slow", price.options(timeout="9m").spec("c"), cron="0 4 * * *")
 {more}
 """
 
@@ -73,7 +74,8 @@ def deploy(node, tmp_path):
         return ran.stderr
 
     yield deploy
-    node.call("DELETE", "/schedules/store-nightly")
+    for name in "nightly", "slow":
+        node.call("DELETE", f"/schedules/store-{name}")
     node.call("DELETE", "/apps/store")
 
 
@@ -99,6 +101,7 @@ def test_a_deploy_reaches_the_work_that_exists_unless_it_is_broken(deploy, admin
     assert function(site, "price").submit("a", times=2).result(60) == ["aa", "5", 1]
     held = function(site, "price", delay="1ms").submit("a")
     held.result(60)
+    jobd.Call(slow := admin.schedules.fire("store-slow").id, admin).result(60)
     queued = function(site, "price", delay="5s").submit("a")
     admin.hold(queued.id)
     relay, workflow = (function(site, name).submit(str(gate)) for name in ("relay", "workflow"))
@@ -119,6 +122,10 @@ def test_a_deploy_reaches_the_work_that_exists_unless_it_is_broken(deploy, admin
     assert admin.get_job(queued).spec["app_call"]["version"] == 2
     assert admin.schedules.get("store-nightly").spec["app_call"]["function"] == "price"
     assert jobd.Call(admin.schedules.fire("store-nightly").id, admin).result(60) == ["b", "5", 2]
+    assert jobd.Call(slow := admin.retry(slow), admin).result(60) == ["c", "5", 2]
+    assert admin.get_job(slow).spec["timeout_ms"] == 540_000
+    with pytest.raises(Forbidden, match="belongs to a schedule"):
+        function(site, "price.store_slow").submit("a")
     assert jobd.Call(admin.retry(held.id), site).result(60)[-1] == 2
 
 

@@ -6,8 +6,10 @@ import pytest
 
 from actors.core import job
 from actors.core.files.references import is_referenced
+from actors.core.job.launch import ending
 from actors.core.job.redeploy import delete_app, put_app, templates_of
 from actors.core.spec.job import job_from_mapping
+from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import InvalidSpec
 from actors.model import keys
 from actors.model.app import AppCall, AppCode, Function
@@ -114,6 +116,16 @@ def test_a_call_that_no_longer_fits_names_both_versions_and_can_be_retried(given
     who = {"now_ms": given.now, "principal": "t1", "body_hash": ""}
     given.commit(job.retry_job(given.state, job_id, new := job_id[:-1] + "z", **who))
     assert started(given, new) == "3"
+
+
+def test_a_model_that_only_the_job_can_check_names_both_versions_too(given):
+    deploy(given)
+    job_id = call(given)
+    deploy(given, "2")
+    started(given, job_id)
+    exit_ = ExitRecord(reason="exit", obstacle="input", code=1, detail="Field required")
+    detail = ending(exit_, spec_of(given, job_id), None).detail
+    assert "version 1 of shop" in detail and detail.endswith("version 2: Field required")
 
 
 def test_a_call_does_not_mistake_a_recreated_app_for_its_own(given):

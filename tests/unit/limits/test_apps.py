@@ -69,3 +69,12 @@ def test_a_schedule_whose_function_is_gone_fails_its_job(node):
     node.pass_time(3600)
     (job,) = node.call("GET", "/jobs")["items"]
     assert (job["state"], job["reason"]) == ("failed", "version")
+
+
+def test_an_app_says_that_its_token_has_ended(node):
+    made = node.call("POST", "/tokens", {"name": "ci", "scopes": ["run", "write"]})
+    assert not node.call("PUT", "/apps/a", {"bases": [], "functions": {}}, token=made["token"])[
+        "warning"
+    ]
+    node.call("DELETE", f"/tokens/{made['id']}")
+    assert "its token has ended" in node.call("GET", "/apps/a")["warning"]
