@@ -59,7 +59,7 @@ def _placement(client: Client, spec: dict[str, Any]) -> dict[str, Any] | str:
     for reason in plan.reasons:
         if reason["code"] in _ABSENT or ("pool" in reason and not plan.fits):
             return str(reason["message"])
-    if placement.get("pool") or not plan.spec.get("gpu"):
+    if placement.get("pool") or "gpu" not in plan.spec:
         return placement
     fitting = (n for n in plan.nodes if not any(each["permanent"] for each in n["reasons"]))
     return placement | {"node": next(fitting)["name"]}

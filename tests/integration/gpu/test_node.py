@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import os
+import subprocess
+import sys
 import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
@@ -137,3 +139,17 @@ def test_a_python_job_sees_a_gpu_only_if_it_has_reserved_it(node: NodeProcess) -
     for resources, seen in (({"gpu": {"memory": "1GiB"}}, "0\n"), ({}, "None\n")):
         job = node.ended(node.submit(type="python", code=code, resources=resources))
         assert [record["text"] for record in node.logs(job["id"])] == [seen]
+
+
+@pytest.mark.slow
+def test_a_deploy_is_checked_on_this_node_while_a_training_has_its_gpu(node, tmp_path) -> None:
+    training = node.submit(shell="sleep 600", resources={"gpu": {"memory": "16GiB"}})
+    until(lambda: node.job(training)["state"] == "running")
+    code = "import jobd\napp = jobd.App('shop')\n@app.job(resources={'gpu': 1})\ndef embed(): ..."
+    (tmp_path / "shop.py").write_text(code)
+    deploy = [sys.executable, "-m", "jobd.cli", "--data", node.data, "app", "deploy", "shop"]
+    subprocess.run(deploy, cwd=tmp_path, check=True)
+    assert node.call("GET", "/apps/shop")["checked"]
+    (check,) = node.call("GET", "/jobs?name=shop-deploy")["items"]
+    assert node.job(check["id"])["spec"]["placement"]["node"]
+    assert (node.job(training)["state"], node.job(training)["attempt"]) == ("running", 1)
