@@ -37,7 +37,7 @@ def deploy(target: str, *, prune: bool) -> None:
             remedy=f"Name an app as in `{path}:{min(apps, default='app')}`, or name the module of "
             "your Django settings.",
         )
-    app._deploy(by_name=True, prune=prune, check=True)
+    app._deploy(by_name=True, prune=prune, check=False)  # a server's check would take a GPU
 
 
 if __name__ == "__main__":

@@ -40,7 +40,8 @@ def deploy_backend(alias: str) -> None:
         name = f"{backend.app_name}-{name_for(task.func)}"[:63]
         version.add_task(path, Task(name, defaults, fixed, _schema_of(task), usual, queues))
     check = "__import__('jobd.django.task_call').django.task_call.try_tasks"
-    store_version(backend.app_name, version, f"{check}({list(tasks)!r}, {key_mark()!r})")
+    version.check(f"{check}({list(tasks)!r}, {key_mark()!r})")
+    store_version(backend.app_name, version)
 
 
 def _schema_of(task: Any) -> dict[str, Any]:

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
-from typing import Any, Literal, NamedTuple
+from typing import Any, Final, Literal, NamedTuple
 
 from actors.core.python.app_name import APP
 from actors.errors import Conflict, NotFound
@@ -23,6 +23,7 @@ from jobd.functions.loaded import LoadedModule
 from jobd.functions.snapshots import with_app_version
 
 Kind = Literal["app", "schedule", "server"]
+_PRUNING: Final = "delete it with --prune or prune=True"
 
 
 class Change(NamedTuple):
@@ -59,20 +60,27 @@ def deploy_app(
         uploaded = partial(_uploaded, client, app)
         schedules = {name: version.add_schedule(each, uploaded) for name, each in schedules.items()}
     specs = {name: _checked(client, app, spec) for name, spec in schedules.items()}
-    changes = [] if functions is None else store_version(app.name, version)
+    changes: list[Change] = []
 
     def note(change: Change) -> None:
         changes.append(change)
         say(app.name, " ".join(change))
 
-    for (kind, name), old in before.items():
-        if kind == "server":
-            servers[name].deploy(check=check)
-        else:
-            for warning in client.schedules.put(specs[name]).warnings:
-                say(app.name, f"warning: {name}: {warning.message}")
-        if _stored(client, kind, name) != old:
+    def note_if_changed(kind: Kind, name: str) -> None:
+        if _stored(client, kind, name) != (old := before[kind, name]):
             note(Change("updated" if old else "created", kind, name))
+
+    if functions is not None:
+        version.check()
+    for name, server in servers.items():  # before the version, because their check may fail too
+        server.deploy(check=check)
+        note_if_changed("server", name)
+    if functions is not None:
+        changes += store_version(app.name, version)
+    for name, spec in specs.items():
+        for warning in client.schedules.put(spec).warnings:
+            say(app.name, f"warning: {name}: {warning.message}")
+        note_if_changed("schedule", name)
     for kind, name in [each for each in _labelled(client, app) if each not in before]:
         if prune:
             if kind == "server":
@@ -81,18 +89,15 @@ def deploy_app(
                 client.schedules.delete(name)
             note(Change("deleted", kind, name))
         else:
-            say(
-                app.name,
-                f"the {kind} {name} is no longer declared; delete it with --prune or prune=True",
-            )
+            say(app.name, f"the {kind} {name} is no longer declared; {_PRUNING}")
     if not changes and functions is None:
         say(app.name, "nothing changed")
     return changes
 
 
-def store_version(app: str, version: Version, trial: str = "") -> list[Change]:
-    """Make a version current, and print and return the change. Raises JobFailed, JobdError."""
-    before, now = version.make_current(trial)
+def store_version(app: str, version: Version) -> list[Change]:
+    """Make a version current, and print and return the change. Raises JobdError."""
+    before, now = version.make_current()
     if before and before.version == now.version:
         say(app, f"version {now.version} is still current")
         return []

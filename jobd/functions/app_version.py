@@ -43,6 +43,7 @@ class Version:
         self._bases: dict[bytes, int] = {}
         self._functions: dict[str, Function] = {}
         self._specs: dict[Definition, dict[str, Any]] = {}
+        self._is_checked = False
 
     def add_function(self, definition: Definition) -> None:
         """Record a function under its own name."""
@@ -96,19 +97,22 @@ class Version:
         chosen = {key: schedule[key] for key in _CHOSEN_BY_SCHEDULE if key in schedule}
         return {"type": "python", "deployed": f"{self._app}/{name}", **chosen}
 
-    def make_current(self, trial: str = "") -> tuple[AppView | None, AppView]:
-        """Check and store this version, and return the app before and after that.
-
-        `trial` is further code for the check. Raises JobFailed if a node can't run the version.
-        """
+    def check(self, trial: str = "") -> None:
+        """Have nodes import this version, and run the code `trial`. Raises JobFailed."""
         if left_out := left_out_of(each.keys() for each in self._specs):
             self._say(left_out)
-        is_checked = check_app(self._client, self._app, self._specs.values(), trial, self._say)
+        specs = self._specs.values()
+        self._is_checked = check_app(self._client, self._app, specs, trial, self._say)
+
+    def make_current(self) -> tuple[AppView | None, AppView]:
+        """Store this version, and return the app before and after that."""
         before = None
         with suppress(NotFound):
             before = self._client.apps.get(self._app)
         bases = [msgspec.json.decode(text) for text in self._bases]
-        return before, self._client.apps.put(self._app, bases, self._functions, checked=is_checked)
+        return before, self._client.apps.put(
+            self._app, bases, self._functions, checked=self._is_checked
+        )
 
 
 def _marked(spec: dict[str, Any]) -> dict[str, Any]:
