@@ -209,6 +209,6 @@ def test_every_duckdb_that_is_allowed_opens_the_file(tmp_path: Path) -> None:
         setting = "select current_setting('storage_compatibility_version')"
         row = file.connection.execute(setting).fetchone()
     assert row is not None
-    oldest = re.search(r'"duckdb>=([0-9.]+)"', Path("pyproject.toml").read_text())
+    oldest = re.search(r'"duckdb>=([0-9.]+)', Path("pyproject.toml").read_text())
     assert oldest is not None
     assert row[0] == f"v{oldest[1]}.0"

@@ -50,6 +50,7 @@ SPECS = [
     files: [{{set: {"a" * 64}, source: src, target: in}}], interactive: true,
     output_format: text}}""",
     "{name: e, type: python, module: a.py, function: f, durable: true}",
+    "{name: f, type: python, deployed: shop/embed, input: {a: 1}, priority: 7}",
 ]
 
 
