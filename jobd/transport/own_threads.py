@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from typing import Final, TypeVar, TypeVarTuple
+from weakref import WeakValueDictionary
 
 from actors import limits
 from jobd.files.transfer import in_thread
@@ -21,15 +22,14 @@ class OwnThreads:
     """The threads for one purpose. Each loop runs a limited number, and further calls wait."""
 
     def __init__(self) -> None:
-        self._turns: dict[asyncio.AbstractEventLoop, asyncio.Semaphore] = {}
+        # Only calls in progress keep an entry, so a loop that nobody closes can be collected.
+        self._turns = WeakValueDictionary[asyncio.AbstractEventLoop, asyncio.Semaphore]()
 
     async def run(self, function: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
         """Return the result of a function, which gets the caller's context variables."""
-        if (loop := asyncio.get_running_loop()) not in self._turns:
-            for closed in [each for each in list(self._turns) if each.is_closed()]:
-                self._turns.pop(closed, None)
-            self._turns[loop] = asyncio.Semaphore(limits.CLIENT_HTTP_CALLS)
-        async with self._turns[loop]:
+        unused = asyncio.Semaphore(limits.CLIENT_HTTP_CALLS)
+        turns = self._turns.setdefault(asyncio.get_running_loop(), unused)
+        async with turns:
             return await asyncio.wrap_future(in_thread(function, *arguments))
 
 
