@@ -12,9 +12,10 @@ from actors.core.security import expired_tokens, succession
 from actors.core.security.dependents import dependents_of
 from actors.core.security.token_chains import marked
 from actors.core.store.txn import Txn, absent, at
-from actors.errors import Conflict, InvalidInput, NotFound
+from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.ids import is_id
 from actors.model.token import Token, format_token, hash_secret
 from jobd.api.gateway import (
     MintedToken,
@@ -70,6 +71,8 @@ class Tokens:
 
     def dependents(self, token_id: str) -> dict[str, list[str]]:
         """Return the names of the definitions and unfinished work that depend on a token."""
+        if not is_id(token_id):
+            raise NotFound(f"there is no token {token_id[:64]!r}")
         return dependents_of(self._state, token_id)
 
     async def revoke(
@@ -87,7 +90,7 @@ class Tokens:
         A `successor` takes over its work. Raises NotFound, PreconditionFailed, Conflict.
         """
         if recursive and successor:
-            raise InvalidInput(
+            raise Conflict(
                 "a recursive revocation can't hand work over",
                 remedy="Revoke recursively first, and then again with the successor.",
             )

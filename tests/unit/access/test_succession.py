@@ -11,7 +11,7 @@ import pytest
 from actors import limits
 from actors.core.security.job_token import job_token
 from actors.core.store.txn import Txn
-from actors.errors import Conflict, Forbidden, InvalidInput, NotFound, Unauthenticated
+from actors.errors import Conflict, Forbidden, NotFound, Unauthenticated
 from actors.model import keys
 from actors.model.codec import NOUNS, encode
 from actors.model.level import Level
@@ -180,7 +180,7 @@ def test_an_unfit_successor_changes_nothing():
         ):
             await refused(node.retire(token, successor), Conflict)
         fit = await node.token("read", "run", "write")
-        await refused(node.retire(old, fit, recursive="true"), InvalidInput)
+        await refused(node.retire(old, fit, recursive="true"), Conflict)
         await refused(node.retire(Principal("unknown", ()), fit), NotFound)
         assert not node.state.count("revoked")
         await node.retire(expired, fit)
