@@ -113,7 +113,7 @@ type Defined = "schedule" | "trigger" | "pipeline";
 
 const unhealthy = async (kind: Defined) => unhealthyAmong(kind, await readAll(`/${kind}s`));
 
-/** A pipeline shares its health with whatever starts it, so it is listed instead of them. */
+/** A schedule, trigger or hook has the health of its pipeline, so only the pipeline is listed. */
 async function unhealthyAmong(
   kind: Defined | "hook",
   items: { name: string; starts?: string | null; health?: WorkHealth | null }[],
