@@ -101,6 +101,14 @@ def test_a_training_follows_a_drain_and_a_resume(home):
     assert any(home.rented.data.glob("work/*/files/saves/4"))
 
 
+def test_a_move_shows_its_progress(home):
+    save = "head -c 256M /dev/urandom > m; echo saved; sleep 600"
+    job = home.start_on_rented(f"cd $JOBD_CHECKPOINT; rm m && exit; {save}", checkpoint={})
+    home.tell("rented", "drain", mode="requeue")
+    until(lambda: "MiB of 256.0 MiB" in str(home.cloud.call("GET", f"/jobs/{job}/explain")))
+    assert home.cloud.ended(job)["state"] == "succeeded"
+
+
 def test_state_that_cannot_move_stays_and_the_job_says_why(home):
     script = "cd $JOBD_CHECKPOINT; rm huge && exit; truncate -s 300G huge; echo saved; sleep 600"
     job = home.start_on_rented(script, checkpoint={"wait": "1s"})
