@@ -30,7 +30,7 @@ TINY_RUNS = {
     "move": "--mib 4 --rounds 2",
     "nodes": "3",
     "pools": "--jobs 500 --kills 0",
-    "python": "calls map --rounds 1 --calls 32 --items 100",
+    "python": "calls modules map --rounds 1 --calls 32 --items 100",
     "rates": "--max 2 --per 1 --windows 2",
     "reads": "--jobs 300 --rounds 1",
     "restart": "--rounds 1 --queued 500",

@@ -89,7 +89,8 @@ def modules(bench: Bench) -> None:
         bench.report.add(f"node's memory: {name}", grown[name] * 1024 / count, "KiB", signed=True)
     for name in list(nodes)[1:]:
         bench.ratio(f"module: {name} / tiny", found[name].cpu_s, found["tiny"].cpu_s, 1.2)
-        bench.ratio(f"node's memory: {name} / tiny", grown[name], grown["tiny"], 1.2)
+        if min(grown[name], grown["tiny"]) > 0:  # in a short run, a node may shrink
+            bench.ratio(f"node's memory: {name} / tiny", grown[name], grown["tiny"], 1.2)
 
 
 def map_(bench: Bench) -> None:
