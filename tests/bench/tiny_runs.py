@@ -34,7 +34,6 @@ TINY_RUNS = {
     "rates": "--max 2 --per 1 --windows 2",
     "reads": "--jobs 300 --rounds 1",
     "restart": "--rounds 1 --queued 500",
-    "short_jobs": "--jobs 20",
     "retention": "jobs",
     "runtime": "",
     "schedules": "2000 5",
