@@ -89,7 +89,8 @@ def test_the_owner_gets_the_gpu_back_without_the_cloud_machine(inside, tmp_path)
             driver.set(RTX_4090)
             assert "cut off" in jobctl(pc, "gpu", "pause")
             until(lambda: "still stopping" not in jobctl(pc, "gpu", "pause"))
-            assert jobctl(pc, "job", "list").count("ended_locally") == 1
+            assert jobctl(pc, "job", "list").count("its attempt has ended") == 1
+            assert jobctl(pc, "job", "list", "-o", "json").count("ended_locally") == 1
 
             node = restart(home.nodes["pc"])
             assert "paused" in jobctl(pc, "gpu", "list")
