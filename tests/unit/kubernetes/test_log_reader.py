@@ -90,6 +90,11 @@ def test_a_jump_is_a_gap_only_in_a_stream_that_is_far_behind():
     )
 
 
+def test_a_file_is_missed_although_a_late_rotation_has_cut_it_short():
+    late = [(1, 6, b"1\n"), (2, 7, b"joined\n"), (8, 8, b"8\n")]
+    assert streamed(LogReader(Mark(), Mark()), 0, *late) == b"1\n|8\n"
+
+
 @pytest.mark.parametrize(
     ("arrived_s", "again_s", "expected"), [(1, 3, b"2\n"), (1, 30, b"|2\n"), (20, 22, b"|2\n")]
 )

@@ -6,9 +6,10 @@ line that is later than all lines before it. A reading that begins earlier reach
 any later line, unless the kubelet has rotated the line away.
 
 A stream that reaches the end of a rotated file continues in the newest file, and silently skips any
-files between. Rotations are at least ten seconds apart, so this happens only to a stream that is
-far behind, and its timestamps then jump. A stream that has kept up has missed no file, so a reading
-that follows it at once needn't find its mark.
+files between. A kubelet checks a log every ten seconds, but compresses an older file before each
+rotation, so on a busy machine two rotations can be a few seconds closer. A skip therefore happens
+only to a stream that is far behind, and its timestamps then jump. A stream that has kept up has
+missed no file, so a reading that follows it at once needn't find its mark.
 """
 
 from __future__ import annotations
@@ -25,8 +26,8 @@ _LINE: Final = re.compile(b"(?m)^" + _STAMP.pattern)
 _STAMP_BYTES: Final = len("2006-01-02T15:04:05.000000000+07:00 ")
 _SECOND_NS: Final = 10**9
 _COMPLAINT_BYTES: Final = 300
-_BEHIND_S: Final = 6.0
-_JUMP_S: Final = 8.0
+_BEHIND_S: Final = 4.0  # less than a jump, because the cluster's time can be a second late
+_JUMP_S: Final = 5.0
 _AT_ONCE_S: Final = 3.0
 HELD_BYTES: Final = 64 * 1024  # of a line that is held back, because a gap may follow it
 
