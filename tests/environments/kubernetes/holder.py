@@ -26,6 +26,7 @@ def launch_of(line, *, container=None, gpus=0, is_adopted=False, level=SCHEMA, *
 
 ADOPTED = launch_of("true", is_adopted=True)
 WITHOUT_SHELL = {"entrypoint": ("/bin/env", "sh", "-c")}  # as far as JobD can tell
+KILL_SIDECAR = "kill -KILL $(grep -l '[g]uard' /proc/[0-9]*/cmdline | cut -d/ -f3)"
 
 
 def touch(cluster, holder, key, path):

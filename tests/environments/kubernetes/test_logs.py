@@ -5,7 +5,13 @@ from itertools import pairwise
 
 import pytest
 
-from tests.environments.kubernetes.holder import ADOPTED, WITHOUT_SHELL, launch_of, touch
+from tests.environments.kubernetes.holder import (
+    ADOPTED,
+    KILL_SIDECAR,
+    WITHOUT_SHELL,
+    launch_of,
+    touch,
+)
 from tests.environments.pools.scenarios import numbers
 from tests.integration.node_process import until
 
@@ -87,8 +93,7 @@ def test_a_pod_that_is_deleted_unseen_marks_the_end_of_its_log(holder, cluster):
 
 
 def test_a_job_does_not_wait_for_a_dead_sidecar(holder):
-    guard = "grep -l '[g]uard' /proc/[0-9]*/cmdline | cut -d/ -f3"
-    key = holder.run(f"sleep 3; kill -KILL $({guard}); sleep 600")
+    key = holder.run(f"sleep 3; {KILL_SIDECAR}; sleep 600")
     assert "its sidecar was killed" in holder.end_of(key).detail
     assert ["the end of the log" in note for note in holder.notes[key]] == [True]
 

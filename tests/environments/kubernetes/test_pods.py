@@ -5,7 +5,7 @@ import json
 import pytest
 
 from actors.core.supervisor.supervisor_protocol import SecretValues
-from tests.environments.kubernetes.holder import launch_of
+from tests.environments.kubernetes.holder import KILL_SIDECAR, WITHOUT_SHELL, launch_of
 from tests.integration.node_process import until
 
 pytestmark = pytest.mark.timeout(400)
@@ -115,8 +115,10 @@ def test_background_processes_end_with_the_job(holder, cluster):
 
 
 def test_a_job_that_kills_its_sidecar_is_lost_and_can_still_be_stopped(holder):
-    line = "trap '' TERM; sleep 3; killall sh; echo ready; sleep {}"
-    ends, stays = holder.run(line.format(2)), holder.run(line.format(600), kill_grace_ms=1000)
+    ends = holder.run("trap '' TERM; sleep 3; killall sh; sleep 2")
+    # This job's log needs no sidecar, so nothing but our kill ends the job.
+    line = f"trap '' TERM; sleep 3; {KILL_SIDECAR}; echo ready; sleep 600"
+    stays = holder.run(line, container=WITHOUT_SHELL, kill_grace_ms=1000)
     holder.await_log(stays, "ready")
     holder.pool.kill(stays, "by me", 1)
     assert holder.end_of(stays).reason == "killed"
