@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import signal
 from base64 import b64decode
 from collections.abc import Iterator
@@ -118,6 +119,22 @@ def test_a_creation_that_was_cut_short_does_not_block_the_name(engine: Engine) -
     with pytest.raises(EngineAwayError, match="already in use"):
         create(DockerEngine(engine.host, "another"))
     opened.clear(KEY)
+
+
+def test_a_removal_that_was_cut_short_does_not_block_later_jobs(
+    engine: Engine, node: NodeProcess
+) -> None:
+    until(lambda: not engine.containers())
+    removed = create(DockerEngine(engine.host, "owner"))
+    engine.docker("create", "--name", "foreign", IMAGE)
+    engine.halt(signal.SIGKILL)
+    storage = engine.directory / "data/overlay-containers/containers.json"
+    kept = [each for each in json.loads(storage.read_text()) if each["id"] != removed]
+    storage.write_text(json.dumps(kept))  # Podman deletes from its storage first
+    engine.start()
+    assert ended(node, "true")["state"] == "succeeded"
+    until(lambda: engine.containers() == ["foreign"])
+    engine.remove("foreign")
 
 
 def test_a_volume_is_removed_if_its_cleanup_was_cut_short(engine: Engine) -> None:

@@ -13,6 +13,7 @@ from urllib3.exceptions import HTTPError
 
 from actors.backends.engine_address import socket_of
 from actors.backends.job_supervisor.containers.docker.client import Client
+from actors.backends.job_supervisor.containers.docker.podman_repair import finish_removals
 from actors.backends.job_supervisor.containers.docker.traits import Traits, traits_of
 from actors.backends.job_supervisor.containers.engine import EngineAwayError
 from actors.backends.job_supervisor.containers.problems import cannot
@@ -55,10 +56,16 @@ class Daemon:
             raise EngineAwayError(error) from None
 
     def traits(self, client: APIClient) -> Traits:
-        """Return the traits of the engine that runs now. Raises as its client does."""
+        """Return the traits of the engine that runs now. Raises as its client does.
+
+        A new Podman is first repaired, because its predecessor may have crashed.
+        """
         traits = self._traits
         if traits is None:
-            traits = self._traits = traits_of(client)
+            traits = traits_of(client)
+            if traits.podman:
+                finish_removals(client)
+            self._traits = traits
         return traits
 
     def forget_traits(self) -> None:
