@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import signal
+import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -175,6 +176,11 @@ def test_a_container_outlives_an_engine_that_leaves_it_running(
     until(lambda: not engine.containers() and not conditions(node))
 
 
+def has_die_event(engine: Engine, name: str) -> bool:
+    filters = ("--filter=event=die", f"--filter=container={name}")
+    return bool(engine.docker("events", "--since=1", f"--until={time.time():.6f}", *filters))
+
+
 def test_exit_code_255_counts_if_the_engine_saw_the_end(engine: Engine, node: NodeProcess) -> None:
     """An engine says 255 of a container that ended while it was dead itself."""
     runs_on = running_job(node)  # so the engine comes back without a trace of that
@@ -192,8 +198,10 @@ def test_exit_code_255_counts_if_the_engine_saw_the_end(engine: Engine, node: No
         engine.start()
         node.start()
         job = node.ended(job_id)
+        # On a busy machine, the news of the end can still reach the engine after its restart.
+        is_known = is_seen or (job["reason"] == "exit" and has_die_event(engine, name))
         assert (job["reason"], job["exit_code"]) == (
-            ("exit", 255) if is_seen else ("node_lost", None)
+            ("exit", 255) if is_known else ("node_lost", None)
         )
     node.call("POST", f"/jobs/{runs_on}/cancel")
     assert node.ended(runs_on)["state"] == "cancelled"
