@@ -55,18 +55,17 @@ class Daemon:
         except (DockerException, *HTTP_ERRORS, OSError) as error:
             raise EngineAwayError(error) from None
 
-    def traits(self, client: APIClient) -> Traits:
-        """Return the traits of the engine that runs now. Raises as its client does.
-
-        A new Podman is first repaired, because its predecessor may have crashed.
-        """
-        traits = self._traits
-        if traits is None:
-            traits = traits_of(client)
-            if traits.podman:
-                finish_removals(client)
-            self._traits = traits
+    def prepare(self, client: APIClient) -> Traits:
+        """Learn a new engine's traits, and repair any damage from its predecessor's crash."""
+        traits = traits_of(client)
+        if traits.podman:
+            finish_removals(client)
+        self._traits = traits
         return traits
+
+    def traits(self, client: APIClient) -> Traits:
+        """Return the engine's traits, preparing it if it is new. Raises as its client does."""
+        return self._traits or self.prepare(client)
 
     def forget_traits(self) -> None:
         """Note that another engine may respond from now on."""

@@ -124,8 +124,7 @@ class DockerEngine:
         ours = {"label": self._ours}
         while True:
             with suppress(EngineAwayError), self._client() as client:
-                self._daemon.forget_traits()
-                self._daemon.traits(client)  # repairs Podman, even if no job is about to start
+                self._daemon.prepare(client)
                 self._remove_unused_volumes(client)
                 wanted = {**ours, "event": ["pause", "unpause", "kill"]}
                 events = client.events(filters=wanted, decode=True)
