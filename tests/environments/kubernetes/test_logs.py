@@ -112,6 +112,16 @@ def test_the_kubelets_log_has_no_mark_after_rotations_that_lost_nothing(holder, 
         assert holder.logs[key].replace(PADDING.encode(), b"") == log
 
 
+def test_a_log_that_was_rotated_away_whole_is_marked(holder, hold, cluster):
+    key = holder.run(f"sleep 5; seq 10500 | {WIDEN}; {PAUSE.format('go')}", container=WITHOUT_SHELL)
+    await_rotation(cluster, holder, key)
+    holder.close()
+    touch(cluster, holder, key, "/dev/shm/go")
+    successor = hold(epoch=2, known=[key])
+    assert successor.end_of(successor.attach(key, ADOPTED)).code == 0
+    assert ["rotated it away" in note for note in successor.notes[key]] == [True]
+
+
 def test_every_gap_in_the_kubelets_log_is_marked(holder):
     line = "for i in $(seq 0 39); do seq $((i*100000+1)) $((i*100000+100000)); sleep 1; done"
     key = holder.run(line, container=WITHOUT_SHELL)

@@ -10,6 +10,7 @@ import asyncio
 import os
 import struct
 from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
 from typing import Final
 
@@ -25,7 +26,8 @@ _SILENT_S: Final = 120.0  # then the connection may be dead, and is replaced
 # that falls silent after a burst may therefore be stuck in an old file, and is replaced early.
 _BURST_BYTES: Final = 64 * 1024
 _STUCK_S: Final = 2.0
-_ROTATION_S: Final = 10.0  # how often a kubelet checks the size of a log, by default
+# A kubelet's timer may rotate a log at any moment. This tolerance covers only the rounding of the
+# job's start, and the time until the Pod's status shows that start.
 _AT_START_S: Final = 3.0
 _REMEDY: Final = "to prevent this, start the job with a shell: give `command` as a single string"
 _ROTATED: Final = (
@@ -117,13 +119,18 @@ class KubeletLog:
         async with self._streaming:
             pass
 
-    async def finish(self) -> None:
-        """Read the rest of the log of a job that has ended. Raises PoolError, RejectedError."""
+    async def finish(self, ended_at: datetime | None = None) -> None:
+        """Read the rest of the log of a job that has ended. Raises PoolError, RejectedError.
+
+        With `ended_at`, an empty log gets a note if a rotation may have emptied it.
+        """
         await self._request(follows=False)
         if complaint := self._reader.complaint.decode(errors="replace").strip():
             self._sink.noted(f"lines may be missing here: {complaint}")
         elif self._reader.is_searching:
             self._sink.skipped(self._reader.after_gap, _ROTATED)
+        elif ended_at and not self._reader.newest.time_ns:
+            self._check_beginning(ended_at.timestamp())
 
     async def _request(self, *, follows: bool) -> None:
         query = {"container": JOB, "timestamps": "1", "follow": str(int(follows))}
@@ -152,7 +159,7 @@ class KubeletLog:
         if self._reader.first_ns and not self._has_begun:
             self._has_begun = True
             self._marks.save(Mark(self._reader.first_ns))
-            self._check_beginning(self._reader.first_ns / 1e9 - self._started_at)
+            self._check_beginning(self._reader.first_ns / 1e9)
         if self._reader.newest != self._saved:
             self._saved = self._reader.newest
             self._marks.save(self._saved)
@@ -162,12 +169,10 @@ class KubeletLog:
             if output:
                 self._sink.wrote(position, output)
 
-    def _check_beginning(self, delay_s: float) -> None:
+    def _check_beginning(self, begins_at: float) -> None:
         """Kubernetes doesn't say whether a log that begins late was rotated, or only silent."""
-        is_late = (self._read_since or 0) > self._started_at + _ROTATION_S
-        if is_late and delay_s > _AT_START_S:
-            text = (
-                f"the log that Kubernetes has begins {delay_s:.0f} s after the job's start; if the "
-                f"job wrote anything earlier, Kubernetes has rotated it away; {_REMEDY}"
+        if min(begins_at, self._read_since or 0) > self._started_at + _AT_START_S:
+            self._sink.noted(
+                f"Kubernetes has no output from the job's first {begins_at - self._started_at:.0f} "
+                f"s; if the job wrote anything then, Kubernetes has rotated it away; {_REMEDY}"
             )
-            self._sink.noted(text)

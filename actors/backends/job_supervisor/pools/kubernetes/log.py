@@ -24,7 +24,7 @@ from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.kubelet_log import KubeletLog
 from actors.backends.job_supervisor.pools.kubernetes.log_reader import Sink
-from actors.backends.job_supervisor.pools.kubernetes.pod import SIDECAR, Pod
+from actors.backends.job_supervisor.pools.kubernetes.pod import JOB, SIDECAR, Pod
 from actors.backends.job_supervisor.pools.kubernetes.volume_log import VolumeLog
 from actors.backends.job_supervisor.pools.port import Events, Handover
 from actors.core.supervisor.log_record import STDOUT
@@ -87,7 +87,8 @@ class PodLog:
         await self.close()
         async with self._connections.polls:
             if self._volume is None:
-                await self._first.finish()
+                ended = pod.container(JOB).state.terminated
+                await self._first.finish(ended.finished_at if ended else None)
             if self._volume is None and pod.signpost:  # it may have been rotated away
                 self._wrote(0, self._position, self._held)
                 self._found_signpost(self._position)

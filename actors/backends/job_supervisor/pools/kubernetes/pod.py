@@ -70,6 +70,7 @@ class Phase(Fields, frozen=True):
     message: str = ""
     exit_code: int = 0
     started_at: datetime | None = None
+    finished_at: datetime | None = None
 
 
 class State(Fields, frozen=True):

@@ -1,0 +1,56 @@
+"""The beginning of a kubelet's log. A real kubelet can't be made to rotate at a chosen second."""
+
+import asyncio
+from datetime import UTC, datetime
+from types import SimpleNamespace
+
+import pytest
+
+from actors.backends.job_supervisor.pools.kubernetes.log import LogConnections, PodLog
+from actors.backends.job_supervisor.pools.kubernetes.pod import (
+    JOB,
+    ContainerStatus,
+    Phase,
+    Pod,
+    State,
+    Status,
+)
+
+START = 1_800_000_000
+
+
+def at(second):
+    return datetime.fromtimestamp(START + second, UTC)
+
+
+def notes_of(directory, *, read_at, line_at, ended_at):
+    """Read a log that has at most one line. All times are seconds after the job's start."""
+
+    async def stream(_path, _query, _silent_s, take):
+        if line_at is not None:
+            take(f"{at(line_at).isoformat()} line\n".encode())
+
+    notes = []
+    api = SimpleNamespace(now=lambda: START + read_at, stream=stream)
+    events = SimpleNamespace(noted=lambda _, text: notes.append(text), wrote=lambda *_: None)
+    handover = SimpleNamespace(key="key", position=0, directory=directory)
+    job = ContainerStatus(JOB, State(terminated=Phase(finished_at=at(ended_at))))
+    pod = Pod(status=Status(container_statuses=(job,)))
+    asyncio.run(PodLog(api, LogConnections(), events, handover, pod, START).finish(pod))
+    return notes
+
+
+@pytest.mark.parametrize("read_at", [5, 9, 60])
+@pytest.mark.parametrize("line_at", [4, None])
+def test_a_rotation_before_the_first_reading_is_noted(tmp_path, read_at, line_at):
+    (note,) = notes_of(tmp_path, read_at=read_at, line_at=line_at, ended_at=4)
+    assert "no output from the job's first 4 s" in note
+
+
+@pytest.mark.parametrize(
+    ("read_at", "line_at", "ended_at"),
+    [(2, 30, 40), (2, None, 40), (60, 1, 40), (60, None, 1)],
+    ids=["watched", "watched and silent", "whole", "short and silent"],
+)
+def test_a_log_that_has_its_beginning_gets_no_note(tmp_path, read_at, line_at, ended_at):
+    assert notes_of(tmp_path, read_at=read_at, line_at=line_at, ended_at=ended_at) == []
