@@ -14,7 +14,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from actors.core.supervisor.supervisor_protocol import Container, Volume
+from actors.core.supervisor.launch import Container, Volume
 from actors.core.supervisor.volume import is_name, is_relative
 from actors.errors import InvalidInput
 

@@ -36,7 +36,8 @@ from actors.core.job.reuse import without_worker_files, worker_files
 from actors.core.job.value_files import may_have_result_files
 from actors.core.job.work import load
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch, WorkerFiles
+from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.supervisor_protocol import ExitRecord, WorkerFiles
 from actors.execution.workspaces import Workspaces
 from actors.files.keeper import RunFileTask
 from actors.files.node_files import NodeFiles

@@ -19,7 +19,7 @@ from actors.core.schedule.moment import nominal_time
 from actors.core.security.job_token import job_token
 from actors.core.spec.job_types import JobType
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from actors.execution.workspaces import Workspaces
 from actors.model import keys
 from actors.model.gpu import Card

@@ -16,7 +16,8 @@ from actors.core.security.job_token import job_token
 from actors.core.security.masking import secret_part, secrets_of, with_texts
 from actors.core.security.secret_forms import Masker
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch
+from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import JobdError
 from actors.model.spec import JobSpec
 

@@ -25,6 +25,7 @@ from actors.core.placement import PoolRoom
 from actors.core.spec.quantity import size
 from actors.core.storage.ports import SupervisorPort
 from actors.core.store.view import View
+from actors.core.supervisor.launch import SecretValues
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import (
     Configure,
@@ -32,7 +33,6 @@ from actors.core.supervisor.supervisor_protocol import (
     ListHeld,
     Listing,
     PoolStatus,
-    SecretValues,
     Started,
     Waiting,
     Welcome,

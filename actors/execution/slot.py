@@ -33,12 +33,12 @@ from actors.core.job.value_files import may_have_result_files
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
     Ack,
     ExitRecord,
     Held,
     Kill,
-    Launch,
     SetTimeout,
     Start,
 )

@@ -40,7 +40,8 @@ from actors.core.job.launch import with_own_volume
 from actors.core.job.work import brief
 from actors.core.python.variables import RESULT_FILES
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.supervisor.supervisor_protocol import Launch, Volume, Work, WorkerFiles
+from actors.core.supervisor.launch import Launch, Volume, Work
+from actors.core.supervisor.supervisor_protocol import WorkerFiles
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound, ReadOnly, Unavailable
 from actors.execution.attempt_folders import AttemptFolders

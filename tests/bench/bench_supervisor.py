@@ -18,7 +18,8 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.client import SupervisorClient
-from actors.core.supervisor.supervisor_protocol import Ack, Exited, Launch, Start, SupervisorFrame
+from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.supervisor_protocol import Ack, Exited, Start, SupervisorFrame
 from tests.bench.bare_spawn import TRUE, bare_spawn
 from tests.bench.processes import cpu_s
 from tests.bench.report import Report

@@ -29,13 +29,13 @@ from actors.core.security.masking import secret_part, secrets_of, with_texts
 from actors.core.security.redact import Redactor
 from actors.core.security.secret_forms import Masker, forms_of
 from actors.core.supervisor.isolation import with_isolation_note
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
     NOT_STARTED_IN_TIME,
     Answer,
     Call,
     ExitReason,
     ExitRecord,
-    Launch,
     RunningContainer,
 )
 from actors.errors import Busy, TooLarge

@@ -9,11 +9,11 @@ from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.runner import Runner, WorkerRunner
 from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spawned, Spool
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
     Answer,
     Call,
     ExitRecord,
-    Launch,
     RunningContainer,
     WorkerFiles,
 )

@@ -10,7 +10,7 @@ from typing import Any, BinaryIO
 
 from actors.backends.disk import check_room
 from actors.core.files.work_port import ARCHIVE, PARTIAL
-from actors.core.supervisor.supervisor_protocol import Work
+from actors.core.supervisor.launch import Work
 
 
 class CannotStoreError(OSError):

@@ -13,7 +13,7 @@ from actors.backends.chunk_store import ChunkReader
 from actors.backends.disk import check_room
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.work_port import ENTRIES, Check
-from actors.core.supervisor.supervisor_protocol import Work
+from actors.core.supervisor.launch import Work
 from actors.folders.archives import tar_pieces
 from actors.folders.unpacking import unpack_new
 

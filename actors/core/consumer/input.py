@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.consumer.commit import span_of
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from actors.core.topic.batch import Record
 from actors.core.topic.json_form import RecordView, view_of
 from actors.core.topic.page import page_at

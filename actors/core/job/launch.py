@@ -35,16 +35,8 @@ from actors.core.spec.output import read_output
 from actors.core.spec.shebang import ignored_line_warning
 from actors.core.store.level import level_of
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import (
-    NOT_STARTED,
-    NOT_STARTED_IN_TIME,
-    ExitRecord,
-    InPool,
-    Launch,
-    PoolDataset,
-    SecretValues,
-    Volume,
-)
+from actors.core.supervisor.launch import InPool, Launch, PoolDataset, SecretValues, Volume
+from actors.core.supervisor.supervisor_protocol import NOT_STARTED, NOT_STARTED_IN_TIME, ExitRecord
 from actors.errors import Conflict, JobdError, TooLarge, Unavailable
 from actors.model import keys
 from actors.model.call import SUSPENDED

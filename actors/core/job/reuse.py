@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from actors.core.job.cache_key import secret_revisions
 from actors.core.python.variables import ARGUMENT_FILES, MARK_UNSET, PROJECT
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import Launch, Reuse
+from actors.core.supervisor.launch import Launch, Reuse
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
 

@@ -22,7 +22,8 @@ from actors.core.python.variables import (
 )
 from actors.core.store.level import level_of
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import ExitRecord, InPool, Launch
+from actors.core.supervisor.launch import InPool, Launch
+from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.model.job import Job
 from actors.model.spec import JobSpec
 from actors.model.spec_needs import POOL_FILES

@@ -27,6 +27,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
     CAPABILITIES,
     VERSION,
@@ -41,7 +42,6 @@ from actors.core.supervisor.supervisor_protocol import (
     HeldState,
     Hello,
     Kill,
-    Launch,
     LetGo,
     ListHeld,
     Listing,

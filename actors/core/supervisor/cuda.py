@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 
 
 def cuda_variables(launch: Launch) -> dict[str, str]:

@@ -7,8 +7,9 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from actors.core.supervisor.launch import Isolation, Launch
 from actors.core.supervisor.machine_variables import CACHE_FOLDERS
-from actors.core.supervisor.supervisor_protocol import ExitRecord, Isolation, Launch
+from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import Conflict
 
 ISOLATED_JOBS: Final = "isolated"  # among a node's executors, if it can isolate jobs

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from actors.backends.container_engine import engine_sockets
 from actors.core.supervisor.isolation import IsolationRules
-from actors.core.supervisor.supervisor_protocol import Isolation
+from actors.core.supervisor.launch import Isolation
 from jobd.config import Config
 from jobd.system.user_folders import config_folder
 

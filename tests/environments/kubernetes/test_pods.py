@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from actors.core.supervisor.supervisor_protocol import SecretValues
+from actors.core.supervisor.launch import SecretValues
 from tests.environments.kubernetes.holder import KILL_SIDECAR, WITHOUT_SHELL, launch_of
 from tests.integration.node_process import until
 

@@ -20,8 +20,9 @@ import msgspec
 
 from actors.backends.job_supervisor.pools.ray.locator import Locator
 from actors.backends.ray_gateway.wire import connect
+from actors.core.supervisor.launch import SecretValues
 from actors.core.supervisor.pools.settings import PoolSettings
-from actors.core.supervisor.supervisor_protocol import Configure, SecretValues
+from actors.core.supervisor.supervisor_protocol import Configure
 from tests.environments.pools.pool_node import POOL, PoolNode
 from tests.support.parts import need
 

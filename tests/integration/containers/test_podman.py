@@ -14,7 +14,7 @@ from actors.backends.job_supervisor.containers.docker import creation
 from actors.backends.job_supervisor.containers.docker.engine import DockerEngine
 from actors.backends.job_supervisor.containers.docker.files import files
 from actors.backends.job_supervisor.containers.engine import EngineAwayError
-from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.launch import Container, Launch
 from tests.integration.containers.engines import IMAGE, Engine, running_engine
 from tests.integration.containers.jobs import ended
 from tests.integration.containers.kills import is_gone, kill_supervisor, running_job

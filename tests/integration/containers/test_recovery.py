@@ -16,7 +16,7 @@ import pytest
 from actors.backends.job_supervisor.containers.docker.engine import DockerEngine
 from actors.backends.job_supervisor.containers.engine import name_of
 from actors.backends.job_supervisor.containers.open_engine import open_engine
-from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.launch import Container, Launch
 from tests.integration.containers.campaign import Campaign
 from tests.integration.containers.engines import IMAGE, Engine
 from tests.integration.containers.jobs import lines, submit

@@ -26,9 +26,10 @@ from actors.backends.job_supervisor.pools.ray.locator import (
 from actors.backends.job_supervisor.pools.ray.upload import packed
 from actors.backends.ray_gateway import CERTIFICATE
 from actors.backends.ray_gateway.wire import pinning
+from actors.core.supervisor.launch import InPool, Launch
 from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.pools.settings import PoolSettings
-from actors.core.supervisor.supervisor_protocol import Configure, InPool, Launch
+from actors.core.supervisor.supervisor_protocol import Configure
 from tests.integration.node_process import until
 
 _VARIABLES = {"PYTHONPATH": ".", "HF_TOKEN": "x", "HF_HOME": "/models"}

@@ -24,14 +24,8 @@ from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.python import groups
 from actors.core.python.variables import CONVERT
-from actors.core.supervisor.supervisor_protocol import (
-    NOT_STARTED,
-    InPool,
-    Launch,
-    Python,
-    SecretValues,
-    Work,
-)
+from actors.core.supervisor.launch import InPool, Launch, Python, SecretValues, Work
+from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from tests.integration.node_process import until
 from tests.integration.ray_gateway.conftest import Gateway, shell
 from tests.integration.supervisor.node import is_alive, wait_gone

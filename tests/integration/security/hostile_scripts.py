@@ -12,7 +12,8 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.scripts.runner import Scripts
 from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spool
-from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch, Script
+from actors.core.supervisor.launch import Launch, Script
+from actors.core.supervisor.supervisor_protocol import ExitRecord
 
 MEMORY = 64 * 1024 * 1024
 TIMEOUT_MS = 200

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from tests.integration.supervisor.node import Node
 from tests.support.parts import need
 

@@ -15,6 +15,7 @@ from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.client import SupervisorClient
 from actors.backends.job_supervisor.endpoint import connect
 from actors.backends.job_supervisor.journal import find_entry
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import LogRecord
 from actors.core.supervisor.supervisor_protocol import (
     VERSION,
@@ -23,7 +24,6 @@ from actors.core.supervisor.supervisor_protocol import (
     FrameReader,
     Held,
     Hello,
-    Launch,
     ListHeld,
     Listing,
     Output,

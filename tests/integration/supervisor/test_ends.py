@@ -12,14 +12,8 @@ from pathlib import Path
 import pytest
 
 from actors.core.spec.shebang import script_argv
-from actors.core.supervisor.supervisor_protocol import (
-    Ack,
-    ExitRecord,
-    Kill,
-    Launch,
-    Signal,
-    Start,
-)
+from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.supervisor_protocol import Ack, ExitRecord, Kill, Signal, Start
 from tests.integration.supervisor.node import Node, attempt, is_alive, run, shell, spooled, text_of
 from tests.support.parts import need, open_to_others
 from tests.support.waiting import eventually

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from actors.core.supervisor.supervisor_protocol import ExitRecord, Kill, Launch
+from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.supervisor_protocol import ExitRecord, Kill
 from tests.integration.supervisor.node import (
     Node,
     attempt,

@@ -10,8 +10,9 @@ from pathlib import Path
 import pytest
 
 from actors.backends.job_logs import JobLogs
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import PARTIAL, SUPERVISOR, TRUNCATED
-from actors.core.supervisor.supervisor_protocol import Ack, Launch, Output
+from actors.core.supervisor.supervisor_protocol import Ack, Output
 from tests.integration.supervisor.node import (
     Node,
     attempt,

@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 
 from actors.backends.job_supervisor.process_tree import kill_all
-from actors.core.supervisor.supervisor_protocol import Container, Kill, Launch, Start
+from actors.core.supervisor.launch import Container, Launch
+from actors.core.supervisor.supervisor_protocol import Kill, Start
 from tests.integration.node_process import running, until
 from tests.integration.supervisor.node import Node, attempt, is_alive, serves, shell
 

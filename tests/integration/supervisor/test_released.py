@@ -17,12 +17,8 @@ from pathlib import Path
 import pytest
 
 from actors.backends.job_supervisor.client import connect_shell
-from actors.core.supervisor.supervisor_protocol import (
-    Ack,
-    Exec,
-    Kill,
-    SecretValues,
-)
+from actors.core.supervisor.launch import SecretValues
+from actors.core.supervisor.supervisor_protocol import Ack, Exec, Kill
 from actors.errors import Conflict
 from tests.environments.upgrade.releases import unpack
 from tests.integration.node_process import until

@@ -7,7 +7,8 @@ import os
 from pathlib import Path
 
 from actors.backends.job_logs import JobLogs
-from actors.core.supervisor.supervisor_protocol import Launch, Output, SecretValues
+from actors.core.supervisor.launch import Launch, SecretValues
+from actors.core.supervisor.supervisor_protocol import Output
 from tests.integration.supervisor.node import Node, attempt, run, shell, text_of
 
 SECRET = "hunter2/ü s3cret"

@@ -16,15 +16,9 @@ from actors import limits
 from actors.backends.job_supervisor.client import connect_shell
 from actors.backends.job_supervisor.containers.placeholder import placeholder
 from actors.core.supervisor import shell_frames as frames
+from actors.core.supervisor.launch import Launch, SecretValues
 from actors.core.supervisor.shell_frames import ShellReader, shell_frame
-from actors.core.supervisor.supervisor_protocol import (
-    Exec,
-    Kill,
-    Launch,
-    SecretValues,
-    Start,
-    Terminal,
-)
+from actors.core.supervisor.supervisor_protocol import Exec, Kill, Start, Terminal
 from tests.integration.node_process import until
 from tests.integration.supervisor.node import (
     WAIT_S,

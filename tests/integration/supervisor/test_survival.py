@@ -16,13 +16,13 @@ from pathlib import Path
 import pytest
 
 from actors.backends.job_supervisor.endpoint import connect
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
     VERSION,
     Ack,
     FrameReader,
     Held,
     Hello,
-    Launch,
     ListHeld,
     Listing,
     Refused,

@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 
 from actors.backends.job_supervisor.process_tree import descendants_of
-from actors.core.supervisor.supervisor_protocol import Kill, Launch
+from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.supervisor_protocol import Kill
 from tests.integration.supervisor.daemons import daemon, need_cgroup
 from tests.integration.supervisor.node import (
     Node,

@@ -9,7 +9,7 @@ from actors.core.consumer.advance import Known, advance
 from actors.core.consumer.consumer import consumer_at
 from actors.core.consumer.dead_letters import Failure, dead_letter
 from actors.core.consumer.input import BatchInput
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from actors.core.topic import batch
 from actors.core.topic.cursors import move
 from actors.core.topic.groups import find_group

@@ -30,7 +30,7 @@ from actors.core.consumer.window import read_of
 from actors.core.job.finish import LOST, Ending
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
 from actors.core.topic.requests import Fetched

@@ -14,11 +14,11 @@ from typing import Any, NamedTuple
 import msgspec
 
 from actors.core.supervisor import attempt_registry as registry
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
     VERSION,
     ExitRecord,
     Hello,
-    Launch,
     NodeFrame,
     Refused,
     SupervisorFrame,

@@ -9,16 +9,9 @@ from actors.core.cluster import node_state, pool_lease
 from actors.core.job.stop_reasons import DRAINED
 from actors.core.scheduling.room import cordoned
 from actors.core.store.txn import Txn
+from actors.core.supervisor.launch import InPool, Launch
 from actors.core.supervisor.pools.settings import PoolSettings
-from actors.core.supervisor.supervisor_protocol import (
-    Ack,
-    Configure,
-    InPool,
-    Kill,
-    Launch,
-    LetGo,
-    Start,
-)
+from actors.core.supervisor.supervisor_protocol import Ack, Configure, Kill, LetGo, Start
 from actors.model import keys
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources

@@ -9,7 +9,7 @@ from actors.backends.job_supervisor.checkpoint import make_checkpoint
 from actors.core.cluster import session
 from actors.core.job.launch import with_checkpoint
 from actors.core.scheduling.explain import explain
-from actors.core.supervisor.supervisor_protocol import Container, Launch, Volume
+from actors.core.supervisor.launch import Container, Launch, Volume
 from actors.model.job import Outcome
 from actors.model.spec import Checkpoint, NodeLost
 from tests.unit.jobs.gpu_node import GpuNode

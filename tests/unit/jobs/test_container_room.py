@@ -10,7 +10,7 @@ from actors.backends.job_supervisor.containers.docker.work import copy_in
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.work_port import ENTRIES
-from actors.core.supervisor.supervisor_protocol import Work
+from actors.core.supervisor.launch import Work
 from tests.support.small_disk import shrink_disk
 
 

@@ -10,7 +10,7 @@ from actors.backends.devices import find_devices
 from actors.backends.job_supervisor.containers.devices import given_devices
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.core.placement import Candidate, NodeCapacity, NodeRoom, place
-from actors.core.supervisor.supervisor_protocol import Container
+from actors.core.supervisor.launch import Container
 from actors.errors import JobdError
 from actors.model.devices import NodeDevices, device_request
 from actors.model.node import NodeProfile

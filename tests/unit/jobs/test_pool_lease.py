@@ -9,7 +9,7 @@ from actors.core.cluster import hold, node_state, pool_lease, session
 from actors.core.cluster.pool_lease import Standing
 from actors.core.job.launch import in_pool
 from actors.core.store.txn import Txn
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.level import Level

@@ -13,7 +13,7 @@ from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE
-from actors.core.supervisor.supervisor_protocol import Launch, Work
+from actors.core.supervisor.launch import Launch, Work
 from actors.folders.archives import TAR_END, tar_header
 from tests.support.small_disk import shrink_disk
 

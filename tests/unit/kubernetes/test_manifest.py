@@ -18,8 +18,8 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
 from actors.backends.job_supervisor.pools.kubernetes.pod import Metadata, Pod
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import REDIRECT, Matches
 from actors.core.files.listing import FileEntry
+from actors.core.supervisor.launch import SecretValues
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
-from actors.core.supervisor.supervisor_protocol import SecretValues
 from tests.environments.kubernetes.holder import launch_of
 from tests.environments.pools.kubernetes_engine import guide_block
 

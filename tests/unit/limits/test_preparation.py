@@ -9,7 +9,7 @@ import sys
 import pytest
 from wasmtime import wat2wasm
 
-from actors.core.supervisor.supervisor_protocol import Launch, Python, Wasm
+from actors.core.supervisor.launch import Launch, Python, Wasm
 from tests.integration.node_process import until
 from tests.integration.supervisor.node import run, serves
 

@@ -12,7 +12,7 @@ from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.held_state import HeldState
 from actors.backends.job_supervisor.pools.port import Handover
 from actors.backends.ray_gateway.worker.archives import extract
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from actors.folders.archives import TAR_END
 from actors.folders.state_archive import list_state, state_pieces
 from tests.support.small_disk import shrink_disk

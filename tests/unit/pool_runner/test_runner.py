@@ -14,10 +14,11 @@ from actors.backends.job_supervisor.pools.port import End
 from actors.backends.job_supervisor.pools.runner import Pools
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.spool import chunks_of
+from actors.core.supervisor.launch import InPool, Launch, SecretValues
 from actors.core.supervisor.log_record import STDERR, STDOUT, SUPERVISOR, decode_record
 from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.pools.settings import PoolSettings
-from actors.core.supervisor.supervisor_protocol import Configure, InPool, Launch, SecretValues
+from actors.core.supervisor.supervisor_protocol import Configure
 
 KEY = "attempt/a/00000/0001"
 SECRET = "hunter2-hunter2"

@@ -15,13 +15,8 @@ from actors.backends.job_supervisor.attempt import Attempt
 from actors.core.job import Ending
 from actors.core.security import secret_forms
 from actors.core.security.masking import with_texts
-from actors.core.supervisor.supervisor_protocol import (
-    Container,
-    ExitRecord,
-    Held,
-    Launch,
-    SecretValues,
-)
+from actors.core.supervisor.launch import Container, Launch, SecretValues
+from actors.core.supervisor.supervisor_protocol import ExitRecord, Held
 from actors.execution.attempt_secrets import AttemptSecrets
 from actors.execution.run_log import Archive, Archived
 from actors.execution.slot import Begin, ExecutorSlot

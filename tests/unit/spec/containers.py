@@ -6,7 +6,7 @@ from typing import Any
 
 from actors.core.job.launch import launch
 from actors.core.spec import job_from_mapping
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from actors.model.spec import JobSpec
 from actors.model.trace import SpanContext
 

@@ -13,13 +13,9 @@ import pytest
 from actors.backends.job_supervisor.attempt import Attempt, Limit
 from actors.backends.job_supervisor.spool import Spawned, chunks_behind
 from actors.backends.job_supervisor.wasm.runner import restart_timeouts
+from actors.core.supervisor.launch import InPool, Launch, SecretValues
 from actors.core.supervisor.log_record import STDERR, STDOUT, Torn, decode_record
-from actors.core.supervisor.supervisor_protocol import (
-    NOT_STARTED_IN_TIME,
-    InPool,
-    Launch,
-    SecretValues,
-)
+from actors.core.supervisor.supervisor_protocol import NOT_STARTED_IN_TIME
 from tests.unit.limits.reaching import refused
 
 

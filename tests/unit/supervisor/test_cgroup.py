@@ -15,7 +15,7 @@ from actors.backends.job_supervisor.commands.cgroup import Cgroups, Group
 from actors.backends.job_supervisor.containers import container
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.spool import chunks_behind
-from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.launch import Container, Launch
 
 V2_FILES = ("cgroup.procs", "cgroup.kill", "cgroup.events", "cgroup.subtree_control")
 

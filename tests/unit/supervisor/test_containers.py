@@ -27,7 +27,7 @@ from actors.backends.job_supervisor.containers.meter import Meter, Usage
 from actors.backends.job_supervisor.containers.problems import CannotStartError, cannot
 from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
 from actors.core.supervisor.container_rules import Injection
-from actors.core.supervisor.supervisor_protocol import Container, Launch, SecretValues, Volume
+from actors.core.supervisor.launch import Container, Launch, SecretValues, Volume
 from tests.integration.node_process import until
 from tests.unit.limits.lowering import lowered
 

@@ -24,8 +24,8 @@ from actors.backends.job_supervisor.containers.cri.log_file import LogFile, outp
 from actors.backends.job_supervisor.containers.cri.request import sandbox_config, unsupported
 from actors.backends.job_supervisor.containers.problems import CannotStartError, cannot
 from actors.core.files.listing import FileEntry
+from actors.core.supervisor.launch import Container, Launch, Volume
 from actors.core.supervisor.log_record import STDERR, STDOUT
-from actors.core.supervisor.supervisor_protocol import Container, Launch, Volume
 from actors.errors import ConfigError
 from jobd import config
 from jobd.doctor.containers import containers

@@ -9,7 +9,7 @@ from actors.backends.bubblewrap import Mount, hiding, readable
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.supervisor.isolation import IsolationRules, isolated_variables
-from actors.core.supervisor.supervisor_protocol import Isolation, Launch
+from actors.core.supervisor.launch import Isolation, Launch
 from actors.errors import Conflict
 from actors.model.spec import JobSpec, Placement
 from actors.model.spec_needs import schema_of_spec

@@ -4,20 +4,18 @@ from __future__ import annotations
 
 import pytest
 
+from actors.core.supervisor.launch import Command, Launch, SecretValues
 from actors.core.supervisor.supervisor_protocol import (
     FRAME_BYTES,
     VERSION,
     Ack,
-    Command,
     Exited,
     ExitRecord,
     FrameReader,
     Held,
     Hello,
-    Launch,
     Listing,
     NodeFrame,
-    SecretValues,
     Start,
     SupervisorFrame,
     encode_frame,

@@ -11,7 +11,7 @@ import pytest
 
 from actors.backends.volume_sources import with_checked_volumes
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.supervisor.supervisor_protocol import Container, Volume
+from actors.core.supervisor.launch import Container, Volume
 from actors.core.supervisor.volume import volume_of
 from actors.errors import InvalidInput
 from jobd.node.data.entries import DATA_ENTRIES

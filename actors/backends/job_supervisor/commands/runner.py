@@ -46,14 +46,8 @@ from actors.backends.job_supervisor.shells.port import ShellListener, ShellProce
 from actors.backends.job_supervisor.spool import PASSABLE, Spawned, directory_name, write_whole
 from actors.backends.memory_controller import MEMORY_NOT_LIMITED
 from actors.core.supervisor.isolation import isolated_variables
-from actors.core.supervisor.supervisor_protocol import (
-    CgroupMode,
-    Exec,
-    ExitReason,
-    Isolation,
-    Launch,
-    Volume,
-)
+from actors.core.supervisor.launch import Isolation, Launch, Volume
+from actors.core.supervisor.supervisor_protocol import CgroupMode, Exec, ExitReason
 
 _WATCH_S: Final = 1.0  # daemons of running and of ended attempts are looked for
 _FOREVER_S: Final = "2147483647"  # not every `sleep` knows `infinity`

@@ -30,7 +30,7 @@ from actors.backends.job_supervisor.process_tree import children_of, group_of
 from actors.backends.proc import name_of, read_proc
 from actors.core.python.variables import ARGUMENTS, RESULTS
 from actors.core.supervisor.isolation import home_of
-from actors.core.supervisor.supervisor_protocol import Isolation, Volume
+from actors.core.supervisor.launch import Isolation, Volume
 
 LEFT_FILES: Final = "work"  # where a worker puts the files that a call has left
 # The variables whose files pass through `own/`, with their names there.

@@ -31,7 +31,7 @@ from actors.backends.job_supervisor.commands.denial import explain_denial
 from actors.backends.job_supervisor.commands.posix_spawn import DEFAULTED, spawn_session
 from actors.backends.job_supervisor.commands.sandbox import Sandbox
 from actors.backends.job_supervisor.process_tree import ATTEMPT_VARIABLE, SPOOL_VARIABLE, marking
-from actors.core.supervisor.supervisor_protocol import Command
+from actors.core.supervisor.launch import Command
 from actors.folders.first_line import has_windows_line_ending
 
 _WORDS: Final = "give its arguments in `args`, or the whole line as `shell`"

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.containers.engine import Engine, Image
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.core.supervisor.supervisor_protocol import Container
+from actors.core.supervisor.launch import Container
 
 # Complaints of a container that have a known remedy.
 _COMPLAINTS: Final = re.compile(

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from actors.backends.devices import devices_at
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.core.supervisor.supervisor_protocol import Container
+from actors.core.supervisor.launch import Container
 from actors.model.devices import DeviceRequest, device_request
 
 

@@ -13,7 +13,8 @@ from typing import BinaryIO, Final, NamedTuple, Protocol, runtime_checkable
 from actors.backends.job_supervisor.endpoint import SEAT_SUFFIX
 from actors.backends.job_supervisor.spool import directory_name
 from actors.core.files.patterns import Patterns
-from actors.core.supervisor.supervisor_protocol import Container, Exec, Launch
+from actors.core.supervisor.launch import Container, Launch
+from actors.core.supervisor.supervisor_protocol import Exec
 
 OWNER_LABEL: Final = "jobd.owner"
 HOME_LABEL: Final = "jobd.home"

@@ -7,7 +7,7 @@ from typing import Final
 
 from actors.backends.job_supervisor.containers.engine import Image
 from actors.backends.job_supervisor.environment import JOB_DEFAULTS
-from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.launch import Container, Launch
 
 INPUT: Final = "/jobd/input.json"  # in the container
 OUTPUT: Final = "/jobd/output"

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from actors.backends.job_supervisor.containers.engine import NO_IMAGE, Engine, Image
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.core.supervisor.supervisor_protocol import Container
+from actors.core.supervisor.launch import Container
 from actors.limits import IMAGE_KEEP_S
 
 _TELL_S: Final = 5.0  # between two words on a pull; of a long one, a quarter of its time

@@ -14,7 +14,7 @@ from actors.backends.job_supervisor.containers.shell import (
     stop_signal,
     with_trap,
 )
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 
 # s6-overlay and systemd, which only work as process 1.
 _INITS: Final = ("/init", "/sbin/init", "/usr/sbin/init", "/lib/systemd/systemd")

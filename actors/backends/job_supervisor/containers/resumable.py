@@ -17,7 +17,7 @@ from actors.backends.job_supervisor.containers.volumes import first_directory
 from actors.backends.job_supervisor.containers.work import WORK, files_of, start_directory
 from actors.backends.syncfs import sync_file_system
 from actors.core.files.work_port import FROM_IMAGE
-from actors.core.supervisor.supervisor_protocol import Launch, Volume
+from actors.core.supervisor.launch import Launch, Volume
 
 
 def with_start_kept(

@@ -12,7 +12,7 @@ from actors.backends.job_supervisor.checkpoint import keep_deletable, make_check
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.work import WORK
 from actors.backends.volume_sources import with_checked_volumes
-from actors.core.supervisor.supervisor_protocol import Container, Launch, Volume
+from actors.core.supervisor.launch import Container, Launch, Volume
 from actors.core.supervisor.volume import is_name
 from actors.errors import InvalidInput
 

@@ -18,7 +18,7 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE
-from actors.core.supervisor.supervisor_protocol import Launch, Work
+from actors.core.supervisor.launch import Launch, Work
 
 WORK: Final = f"/{CONTAINER_WORK}"
 

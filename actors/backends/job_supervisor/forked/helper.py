@@ -14,7 +14,7 @@ from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.commands.spawn import Plan, spawn
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.process_tree import ATTEMPT_VARIABLE, SPOOL_VARIABLE
-from actors.core.supervisor.supervisor_protocol import Command
+from actors.core.supervisor.launch import Command
 
 _READ_BYTES: Final = 64 * 1024
 _KEPT_BYTES: Final = 16 * 1024

@@ -28,7 +28,7 @@ from actors.backends.job_supervisor.pools.port import Handover
 from actors.backends.syncfs import sync_file_system
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.python.variables import ARGUMENT_FILES
-from actors.core.supervisor.supervisor_protocol import InPool, Launch
+from actors.core.supervisor.launch import InPool, Launch
 from actors.folders.removing import remove_tree
 from actors.folders.state_archive import CHECKPOINT, WORK, StateFile, list_state, local_target
 from actors.folders.tar_reader import TarReader

@@ -16,7 +16,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from typing import NamedTuple, Protocol
 
-from actors.core.supervisor.supervisor_protocol import Configure, ExitReason, Launch, PoolProblem
+from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.supervisor_protocol import Configure, ExitReason, PoolProblem
 
 
 class Handover(NamedTuple):

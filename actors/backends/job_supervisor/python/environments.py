@@ -24,7 +24,7 @@ from actors.backends.job_supervisor.commands.spawn import Plan
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.python import READY, installer_settings, installer_variables
 from actors.core.python.variables import INSTALLER_FILES, REQUIREMENTS
-from actors.core.supervisor.supervisor_protocol import Isolation
+from actors.core.supervisor.launch import Isolation
 
 
 class Environment(NamedTuple):

@@ -13,7 +13,7 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.process_tree import kill_all
 from actors.backends.job_supervisor.python.spare_memory import spare_bytes
 from actors.backends.job_supervisor.python.worker import Worker
-from actors.core.supervisor.supervisor_protocol import Python
+from actors.core.supervisor.launch import Python
 from actors.limits import (
     REUSED_WORKER_CALLS,
     REUSED_WORKER_EXIT_S,

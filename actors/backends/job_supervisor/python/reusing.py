@@ -32,7 +32,8 @@ from actors.backends.job_supervisor.python.worker import Worker
 from actors.backends.job_supervisor.removal import spawn_removal
 from actors.backends.job_supervisor.shells.port import ShellListener
 from actors.core.python.worker_packets import CallEnd
-from actors.core.supervisor.supervisor_protocol import Exec, ExitReason, Python, Reuse, WorkerFiles
+from actors.core.supervisor.launch import Python, Reuse
+from actors.core.supervisor.supervisor_protocol import Exec, ExitReason, WorkerFiles
 
 _ADDRESSES: Final = ("JOBD_URL", "JOBD_ADDRESS")
 

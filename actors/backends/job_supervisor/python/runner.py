@@ -40,8 +40,9 @@ from actors.core.python.durable import (
 )
 from actors.core.python.preload import PRELOAD
 from actors.core.python.variables import CONVERT, SETUP, WORKER
+from actors.core.supervisor.launch import Isolation, Volume
 from actors.core.supervisor.log_record import STDERR
-from actors.core.supervisor.supervisor_protocol import ExitReason, Isolation, Volume
+from actors.core.supervisor.supervisor_protocol import ExitReason
 from actors.limits import PYTHON_INSTALL_S
 
 _SERVER: Final = ("-u", "-P", "-m", "actors.backends.python")

@@ -23,7 +23,7 @@ from actors.core.files.work_port import FILES
 from actors.core.python.variables import WORKER
 from actors.core.python.worker_packets import CallEnd, WorkerCall
 from actors.core.supervisor.attempt_mark import mark_of
-from actors.core.supervisor.supervisor_protocol import Python
+from actors.core.supervisor.launch import Python
 
 _DECODER: Final = msgspec.msgpack.Decoder(CallEnd)
 _END_BYTES: Final = 64

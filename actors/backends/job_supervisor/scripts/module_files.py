@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.javascript.messages import Source
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from actors.errors import InvalidInput
 from actors.folders.script_modules import read_modules
 

@@ -42,14 +42,9 @@ from actors.backends.job_supervisor.scripts.module_files import sources_of
 from actors.backends.job_supervisor.scripts.requests import OPERATIONS, Requests
 from actors.backends.job_supervisor.scripts.worker import Worker
 from actors.backends.job_supervisor.spool import Spawned
+from actors.core.supervisor.launch import Launch, Script
 from actors.core.supervisor.log_record import STDERR, STDOUT
-from actors.core.supervisor.supervisor_protocol import (
-    ANSWER_BYTES,
-    CgroupMode,
-    ExitReason,
-    Launch,
-    Script,
-)
+from actors.core.supervisor.supervisor_protocol import ANSWER_BYTES, CgroupMode, ExitReason
 from actors.errors import Busy, InvalidInput, TooLarge
 
 _ANSWER_S: Final = 0.25  # for a script that doesn't listen to end, and to say where it was

@@ -14,7 +14,7 @@ from actors.core.spec.problems import Problems
 from actors.core.spec.shebang import script_argv, script_in
 from actors.core.supervisor.cuda import cuda_variables
 from actors.core.supervisor.isolation import WITHOUT_USER, IsolationRules, isolated
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from actors.limits import ARGV_BYTES, SPEC_BYTES
 from actors.model.spec import Checkpoint, JobSpec
 

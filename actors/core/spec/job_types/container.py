@@ -28,14 +28,8 @@ from actors.core.spec.kinds import (
 from actors.core.spec.problems import Path, Problems
 from actors.core.spec.shebang import script_argv, script_in
 from actors.core.supervisor.container_rules import ContainerRules
+from actors.core.supervisor.launch import LEAST_SHM_BYTES, Container, Launch, SecretValues, Volume
 from actors.core.supervisor.published_port import published_port
-from actors.core.supervisor.supervisor_protocol import (
-    LEAST_SHM_BYTES,
-    Container,
-    Launch,
-    SecretValues,
-    Volume,
-)
 from actors.core.supervisor.volume import volume_of
 from actors.errors import Conflict, InvalidInput
 from actors.model.devices import DEVICE_PATH, NodeDevices

@@ -9,7 +9,7 @@ import msgspec
 
 from actors.core.spec.kinds import Field
 from actors.core.spec.problems import Problems
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from actors.model.extras import Extra
 from actors.model.spec import JobSpec
 

@@ -8,7 +8,7 @@ import msgspec
 
 from actors.core.spec.job_types.job_type import JobType, LaunchContext
 from actors.core.spec.kinds import LINES, Field, map_of, text
-from actors.core.supervisor.supervisor_protocol import Launch, Script
+from actors.core.supervisor.launch import Launch, Script
 from actors.errors import NotFound
 from actors.model.ids import MODULE_RE
 from actors.model.type_keys import ScriptKeys

@@ -32,7 +32,7 @@ from actors.core.spec.kinds import (
 )
 from actors.core.spec.problems import Problems
 from actors.core.supervisor.isolation import IsolationRules
-from actors.core.supervisor.supervisor_protocol import Launch, Python
+from actors.core.supervisor.launch import Launch, Python
 from actors.limits import PYTHON_DEPENDENCIES
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec

@@ -10,7 +10,7 @@ from actors.core.spec.job_types.job_type import JobType, LaunchContext, Values
 from actors.core.spec.job_types.process import PROCESS
 from actors.core.spec.kinds import BOOLEAN, LINES, Field, list_of, text
 from actors.core.spec.problems import Problems
-from actors.core.supervisor.supervisor_protocol import Launch, Wasm
+from actors.core.supervisor.launch import Launch, Wasm
 from actors.errors import InvalidInput
 from actors.model import extras
 from actors.model.job_files import FileSource

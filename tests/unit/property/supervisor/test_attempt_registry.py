@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
 from actors.core.supervisor import attempt_registry as registry
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
     VERSION,
     Ack,
@@ -19,7 +20,6 @@ from actors.core.supervisor.supervisor_protocol import (
     ExitRecord,
     Hello,
     Kill,
-    Launch,
     ListHeld,
     Listing,
     NodeFrame,

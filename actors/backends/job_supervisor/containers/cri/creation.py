@@ -45,7 +45,7 @@ from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, stop_si
 from actors.backends.job_supervisor.containers.volumes import first_directory, needs_label
 from actors.backends.job_supervisor.containers.work import start_directory
 from actors.core.supervisor.attempt_mark import MARK_MOUNT, mark_of
-from actors.core.supervisor.supervisor_protocol import LEAST_SHM_BYTES, Container, Launch
+from actors.core.supervisor.launch import LEAST_SHM_BYTES, Container, Launch
 from actors.core.supervisor.volume import is_name
 
 SECRETS_LABEL: Final = "jobd.secrets"  # the container's output may have secrets in it

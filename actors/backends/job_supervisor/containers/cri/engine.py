@@ -39,7 +39,7 @@ from actors.backends.job_supervisor.containers.problems import NOT_STARTED
 from actors.backends.job_supervisor.containers.saving import ContainerStop, stop_inside
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, sending
 from actors.backends.job_supervisor.containers.strays import home_label
-from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.launch import Container, Launch
 from actors.limits import CRI_PULL_S
 
 _PROCESSORS: Final = {"x86_64": "amd64", "aarch64": "arm64", "armv7l": "arm", "i686": "386"}

@@ -27,7 +27,7 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import MOUNTED
-from actors.core.supervisor.supervisor_protocol import Launch, Work
+from actors.core.supervisor.launch import Launch, Work
 from actors.errors import JobdError
 from actors.folders.archives import SET_MTIME_S
 from actors.folders.collecting import artifacts_in, stand_in

@@ -31,8 +31,8 @@ from actors.backends.job_supervisor.containers.problems import (
     cannot,
 )
 from actors.core.files.patterns import Patterns
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import STDERR
-from actors.core.supervisor.supervisor_protocol import Launch
 
 # CRI has no call that waits, so a container is polled: often at first, and less often with time.
 _POLL_S: Final = (0.005, 0.2)

@@ -23,8 +23,8 @@ from actors.backends.job_supervisor.containers.environment import (
 )
 from actors.backends.job_supervisor.containers.program import Program
 from actors.backends.job_supervisor.containers.volumes import needs_label
+from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.published_port import published_port
-from actors.core.supervisor.supervisor_protocol import Container, Launch
 from actors.core.supervisor.volume import is_name
 
 SHELL: Final = "/bin/sh"

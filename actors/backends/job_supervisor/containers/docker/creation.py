@@ -43,7 +43,7 @@ from actors.backends.podman_version import GPUS_SINCE
 from actors.backends.wsl import is_wsl
 from actors.core.supervisor.container_rules import Injection
 from actors.core.supervisor.cuda import cuda_variables
-from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.launch import Container, Launch
 
 OUTLIVES_LABEL: Final = "jobd.outlives_engine"
 

@@ -36,7 +36,8 @@ from actors.backends.job_supervisor.containers.engine import (
 )
 from actors.backends.job_supervisor.containers.saving import ContainerStop, stop_inside
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, stop_signal
-from actors.core.supervisor.supervisor_protocol import Container, Exec, Launch
+from actors.core.supervisor.launch import Container, Launch
+from actors.core.supervisor.supervisor_protocol import Exec
 
 _AGAIN_S: Final = 1.0
 

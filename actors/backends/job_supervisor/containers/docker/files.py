@@ -15,7 +15,7 @@ from docker.utils import decode_json_header
 
 from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.backends.job_supervisor.containers.placeholder import PLACEHOLDER, placeholder
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 from actors.folders.archives import TAR_END
 from actors.folders.tar_reader import TarReader
 

@@ -46,7 +46,7 @@ from actors.backends.job_supervisor.containers.problems import (
 )
 from actors.backends.job_supervisor.containers.volumes import has_dataset_in_work
 from actors.core.files.patterns import Patterns
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 
 _READ_BYTES: Final = 64 * 1024
 # Of containers that the engine has ended itself, or whose end it has missed.

@@ -20,7 +20,7 @@ from actors.backends.job_supervisor.containers.docker.daemon import refusing
 from actors.backends.job_supervisor.containers.engine import Image
 from actors.backends.job_supervisor.containers.images import image_of
 from actors.backends.job_supervisor.containers.problems import NOT_STARTED, cannot
-from actors.core.supervisor.supervisor_protocol import Container
+from actors.core.supervisor.launch import Container
 from actors.limits import PULL_SILENT_S
 
 

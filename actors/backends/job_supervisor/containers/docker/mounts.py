@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.volumes import needs_label
-from actors.core.supervisor.supervisor_protocol import Container, Volume
+from actors.core.supervisor.launch import Container, Volume
 from actors.core.supervisor.volume import is_name
 
 _LABELS: Final = {"": "", "shared": "z", "private": "Z"}  # as the engines write them

@@ -17,8 +17,8 @@ from actors.backends.job_supervisor.containers.environment import extra_hosts, v
 from actors.backends.job_supervisor.containers.placeholder import COMMAND_LABEL
 from actors.backends.job_supervisor.containers.program import own_command, program_of
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL
+from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.published_port import published_port
-from actors.core.supervisor.supervisor_protocol import Container, Launch
 from actors.limits import SHUTDOWN_GRACE_S
 
 # The engine's own log is read only if a job supervisor or the engine dies: it needs to reach back

@@ -34,7 +34,7 @@ from actors.backends.job_supervisor.work_files import archive_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.supervisor.supervisor_protocol import Launch, Work
+from actors.core.supervisor.launch import Launch, Work
 from actors.errors import JobdError
 from actors.folders.archives import TAR_END, tar_header
 from actors.folders.tar_reader import TarReader

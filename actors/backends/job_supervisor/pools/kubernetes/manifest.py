@@ -34,8 +34,8 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
 )
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
+from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
-from actors.core.supervisor.supervisor_protocol import Container, Launch
 from actors.folders.state_archive import CHECKPOINT
 from actors.model.keys import ATTEMPTS
 

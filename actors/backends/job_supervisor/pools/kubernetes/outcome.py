@@ -17,7 +17,7 @@ from actors.backends.job_supervisor.containers.problems import cannot
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, SIDECAR, Phase, Pod
 from actors.backends.job_supervisor.pools.port import End
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.launch import Launch
 
 _KILLED: Final = "killed "  # before the reason, in the cause that the sidecar keeps
 _SIGNALLED: Final = 128

@@ -34,8 +34,8 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.settling import Stamps
+from actors.core.supervisor.launch import Launch, Work
 from actors.core.supervisor.stop_plan import LAUNCHERS, NO_HANDLERS, StopRequest, stop_plan
-from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_size
 from actors.folders.collecting import stand_in
 from actors.folders.state_archive import StateFile, state_pieces

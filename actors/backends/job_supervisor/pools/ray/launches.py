@@ -19,7 +19,7 @@ from actors.backends.job_supervisor.work_files import archive_of, entries_of
 from actors.backends.ray_gateway import wire
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, read_listing
-from actors.core.supervisor.supervisor_protocol import InPool, Work
+from actors.core.supervisor.launch import InPool, Work
 from actors.errors import NotFound
 from actors.folders.archives import TAR_END
 from actors.folders.dataset_writing import dataset_archive

@@ -39,7 +39,7 @@ from actors.backends.ray_gateway.wire import (
     in_pieces,
 )
 from actors.core.files.work_port import ARCHIVE
-from actors.core.supervisor.supervisor_protocol import InPool
+from actors.core.supervisor.launch import InPool
 from actors.errors import JobdError
 from actors.limits import OUTPUT_BYTES
 
