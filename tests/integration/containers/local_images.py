@@ -41,7 +41,7 @@ def import_image(
         if python:
             stdlib, prefix = Path(sysconfig.get_path("stdlib")), python.parents[1]
             (variables["PYTHONPATH"],) = map(str, prefix.glob("lib/*/site-packages"))
-            unused = ("site-packages", "test", "config-")
+            unused = ("site-packages", "test", "config-", "EXTERNALLY-MANAGED")
             folders += [each for each in stdlib.iterdir() if not each.name.startswith(unused)]
             folders += [e for e in prefix.iterdir() if e.is_dir() and not e.is_symlink()]
             binaries += stdlib.glob("lib-dynload/*.so")
