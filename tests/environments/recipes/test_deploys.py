@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import subprocess
+import sys
 import threading
 import time
 import urllib.error
@@ -40,7 +41,7 @@ class Project:
             "FOR_JOBS": json.dumps(for_jobs | {"DATABASE_URL": database}),
         }
         uv, packages = find_uv(), " ".join(map(repr, site.packages))
-        self.run(f"{uv} venv --no-project --no-python-downloads $VIRTUAL_ENV")
+        self.run(f"{uv} venv --no-project --python {sys.executable} $VIRTUAL_ENV")
         self.run(f"{uv} pip install {packages} && {site.create}")
         self.run(f"{uv} pip freeze > requirements.txt && {uv} pip install -e {ROOT}")
         for name, text in (site.files | {"version.py": "VERSION = 0"}).items():
