@@ -75,7 +75,7 @@ def test_a_minute_of_100_000_lines_a_second_is_complete_and_masked(node, cluster
     line = f"for i in $(seq 0 59); do {second}; done; echo $WORD"
     spec = cluster.spec(["sh", "-c", line]) | {"environment": {"WORD": {"secret": "word"}}}
     job = node.submit(**spec, placement={"pool": POOL})
-    until(lambda: list(cluster.directory.glob("pod-logs/*/*/0.log.*.gz")), 120)
+    until(lambda: list(cluster.directory.glob(f"pod-logs/*{job}*/*/0.log.*.gz")), 120)
     node.kill_supervisor()
     assert node.ended(job)["exit_code"] == 0
     log, notes = Jobctl(node.data).start("job", "logs", job).communicate()
