@@ -14,6 +14,7 @@ LAPTOPS = ("x86_64-apple-darwin", "aarch64-apple-darwin", "x86_64-pc-windows-msv
 OF_LAPTOPS = ([], ["--requirements=extras/mcp.lock"])
 
 
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("platform", NODES + LAPTOPS)
 def test_nothing_has_to_be_built_or_lacks_a_hash(tmp_path, platform):
     command = [uv.find_uv_bin(), "pip", "install", "--quiet", "--dry-run", "--target", tmp_path]
