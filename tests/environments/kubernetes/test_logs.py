@@ -158,3 +158,8 @@ def test_a_rotation_that_nobody_saw_is_marked(holder, hold, cluster):
     successor = hold(epoch=2, known=[key])
     successor.end_of(successor.attach(key, ADOPTED))
     assert ["rotated it away" in note for note in successor.notes[key]] == [True]
+
+
+def test_a_program_that_never_started_has_no_mark(holder):
+    key = holder.run("", container={"entrypoint": ("/missing",), "command": ()})
+    assert (holder.end_of(key).code, holder.notes[key]) == (127, [])

@@ -122,14 +122,15 @@ class KubeletLog:
     async def finish(self, ended_at: datetime | None = None) -> None:
         """Read the rest of the log of a job that has ended. Raises PoolError, RejectedError.
 
-        With `ended_at`, an empty log gets a note if a rotation may have emptied it.
+        With `ended_at`, an empty log gets a note if a rotation may have emptied it. A container
+        that failed to start has the start time 0, and has lost nothing.
         """
         await self._request(follows=False)
         if complaint := self._reader.complaint.decode(errors="replace").strip():
             self._sink.noted(f"lines may be missing here: {complaint}")
         elif self._reader.is_searching:
             self._sink.skipped(self._reader.after_gap, _ROTATED)
-        elif ended_at and not self._reader.newest.time_ns:
+        elif ended_at and self._started_at and not self._reader.newest.time_ns:
             self._check_beginning(ended_at.timestamp())
 
     async def _request(self, *, follows: bool) -> None:
