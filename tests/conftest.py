@@ -11,7 +11,6 @@ from pathlib import Path
 from unittest import mock
 
 import pytest
-from hypothesis import HealthCheck, settings
 
 from actors.backends.javascript.stack import engine_stack_bytes
 from jobd.system.user_folders import cache_folder
@@ -28,10 +27,6 @@ _INSTALLING = {"bench", "environments"}
 for _number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP):
     if signal.getsignal(_number) == signal.SIG_IGN:
         signal.signal(_number, lambda *_: None)
-
-# A busy machine must not fail a property test.
-settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.load_profile("untimed")
 
 gc.set_threshold(50_000, 20, 20)  # simulations allocate many objects and keep them for a run
 

@@ -14,14 +14,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import (
-    RuleBasedStateMachine,
-    invariant,
-    rule,
-    run_state_machine_as_test,
-)
+from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
 from actors.backends.state_copy import export_ndjson, import_ndjson, migrate
 from actors.backends.state_memory import MemoryStateStore
@@ -29,6 +23,7 @@ from actors.backends.state_rocksdb import RocksdbStateStore
 from actors.backends.state_sqlite import SqliteStateStore
 from actors.core.storage.ports import Row, StateStore
 from actors.errors import ConfigError, Conflict, Corrupt, DataDirectory
+from tests.support.properties import state_machine
 
 Engine = type[MemoryStateStore] | type[SqliteStateStore] | type[RocksdbStateStore]
 ENGINES: dict[str, Engine] = {
@@ -148,17 +143,9 @@ class AgainstDict(RuleBasedStateMachine):
 
 
 @pytest.mark.slow
-def test_it_agrees_with_a_dict(engine: Engine, tmp_path: Path) -> None:
-    machine = type("Machine", (AgainstDict,), {"engine": engine, "directory": tmp_path})
-    run_state_machine_as_test(
-        machine,
-        settings=settings(
-            max_examples=12,
-            stateful_step_count=20,
-            database=None,
-            suppress_health_check=list(HealthCheck),
-        ),
-    )
+@state_machine(runs=12, steps=20)
+def test_it_agrees_with_a_dict(engine: Engine, tmp_path: Path) -> type:
+    return type("Machine", (AgainstDict,), {"engine": engine, "directory": tmp_path})
 
 
 # -- (b) a batch under SIGKILL

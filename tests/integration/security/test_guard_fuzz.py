@@ -9,11 +9,11 @@ from collections.abc import Iterator
 from urllib.parse import quote
 
 import pytest
-from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from jobd.api.routing.route import SSE
 from jobd.http.app import route_table
+from tests.support.properties import examples, given
 from tests.unit.http.facade import Facade, facade
 
 pytestmark = pytest.mark.slow
@@ -48,10 +48,7 @@ def shared() -> Iterator[Facade]:
         yield one
 
 
-@settings(
-    max_examples=300,
-    suppress_health_check=[HealthCheck.too_slow, HealthCheck.function_scoped_fixture],
-)
+@examples(300)
 @given(st.data())
 def test_any_request_gets_an_answer_or_a_problem(shared: Facade, data: st.DataObject) -> None:
     path, route = data.draw(st.sampled_from(TABLE))
@@ -76,7 +73,7 @@ def test_any_request_gets_an_answer_or_a_problem(shared: Facade, data: st.DataOb
         assert answer.json["status"] == answer.status
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(st.binary(min_size=1, max_size=200))
 def test_any_bytes_on_the_socket_do_no_harm(shared: Facade, sent: bytes) -> None:
     with socket.create_connection(("127.0.0.1", shared.port), timeout=5) as link:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import random
 
-from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.sim.consensus.linearizable import Operation, check
+from tests.support.properties import given
 
 
 def write(value: str, invoked: float, returned: float | None) -> Operation:

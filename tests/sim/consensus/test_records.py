@@ -6,7 +6,6 @@ from typing import Any
 
 import msgspec
 import pytest
-from hypothesis import given
 from hypothesis import strategies as st
 
 from actors.core.consensus import messages, records
@@ -17,6 +16,7 @@ from actors.core.storage.log_format import SegmentHeader, encode_group
 from actors.core.storage.log_format import records as decode_records
 from actors.core.storage.ports import LogEntry
 from actors.model.epoch import Epoch, Member
+from tests.support.properties import given
 
 pytestmark = pytest.mark.slow
 

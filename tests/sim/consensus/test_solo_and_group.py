@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.core.consensus.group import Submit
 from actors.core.store.txn import Op, SessionRef, Txn, absent, at, exists
 from tests.sim.consensus.profile import Profile
 from tests.sim.consensus.world import Simulation
+from tests.support.properties import examples, given
 
 _KEYS = st.sampled_from(("kv/a", "kv/b", "session/n1"))
 _CHECKS = st.lists(
@@ -53,7 +53,7 @@ def _state_after(
     return state.revision, state.sessions.dump(), rows
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(_TXNS, st.integers(0, 1_000))
 def test_they_come_to_equal_states(
     txns: list[tuple[tuple[tuple[str, int], ...], tuple[Op, ...], int, int]], seed: int

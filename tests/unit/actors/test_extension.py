@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from hypothesis import given
 from hypothesis import strategies as st
 
 from actors import limits
@@ -12,6 +11,7 @@ from actors.core.store.txn import EXISTS, Committed, Txn, absent, at
 from actors.core.store.view import View
 from actors.model.codec import encode
 from actors.model.event import EventDraft
+from tests.support.properties import given
 
 _KEYS = st.sampled_from(["kv/a/1", "kv/a/2", "kv/b/1", "payload/1"])
 _OPS = st.dictionaries(_KEYS, st.none() | st.binary(max_size=3).map(encode), max_size=4)

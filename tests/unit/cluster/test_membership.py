@@ -6,13 +6,13 @@ from itertools import pairwise
 from typing import Any
 
 import pytest
-from hypothesis import given
 from hypothesis import strategies as st
 
 from actors.core.cluster import membership
 from actors.core.consensus.quorums import Quorums
 from actors.errors import Conflict, JobdError, NotFound
 from actors.model.epoch import Epoch, Member
+from tests.support.properties import given
 
 THREE = Epoch(4, "c", (Member("a"), Member("b"), Member("c")), 2, 70)
 ALL = frozenset("abcdefgh")

@@ -5,11 +5,11 @@ from __future__ import annotations
 from fnmatch import fnmatchcase
 
 import pytest
-from hypothesis import given
 from hypothesis import strategies as st
 
 from actors.core.trigger import glob_index
 from actors.core.trigger.glob_index import GlobIndex
+from tests.support.properties import given
 
 NAMES = st.text("ab:", max_size=5)
 GLOBS = st.lists(st.text("ab:*?[]!", max_size=4), max_size=3).map(tuple)

@@ -7,7 +7,6 @@ import re
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors import limits
@@ -18,6 +17,7 @@ from actors.core.supervisor.log_record import PARTIAL, STDERR, STDOUT, LogRecord
 from jobd.api.jobs import log_search
 from jobd.api.jobs.line_numbers import line_numbers
 from jobd.api.jobs.shown_lines import ShownLines
+from tests.support.properties import given
 from tests.unit.http.facade import Facade
 from tests.unit.http.jobs import submit
 from tests.unit.memory.files import MemoryJobLogs
@@ -62,7 +62,6 @@ def test_a_search_ignores_escape_sequences(line, text, is_found):
 LINES = st.tuples(st.sampled_from([0, 0, 0, 1, 10**9]), st.sampled_from([b"a\n", b"b\n", b"a" * 9]))
 
 
-@settings(max_examples=100)
 @given(st.lists(LINES, min_size=1, max_size=30), st.integers(1, 8), st.sampled_from(["", "a", "z"]))
 def test_pages_give_each_match_and_gap_once(
     lines: list[tuple[int, bytes]], count: int, text: str
@@ -146,7 +145,6 @@ def test_the_summary_bridges_more_redraws_than_a_request_reads(monkeypatch):
     assert tail_of([b"a\n", *bar, b"\n", *bar], 9) == ([b"a\n", b"499\n", b"499"], 0)
 
 
-@settings(max_examples=100)
 @given(st.lists(st.sampled_from([b"a", b"b\n", b"\n", b"\rc"]), min_size=1), st.integers(1, 4))
 def test_paging_backwards_gives_each_shown_line_once(pieces, count):
     lines, before = [], None

@@ -6,7 +6,6 @@ from typing import Any
 
 import msgspec
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors import limits
@@ -28,6 +27,7 @@ from actors.model.event import Event, EventDraft
 from actors.model.ids import make_id
 from actors.model.job import Job, Task
 from actors.model.spec import JobSpec
+from tests.support.properties import examples, given
 
 Commit = tuple[list[int], int]  # the sizes of the fan-outs that end in it, its number of events
 
@@ -75,7 +75,7 @@ COMMITS = st.lists(
 
 
 @given(COMMITS, st.integers(1, 7), st.integers(1, 13))
-@settings(max_examples=150)
+@examples(150)
 def test_all_goes_in_once_and_in_order(commits: list[Commit], rows: int, step: int) -> None:
     state, ended, events = state_of(commits)
     with pytest.MonkeyPatch.context() as patch:
@@ -99,7 +99,7 @@ def test_all_goes_in_once_and_in_order(commits: list[Commit], rows: int, step: i
 
 
 @given(COMMITS, st.integers(1, 7))
-@settings(max_examples=50)
+@examples(50)
 def test_pauses_do_not_change_a_batch(commits: list[Commit], turn_rows: int) -> None:
     state, ended, events = state_of(commits)
     whole = next_batch(state, Position(), ended, events, 99)
@@ -115,7 +115,7 @@ def test_pauses_do_not_change_a_batch(commits: list[Commit], turn_rows: int) -> 
 
 
 @given(COMMITS, st.data())
-@settings(max_examples=50)
+@examples(50)
 def test_a_job_that_was_deleted_meanwhile_hides_no_other(commits: list[Commit], data: Any) -> None:
     state, ended, _ = state_of(commits)
     gone = data.draw(st.sets(st.sampled_from(ended or [(0, "")])))

@@ -3,10 +3,10 @@
 import math
 
 import pytest
-from hypothesis import given
 from hypothesis import strategies as st
 
 from actors.core.supervisor.stop_plan import ProcessRow, StopRequest, stop_plan
+from tests.support.properties import given
 
 TERM = 1 << 14
 COMMAND = StopRequest(15, 60, first=2)

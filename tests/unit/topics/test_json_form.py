@@ -7,7 +7,6 @@ from typing import Any
 
 import msgspec
 import pytest
-from hypothesis import given
 from hypothesis import strategies as st
 
 from actors import limits
@@ -22,6 +21,7 @@ from actors.core.topic.json_form import (
 )
 from actors.errors import InvalidInput
 from actors.model.cause import Cause
+from tests.support.properties import given
 
 TOO_DEEP = b"[" * (limits.OUTPUT_DEPTH + 1) + b"]" * (limits.OUTPUT_DEPTH + 1)
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 import msgspec
-from hypothesis import given
 from hypothesis import strategies as st
 
 from actors.runtime.codec.envelope import VERSION, Envelope, Kind, decode_frame, frame_of
@@ -13,6 +12,7 @@ from actors.runtime.codec.header import DIRECT
 from actors.runtime.codec.hello import Hello, encode_hello
 from jobd.api.base.message import ApiRequest
 from jobd.transport.session import Session, message_of
+from tests.support.properties import given
 
 PACK = msgspec.msgpack.encode
 

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.core.cluster.failure_detector import FailureDetector
+from tests.support.properties import examples, given
 
 pytestmark = pytest.mark.slow
 
@@ -56,7 +56,7 @@ class World:
             ]
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(_PHASES)
 def test_who_is_heard_by_a_majority_is_never_lost_nor_led_past(
     phases: list[tuple[int, frozenset[tuple[str, str]], frozenset[str]]],
@@ -77,7 +77,7 @@ def test_who_is_heard_by_a_majority_is_never_lost_nor_led_past(
                     assert not detector.leads(world.now_ms)
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(_PHASES, st.frozensets(_ILL, min_size=1))
 def test_who_is_dead_is_lost_whatever_went_before(
     phases: list[tuple[int, frozenset[tuple[str, str]], frozenset[str]]], dead: frozenset[str]

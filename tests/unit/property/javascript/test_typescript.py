@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.backends.javascript.engine import Module
 from actors.backends.javascript.quickjs import QuickJS
 from actors.core.typescript import TypeScriptError, to_javascript
+from tests.support.properties import given
 
 pytestmark = pytest.mark.slow
 
@@ -61,7 +61,6 @@ STATEMENTS = st.one_of(
 PROGRAMS = st.lists(STATEMENTS, min_size=1, max_size=3).map("\n{}".format("").join)
 
 
-@settings(max_examples=100)
 @given(PROGRAMS)
 def test_exactly_the_types_become_spaces(program: str) -> None:
     source = program.replace("«", "").replace("»", "")
@@ -79,7 +78,6 @@ def _nothing(base: str, specifier: str) -> Module:
     raise AssertionError("nothing is imported")
 
 
-@settings(max_examples=100)
 @given(
     st.text("abT<>(){}[]:;,=?!.`$'\"/ \n|&@", max_size=40) | PROGRAMS.map(lambda text: text[::-1])
 )

@@ -5,12 +5,12 @@ from __future__ import annotations
 from functools import partial
 
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.core.scheduling.backlog import Backlog
 from actors.core.scheduling.pending import Pending, PendingQueue
 from actors.model.spec import JobSpec, Resources
+from tests.support.properties import examples, given
 
 pytestmark = pytest.mark.slow
 
@@ -41,7 +41,7 @@ def _fits(free: int, spec: JobSpec) -> bool:
     return spec.resources.cpu_milli <= free
 
 
-@settings(max_examples=200)
+@examples(200)
 @given(_STEPS)
 def test_what_fits_comes_in_the_order_of_one_queue(
     steps: list[tuple[Pending | int, int | None]],

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.core import job
@@ -13,6 +12,7 @@ from actors.core.job.retry import backoff_ms, delay_ms
 from actors.core.timing.due import DueIndex
 from actors.model import keys
 from actors.model.spec import Concurrency, Retry, Trigger
+from tests.support.properties import examples, given
 from tests.unit.jobs.given import Given
 
 _KEYS = st.sampled_from("abcdef")
@@ -57,7 +57,7 @@ _SPECS = st.fixed_dictionaries(
 )
 
 
-@settings(max_examples=150)
+@examples(150)
 @given(st.lists(_SPECS, min_size=1, max_size=3), st.lists(st.integers(0, 40), max_size=25))
 def test_due_decides_exactly_from_due_at_on(specs: list[dict[str, Any]], moves: list[int]) -> None:
     """D5 of core/job/due.py, in the states that random decisions lead to."""

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.core.gpu.measurement import Process, Reading
 from actors.core.gpu.memory import MemoryUse
+from tests.support.properties import examples, given
 
 pytestmark = pytest.mark.slow
 
@@ -18,7 +18,7 @@ PROCESSES = st.lists(st.tuples(MARKS, st.integers(0, 8 * GIB)), max_size=4)
 SECONDS = st.lists(st.tuples(GRANTS, PROCESSES, st.integers(0, 4 * GIB), st.booleans()), max_size=8)
 
 
-@settings(max_examples=500)
+@examples(500)
 @given(SECONDS)
 def test_what_is_in_use_is_granted_or_counted(
     seconds: list[tuple[dict[int, int], list[tuple[int, int]], int, bool]],

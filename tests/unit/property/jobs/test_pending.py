@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from functools import partial
 
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.core.scheduling.pending import GPU_PACE, Pending, PendingQueue, order_at
+from tests.support.properties import examples, given
 
 _MINUTE = 60_000
 _ENTRIES = st.builds(
@@ -28,7 +28,7 @@ _STEPS = st.lists(
 )
 
 
-@settings(max_examples=200)
+@examples(200)
 @given(_STEPS, st.sampled_from([1, GPU_PACE]))
 def test_the_order_is_that_of_a_sort(steps: list[tuple[str, Pending | int]], pace: int) -> None:
     queue, plain, now_ms = PendingQueue(pace), dict[tuple[str, int], Pending](), 0

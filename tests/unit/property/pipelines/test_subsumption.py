@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
 from actors.core.pipeline_spec import subsumes
+from tests.support.properties import examples, given
 
 _SCALARS = st.one_of(
     st.none(), st.booleans(), st.integers(-3, 3), st.sampled_from(["", "a", "bb", 1.5])
@@ -72,7 +72,7 @@ _SCHEMAS = st.recursive(_LEAVES, _nested, max_leaves=5)
 
 
 @pytest.mark.slow
-@settings(max_examples=400)
+@examples(400)
 @given(narrow=_SCHEMAS, wide=_SCHEMAS, values=st.lists(_VALUES, min_size=5, max_size=20))
 def test_yes_has_no_counterexample(narrow: Any, wide: Any, values: list[Any]) -> None:
     if subsumes(wide, narrow).answer != "yes":
@@ -82,7 +82,7 @@ def test_yes_has_no_counterexample(narrow: Any, wide: Any, values: list[Any]) ->
             assert Draft202012Validator(wide).is_valid(value), (narrow, wide, value)
 
 
-@settings(max_examples=200)
+@examples(200)
 @given(schema=_SCHEMAS)
 def test_a_schema_takes_itself_and_true_takes_all(schema: Any) -> None:
     assert subsumes(schema, dict(schema)).answer == "yes"

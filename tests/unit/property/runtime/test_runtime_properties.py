@@ -6,7 +6,6 @@ from collections import deque
 
 import msgspec
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors import limits
@@ -25,6 +24,7 @@ from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.engine.letter import Letter
 from actors.runtime.engine.mailbox import Mailbox
 from actors.runtime.link.dedup import DedupWindow
+from tests.support.properties import examples, given
 from tests.unit.runtime.messages import Bang, Count, Urgent
 
 PLAIN = st.recursive(
@@ -90,7 +90,7 @@ class All(LoopActor):
         self.seen.setdefault(message.sender, []).append(message.value)
 
 
-@settings(max_examples=50)
+@examples(50)
 @given(
     st.integers(0, 2**32),
     st.lists(st.lists(st.integers(1, 20), max_size=4), min_size=1, max_size=4),

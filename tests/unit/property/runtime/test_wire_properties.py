@@ -7,7 +7,6 @@ from typing import Any
 
 import msgspec
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors import limits
@@ -21,6 +20,7 @@ from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.engine.outlet import Outlet
 from actors.runtime.link.dedup import DedupWindow
 from actors.runtime.messages.signals import StreamCredit
+from tests.support.properties import examples, given
 
 LARGE = limits.BLOB_FROM_BYTES + 1
 BYTES = st.binary(max_size=20) | st.integers(LARGE - 2, LARGE + 2).map(bytes)
@@ -148,7 +148,7 @@ class Producer(LoopActor):
     _host: LoopHost
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(
     st.integers(0, 60),
     st.integers(1, 9),

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from itertools import takewhile
 
-from hypothesis import example, given, settings
+from hypothesis import example
 from hypothesis import strategies as st
 
 from actors.core.recurrence.count import count_times
 from actors.core.recurrence.times import nominal_times
 from actors.core.recurrence.zone import stretch_at
 from actors.model.recurrence import Dst, Recurrence
+from tests.support.properties import examples, given
 
 DAY_MS = 86_400_000
 ZONES = ["UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Asia/Kolkata"]
@@ -23,7 +24,7 @@ EXPRESSIONS = st.tuples(
 ).map(lambda parts: f"{parts[0]} {parts[1]} {parts[2].format(parts[3])}")
 
 
-@settings(max_examples=150)
+@examples(150)
 @given(
     cron=st.lists(EXPRESSIONS, min_size=1, max_size=3),
     zone=st.sampled_from(ZONES),

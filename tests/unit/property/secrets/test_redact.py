@@ -8,12 +8,13 @@ import shlex
 import urllib.parse
 
 import pytest
-from hypothesis import example, given
+from hypothesis import example
 from hypothesis import strategies as st
 
 from actors.core.security.redact import COLOURED_WINDOW, MASK, PART, SHORTEST, WINDOW, Redactor
 from actors.core.security.secret_forms import forms_of, masked
 from actors.core.text.terminal import without_escapes
+from tests.support.properties import given
 
 # Few letters, so that patterns overlap, nest, repeat and are begun in vain.
 _PATTERNS = st.lists(st.text("ab\n", min_size=1, max_size=12).map(str.encode), max_size=5)

@@ -7,7 +7,7 @@ import json
 from typing import Any
 
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
@@ -20,6 +20,7 @@ from actors.limits import SPEC_BYTES
 from actors.model.codec import decode, encode
 from actors.model.spec import JobSpec
 from jobd.api.jobs.written_job import written_job
+from tests.support.properties import examples, given
 
 pytestmark = pytest.mark.slow
 
@@ -50,7 +51,7 @@ anything = st.recursive(
 mappings = st.dictionaries(st.sampled_from(KEYS) | st.text(max_size=6), anything, max_size=8)
 
 
-@settings(max_examples=300)
+@examples(300)
 @given(mappings, st.sampled_from(["command", "container", "js", None]))
 def test_any_mapping_parses_or_says_why_not(mapping: dict[str, Any], type_: str | None) -> None:
     if type_ is not None:
@@ -60,7 +61,7 @@ def test_any_mapping_parses_or_says_why_not(mapping: dict[str, Any], type_: str 
         assert decode("spec", encode(spec)) == spec
 
 
-@settings(max_examples=300)
+@examples(300)
 @given(
     st.binary(max_size=200)
     | st.text(max_size=200).map(lambda text: text.encode("utf-8", "replace"))
@@ -136,7 +137,7 @@ def block_yaml(value: Any, indent: str = "") -> str:
     return "".join(lines)
 
 
-@settings(max_examples=150)
+@examples(150)
 @given(specs)
 def test_json_and_yaml_say_the_same(mapping: dict[str, Any]) -> None:
     spec = job_from_mapping(mapping, now_ms=NOW_MS)
@@ -153,14 +154,13 @@ def test_json_and_yaml_say_the_same(mapping: dict[str, Any]) -> None:
 SCHEMA = Draft202012Validator(job_schema())
 
 
-@settings(max_examples=100)
 @given(specs)
 def test_what_is_accepted_is_what_the_schema_says(mapping: dict[str, Any]) -> None:
     job_from_mapping(mapping, now_ms=NOW_MS)
     assert SCHEMA.is_valid(mapping)
 
 
-@settings(max_examples=200)
+@examples(200)
 @given(st.binary(max_size=40) | json_values.map(lambda value: json.dumps(value).encode()), mappings)
 def test_any_output_has_an_answer(line: bytes, schema: dict[str, Any]) -> None:
     output, reason, detail = read_output(line, schema)
@@ -168,7 +168,7 @@ def test_any_output_has_an_answer(line: bytes, schema: dict[str, Any]) -> None:
     assert reason in ("", "output", "output_schema")
 
 
-@settings(max_examples=150)
+@examples(150)
 @given(specs, st.text(st.sampled_from("a #:\n\t\r\x85\u2028\ufeff'0e.")))
 def test_a_spec_reads_back_from_its_written_form(mapping: dict[str, Any], text: str) -> None:
     spec = job_from_mapping({"input": text} | mapping, now_ms=NOW_MS)

@@ -5,13 +5,13 @@ from __future__ import annotations
 from unittest.mock import Mock
 
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.core.records.content import Change, hold, release, value_of
 from actors.core.store.state import State
 from actors.core.store.txn import Check, Txn, absent, at
 from actors.model import keys
+from tests.support.properties import examples, given
 
 _TEXTS = (b'"a"', b'"b"')
 _OWNERS = ("kv/o/1", "kv/o/2")
@@ -64,7 +64,7 @@ def _check(state: State) -> None:
     assert there == referred | {keys.chunk(key, 0) for key in referred}
 
 
-@settings(max_examples=300)
+@examples(300)
 @given(_STEPS)
 def test_content_is_there_as_long_as_its_references(
     steps: list[tuple[str, object, object]],

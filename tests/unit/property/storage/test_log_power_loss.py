@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.core.storage.log_format import records
 from actors.core.storage.log_recovery import recover
+from tests.support.properties import examples, given
 from tests.unit.storage.segments import Image
 
 SECTOR = 512
 
 
-@settings(max_examples=300)
+@examples(300)
 @given(
     groups=st.lists(st.integers(1, 60), max_size=5),
     last=st.integers(1, 120),
@@ -54,7 +54,7 @@ def test_acknowledged_groups_stand_and_the_last_one_is_whole_or_cut(
 
 
 @pytest.mark.slow
-@settings(max_examples=300)
+@examples(300)
 @given(
     groups=st.lists(st.integers(1, 40), min_size=1, max_size=5),
     done=st.integers(0, 10),

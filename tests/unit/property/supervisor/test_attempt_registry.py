@@ -5,7 +5,6 @@ A model shell carries out the effects; spawns may be left under way for as long 
 
 from __future__ import annotations
 
-from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
@@ -31,6 +30,7 @@ from actors.core.supervisor.supervisor_protocol import (
     SupervisorFrame,
     Welcome,
 )
+from tests.support.properties import state_machine
 
 ATTEMPTS = st.sampled_from([f"attempt/{name}/00000/0001" for name in "abc"])
 LAUNCH = Launch(argv=("true",))
@@ -271,5 +271,6 @@ class Shell(RuleBasedStateMachine):
             assert held[attempt].is_left == (attempt in self.left)
 
 
-TestRegistry = Shell.TestCase
-TestRegistry.settings = settings(max_examples=80, stateful_step_count=40)
+@state_machine(runs=80, steps=40)
+def test_the_registry_keeps_its_rules():
+    return Shell

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.backends.job_logs import JobLogs
@@ -26,6 +25,7 @@ from actors.core.supervisor.log_record import (
     lines_of,
 )
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from tests.support.properties import examples, given
 
 pytestmark = pytest.mark.slow
 
@@ -62,7 +62,7 @@ def read(data: Path, **how: int) -> LogPage:
         logs.close()
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(pieces=PIECES, step=st.integers(1, 7))
 def test_streams_come_back_as_written(pieces: list[tuple[int, bytes]], step: int) -> None:
     with tempfile.TemporaryDirectory() as name:
@@ -89,7 +89,7 @@ def test_streams_come_back_as_written(pieces: list[tuple[int, bytes]], step: int
         assert paged == whole.records
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(pieces=PIECES, log_bytes=st.integers(1, 200))
 def test_the_bound_holds_and_is_told(pieces: list[tuple[int, bytes]], log_bytes: int) -> None:
     with tempfile.TemporaryDirectory() as name:
@@ -108,7 +108,7 @@ def test_the_bound_holds_and_is_told(pieces: list[tuple[int, bytes]], log_bytes:
             assert written.endswith(b"".join(r.data for r in after if r.stream == stream))
 
 
-@settings(max_examples=80)
+@examples(80)
 @given(
     pieces=PIECES.filter(bool),
     place=st.floats(0, 1, exclude_max=True),

@@ -12,15 +12,8 @@ from functools import partial
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import (
-    RuleBasedStateMachine,
-    initialize,
-    invariant,
-    rule,
-    run_state_machine_as_test,
-)
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
 from msgspec.structs import replace
 
 from actors.core.store.state import State
@@ -32,10 +25,10 @@ from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.topic import Member, Topic
+from tests.support.properties import given, state_machine
 
 IDS = st.sampled_from("abc")
 END = 6  # of each partition
-RUNS = settings(max_examples=50, stateful_step_count=50, derandomize=True, database=None)
 
 
 @dataclass
@@ -204,8 +197,9 @@ class World(RuleBasedStateMachine):
         assert all(self.offset(n) == END and not self.due[n] for n in self.numbers), "it is stuck"
 
 
-def test_a_group_keeps_its_invariants() -> None:
-    run_state_machine_as_test(World, settings=RUNS)
+@state_machine(runs=50, steps=50)
+def test_a_group_keeps_its_invariants():
+    return World
 
 
 def wander(seeds: int) -> None:
