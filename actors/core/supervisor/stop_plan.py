@@ -91,6 +91,9 @@ def stop_plan(table: Iterable[ProcessRow], request: StopRequest) -> StopPlan | N
     return _Planner(table, request).plan()
 
 
+_JOB: Final = ProcessRow(0, 0, "")  # stands above the processes that have no parent in the job
+
+
 class _Wait(NamedTuple):
     at_s: float = 0.0
     after: tuple[int, ...] = ()
@@ -126,7 +129,7 @@ class _Planner:
         return StopPlan(paused, tuple(Turn(tuple(pids), *when) for when, pids in turns.items()))
 
     def _waits(self) -> Iterator[tuple[int, _Wait]]:
-        todo = [(row, _Above()) for row in self._children[0]]
+        todo = [(row, _Above()) for row in self._children[_JOB.pid]]
         for row, inherited in todo:  # the list grows meanwhile
             shared = inherited.shared or self._helper(row, inherited.owner)
             owner = None if self._expects_signal(row) else inherited.owner
@@ -174,7 +177,7 @@ class _Planner:
                 todo.append(upstream[pid])
         if self._request.has_trap:  # that shell waits for the filter
             upstream.pop(self._request.first, None)
-        programs = _pids(filter(self._catches, upstream.values()))
+        programs = _pids(each for each in self._handlers_below(_JOB) if each.pid in upstream)
         return _Wait(self._request.grace_s, programs) if programs else None
 
     def _left_to(self, owner: ProcessRow, row: ProcessRow) -> _Wait:

@@ -56,6 +56,12 @@ def test_a_job_without_a_handler_has_no_plan():
     assert stop_plan([PROGRAM._replace(name="make"), CHILD], COMMAND) is None
 
 
+def test_a_handler_below_a_data_loader_does_not_wait_for_its_own_exit():
+    reader = PROGRAM._replace(caught=0, writers=(4,))
+    loader = CHILD._replace(name="pt_data_worker")
+    assert seconds(COMMAND, reader, loader, ProcessRow(4, 3, "python", TERM, 2)) == [0, 30, 0]
+
+
 def rows(pid):
     return st.builds(
         ProcessRow,
