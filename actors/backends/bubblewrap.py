@@ -4,18 +4,20 @@
       └─ bwrap       process 1 of the job's namespace; it adopts orphans, and its death ends them
            └─ job    the leader of its own session
 
-Only the mounts are listed here that every isolated job has. `Sandbox` adds those of an attempt.
+Only the paths are listed here that every isolated job has. `Sandbox` adds those of an attempt.
 """
 
 from __future__ import annotations
 
+import errno
 import os
 import stat
 import sys
 import sysconfig
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from contextlib import suppress
 from functools import cache
+from itertools import chain
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -24,6 +26,20 @@ NAME: Final = "bwrap"
 _SYSTEM_PATH: Final = ("/usr/bin", "/bin", "/usr/local/bin", "/run/current-system/sw/bin")
 _SYSTEM: Final = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/etc", "/opt", "/sys")
 _OF_DISTRIBUTIONS: Final = ("/nix/store", "/run/current-system", "/run/opengl-driver")
+_CERTIFICATES: Final = "/etc/ssl/certs"
+# These can be links out of the folders above. Other links there may lead to private keys.
+_OFTEN_LINKS: Final = (
+    "/etc/hosts",
+    "/etc/localtime",
+    "/etc/resolv.conf",
+    "/etc/pki/tls/certs/ca-bundle.crt",
+    "/etc/ssl/ca-bundle.pem",
+    "/etc/ssl/cert.pem",
+    _CERTIFICATES,
+    f"{_CERTIFICATES}/ca-certificates.crt",
+    "/usr/local",
+)
+_LINKS: Final = 40  # the kernel follows no more in one path
 _GPU_DEVICES: Final = ("nvidia", "nvmap", "nvhost", "nvgpu", "dxg", "kfd", "dri")
 NEW_NAMESPACES: Final = ("--unshare-user", "--unshare-pid")
 
@@ -48,38 +64,21 @@ def find_tool(name: str) -> str | None:
 
 
 @cache
-def system_mounts() -> tuple[Mount, ...]:
+def system_paths() -> tuple[str, ...]:
     """Return the system's programs and settings, and the node's Python with JobD's code."""
-    mounts = [
-        Mount("--symlink", os.readlink(path), path) if Path(path).is_symlink() else readable(path)  # noqa: PTH115
-        for path in (*_SYSTEM, *_OF_DISTRIBUTIONS)
-        if os.path.lexists(path)
-    ]
     code = Path(__file__).parents[1]
-    folders = (sys.base_prefix, sys.prefix, sysconfig.get_path("purelib"), "/etc/resolv.conf")
-    for path in (*folders, str(code), str(code.with_name("jobd"))):
-        for each in (path, os.path.realpath(path)):
-            # In /opt, a hidden folder may lie around it.
-            if each != "/" and not is_shown(each, (e for e in mounts if e.target != "/opt")):
-                mounts.append(readable(each))
-    return (
-        *mounts,
-        *(link for link in _links(sys.executable) if not is_shown(link.target, mounts)),
-    )
-
-
-def _links(path: str) -> Iterator[Mount]:
-    """Yield the links on the way from a program's path to its file."""
-    while Path(path).is_symlink():
-        yield Mount("--symlink", os.path.realpath(path), path)
-        path = os.path.normpath(Path(path).parent / Path(path).readlink())
+    python = (sys.executable, sys.base_prefix, sys.prefix, sysconfig.get_path("purelib"))
+    own = (str(code), str(code.with_name("jobd")))
+    return (*_SYSTEM, *_OF_DISTRIBUTIONS, *_OFTEN_LINKS, *python, *own)
 
 
 @cache
 def private_settings() -> tuple[str, ...]:
     """Return the entries of /etc that this user may read, unlike most users."""
     found = []
-    for folder, folders, files in os.walk("/etc"):
+    etc, certificates = map(os.path.realpath, ("/etc", _CERTIFICATES))
+    outside = () if is_below(certificates, etc) else os.walk(certificates)
+    for folder, folders, files in chain(os.walk(etc), outside):
         for name in (*folders, *files):
             with suppress(OSError):
                 if not os.lstat(path := f"{folder}/{name}").st_mode & stat.S_IROTH:
@@ -93,37 +92,92 @@ def is_below(path: str, folder: str) -> bool:
     return path == folder or path.startswith(f"{folder.rstrip('/')}/")
 
 
-def is_shown(path: str, mounts: Iterable[Mount]) -> bool:
-    """Return whether one of the mounts has the machine's own file at a path."""
-    return any(
-        is_below(path, each.target)
-        for each in mounts
-        if each.source == each.target or each.option == "--symlink"
-    )
+class View:
+    """A view of the disk. Nothing else can be read, and nothing written. Raises OSError.
+
+    The `shown` paths can be read, except for the real paths in `hidden`. The `own` mounts are
+    added to these. Every mount goes to its target's real path, because bubblewrap can't mount on a
+    link. Each link on the way there is recreated, unless a mount already shows it.
+    """
+
+    def __init__(
+        self, shown: Iterable[str], hidden: Iterable[str] = (), own: Iterable[Mount] = ()
+    ) -> None:
+        self._mounts: dict[str, Mount] = {}  # by target, the outer ones first
+        way: list[Mount] = []
+        reals = (_follow(path, way) for path in filter(os.path.exists, shown))
+        mounts = [Mount("--proc", "", "/proc"), Mount("--dev", "", "/dev"), *_gpu_devices()]
+        mounts += (readable(path) for path in reals if path != "/")
+        mounts += (covers := [_cover(path) for path in filter(os.path.exists, hidden)])
+        for option, source, target in own:
+            real = _follow(target, way)
+            mounts.append(Mount(option, real if source == target else source, real))
+        for mount in sorted(mounts, key=lambda each: each.target.count("/")):
+            around = self._around(mount.target)
+            is_readable = around == readable(around.target)
+            if mount in covers and not is_readable:
+                continue
+            if not (is_readable and mount == readable(mount.target)):
+                self._mounts[mount.target] = mount
+        self._way = [step for step in dict.fromkeys(way) if not self._has(step.target)]
+
+    def _around(self, path: str) -> Mount:
+        """Return the innermost mount that contains a real path."""
+        while path and path not in self._mounts:
+            path = path.rpartition("/")[0]
+        return self._mounts[path] if path else Mount("--tmpfs", "", "/")
+
+    def _has(self, path: str) -> bool:
+        around = self._around(path)
+        return around.source == around.target
+
+    def shows(self, path: str) -> bool:
+        """Return whether a path leads to the same file as on the machine."""
+        way: list[Mount] = []
+        try:
+            real = _follow(path, way)
+        except OSError:
+            return False
+        return self._has(real) and all(e in self._way or self._has(e.target) for e in way)
+
+    def options(self, *, is_first: bool = True) -> list[str]:
+        """Return bubblewrap's options.
+
+        A link in a folder of the job, such as its /tmp, remains from the first command. Older
+        versions of bubblewrap would fail to create it again.
+        """
+        way = (e for e in self._way if is_first or self._around(e.target).option != "--bind")
+        words = (word for mount in (*self._mounts.values(), *way) for word in mount if word)
+        return ["--unshare-ipc", "--cap-drop", "ALL", *words, "--remount-ro", "/"]
 
 
-def hiding(paths: Iterable[str], mounts: Iterable[Mount]) -> Iterator[Mount]:
-    """Yield the mounts that cover some paths wherever the other mounts would show them."""
-    bound = [each for each in mounts if each.option == "--ro-bind-try"]
-    sources = [(os.path.realpath(each.source), each.target) for each in bound]
-    for path in paths:
-        for source, target in sources:
-            if is_below(path, source) and os.path.lexists(path):
-                place = os.path.normpath(f"{target}/{path.removeprefix(source)}")
-                is_folder = Path(path).is_dir()
-                yield (
-                    Mount("--tmpfs", "", place)
-                    if is_folder
-                    else Mount("--ro-bind", os.devnull, place)
-                )
+def _follow(path: str, way: list[Mount]) -> str:
+    """Return the real path. Add to `way` each link that leads there and each folder before `..`."""
+    real, names, links = "", path.split("/"), 0
+    while names:
+        name = names.pop(0)
+        if name == "..":
+            way.append(Mount("--dir", "", real or "/"))
+            real = real.rpartition("/")[0]
+        elif name not in ("", "."):
+            try:
+                text = os.readlink(entry := f"{real}/{name}")  # noqa: PTH115 - hot path
+            except OSError:
+                real = entry
+                continue
+            if (links := links + 1) > _LINKS:
+                raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
+            way.append(Mount("--symlink", text, entry))
+            real, names = "" if text.startswith("/") else real, text.split("/") + names
+    return real or "/"
 
 
-def options(mounts: Iterable[Mount]) -> list[str]:
-    """Return the options for a view of the disk. Nothing else can be read, and nothing written."""
-    words = ["--unshare-ipc", "--cap-drop", "ALL"]
-    own = [Mount("--proc", "", "/proc"), Mount("--dev", "", "/dev")]
-    devices = (f"/dev/{name}" for name in os.listdir("/dev") if name.startswith(_GPU_DEVICES))  # noqa: PTH208
-    own += (Mount("--dev-bind-try", path, path) for path in devices)
-    for mount in sorted(dict.fromkeys((*own, *mounts)), key=lambda each: each.target.count("/")):
-        words += filter(None, mount)
-    return [*words, "--remount-ro", "/"]
+def _cover(path: str) -> Mount:
+    if Path(path).is_dir():
+        return Mount("--tmpfs", "", path)
+    return Mount("--ro-bind", os.devnull, path)
+
+
+def _gpu_devices() -> list[Mount]:
+    paths = (f"/dev/{name}" for name in os.listdir("/dev") if name.startswith(_GPU_DEVICES))  # noqa: PTH208
+    return [Mount("--dev-bind-try", path, path) for path in paths]

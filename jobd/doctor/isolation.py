@@ -8,14 +8,14 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from actors.backends.bubblewrap import NAME, NEW_NAMESPACES, find_tool, options, system_mounts
+from actors.backends.bubblewrap import NAME, NEW_NAMESPACES, find_tool
+from actors.backends.job_supervisor.commands.probe import PROBE_S, failure_of_own_python
 from actors.core.supervisor.isolation import ISOLATED_JOBS
 from jobd.api.views.diagnosis_views import Finding
 from jobd.config import Config
 from jobd.doctor.subject import Subject, ok, problem, warning
 
 _CHECK: Final = "isolation"
-_PROBE_S: Final = 10
 
 
 class Obstacle(NamedTuple):
@@ -34,7 +34,7 @@ def isolation_obstacle(config: Config) -> Obstacle | None:
 
 def is_blocked_by_apparmor() -> bool:
     """Return whether bubblewrap fails for this user on a machine such as Ubuntu 24.04."""
-    return _is_restricted_by_apparmor() and obstacle() is not None
+    return _is_restricted_by_apparmor() and obstacle_to_namespaces() is not None
 
 
 def isolation(subject: Subject) -> Iterator[Finding]:
@@ -53,12 +53,23 @@ def isolation(subject: Subject) -> Iterator[Finding]:
 
 
 def obstacle() -> Obstacle | None:
-    """Try to isolate a program, and return why that has failed."""
+    """Start this Python like an isolated job, and return why that has failed."""
+    if not (failure := failure_of_own_python()):
+        return None
+    return obstacle_to_namespaces() or Obstacle(
+        f"the node's Python can't start in isolation ({failure[:200]})",
+        "Run the node with another Python, such as the system's, and report this as a bug.",
+    )
+
+
+def obstacle_to_namespaces() -> Obstacle | None:
+    """Return why bubblewrap fails even if it hides no files."""
     for name, package in ((NAME, "bubblewrap"), ("setsid", "util-linux")):
         if find_tool(name) is None:
             remedy = f"Install the system's package {package}, or run `sudo jobd install` again."
             return Obstacle(f"{package} is not installed", remedy)
-    command = [str(find_tool(NAME)), *NEW_NAMESPACES, *options(system_mounts())]
+    mounts = ("--ro-bind", "/", "/", "--proc", "/proc", "--dev", "/dev")
+    command = [str(find_tool(NAME)), *NEW_NAMESPACES, "--unshare-ipc", *mounts]
     try:
         tried = subprocess.run(  # noqa: S603 - programs of the system
             [*command, str(find_tool("setsid")), "--version"],
@@ -67,7 +78,7 @@ def obstacle() -> Obstacle | None:
             capture_output=True,
             text=True,
             errors="replace",
-            timeout=_PROBE_S,
+            timeout=PROBE_S,
             check=False,
         )
     except (OSError, subprocess.TimeoutExpired) as error:

@@ -7,7 +7,7 @@ import os
 import pytest
 import yaml
 
-from jobd.doctor.isolation import obstacle
+from jobd.doctor.isolation import obstacle_to_namespaces
 from jobd.node.data.link_keys import LinkKeys
 from tests.integration.node_process import NodeProcess
 from tests.support.parts import need
@@ -17,7 +17,7 @@ AS_A_USER = ("unshare", "--map-user=1000", "--map-group=1000") if os.geteuid() =
 
 
 def need_isolation():
-    found = obstacle()
+    found = obstacle_to_namespaces()
     need("bubblewrap", found is None, str(found))
 
 

@@ -157,7 +157,11 @@ def test_a_job_outlives_its_nodes_death(node, shared):
 @pytest.mark.parametrize("is_isolated", [False, True])
 def test_a_port_without_keys_tells_isolated_programs_from_its_users_others(is_isolated):
     need_isolation()
-    walls = ["bwrap", *bubblewrap.NEW_NAMESPACES, *bubblewrap.options(bubblewrap.system_mounts())]
+    walls = [
+        "bwrap",
+        *bubblewrap.NEW_NAMESPACES,
+        *bubblewrap.View(bubblewrap.system_paths()).options(),
+    ]
     with socket.create_server(("127.0.0.1", 0)) as server:
         code = f"import socket; socket.create_connection({server.getsockname()}).recv(1)"
         with subprocess.Popen([*(walls if is_isolated else ()), sys.executable, "-c", code]):

@@ -2,6 +2,7 @@
 
 # ruff: noqa: T201
 
+import ctypes
 import mmap
 import multiprocessing
 import os
@@ -44,7 +45,7 @@ def launch(name: str, *arguments: str) -> None:
 
 
 if __name__ == "__main__":
-    library = os.memfd_create("libtorch")
+    library = ctypes.CDLL(None).memfd_create(b"libtorch", 1)
     os.truncate(library, 1)
     with mmap.mmap(library, 1):
         launch(*sys.argv[2:]) if sys.argv[1] == "launch" else train(*sys.argv[1:])

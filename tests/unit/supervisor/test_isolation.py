@@ -1,11 +1,10 @@
-"""Which launches a node isolates, and which paths it hides."""
+"""Which launches a node isolates, and which variables they inherit."""
 
 from __future__ import annotations
 
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.bubblewrap import Mount, hiding, readable
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.supervisor.isolation import IsolationRules, isolated_variables
@@ -42,10 +41,3 @@ def test_the_caches_of_other_jobs_are_not_inherited():
     inherited = {"HOME": "/var/lib/jobd-home", "HF_HOME": "/models", "CUDA_HOME": "/usr/local/cuda"}
     expected = {"HOME": "/data/isolated/home", "CUDA_HOME": "/usr/local/cuda"}
     assert isolated_variables(inherited, PATHS) == expected
-
-
-def test_a_hidden_folder_is_covered_also_where_a_link_shares_it(tmp_path):
-    (data := tmp_path / "disk/data").mkdir(parents=True)
-    (tmp_path / "shared").symlink_to("disk")
-    covers = hiding([str(data.resolve()), "/elsewhere"], [readable(str(tmp_path / "shared"))])
-    assert list(covers) == [Mount("--tmpfs", "", str(tmp_path / "shared/data"))]

@@ -2,6 +2,7 @@
 
 `os.posix_spawn` can start a session only if Python was built against a recent C library, and the
 builds of uv and conda-forge were not. The C library that is loaded at run time can do it anyway.
+The same goes for `os.memfd_create`.
 """
 
 from __future__ import annotations
@@ -15,13 +16,14 @@ from itertools import accumulate
 from typing import Final
 
 _SETSIGDEF, _SETSIGMASK, _SETSID = 0x04, 0x08, 0x80  # POSIX_SPAWN_… of spawn.h, glibc and musl
+_MFD_CLOEXEC: Final = 1
 _SIGSET_BYTES: Final = 128
 _Room = ctypes.c_char * 1024  # more than posix_spawnattr_t and posix_spawn_file_actions_t need
 # An ignored signal would stay so in the job. Python and the supervisor ignore some, and who started
 # the node others: a script ignores SIGQUIT in what it leaves in the background, nohup SIGHUP.
 DEFAULTED: Final = signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP}
 
-_libc: Final = ctypes.CDLL(None)
+_libc: Final = ctypes.CDLL(None, use_errno=True)
 
 
 def _attributes() -> ctypes.Array[ctypes.c_char]:
@@ -58,6 +60,14 @@ def _strings(texts: Sequence[str]) -> tuple[array[int], bytes]:
     begin = ctypes.c_void_p.from_buffer(ctypes.c_char_p(data)).value or 0
     *places, _ = accumulate((len(part) + 1 for part in parts[:-1]), initial=begin)
     return array("L", (*places, 0)), data
+
+
+def memory_file(name: str) -> int:
+    """Open a new file that is on no disk. Raises OSError."""
+    fd: int = _libc.memfd_create(name.encode(), _MFD_CLOEXEC)
+    if fd < 0:
+        _check(ctypes.get_errno())
+    return fd
 
 
 def spawn_session(

@@ -24,8 +24,9 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends import bubblewrap
-from actors.backends.bubblewrap import Mount, hiding, is_below, is_shown, readable
+from actors.backends.bubblewrap import Mount, View, is_below, readable
 from actors.backends.job_supervisor.attempt import Attempt
+from actors.backends.job_supervisor.commands.posix_spawn import memory_file
 from actors.backends.job_supervisor.process_tree import children_of, group_of
 from actors.backends.proc import name_of, read_proc
 from actors.core.python.variables import ARGUMENTS, RESULTS
@@ -41,7 +42,7 @@ _PASSED: Final = {
     RESULTS: "result",
 }
 _GIVEN: Final = ("JOBD_INPUT", ARGUMENTS)
-_TMP: Final = "/tmp"  # noqa: S108 - the job has its own
+_TEMPORARY: Final = ("/tmp", "/var/tmp")  # noqa: S108 - the job has its own
 _RESULT_FILES: Final = 10_000  # the job supervisor does nothing else while it links them
 _NS_GET_USERNS: Final = 0xB701  # from ioctl_ns(2)
 _FIRST_EXTRA: Final = 3  # descriptor after the standard files
@@ -55,28 +56,28 @@ class Sandbox:
         self.own = f"{folder}/own"
         self._isolation = isolation
         self._volumes = tuple(volumes)
-        self._options: list[str] = []
+        self._view: View | None = None
+        self._is_new = True
 
-    def create(self) -> None:
-        """Create its directories, unless they are there, and list its mounts. Raises OSError."""
-        if self._options:
-            return
+    def create(self) -> View:
+        """Create its directories, unless they are there, and return its view. Raises OSError."""
+        if self._view is not None:
+            return self._view
         isolation, tmp = self._isolation, f"{self.folder}/temporary"
         home = home_of(isolation)
         writable = [home, *(each.source for each in self._volumes if not each.read_only)]
         for each in (self.own, tmp, *writable):
             Path(each).mkdir(0o700, parents=True, exist_ok=True)
-        shown = (*bubblewrap.system_mounts(), *map(readable, isolation.shared))
-        mounts = [*shown, *hiding((*isolation.hidden, *bubblewrap.private_settings()), shown)]
-        mounts += Mount("--bind", tmp, _TMP), Mount("--symlink", f"..{_TMP}", f"/var{_TMP}")
+        mounts = [Mount("--bind", tmp, path) for path in _TEMPORARY]
         mounts += Mount("--bind", self.own, self.folder), *(Mount("--bind", e, e) for e in writable)
         mounts += (readable(each.source) for each in self._volumes if each.read_only)
-        self._options = bubblewrap.options(mounts)
+        shown = (*bubblewrap.system_paths(), *isolation.shared)
+        self._view = View(shown, (*isolation.hidden, *bubblewrap.private_settings()), mounts)
+        return self._view
 
     def shows(self, path: str) -> bool:
-        """Return whether the job sees the machine's own file at a path."""
-        mounts = (*bubblewrap.system_mounts(), *map(readable, self._isolation.shared))
-        return is_shown(path, mounts) or is_below(path, self._isolation.data)
+        """Return whether the job sees the machine's own file at a path. Raises OSError."""
+        return is_below(path, self._isolation.data) or self.create().shows(path)
 
     def may_work_in(self, cwd: str) -> bool:
         """Return whether a spec may name a directory, from which the node collects artifacts."""
@@ -124,27 +125,37 @@ class Sandbox:
     # -- the command line
 
     def command_line(
-        self, cwd: str, environment: Mapping[str, str], beside: int, files: ExitStack
+        self,
+        cwd: str,
+        environment: Mapping[str, str],
+        files: ExitStack,
+        *,
+        beside: int = 0,
+        has_terminal: bool = False,
     ) -> tuple[list[str], list[int]]:
         """Return the start of a command line, and the descriptors after its standard files.
 
         With `beside`, the command joins the processes under that bubblewrap. Raises OSError.
         """
-        self.create()
+        options, self._is_new = self.create().options(is_first=self._is_new), False
         namespaces = _namespaces_of(beside, files) if beside else {}
         words = [] if namespaces else list(bubblewrap.NEW_NAMESPACES)
         for number, option in enumerate(namespaces, _FIRST_EXTRA + 1):
             words += (option, str(number))
-        words += (*self._options, "--chdir", cwd, "--clearenv")
+        words += (*options, "--chdir", cwd, "--clearenv")
         for variable in environment.items():
             words += ("--setenv", *variable)
         if any("\0" in word for word in words):  # the rest would count as further options
             raise OSError(0, "a variable contains a null byte")
-        listed = os.memfd_create("options")  # a command line would show the secrets
+        listed = memory_file("options")  # a command line would show the secrets
         files.callback(os.close, listed)
         os.pwrite(listed, os.fsencode("".join([f"{word}\0" for word in words])), 0)
         program = bubblewrap.find_tool(bubblewrap.NAME) or f"/usr/bin/{bubblewrap.NAME}"
-        return [program, "--args", str(_FIRST_EXTRA), "--"], [listed, *namespaces.values()]
+        session = (bubblewrap.find_tool("setsid") or "setsid", *["--ctty"] * has_terminal, "--")
+        return [program, "--args", str(_FIRST_EXTRA), "--", *session], [
+            listed,
+            *namespaces.values(),
+        ]
 
 
 def _passed_files(attempt: Attempt) -> Iterator[tuple[str, str]]:

@@ -26,7 +26,6 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple, NoReturn
 
-from actors.backends.bubblewrap import find_tool
 from actors.backends.job_supervisor.commands.denial import explain_denial
 from actors.backends.job_supervisor.commands.posix_spawn import DEFAULTED, spawn_session
 from actors.backends.job_supervisor.commands.sandbox import Sandbox
@@ -157,16 +156,17 @@ def spawn_with(plan: Plan, fds: Sequence[int]) -> int:
 
 def _spawn_isolated(plan: Plan, sandbox: Sandbox, fds: Sequence[int]) -> int:
     """Spawn bubblewrap, which passes its limits and its cgroup on to the job."""
-    _check_shown(plan, sandbox)
     environment = plan.environment | sandbox.variables(plan.environment)
     known = (ATTEMPT_VARIABLE, SPOOL_VARIABLE, "JOBD_OUTPUT")  # to the readers of /proc
-    session = (find_tool("setsid") or "setsid", *["--ctty"] * plan.has_terminal, "--")
     with contextlib.ExitStack() as files:
         try:
-            line, extra = sandbox.command_line(plan.cwd, environment, plan.beside, files)
+            _check_shown(plan, sandbox)
+            line, extra = sandbox.command_line(
+                plan.cwd, environment, files, beside=plan.beside, has_terminal=plan.has_terminal
+            )
         except OSError as error:
             raise SpawnError(f"the job can't be isolated: {error.strerror}") from error
-        outer = plan.running((*line, *session, *plan.command.argv))._replace(
+        outer = plan.running((*line, *plan.command.argv))._replace(
             environment={"PATH": ""}
             | {key: environment[key] for key in known if key in environment},
             cwd="/",
