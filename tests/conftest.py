@@ -39,6 +39,8 @@ def pytest_configure(config):
 
 def pytest_collection_finish():
     gc.freeze()  # the collected tests and their modules stay to the end
+    # A fixed order of sets is only for the tests: nodes and clients must agree whatever theirs is.
+    os.environ.pop("PYTHONHASHSEED", None)
 
 
 def pytest_unconfigure():
