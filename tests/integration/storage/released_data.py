@@ -3,8 +3,8 @@
     python -m tests.integration.storage.released_data VERSION
 
 `released/VERSION.tar.xz` gets the data directory, with each kind of record that the release stores,
-and the answers. The node was killed while a job ran, and its job supervisor after that job had
-ended.
+the answers, and a folder of specs that was applied. The node was killed while a job ran, and its
+job supervisor after that job had ended. A call of a deployed app was queued behind that job.
 """
 
 from __future__ import annotations
@@ -120,6 +120,29 @@ _SAVING: Final = """
 if test -e "$JOBD_CHECKPOINT/step"; then exec cp "$JOBD_CHECKPOINT/step" "$JOBD_OUTPUT"; fi
 echo 40 > "$JOBD_CHECKPOINT/step"; echo saved
 """
+_RESUMABLE: Final = """
+if test -e epoch; then exec cat epoch rate > "$JOBD_OUTPUT"; fi
+printf 4 > epoch; echo saved; exec sleep 600
+"""
+_TURN: Final = {"key": "turn", "max": 1}
+_DEPLOYED: Final = f"""
+import jobd
+
+app = jobd.App("texts", deployed=True)
+
+@app.job(concurrency={_TURN})
+def measure(texts: list[str]) -> list[int]:
+    return [len(text) for text in texts]
+"""
+_SENDING: Final = "type: command, shell: sh run.sh, files: [run.sh]"
+_SPECS: Final = {
+    "run.sh": "echo 5 > $JOBD_OUTPUT",
+    "job.yaml": f"{{name: once, {_SENDING}}}",
+    "schedule.yaml": f"{{name: leap, {_SENDING}, checkpoint: {{}}, trigger: {{cron: 0 0 29 2 *}}}}",
+    "trigger.yaml": f"{{name: on-return, {_SENDING}, trigger: {{event: 'return:*'}}}}",
+    "pipeline.yaml": f"{{name: build, jobs: {{first: {{{_SENDING}}}}}}}",
+    "hook.yaml": "{name: pager, on: 'never:*', webhook: {url: 'https://pager.invalid'}}",
+}
 CACHED: Final = {
     "name": "cached",
     "shell": "sort words/fruit > sorted; od -An -N6 -tu8 /dev/urandom > $JOBD_OUTPUT",
@@ -183,6 +206,13 @@ def _questions(ids: dict[str, str]) -> list[str]:
         *(f"/jobs/{ids['kept']}{part}" for part in ("/folders", "/folder/files")),
         "/hooks/phone",
         "/schedules/shop-total",
+        *(f"/jobs/{ids[name]}" for name in ("resumable", "uncollected")),
+        *(f"/jobs/{ids[name]}/folder/files" for name in ("resumable", "uncollected")),
+        "/apps/texts",
+        "/schedules/leap",
+        "/triggers/on-return",
+        "/pipelines/build",
+        "/hooks/pager",
     ]
 
 
@@ -323,12 +353,16 @@ def _fill_with_clients(
     return {"cached": cached, "durable": durable}
 
 
+def _hold(node: NodeProcess, programs: Path, job: str) -> None:
+    until(lambda: node.logs(job))
+    _run_client(node, programs / "jobctl", "job", "hold", job)
+    until(lambda: node.job(job)["state"] != "running")
+
+
 def _fill_folders(node: NodeProcess, programs: Path) -> dict[str, str]:
     """Store the checkpoints of a held job and of a failed job, and a kept folder."""
     held = node.submit(name="held", shell=f"{_SAVING}exec sleep 600", checkpoint={})
-    until(lambda: node.logs(held))
-    _run_client(node, programs / "jobctl", "job", "hold", held)
-    until(lambda: node.job(held)["state"] != "running")
+    _hold(node, programs, held)
     crashed = node.submit(name="crashed", shell=f"{_SAVING}exit 1", checkpoint={})
     kept = node.submit(name="kept", shell="echo half > notes; exit 1")
     assert [node.ended(job)["state"] for job in (crashed, kept)] == ["failed"] * 2
@@ -355,6 +389,23 @@ def fill(
     return ids
 
 
+def _fill_newer_kinds(node: NodeProcess, programs: Path) -> dict[str, str]:
+    """Store the work that `fill` leaves out, because it also runs with 0.4.0."""
+    rate = upload(node, {"rate": b"2"})
+    resumable = node.submit(shell=_RESUMABLE, files=[rate], checkpoint={"folder": True})
+    _hold(node, programs, resumable)
+    uncollected = succeeded(node, node.submit(shell="echo whole > notes", checkpoint={}))
+    laptop = node.data.with_name("laptop")
+    (laptop / "texts.py").write_text(_DEPLOYED)
+    _run_client(node, programs / "jobctl", "app", "deploy", "texts:app")
+    (laptop / "specs").mkdir()
+    for name, text in _SPECS.items():
+        (laptop / "specs" / name).write_text(text)
+    _run_client(node, programs / "jobctl", "apply", "-f", "specs", "--set", "specs")
+    until(lambda: node.call("GET", "/jobs?name=once&state=succeeded")["items"])
+    return {"resumable": resumable, "uncollected": uncollected}
+
+
 def main(name: str) -> None:
     """Write the archive of a release."""
     with tempfile.TemporaryDirectory() as place:
@@ -366,11 +417,15 @@ def main(name: str) -> None:
             node.start()
             with receiving() as receiver:
                 ids = fill(node, programs, receiver.url, holder="data", sleep="4m")
+                ids |= _fill_newer_kinds(node, programs)
             answers = {path: node.call("GET", path) for path in _questions(ids)}
             go = Path(place) / "go"
             wait = f"until test -e {go}; do sleep 0.1; done; echo end"
-            ids["left"] = node.submit(name="left", shell=wait)
+            ids["left"] = node.submit(name="left", shell=wait, concurrency=_TURN)
             until(lambda: node.job(ids["left"])["state"] == "running")
+            call = node.call("POST", "/apps/texts/functions/measure", {"args": [["a text"]]})
+            ids["call"] = call["id"]
+            assert node.job(call["id"])["attempt"] == 0
             supervisor = node.supervisor_pid()
             assert supervisor is not None
             node.kill()
@@ -386,6 +441,7 @@ def main(name: str) -> None:
         with tarfile.open(RELEASED / f"{name}.tar.xz", "w:xz") as archive:
             archive.add(file, file.name)
             archive.add(node.data, "data", filter=_but_run)
+            archive.add(Path(place, "laptop/specs"), "specs", filter=_but_run)
 
 
 def _but_run(file: tarfile.TarInfo) -> tarfile.TarInfo | None:

@@ -230,6 +230,45 @@ def test_the_schedule_of_its_app_runs(opened):
     assert until(lambda: outputs(node, "shop-total")) == ["7 EUR"]
 
 
+@since("0.5.0")
+def test_its_held_resumable_job_continues_in_its_working_directory(opened):
+    node, held = opened.node, opened.ids["resumable"]
+    assert Jobctl(node.data)("job", "release", held).code == 0
+    assert node.call("GET", f"/jobs/{succeeded(node, held)}/output") == 42
+
+
+@since("0.5.0")
+def test_the_files_that_its_successful_job_left_can_be_downloaded(opened, tmp_path):
+    download = ("job", "download", opened.ids["uncollected"], "--folder", "--to", str(tmp_path))
+    ran = Jobctl(opened.node.data)(*download)
+    assert ran.code == 0, ran.err
+    assert (tmp_path / "notes").read_text() == "whole\n"
+
+
+@since("0.5.0")
+def test_its_deployed_app_runs_the_queued_call_and_a_new_call(opened):
+    node = opened.node
+    new = node.call("POST", "/apps/texts/functions/measure", {"args": [["new"]]})["id"]
+    for call, lengths in ((opened.ids["call"], [6]), (new, [3])):
+        assert node.call("GET", f"/jobs/{succeeded(node, call)}/output") == lengths
+
+
+@since("0.5.0")
+def test_applying_its_specs_again_changes_nothing_until_a_file_is_gone(opened):
+    specs = opened.node.data.with_name("specs")
+
+    def results():
+        options = ("--set", "specs", "--prune", "--yes", "-o", "json")
+        ran = Jobctl(opened.node.data)("apply", "-f", str(specs), *options)
+        assert ran.code == 0, ran.err
+        return {item["name"]: item["result"] for item in json.loads(ran.out)["items"]}
+
+    unchanged = dict.fromkeys(("once", "leap", "on-return", "build", "pager"), "unchanged")
+    assert results() == unchanged
+    (specs / "hook.yaml").unlink()
+    assert results() == unchanged | {"pager": "deleted"}
+
+
 @since("0.4.0")
 def test_its_alert_sends_messages(opened):
     node = opened.node
