@@ -18,7 +18,6 @@ import resource
 import shlex
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
@@ -31,6 +30,7 @@ from tests.bench.report import Report
 from tests.cluster.namespaces import Namespaces, namespaces
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.service.three_machines import home_bytes, networks, set_up, throttled
+from tests.support.jobctl import MODULE, Jobctl
 
 _MIB: Final = 1024 * 1024
 _NODE: Final = "node"
@@ -44,12 +44,12 @@ class Machines:
         self.host = network.host(_NODE)
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(place / "home")}
 
-    def jobctl(self, folder: Path, *arguments: str) -> tuple[float, float]:
+    def measure(self, folder: Path, *arguments: str) -> tuple[float, float]:
         """Run jobctl on the laptop, and return its seconds and its highest memory in MiB."""
         began = time.perf_counter()
-        command = [sys.executable, "-m", "jobd.cli", *arguments]
+        jobctl = Jobctl(self.environment, folder)
         peak_mib = 0.0  # `ru_maxrss` would start at the peak of this process
-        with subprocess.Popen(command, cwd=folder, env=self.environment) as process:
+        with jobctl.start(*arguments, stdout=None, stderr=None) as process:
             while process.poll() is None:
                 with suppress(KeyError):  # it has just exited
                     _, peak_mib = rss_mib(process.pid)
@@ -89,11 +89,11 @@ def machines(place: Path, rate: str) -> Iterator[Machines]:
         }
         try:
             node.launch()
-            invite = [*node.prefix, sys.executable, "-m", "jobd.cli", "--data", str(node.data)]
+            jobctl = Jobctl(node.data, program=(*node.prefix, *MODULE))
             until(node._found)
-            made = subprocess.check_output([*invite, "invite", "laptop"], text=True)
+            made = jobctl("invite", "laptop", code=0).text
             both = Machines(place, network, node)
-            both.jobctl(place, "login", made.strip())
+            both.measure(place, "login", made.strip())
             yield both
         finally:
             node.end()
@@ -128,10 +128,10 @@ def large_file(report: Report, both: Machines, gib: float) -> None:
     os.sync()
     remote = f"{both.host}:{both.place}/remote-weights"
     rsync_s = both.rsync(f"{folder}/weights", remote) + both.rsync(remote, f"{folder}/by-rsync")
-    _, idle_mib = both.jobctl(folder, "run", "--", "true")
+    _, idle_mib = both.measure(folder, "run", "--", "true")
     _, node_mib = rss_mib(both.node.pid)
     job = ["run", "--send", "weights", "--get", "by-jobd", "--", "mv", "weights", "by-jobd"]
-    jobd_s, jobctl_mib = both.jobctl(folder, *job)
+    jobd_s, jobctl_mib = both.measure(folder, *job)
     assert filecmp.cmp(folder / "weights", folder / "by-jobd", shallow=False)
     report.add(f"{gib:g} GiB there and back: rsync", rsync_s, "s")
     report.add(f"{gib:g} GiB there and back: JobD", jobd_s, "s")
@@ -157,15 +157,15 @@ def small_files(report: Report, both: Machines, count: int) -> None:
     # The job is delayed, so this is the time until it is accepted. rsync doesn't run a job either.
     send = ["job", "create", "later", "--delay", "1h", "--send", ".", "--", "true"]
     report.add(f"{count:,} small files: rsync", both.rsync(f"{folder}/", remote), "s")
-    report.add(f"{count:,} small files: JobD", both.jobctl(folder, *send)[0], "s")
+    report.add(f"{count:,} small files: JobD", both.measure(folder, *send)[0], "s")
     (folder / "0" / "0.txt").write_bytes(os.urandom(2048))
     rsync_s, before = both.rsync(f"{folder}/", remote), both.received_bytes()
-    jobd_s, _ = both.jobctl(folder, *send)
+    jobd_s, _ = both.measure(folder, *send)
     report.add("again with one changed: rsync", rsync_s, "s")
     report.add("again with one changed: JobD", jobd_s, "s")
     report.add("  JobD / rsync", jobd_s / rsync_s, "x", at_most=3)
     report.add("  sent by JobD", (both.received_bytes() - before) / _MIB, "MiB", at_most=1)
-    run_s, _ = both.jobctl(folder, "run", "--send", ".", "--", "true")
+    run_s, _ = both.measure(folder, "run", "--send", ".", "--", "true")
     report.add("  a whole job with these files", run_s, "s")
 
 
@@ -181,7 +181,7 @@ def dataset(report: Report, both: Machines, count: int, file_bytes: int) -> tupl
     _drop_from_page_cache(folder)
     Path(f"/proc/{both.node.pid}/clear_refs").write_text("5")  # forgets the peak of its memory
     before = _cpu_times(both)
-    push_s, jobctl_mib = both.jobctl(folder, "dataset", "push", name, ".")
+    push_s, jobctl_mib = both.measure(folder, "dataset", "push", name, ".")
     jobctl_s, node_s = (b - a for a, b in zip(before, _cpu_times(both), strict=True))
     first_s, _ = _start_and_end(both, "--dataset", name)
     pairs = [(_start_and_end(both, "--dataset", name), _start_and_end(both)) for _ in range(3)]
@@ -231,7 +231,7 @@ def _cpu_times(both: Machines) -> tuple[float, float]:
 def _start_and_end(both: Machines, *flags: str) -> tuple[float, float]:
     """Run a job, and return the seconds until its command ran and until jobctl returned."""
     began, started = time.time(), both.place / "started"
-    end_s, _ = both.jobctl(both.place, "run", *flags, "--", "touch", str(started))
+    end_s, _ = both.measure(both.place, "run", *flags, "--", "touch", str(started))
     return started.stat().st_mtime - began, end_s
 
 

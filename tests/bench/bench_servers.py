@@ -29,6 +29,7 @@ from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers import web
 from tests.integration.servers.servers import Server
 from tests.integration.tunnels.forwards import on_machine
+from tests.support.jobctl import MODULE, Jobctl
 from tests.support.nvml.machine import RTX_4090, Machine
 
 _STARTS = 10
@@ -108,8 +109,7 @@ def main() -> None:
         cloud = on_machine(public_node(folder / "cloud"), "cloud")
         stack.callback(cloud.end)
         cloud.start()
-        command = [sys.executable, "-m", "jobd.cli", f"--data={cloud.data}", "invite", "--node"]
-        invite = subprocess.check_output(command, text=True).strip()
+        invite = Jobctl(cloud.data, program=MODULE)("invite", "--node", code=0).text.strip()
         flags = ("--name=pc", f"--slots={_RACERS}", "--stop-jobs", "--join", invite)
         pc = on_machine(NodeProcess(folder / "pc", *flags), "pc")
         pc.environment |= machine.environment

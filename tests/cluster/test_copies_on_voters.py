@@ -1,10 +1,7 @@
 """A worker's logs, outputs and artifacts can be read at every voter after the worker has died."""
 
 import json
-import os
 import sqlite3
-import subprocess
-import sys
 from contextlib import closing
 
 import pytest
@@ -12,6 +9,7 @@ import pytest
 from tests.cluster.cluster import running
 from tests.cluster.files import hidden_worker
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -30,19 +28,6 @@ def cluster(tmp_path_factory):
     parent = tmp_path_factory.mktemp("results")
     with running([parent / f"n{number}" for number in (1, 2, 3)]) as three:
         yield three
-
-
-def jobctl(node, *arguments):
-    home = str(node.data.parent)
-    environment = {"PATH": os.environ["PATH"], "HOME": home, "JOBD_DATA": str(node.data)}
-    command = [sys.executable, "-m", "jobd.cli", *map(str, arguments)]
-    return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=90)
-
-
-def printed(node, *arguments):
-    done = jobctl(node, *arguments)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
 
 
 def logs_of(node, job_id):
@@ -74,21 +59,22 @@ def test_results_outlive_their_worker(cluster, tmp_path):
         pc.lose_power()
 
         for node in cluster.nodes:
-            assert printed(node, "job", "logs", train) == NUMBERS
-            assert json.loads(printed(node, "job", "output", train)) == list(range(LINES))
-            printed(node, "job", "download", train, "--to", tmp_path / node.name)
+            assert Jobctl(node.data)("job", "logs", train, code=0).text == NUMBERS
+            output = Jobctl(node.data)("job", "output", train, code=0).text
+            assert json.loads(output) == list(range(LINES))
+            Jobctl(node.data)("job", "download", train, "--to", tmp_path / node.name, code=0)
             assert (tmp_path / node.name / "model" / "weights").read_text() == NUMBERS
             assert node.logs(silent) == []
             (loss,) = node.call("GET", f"/jobs/{fit}/metrics")["series"]
             assert [point["value"] for point in loss["points"]] == [2, 1]
 
-        refused = jobctl(first, "job", "download", large, "--to", tmp_path / "large")
-        assert refused.returncode != 0
-        assert "the only copy" in refused.stderr and "node pc" in refused.stderr
-        assert "node.copy_artifacts_up_to" in refused.stderr
+        refused = Jobctl(first.data)("job", "download", large, "--to", tmp_path / "large")
+        assert refused.code != 0
+        assert "the only copy" in refused.err and "node pc" in refused.err
+        assert "node.copy_artifacts_up_to" in refused.err
 
     assert (copies(cluster, logs_of, train), copies(cluster, outputs_of, train)) == (1, 1)
-    printed(first, "job", "delete", train)
+    Jobctl(first.data)("job", "delete", train, code=0)
     until(lambda: not copies(cluster, logs_of, train) and not copies(cluster, outputs_of, train))
 
 

@@ -17,6 +17,7 @@ import pytest
 from tests.bench.processes import tree
 from tests.docs.session import environment
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -30,6 +31,7 @@ class Dev:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
+        self.jobctl = Jobctl(environment(directory), directory)
         self._process = subprocess.Popen(
             [sys.executable, "-m", "jobd", "dev", "--http", "127.0.0.1:0"],
             cwd=directory,
@@ -49,18 +51,6 @@ class Dev:
             if line.startswith(end):
                 return self.said
         raise AssertionError(f"it ended: {self.said}")
-
-    def jobctl(self, *args: str, code: int = 0) -> str:
-        done = subprocess.run(
-            [sys.executable, "-m", "jobd.cli", *args],
-            cwd=self.directory,
-            env=environment(self.directory),
-            capture_output=True,
-            text=True,
-            timeout=60,
-        )
-        assert done.returncode == code, (args, done.returncode, done.stdout, done.stderr)
-        return done.stdout + done.stderr
 
     def pids(self) -> list[int]:
         return tree(self._process.pid)
@@ -109,29 +99,32 @@ def test_a_cluster_from_one_command_goes_on_without_a_node_and_leaves_nothing(de
     assert token
 
     demo = {
-        job["name"]: job for job in json.loads(dev.jobctl("job", "list", "-o", "json"))["items"]
+        job["name"]: job
+        for job in json.loads(dev.jobctl("job", "list", "-o", "json", code=0).both)["items"]
     }
     assert demo.keys() == {"checksum", "count-words", "flaky", "endless", "resources"}
     assert re.search(r"^broadcast/\w+ resources ", dev.said, re.MULTILINE)
-    collected = json.loads(dev.jobctl("broadcast", "get", "resources", "-w", "-o", "json"))
+    collected = json.loads(
+        dev.jobctl("broadcast", "get", "resources", "-w", "-o", "json", code=0).both
+    )
     assert [node["name"] for node in collected["ok"]] == ["node1", "node2", "node3"]
     for field in ("cpus", "memory_free_mib", "disk_free_mib"):
         assert collected["result"][field] == sum(n["output"][field] for n in collected["ok"]) > 0
-    dev.jobctl("job", "wait", "flaky", "--timeout", "60s")
+    dev.jobctl("job", "wait", "flaky", "--timeout", "60s", code=0)
 
-    dev.jobctl("dev", "kill", "node1", "--with-jobs")
-    assert "node1  stopped" in dev.jobctl("dev", "status")
-    assert "still here" in dev.jobctl("run", "--", "echo", "still here")
-    dev.jobctl("dev", "restart", "node1")
-    dev.jobctl("dev", "cut", "node2")
-    assert dev.jobctl("dev", "status").count("node1,node3") == 1
-    assert "twice" in dev.jobctl("run", "--", "echo", "twice")
-    dev.jobctl("dev", "heal")
-    dev.jobctl("dev", "freeze", "node3")
-    assert "node3  frozen" in dev.jobctl("dev", "status")
-    dev.jobctl("dev", "thaw", "node3")
-    dev.jobctl("job", "create", "left", "--", "sleep", "1000")
-    until(lambda: "left" in dev.jobctl("job", "list", "--state", "running"))
+    dev.jobctl("dev", "kill", "node1", "--with-jobs", code=0)
+    assert "node1  stopped" in dev.jobctl("dev", "status", code=0).both
+    assert "still here" in dev.jobctl("run", "--", "echo", "still here", code=0).both
+    dev.jobctl("dev", "restart", "node1", code=0)
+    dev.jobctl("dev", "cut", "node2", code=0)
+    assert dev.jobctl("dev", "status", code=0).both.count("node1,node3") == 1
+    assert "twice" in dev.jobctl("run", "--", "echo", "twice", code=0).both
+    dev.jobctl("dev", "heal", code=0)
+    dev.jobctl("dev", "freeze", "node3", code=0)
+    assert "node3  frozen" in dev.jobctl("dev", "status", code=0).both
+    dev.jobctl("dev", "thaw", "node3", code=0)
+    dev.jobctl("job", "create", "left", "--", "sleep", "1000", code=0)
+    until(lambda: "left" in dev.jobctl("job", "list", "--state", "running", code=0).both)
 
     pids = dev.pids()
     assert dev.interrupt() <= _ENDS_S
@@ -149,29 +142,27 @@ def test_it_ends_at_once_while_it_submits_the_demo(tmp_path: Path) -> None:
 
 
 def test_a_cancel_that_is_under_way_when_the_nodes_stop_is_no_error(dev: Dev) -> None:
-    dev.jobctl("job", "create", "left", "--", "sleep", "1000")
-    until(lambda: "left" in dev.jobctl("job", "list", "--state", "running"))
-    dev.jobctl("dev", "cut", "node1")  # the first that is asked: its writes wait for the others
+    dev.jobctl("job", "create", "left", "--", "sleep", "1000", code=0)
+    until(lambda: "left" in dev.jobctl("job", "list", "--state", "running", code=0).both)
+    # jobctl asks node1 first, whose writes then wait for the other nodes.
+    dev.jobctl("dev", "cut", "node1", code=0)
     dev.interrupt()
     assert dev.rest() == "\nstopping …\n"
 
 
 def test_what_is_no_development_cluster_is_not_broken(tmp_path: Path) -> None:
-    done = subprocess.run(
-        [sys.executable, "-m", "jobd.cli", "--data", str(tmp_path), "dev", "kill", "node1"],
-        capture_output=True,
-        text=True,
-    )
-    assert done.returncode == 64
-    assert "has no `jobd dev` cluster; faults can only be injected" in done.stderr
+    done = Jobctl(tmp_path)("dev", "kill", "node1", code=64)
+    assert "has no `jobd dev` cluster; faults can only be injected" in done.err
 
 
 def test_mistakes_are_told(dev: Dev) -> None:
     assert (
-        "the nodes are node1, node2, node3" in dev.jobctl("dev", "kill", "node9", code=66).lower()
+        "the nodes are node1, node2, node3"
+        in dev.jobctl("dev", "kill", "node9", code=66).both.lower()
     )
     assert "is not running" in (
-        dev.jobctl("dev", "kill", "node2") and dev.jobctl("dev", "kill", "node2", code=76)
+        dev.jobctl("dev", "kill", "node2", code=0).both
+        and dev.jobctl("dev", "kill", "node2", code=76).both
     )
     second = subprocess.run(
         [sys.executable, "-m", "jobd", "dev", "--http", "127.0.0.1:0"],

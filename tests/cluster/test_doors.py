@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import os
-import subprocess
-import sys
 import threading
 import time
 import urllib.error
@@ -19,6 +17,7 @@ from jobd.client import Client, Gap
 from jobd.client.operation import mint_key
 from tests.cluster.cluster import DEFAULTS, Cluster, ClusterNode, running
 from tests.integration.node_process import Refused, until
+from tests.support.jobctl import Jobctl, Ran
 
 _JOBS = 8
 
@@ -277,24 +276,20 @@ def test_a_job_that_is_created_while_its_node_is_killed_is_there_once(cluster: C
     """jobctl goes on at another node, one that it knows or was told of, with the same key."""
     node, other = cluster.nodes[2], cluster.nodes[0]
 
-    def create(number: int) -> subprocess.CompletedProcess[str]:
-        name = f"once-{number}"
-        command = [sys.executable, "-m", "jobd.cli", "job", "create", name, "-t", "command", "true"]
+    def create(number: int) -> Ran:
         urls = node.url if number % 2 else f"{node.url},{other.url}"
-        environment = {**os.environ, "JOBD_URL": urls, "JOBD_TOKEN": cluster.token}
-        return subprocess.run(
-            command, env=environment, capture_output=True, text=True, timeout=60, check=False
-        )
+        jobctl = Jobctl(os.environ | {"JOBD_URL": urls, "JOBD_TOKEN": cluster.token})
+        return jobctl("job", "create", f"once-{number}", "-t", "command", "true")
 
     with ThreadPoolExecutor(_JOBS) as pool:
         running_ = [pool.submit(create, number) for number in range(_JOBS)]
         until(lambda: other.call("GET", "/jobs?q=once-")["items"])
         node.kill()
         done = [each.result() for each in running_]
-    assert {d.returncode for d in done[::2]} == {0}, [d.stderr for d in done[::2]]
+    assert {d.code for d in done[::2]} == {0}, [d.err for d in done[::2]]
     # Who came to a dead node, and knew no other, is told so: nothing was sent.
-    assert {d.returncode for d in done} <= {0, 69}, [d.stderr for d in done if d.returncode]
-    made = [d.stdout.strip() for d in done if d.returncode == 0]
+    assert {d.code for d in done} <= {0, 69}, [d.err for d in done if d.code]
+    made = [d.text.strip() for d in done if d.code == 0]
     there = [each["id"] for each in other.call("GET", "/jobs?q=once-&limit=500")["items"]]
     assert sorted(there) == sorted(made)
 

@@ -9,9 +9,9 @@ import pytest
 from actors.folders.archives import pack_tar
 from tests.cluster.cluster import running
 from tests.cluster.files import VERIFY, download, hidden_worker, make_files, upload
-from tests.integration.doors.conftest import Laptop
 from tests.integration.job_files.unpacking import stalled_unpacking, waits_of
 from tests.integration.node_process import Refused, until
+from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.slow
 
@@ -111,7 +111,7 @@ def test_a_dataset_reaches_a_hidden_worker_that_crashes_and_its_jobs_follow_it(c
         assert succeeded(voter, waiting)
         pinned = voter.submit(**spec, placement={"node": "n1"})
         assert b"doesn't have the dataset photos" in laptop("job", "why", pinned).out
-        assert laptop("dataset", "download", "photos").code == 0
+        laptop("dataset", "download", "photos", code=0)
         subprocess.run(["diff", "-r", "f", "photos"], cwd=tmp_path, check=True)
     assert set(voter.data.glob("files/chunks/*/*")) <= chunks
     assert "node trainer can't be reached" in laptop("dataset", "push", "photos", "f").err

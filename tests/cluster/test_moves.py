@@ -1,9 +1,6 @@
 """Saved state follows its job between two workers that nobody can dial."""
 
-import os
 import shutil
-import subprocess
-import sys
 import time
 from functools import partial
 
@@ -14,6 +11,7 @@ from jobd.api.base.stamp import stamp
 from tests.cluster.cluster import running
 from tests.cluster.files import hidden_worker
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -34,17 +32,7 @@ SLOW_UPLINK = {"JOBD_CFG_NODE__COPY_ARTIFACTS_UP_TO": "2MiB"}
 class Home:
     def __init__(self, cluster, pc, rented, folder):
         self.cloud, self.pc, self.rented, self.folder = cluster.nodes[0], pc, rented, folder
-        self.cluster = cluster
-
-    def jobctl(self, line, code=0):
-        data = self.cloud.data
-        env = {"PATH": os.environ["PATH"], "HOME": str(data.parent), "JOBD_DATA": str(data)}
-        command = [sys.executable, "-m", "jobd.cli", *line.split()]
-        done = subprocess.run(
-            command, env=env, cwd=self.folder, input="", capture_output=True, text=True, timeout=60
-        )
-        assert done.returncode == code, done.stderr
-        return done.stdout + done.stderr
+        self.cluster, self.jobctl = cluster, Jobctl(self.cloud.data, folder)
 
     def tell(self, name, verb, **body):
         nodes = {each["name"]: each["id"] for each in self.cloud.call("GET", "/nodes")["items"]}
@@ -64,7 +52,7 @@ class Home:
             node.lose_power()
         nodes = partial(self.cloud.call, "GET", "/nodes")
         until(lambda: (node.name, "lost") in {(e["name"], e["state"]) for e in nodes()["items"]})
-        return self.jobctl(f"cluster remove {node.name}")
+        return self.jobctl("cluster", "remove", node.name, code=0).both
 
     def log(self, job):
         return [line for record in self.cloud.logs(job) for line in record["text"].splitlines()]
@@ -81,7 +69,7 @@ def home(tmp_path_factory):
         made.tell(made.cloud.name, "cordon")
         (made.folder / "a").write_text("words\n")
         for node in ("pc", "rented"):
-            made.jobctl(f"dataset push texts . --node {node}")
+            made.jobctl("dataset", "push", "texts", ".", "--node", node, code=0)
         yield made
 
 
@@ -97,7 +85,7 @@ def test_a_training_follows_a_drain_and_a_resume(home):
             next(home.pc.data.glob(f"work/*/files/{link}")).resolve().is_relative_to(home.pc.data)
         )
     home.tell("rented", "uncordon")
-    assert "from 3" in home.jobctl(f"run --resume {job} --node rented")
+    assert "from 3" in home.jobctl("run", "--resume", job, "--node", "rented", code=0).both
     assert any(home.rented.data.glob("work/*/files/saves/4"))
 
 
@@ -127,7 +115,8 @@ def test_a_move_outlasts_a_hold_and_a_crash(home):
     try:
         job = home.cloud.call("POST", f"/jobs/{old}/retry?resume=true")["id"]
         until(lambda: "fetching its saved state" in home.cloud.job(job)["sentence"])
-        assert "node pc is fetching the job's saved state" in home.jobctl(f"job why {job}")
+        told = home.jobctl("job", "why", job, code=0).both
+        assert "node pc is fetching the job's saved state" in told
         home.pc.kill()
         home.pc.launch()
         home.cloud.call("POST", f"/jobs/{job}/hold")
@@ -151,7 +140,7 @@ def test_a_job_survives_its_machine_and_a_damaged_copy(home):
         next(spot.data.glob("work/*/files/step")).write_text("second-save")
         saved_at = stamp(time.time_ns() // 10**6)
         until(lambda: cloud.job(job)["copies"][0]["taken_at"] > saved_at)
-        assert "s old, on n1" in home.jobctl(f"job get {job}")
+        assert "s old, on n1" in home.jobctl("job", "get", job, code=0).both
         spot.lose_power()
         until(lambda: cloud.job(job)["state"] == "pending")
         assert "the saved state of" in home.remove(spot)
@@ -160,14 +149,14 @@ def test_a_job_survives_its_machine_and_a_damaged_copy(home):
     assert "started from the last copy" in ended["warning"]
     assert ended["exit_code"] == 3 and "from second-save" in home.log(job)
 
-    job = home.jobctl(f"job retry {job} --resume --older-copy").split()[0]
+    job = home.jobctl("job", "retry", job, "--resume", "--older-copy", code=0).both.split()[0]
     assert cloud.ended(job)["exit_code"] == 3 and "from first-save" in home.log(job)
 
     digest = digest_of(bytes(999999))
     (cloud.data / "files/chunks" / digest[:2] / digest).write_bytes(b"x" * 999999)
-    job = home.jobctl(f"job retry {job} --resume --older-copy").split()[0]
+    job = home.jobctl("job", "retry", job, "--resume", "--older-copy", code=0).both.split()[0]
     assert "is damaged" in cloud.ended(job)["detail"]
-    assert "from first-save" in home.jobctl(f"run --resume {job}", code=3)
+    assert "from first-save" in home.jobctl("run", "--resume", job, code=3).both
 
 
 def test_an_evacuation_takes_the_state_that_a_job_has_continued_without(home):
@@ -184,15 +173,16 @@ def test_an_evacuation_takes_the_state_that_a_job_has_continued_without(home):
     def steps(node, path):
         return {each.read_text() for each in node.data.glob(f"work/{job}.*/{path}/step")}
 
-    assert "the earlier saved state of" in home.jobctl("node drain rented --wait")
-    assert "Only node" not in home.jobctl("node drain rented --evacuate")
+    told = home.jobctl("node", "drain", "rented", "--wait", code=0).both
+    assert "the earlier saved state of" in told
+    assert "Only node" not in home.jobctl("node", "drain", "rented", "--evacuate", code=0).both
     assert (steps(home.pc, "files"), steps(home.pc, "abandoned-*/files")) == ({"2\n"}, {"1\n"})
     assert home.cloud.job(job)["warning"].endswith("; the earlier state is on node pc")
 
     shutil.rmtree(next(home.rented.data.glob(f"work/{job}.*")))
     home.cloud.call("POST", f"/jobs/{job}/cancel")
     home.tell("rented", "uncordon")
-    assert "Only node" not in home.jobctl("node drain pc --evacuate")
+    assert "Only node" not in home.jobctl("node", "drain", "pc", "--evacuate", code=0).both
     for path in ("files", "abandoned-*/files"):
         assert steps(home.rented, path) == steps(home.pc, path)
     home.cloud.call("DELETE", f"/jobs/{job}")
@@ -204,19 +194,21 @@ def test_an_evacuated_machine_can_be_returned(home):
     home.cloud.ended(job := home.start_on_rented(script, checkpoint={}, artifacts=["model"]))
     held = home.start_on_rented("echo saved | tee step; sleep 600", checkpoint={"folder": True})
     home.cloud.call("POST", f"/jobs/{held}/hold")
-    listed = home.jobctl("node drain rented --wait")
+    listed = home.jobctl("node", "drain", "rented", "--wait", code=0).both
     assert all(e in listed for e in ("the artifacts of", "the saved state of", "attempt 1 of"))
     for name in ("pc", home.cloud.name):
         home.tell(name, "drain", mode="finish")
-    assert "all other nodes are away" in home.jobctl("node drain rented --evacuate", code=1)
+    told = home.jobctl("node", "drain", "rented", "--evacuate", code=1).both
+    assert "all other nodes are away" in told
     home.tell("pc", "uncordon")
-    assert "Only node" not in home.jobctl("node drain rented --evacuate")
+    assert "Only node" not in home.jobctl("node", "drain", "rented", "--evacuate", code=0).both
 
     assert "Only node" not in home.remove(home.rented)
     for asked in (job, f"{job} --folder notes", f"{held} --folder"):
-        home.jobctl(f"job download {asked} --to got")
+        home.jobctl("job", "download", asked, "--to", "got", code=0)
     assert {each.name for each in (home.folder / "got").iterdir()} == {"model", "notes", "step"}
-    assert "saved\n" not in home.jobctl(f"run --resume {job}")
+    assert "saved\n" not in home.jobctl("run", "--resume", job, code=0).both
 
     assert "the dataset texts" in home.remove(home.pc)
-    assert "a node that was removed" in home.jobctl(f"job download {job} --to lost", code=66)
+    told = home.jobctl("job", "download", job, "--to", "lost", code=66).both
+    assert "a node that was removed" in told

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import subprocess
 import sys
 from pathlib import Path
 
@@ -15,6 +13,7 @@ from jobd.client import Client
 from tests.cluster.cluster import ClusterNode, running
 from tests.cluster.next_version import NAME, next_version
 from tests.integration.node_process import Refused, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -25,14 +24,6 @@ def restart_under_launcher(node: ClusterNode, **environment: str) -> None:
     node.environment |= {"JOBD_CFG_NODE__REMOTE_UPGRADES": "true", **environment}
     node.launch()
     until(node.ready, 120)
-
-
-def jobctl(node: ClusterNode, *args: str, code: int = 0) -> str:
-    command = [str(Path(sys.executable).with_name("jobctl")), *args]
-    environment = os.environ | {"JOBD_DATA": str(node.data)}
-    ran = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-    assert ran.returncode == code, ran.stderr
-    return ran.stdout + ran.stderr
 
 
 @pytest.mark.timeout(600)
@@ -49,7 +40,9 @@ def test_settings_restarts_and_a_worker_that_sleeps_through_an_upgrade(tmp_path:
             job = cloud.submit(shell=shell, placement={"node": "pc"})
             until(lambda: cloud.job(job)["state"] == "running")
 
-            refused = jobctl(cloud, "node", "config", "pc", "--set", "http.bind=:1", code=64)
+            refused = Jobctl(cloud.data)(
+                "node", "config", "pc", "--set", "http.bind=:1", code=64
+            ).both
             assert "http.bind is not a key that can be set remotely" in refused
             change = client.configure_node(pc_id, {"node.labels": {"room": "study"}})
             with pytest.raises(Conflict, match="another change"):
@@ -60,7 +53,7 @@ def test_settings_restarts_and_a_worker_that_sleeps_through_an_upgrade(tmp_path:
             assert client.get_node(pc_id).labels["room"] == "study"
 
         restart_under_launcher(cloud)
-        assert "node/n1 has restarted" in jobctl(cloud, "node", "restart", "n1")
+        assert "node/n1 has restarted" in Jobctl(cloud.data)("node", "restart", "n1", code=0).both
         go.touch()
         ended = cloud.ended(job)
         assert (ended["state"], ended["attempt"]) == ("succeeded", 1)
@@ -76,7 +69,7 @@ def sleep_through_an_upgrade(cloud: ClusterNode, pc: ClusterNode, newer: dict[st
     pc.stop()
     until(lambda: [each["state"] for each in cloud.call("GET", "/nodes")["items"]].count("up") == 1)
     restart_under_launcher(cloud, **newer)
-    assert f"waits for pc ({version}): pc is away" in jobctl(cloud, "cluster")
+    assert f"waits for pc ({version}): pc is away" in Jobctl(cloud.data)("cluster", code=0).both
     with pytest.raises(Refused, match="this feature: pc") as caught:
         cloud.submit(cmd="true", labels={"is": "new"})
     assert "jobctl node upgrade pc" in caught.value.body["remedy"]

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from tests.docs.pages import ROOT, files
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.hooks.receiver import receiving
 from tests.integration.node_process import running, until
+from tests.support.jobctl import Jobctl
 
 
 @pytest.mark.slow
@@ -39,7 +39,7 @@ def test_the_phone_and_the_monitor_get_their_messages(tmp_path: Path) -> None:
         node.call("PUT", "/secrets/db", b"password", {"Content-Type": "application/octet-stream"})
         nightly = {"trigger": {"cron": "0 0 1 1 *"}, "environment": {"DB": {"secret": "db"}}}
         node.call("POST", "/jobs", {"name": "dump", "type": "command", "cmd": "true", **nightly})
-        assert jobctl("secret", "delete", "db").code == 0
+        jobctl("secret", "delete", "db", code=0)
         node.call("POST", "/schedules/dump/fire", {})
         until(lambda: b"dump" in receiver.came[-1].body, 60)
         assert b"The log" not in receiver.came[-1].body
@@ -51,7 +51,7 @@ def test_the_phone_and_the_monitor_get_their_messages(tmp_path: Path) -> None:
         )
         node.call("POST", "/schedules/export/fire", {})
         until(lambda: b"connected" in jobctl("logs", "export").out, 60)
-        assert jobctl("secret", "delete", "db").code == 0
+        jobctl("secret", "delete", "db", code=0)
         (tmp_path / "end").touch()
         until(lambda: b"export" in receiver.came[-1].body, 60)
         assert b"The log is left out" in receiver.came[-1].body

@@ -12,8 +12,8 @@ import pytest
 
 from actors.core.spec.event_types import EVENT_FIELDS, FAILURE_REASONS
 from tests.docs.pages import ROOT, table
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import running, until
+from tests.support.jobctl import Jobctl
 
 SPECS = """
 {name: flaky, type: command, shell: exit 1, retry: {max_attempts: 2, delay: 10ms}}
@@ -79,19 +79,15 @@ def test_a_node_emits_only_listed_types_and_fields(tmp_path: Path) -> None:
     with running(tmp_path / "data") as node:
         jobctl = Jobctl(node.data)
 
-        def run(*args: str) -> bytes:
-            ran = jobctl(*args)
-            assert ran.code == 0, ran.err
-            return ran.out
-
         def events(*args: str) -> list[dict[str, Any]]:
-            return list(json.loads(run("event", "list", "--limit=500", "-ojson", *args))["items"])
+            listed = jobctl("event", "list", "--limit=500", "-ojson", *args, code=0).out
+            return list(json.loads(listed)["items"])
 
-        run("apply", "-f", str(tmp_path / "specs.yaml"))
-        run("schedule", "run", "nightly")
-        run("pipeline", "trigger", "report")
+        jobctl("apply", "-f", str(tmp_path / "specs.yaml"), code=0)
+        jobctl("schedule", "run", "nightly", code=0)
+        jobctl("pipeline", "trigger", "report", code=0)
         until(lambda: events("--type=jobd:step:waiting"))
-        run("runs", "approve", "report")
+        jobctl("runs", "approve", "report", code=0)
         until(lambda: events("--type=jobd:pipeline:failed"))
         for name, end in (("flaky", "failed"), ("fan", "completed"), ("nightly", "completed")):
             until(partial(events, f"--type=jobd:job:{end}", f"--filter=name={name}"))

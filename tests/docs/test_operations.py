@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
-import sys
 import urllib.request
 from pathlib import Path
 
@@ -19,6 +17,7 @@ from jobd.service.layout import SYSTEM
 from jobd.service.unit import unit_text
 from tests.docs.pages import ROOT, table
 from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import Jobctl
 
 RUN = (ROOT / "docs" / "operations" / "run-a-node.md").read_text("utf-8")
 REFERENCE = (ROOT / "docs" / "reference" / "configuration.md").read_text("utf-8")
@@ -87,13 +86,13 @@ def test_every_path_of_a_data_directory_has_a_row(node: NodeProcess) -> None:
 @pytest.mark.slow
 def test_every_metric_has_a_row_of_its_type(node: NodeProcess) -> None:
     # A labelled metric is served once it has been counted.
-    jobctl = [sys.executable, "-m", "jobd.cli", "--data", str(node.data)]
+    jobctl = Jobctl(node.data)
     for program, code in (("true", 0), ("false", 1)):
-        assert subprocess.run([*jobctl, "run", "--", program], check=False).returncode == code
+        jobctl("run", "--", program, code=code)
     node.call(
         "PUT", "/pipelines/p", {"name": "p", "jobs": {"a": {"type": "command", "cmd": "false"}}}
     )
-    subprocess.run([*jobctl, "pipeline", "trigger", "p"], check=True)
+    jobctl("pipeline", "trigger", "p", code=0)
     until(lambda: node.call("GET", "/pipelines/p")["health"], 30)
     address = json.loads((node.data / "run" / "node.json").read_text())["metrics"]
     with urllib.request.urlopen(f"http://{address}/metrics", timeout=10) as answer:

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.integration.node_process import NodeProcess, Refused, running, until
+from tests.support.jobctl import Jobctl
 from tests.support.parts import need
 
 SLOTS = 4
@@ -34,6 +35,11 @@ def node(
     else:
         with running(tmp_path_factory.mktemp("node") / "data", f"--slots={SLOTS}") as started:
             yield started
+
+
+@pytest.fixture
+def jobctl(node: NodeProcess) -> Jobctl:
+    return Jobctl(node.data)
 
 
 def _cancel_leftovers(node: NodeProcess) -> bool:

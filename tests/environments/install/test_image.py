@@ -12,6 +12,7 @@ from tests.environments.install.archives import archive
 from tests.environments.install.images import import_base, relayed_registries
 from tests.integration.containers.engines import running_engine
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.timeout(900)
 
@@ -33,6 +34,8 @@ def engine(tmp_path_factory):
 class Container:
     def __init__(self, engine):
         self.docker = engine.docker
+        inside = ("docker", "exec", "jobd", "jobctl")
+        self.jobctl = Jobctl(engine.client_environment, program=inside)
 
     def start(self):
         """Create the container anew, with the same volume, and wait until it is healthy."""
@@ -45,14 +48,11 @@ class Container:
         assert state["Running"], self.docker("logs", "jobd")
         return state
 
-    def jobctl(self, *arguments):
-        return self.docker("exec", "jobd", "jobctl", *arguments)
-
     def job(self, name):
-        return json.loads(self.jobctl("job", "get", name, "-o", "json"))
+        return json.loads(self.jobctl("job", "get", name, "-o", "json", code=0).text.strip())
 
     def keep_busy(self, name):
-        self.jobctl("job", "create", name, "sleep 600")
+        self.jobctl("job", "create", name, "sleep 600", code=0)
         until(lambda: self.job(name)["state"] == "running", 60)
 
 
@@ -66,7 +66,7 @@ def container(engine):
 
 def test_jobs_run_without_root_and_with_the_extras(container):
     code = "import os, botocore, uv; print(os.getuid(), os.access(uv.find_uv_bin(), os.X_OK))"
-    assert container.jobctl("run", "--", "python", "-c", code) == "1000 True"
+    assert container.jobctl("run", "--", "python", "-c", code, code=0).text.strip() == "1000 True"
 
 
 def test_the_api_and_the_metrics_are_open_to_the_container_s_network(engine, container):

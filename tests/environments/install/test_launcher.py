@@ -20,6 +20,7 @@ from jobd.upgrade.state import Setup, State, begun, on_trial
 from jobd.upgrade.state_file import read_state, releases_folder, write_state
 from tests.environments.install.archives import archive, environment
 from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -45,13 +46,10 @@ def as_user():
 class Pc(NodeProcess):
     def install(self, release: Path, folder: Path, as_user: tuple[str, ...]) -> None:
         self.bin = environment(release, folder) / "bin"
+        self.jobctl = Jobctl(self.data, program=[self.bin / "jobctl"])
         self.prefix = (*as_user, "sh", "-c", 'shift; exec "$0" "$@"', str(self.bin / "python"))
         self.program = ("-I", "-m", "jobd.upgrade.launcher", str(self.data), str(self.bin / "jobd"))
         self.environment = {"JOBD_CFG_NODE__REMOTE_UPGRADES": "1", "JOBD_CFG_NODE__NAME": "pc"}
-
-    def jobctl(self, *arguments: object) -> subprocess.Popen[str]:
-        command = [self.bin / "jobctl", "--data", self.data, *map(str, arguments)]
-        return subprocess.Popen(command, stderr=subprocess.PIPE, text=True)
 
     @property
     def state(self):
@@ -61,7 +59,7 @@ class Pc(NodeProcess):
     def node_pid(self) -> int:
         return json.loads((self.data / "run/node.json").read_text())["pid"]
 
-    def outcome(self, client: subprocess.Popen[str] | None, earlier):
+    def outcome(self, client: subprocess.Popen[bytes] | None, earlier):
         """Wait until a change after `earlier` has ended and the node is ready, and return it."""
 
         def has_ended():
@@ -78,7 +76,7 @@ class Pc(NodeProcess):
 
     def change(self, *arguments: object):
         earlier = self.state.last
-        return self.outcome(self.jobctl("node", *arguments), earlier)
+        return self.outcome(self.jobctl.start("node", *arguments), earlier)
 
     def version(self) -> str:
         return self.call("GET", "/status")["version"]
@@ -108,14 +106,14 @@ def test_no_change_strands_the_node_or_its_job(tmp_path, monkeypatch, as_user):
         assert last.reason.endswith("no luck")
         until(lambda: not list(folder.glob("8.1-*")))
 
-        client = pc.jobctl("node", "upgrade", "pc", good := archive(tmp_path, version="9.0"))
+        client = pc.jobctl.start("node", "upgrade", "pc", good := archive(tmp_path, version="9.0"))
         until(lambda: list(folder.glob("9.0-*")), 120)
         os.kill(pc.node_pid, signal.SIGKILL)
         last = pc.outcome(client, last)
         assert (last.state, pc.version()) == ("failed", "8.0")
         until(lambda: not list(folder.glob("9.0-*")))  # which no installer uses any more
 
-        client = pc.jobctl("node", "upgrade", "pc", good)
+        client = pc.jobctl.start("node", "upgrade", "pc", good)
         until(lambda: pc.state.has_started_trial and pc._found() and pc._ready(), 400)
         pc.kill()
         pc.launch()

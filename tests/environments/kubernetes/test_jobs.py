@@ -7,9 +7,9 @@ import pytest
 from tests.environments.pools.kubernetes_engine import IMAGE
 from tests.environments.pools.pool_node import POOL, pool_node
 from tests.environments.pools.scenarios import numbers
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.timeout(400)
 
@@ -21,22 +21,18 @@ def node(cluster, tmp_path_factory):
         assert cluster.leftovers() == []
 
 
-@pytest.fixture
-def jobctl(node):
-    return lambda *arguments: Jobctl(node.data)(*arguments).out.decode()
-
-
-def test_the_first_job_of_the_guide(jobctl):
-    assert "v1.34.3" in jobctl("pool", "get", POOL)
-    assert POOL in jobctl("pool", "list")
+def test_the_first_job_of_the_guide(node):
+    jobctl = Jobctl(node.data)
+    assert "v1.34.3" in jobctl("pool", "get", POOL).text
+    assert POOL in jobctl("pool", "list").text
     create = ["job", "create", "hello", "--pool", POOL, "-t", "container", "--follow", IMAGE]
-    assert jobctl(*create, "--", "echo", "hello") == "hello\n"
+    assert jobctl(*create, "--", "echo", "hello").text == "hello\n"
 
 
-def test_why_a_job_waits(node, jobctl):
+def test_why_a_job_waits(node):
     job = node.run("true", resources={"cpu": 500})
     until(lambda: "Insufficient" in node.why(job))
-    assert "1 Insufficient cpu" in jobctl("job", "why", job)
+    assert "1 Insufficient cpu" in Jobctl(node.data)("job", "why", job).text
     node.call("POST", f"/jobs/{job}/cancel", {})
 
 

@@ -13,8 +13,8 @@ from pathlib import Path
 
 from jobd.system.process_tree import below
 from tests.environments.programs.table import HALFWAY, Program
-from tests.integration.doors.conftest import Laptop
 from tests.integration.node_process import TERMINAL, NodeProcess, until
+from tests.support.jobctl import Laptop
 
 _PATIENCE_S = 180
 _WAIT_HALFWAY = {"TO_BE_INTERRUPTED": "1"}  # see projects/halfway
@@ -101,7 +101,7 @@ class Jobs:
             (attempt,) = self._node.call("GET", f"/jobs/{job}/attempts")["items"]
             assert attempt["signal"] != signal.SIGKILL, f"it didn't stop by itself:\n{before}"
             if not program.resume:
-                _jobctl(self._node, folder, "job", "release", job)
+                Laptop(self._node, folder)("job", "release", job, code=0)
                 until(lambda: self._node.job(job)["attempt"] == 2)
                 return before + self._continue(job, folder)
         with self._job(folder, program.resume, "--resume", job) as resumed:
@@ -109,7 +109,8 @@ class Jobs:
 
     @contextmanager
     def _job(self, folder: Path, command: str, *flags: str) -> Iterator[str]:
-        job = _jobctl(self._node, folder, "run", "--detach", *flags, "--", *shlex.split(command))
+        words = ("run", "--detach", *flags, "--", *shlex.split(command))
+        job = Laptop(self._node, folder)(*words, code=0).text.strip()
         try:
             yield job
         finally:
@@ -124,7 +125,7 @@ class Jobs:
     def _finish(self, job: str, folder: Path) -> str:
         until(lambda: self._state(job) in TERMINAL, _PATIENCE_S)
         assert self._state(job) == "succeeded", f"{self._node.job(job)['detail']}\n{self._log(job)}"
-        _jobctl(self._node, folder, "job", "download", "--force", job)
+        Laptop(self._node, folder)("job", "download", "--force", job, code=0)
         return self._log(job)
 
     def _has_printed(self, job: str, pattern: str) -> bool:
@@ -141,9 +142,3 @@ class Jobs:
 
 def env_flags(environment: Mapping[str, str]) -> list[str]:
     return [f"--env={name}={value}" for name, value in environment.items()]
-
-
-def _jobctl(node: NodeProcess, folder: Path, *words: str) -> str:
-    ran = Laptop(node, folder)(*words)
-    assert ran.code == 0, ran.err
-    return ran.out.decode().strip()

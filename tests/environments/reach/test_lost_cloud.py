@@ -18,6 +18,7 @@ import pytest
 from tests.integration.node_process import until
 from tests.integration.service.machine import Machine
 from tests.integration.service.three_machines import CLOUD, networks
+from tests.support.jobctl import Jobctl
 from tests.support.parts import need
 
 pytestmark = pytest.mark.timeout(400)
@@ -53,8 +54,10 @@ class Owner:
         invite = ("jobctl", "--data", self.cloud.data, "invite")
         join = ("--join", self.cloud.run(*invite, "--node").strip(), "--local-network")
         stack.enter_context(self.pc.running(self.pc.run("jobd", "install", *join)))
-        self.jobctl(f"login {self.cloud.run(*invite, 'owner', '--scope', 'admin')}")
-        self.laptop.environment["JOBD_RECOVERY_KEY"] = self._key = self.jobctl("backup key")
+        self.jobctl = Jobctl.on(self.laptop)
+        self.jobctl("login", self.cloud.run(*invite, "owner", "--scope", "admin").strip(), code=0)
+        self._key = self.jobctl("backup", "key", code=0).text.strip()
+        self.laptop.environment["JOBD_RECOVERY_KEY"] = self._key
 
     def _machine(self, name, network=None, **environment):
         bind = f'{shutil.which("mount")} --bind {self._folder}/hosts /etc/hosts && exec "$@"'
@@ -64,13 +67,10 @@ class Owner:
     def _point_name_to(self, address):
         (self._folder / "hosts").write_text(f"127.0.0.1 localhost\n{address} {NAME}\n")
 
-    def jobctl(self, arguments, code=0):
-        return self.laptop.run("jobctl", *arguments.split(), code=code).strip()
-
     def push(self, name):
         (self.laptop.home / name).mkdir()
         (self.laptop.home / name / "sample").write_text(name)
-        self.jobctl(f"dataset push {name} {name} --node pc")
+        self.jobctl("dataset", "push", name, name, "--node", "pc", code=0)
 
     def train(self, name, dataset, saving_s=0):
         spec = {
@@ -84,19 +84,19 @@ class Owner:
             "retry": {"max_attempts": 5, "delay": "0s"},
         }
         (self.laptop.home / "job.json").write_text(json.dumps(spec))
-        self.jobctl("apply -f job.json")
+        self.jobctl("apply", "-f", "job.json", code=0)
         self.wait_for_log(name, f"epoch 0 of {dataset}")
         return self.job(name)["id"]
 
     def job(self, name):
-        return json.loads(self.jobctl(f"job get {name} -o json"))
+        return json.loads(self.jobctl("job", "get", name, "-o", "json", code=0).text)
 
     def wait_for_log(self, job, text):
-        until(lambda: text in self.jobctl(f"job logs {job}", code=None), 90)
+        until(lambda: text in self.jobctl("job", "logs", job).text, 90)
 
     def interrupt(self):
-        self.jobctl("node drain pc --mode requeue --wait")
-        self.jobctl("node uncordon pc")
+        self.jobctl("node", "drain", "pc", "--mode", "requeue", "--wait", code=0)
+        self.jobctl("node", "uncordon", "pc", code=0)
 
     def destroy_cloud(self):
         self._address("delete", CLOUD)  # first, so that the PC isn't told
@@ -109,7 +109,7 @@ class Owner:
         new = self._machine("new", "cloud", JOBD_RECOVERY_KEY=self._key)
         flags = ("--public", NAME, "--restore", self.laptop.home / backup)
         self._stack.enter_context(new.running(new.run("jobd", "install", *flags)))
-        until(lambda: re.search(r"\bpc .*lost", self.jobctl("node list", code=None)))
+        until(lambda: re.search(r"\bpc .*lost", self.jobctl("node", "list").text))
 
     def _address(self, verb, address):
         change = ("ip", "address", verb, f"{address}/24", "dev", "wan")
@@ -128,8 +128,8 @@ def test_a_training_outlives_the_cloud_machine(owner):
     owner.train("train", "photos")
     owner.destroy_cloud()
 
-    owner.restore(owner.jobctl("backup create backups --from pc"))
-    owner.jobctl("cluster adopt pc")
+    owner.restore(owner.jobctl("backup", "create", "backups", "--from", "pc", code=0).text.strip())
+    owner.jobctl("cluster", "adopt", "pc", code=0)
 
     owner.wait_for_log("train", "epoch 0 of photos")
     job = owner.job("train")
@@ -141,7 +141,7 @@ def test_a_training_outlives_the_cloud_machine(owner):
 def test_work_that_is_newer_than_the_backup_is_stopped_and_kept(owner):
     owner.push("photos")
     owner.train("train", "photos")
-    backup = owner.jobctl("backup create backups")
+    backup = owner.jobctl("backup", "create", "backups", code=0).text.strip()
     owner.interrupt()
     owner.wait_for_log("train", "epoch 1 of photos")
     owner.push("videos")
@@ -149,15 +149,15 @@ def test_work_that_is_newer_than_the_backup_is_stopped_and_kept(owner):
     owner.destroy_cloud()
 
     owner.restore(backup)
-    owner.jobctl("cluster adopt pc")
+    owner.jobctl("cluster", "adopt", "pc", code=0)
 
     owner.wait_for_log("train", "epoch 2 of photos")
     assert owner.job("train")["attempt"] == 3
-    assert "epoch 1" in owner.jobctl("job logs train --attempt 2")
+    assert "epoch 1" in owner.jobctl("job", "logs", "train", "--attempt", "2", code=0).text
     owner.train("again", "videos")
     checkpoint = owner.pc.data / f"work/{unknown}.00000.0000/checkpoint"
-    owner.jobctl("node prune pc")
+    owner.jobctl("node", "prune", "pc", code=0)
     assert (checkpoint / "epoch").read_text() == "1"
-    assert unknown in owner.jobctl("node disk pc -o json")
-    owner.jobctl(f"node prune pc --checkpoint {unknown}")
+    assert unknown in owner.jobctl("node", "disk", "pc", "-o", "json", code=0).text
+    owner.jobctl("node", "prune", "pc", "--checkpoint", unknown, code=0)
     assert not checkpoint.exists()

@@ -21,7 +21,7 @@ PORT = 6006
 
 
 @pytest.fixture(scope="module")
-def jobctl(home):
+def forward(home):
     """A running `jobctl job forward`. This thread is on the laptop."""
     serve = (sys.executable, server.__file__, str(PORT), "127.0.0.1")
     home.laptop.run("jobctl", "job", "create", "train", "--node=pc", "--", *serve)
@@ -46,7 +46,7 @@ def connections_to_the_job(inside):
     return subprocess.check_output(listing, text=True).splitlines()
 
 
-def test_the_nodes_carry_as_many_tunnels_as_their_limit_allows(jobctl):
+def test_the_nodes_carry_as_many_tunnels_as_their_limit_allows(forward):
     local = Forwarded(PORT)
     until(local.works)
     with ExitStack() as stack:
@@ -55,20 +55,20 @@ def test_the_nodes_carry_as_many_tunnels_as_their_limit_allows(jobctl):
             connections.append(stack.enter_context(local.connect()))
             assert echoes(connections[-1])
         assert not local.works()
-        assert "node cloud already has 256" in next(x for x in jobctl.stderr if "(TUNNELS)" in x)
+        assert "node cloud already has 256" in next(x for x in forward.stderr if "(TUNNELS)" in x)
         assert all(map(echoes, connections))
 
 
-def test_a_firewall_between_the_nodes_is_explained(inside, jobctl):
+def test_a_firewall_between_the_nodes_is_explained(inside, forward):
     until(Forwarded(PORT).works)
     with filtered(inside, "pc", "OUTPUT ! -o lo -p tcp --syn -j REJECT --reject-with tcp-reset"):
         assert not Forwarded(PORT).works()
-    complaint = next(line for line in jobctl.stderr if "no place to meet" in line)
+    complaint = next(line for line in forward.stderr if "no place to meet" in line)
     assert f"node pc can't reach https://{CLOUD}:" in complaint
     assert Forwarded(PORT).works()
 
 
-def test_a_download_over_a_slow_link_is_not_taken_for_silence(inside, jobctl):
+def test_a_download_over_a_slow_link_is_not_taken_for_silence(inside, forward):
     until(Forwarded(PORT).works)
     with (
         throttled(inside["cloud"], "to-laptop", "40kbit"),
@@ -79,7 +79,7 @@ def test_a_download_over_a_slow_link_is_not_taken_for_silence(inside, jobctl):
 
 
 @pytest.mark.parametrize("machine", ["laptop", "pc"])
-def test_a_connection_survives_a_short_absence(inside, jobctl, machine):
+def test_a_connection_survives_a_short_absence(inside, forwarding, machine):
     until(Forwarded(PORT).works)
     with Forwarded(PORT).connect() as connection:
         assert echoes(connection)
@@ -90,7 +90,7 @@ def test_a_connection_survives_a_short_absence(inside, jobctl, machine):
 
 
 @pytest.mark.parametrize("machine", ["laptop", "pc"])
-def test_a_long_absence_ends_the_connections_but_not_the_command(inside, jobctl, machine):
+def test_a_long_absence_ends_the_connections_but_not_the_command(inside, forwarding, machine):
     local = Forwarded(PORT)
     until(local.works)
     with local.connect() as idle, local.connect("download 100000") as stalled:
@@ -102,4 +102,4 @@ def test_a_long_absence_ends_the_connections_but_not_the_command(inside, jobctl,
             with pytest.raises(ConnectionResetError):
                 idle.recv(1)
     until(local.works)
-    assert jobctl.poll() is None
+    assert forward.poll() is None

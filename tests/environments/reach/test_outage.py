@@ -6,12 +6,14 @@ import json
 import os
 import subprocess
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 from tests.integration.node_process import until
 from tests.integration.service.three_machines import set_up
+from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import GIB, RTX_4090, Machine
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
@@ -42,14 +44,6 @@ def outage(inside):
         subprocess.run([*link, "up"], check=True)
 
 
-def jobctl(machine, *words):
-    """Return everything that a command prints."""
-    if machine.config.exists():
-        words = ("--data", machine.data, *words)
-    with machine.start("jobctl", *words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as run:
-        return run.communicate(timeout=100)[0]
-
-
 def start(home, name, **more):
     """Start a training on the PC, and return the folder of its process."""
     file = home.pc.home / name
@@ -64,6 +58,7 @@ def test_the_owner_gets_the_gpu_back_without_the_cloud_machine(inside, tmp_path)
     driver.set(RTX_4090)
     with set_up(inside, tmp_path, **driver.environment, **EVICTS) as home, ExitStack() as cleanup:
         pc, laptop = home.pc, home.laptop
+        on_pc, on_laptop = partial(Jobctl.on(pc), "--data", pc.data), Jobctl.on(laptop)
         training = start(home, "train", resources={"gpu": {"memory": "8GiB"}})
         queued = {"name": "queued", "type": "command", "cmd": "true", "placement": {"node": "x"}}
         laptop.run("jobctl", "job", "create", "-f", "-", given=json.dumps(queued))
@@ -78,22 +73,22 @@ def test_the_owner_gets_the_gpu_back_without_the_cloud_machine(inside, tmp_path)
             log = cleanup.enter_context((pc.home / "node.log").open("a"))
             node = cleanup.enter_context(pc.start(*command, stderr=log))
             cleanup.callback(node.kill)
-            until(lambda: "RTX 4090" in jobctl(pc, "gpu", "list"), 60)
+            until(lambda: "RTX 4090" in on_pc("gpu", "list").both, 60)
             return node
 
         with outage(inside):
-            until(lambda: "cut off" in jobctl(pc, "gpu", "resume"))
+            until(lambda: "cut off" in on_pc("gpu", "resume").both)
             game = {"used": 15 * GIB, "process": [used, f"{os.getpid()} {9 * GIB}"], "busy": 90}
             driver.set(RTX_4090 | game | {"loads": "yes", "load": f"{os.getpid()} 60"})
             until(lambda: not training.exists())
             driver.set(RTX_4090)
-            assert "cut off" in jobctl(pc, "gpu", "pause")
-            until(lambda: "still stopping" not in jobctl(pc, "gpu", "pause"))
-            assert jobctl(pc, "job", "list").count("its attempt has ended") == 1
-            assert jobctl(pc, "job", "list", "-o", "json").count("ended_locally") == 1
+            assert "cut off" in on_pc("gpu", "pause").both
+            until(lambda: "still stopping" not in on_pc("gpu", "pause").both)
+            assert on_pc("job", "list").both.count("its attempt has ended") == 1
+            assert on_pc("job", "list", "-o", "json").both.count("ended_locally") == 1
 
             node = restart(home.nodes["pc"])
-            assert "paused" in jobctl(pc, "gpu", "list")
+            assert "paused" in on_pc("gpu", "list").both
             assert other.exists()
             cancel = ("jobctl", "--data", pc.data, "job", "cancel", "queued", "other")
             with pc.start(*cancel, stderr=subprocess.PIPE) as waiting:
@@ -108,7 +103,7 @@ def test_the_owner_gets_the_gpu_back_without_the_cloud_machine(inside, tmp_path)
             return json.loads(laptop.run("jobctl", "job", "get", name, "-o", "json"))["state"]
 
         until(lambda: (state("other"), state("train")) == ("cancelled", "pending"), 90)
-        assert "paused" in jobctl(laptop, "gpu", "list")
+        assert "paused" in on_laptop("gpu", "list").both
         laptop.run("jobctl", "gpu", "resume")
         until(lambda: state("train") == "succeeded", 60)
-        assert "resumed" in jobctl(laptop, "job", "logs", "train")
+        assert "resumed" in on_laptop("job", "logs", "train").both

@@ -5,7 +5,6 @@ from __future__ import annotations
 import shutil
 import signal
 import subprocess
-import sys
 import time
 from contextlib import ExitStack
 from pathlib import Path
@@ -16,20 +15,16 @@ from actors import limits
 from jobd.node.data.link_keys import LinkKeys
 from tests.integration.access.conftest import public_node
 from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import SCRIPT, Jobctl
 
 pytestmark = pytest.mark.timeout(300)
 
 
-def command(node, *arguments):
-    return [Path(sys.executable).with_name("jobctl"), "--data", node.data, *arguments]
-
-
-def jobctl(node, *arguments, key="", fails=False):
+def answer(node, *arguments, key="", fails=False):
     """Return a command's stdout, or its stderr if it is expected to fail."""
-    line = command(node, *arguments)
-    ran = subprocess.run(line, input=key, capture_output=True, text=True, check=False)
-    assert bool(ran.returncode) == fails and "Traceback" not in ran.stderr, ran.stderr
-    return ran.stderr if fails else ran.stdout.strip()
+    ran = Jobctl(node.data, program=SCRIPT)(*arguments, stdin=key.encode())
+    assert bool(ran.code) == fails and "Traceback" not in ran.err, ran.err
+    return ran.err if fails else ran.text.strip()
 
 
 def cluster_of(node):
@@ -42,7 +37,7 @@ class Site:
     def __init__(self, stack, folder):
         self._stack, self.folder = stack, folder
         self.cloud = self.own(public_node(folder / "cloud")).start()
-        self.key = jobctl(self.cloud, "backup", "key")
+        self.key = answer(self.cloud, "backup", "key")
         self.pc = self.own(NodeProcess(folder / "pc", "--name=pc", self.invite())).start()
         self.pc_id = self.pc.call("GET", "/status")["node"]
         waits = f"echo up; until [ -e {folder}/go ]; do sleep 0.2; done"
@@ -54,10 +49,10 @@ class Site:
         return node
 
     def invite(self):
-        return f"--join={jobctl(self.cloud, 'invite', '--node')}"
+        return f"--join={answer(self.cloud, 'invite', '--node')}"
 
     def backup(self, node):
-        return Path(jobctl(node, "backup", "create", self.folder / f"of-{node.data.name}"))
+        return Path(answer(node, "backup", "create", self.folder / f"of-{node.data.name}"))
 
     def successor(self, name, backup=None):
         """Return a node with the voter's addresses, which is not started yet."""
@@ -65,11 +60,11 @@ class Site:
         node = self.own(NodeProcess(self.folder / name, f"--name={name}", port))
         node.environment = self.cloud.environment
         if backup:
-            jobctl(node, "backup", "restore", backup, key=self.key)
+            answer(node, "backup", "restore", backup, key=self.key)
         return node
 
     def check_adoption(self, voter):
-        jobctl(voter, "cluster", "adopt", "pc")
+        answer(voter, "cluster", "adopt", "pc")
         (self.folder / "go").touch()
         job = voter.ended(self._job)
         assert (job["state"], job["attempt"]) == ("succeeded", 1)
@@ -84,7 +79,7 @@ def site(tmp_path):
 
 def test_a_worker_stays_while_it_reaches_an_old_voter_and_then_refuses_that_voter(site):
     second = site.own(public_node(site.folder / "second", site.invite(), has_keys=False)).start()
-    jobctl(site.cloud, "cluster", "add", "second")
+    answer(site.cloud, "cluster", "add", "second")
     old, new = cluster_of(site.pc), site.successor("new", site.backup(site.cloud))
     site.cloud.kill()
     new.start().call("POST", f"/nodes/{site.pc_id}/adopt")
@@ -111,7 +106,7 @@ def test_a_worker_follows_neither_a_foreign_cluster_nor_an_unconfirmed_restore(s
     other.kill()
     site.cloud.kill()
 
-    assert "pc" in jobctl(foreign.start(), "cluster", "adopt", "pc", fails=True)
+    assert "pc" in answer(foreign.start(), "cluster", "adopt", "pc", fails=True)
     time.sleep(2 * limits.ADOPTION_SILENCE_S)
     assert cluster_of(site.pc) == old and "can't be reached" in site.pc.log()
     foreign.kill()
@@ -143,7 +138,7 @@ def test_a_restore_works_after_damaged_backups_wrong_keys_and_interruptions(site
     other = site.own(public_node(site.folder / "other")).start()
 
     def refusal(source=backup, key=site.key, node=new):
-        error = jobctl(node, "backup", "restore", source, key=key, fails=True)
+        error = answer(node, "backup", "restore", source, key=key, fails=True)
         assert not any(new.data.glob("*"))
         return error
 
@@ -151,25 +146,25 @@ def test_a_restore_works_after_damaged_backups_wrong_keys_and_interruptions(site
         copy = shutil.copytree(backup, site.folder / f"copy{number}")
         damage(max(copy.rglob("*"), key=lambda file: file.stat().st_size))
         assert error in refusal(copy)
-        assert error in jobctl(new, "backup", "verify", copy, fails=True)
+        assert error in answer(new, "backup", "verify", copy, fails=True)
     (manifest,) = copy.glob("[mM]*")
     manifest.write_bytes(manifest.read_bytes()[:100])
     assert "is damaged" in refusal(copy)
     assert "not a complete backup" in refusal(backup.parent)
-    assert "doesn't belong to this backup" in refusal(key=jobctl(other, "backup", "key"))
+    assert "doesn't belong to this backup" in refusal(key=answer(other, "backup", "key"))
     assert "mistyped" in refusal(key=site.key[:-1])
     assert "is not empty" in refusal(node=other)
     assert other.ended(other.submit(cmd="true"))["state"] == "succeeded"
     site.cloud.kill()
 
     for ending in signal.SIGINT, signal.SIGKILL:
-        restore = command(new, "backup", "restore", backup)
-        with subprocess.Popen(restore, stdin=subprocess.PIPE) as waiting_for_the_key:
+        jobctl = Jobctl(new.data, program=SCRIPT)
+        with jobctl.start("backup", "restore", backup, stdin=subprocess.PIPE) as awaiting_key:
             until(lambda: any(new.data.glob("state.*")))
-            waiting_for_the_key.send_signal(ending)
-            waiting_for_the_key.wait()
+            awaiting_key.send_signal(ending)
+            awaiting_key.wait()
     new.launch()
     assert new.exit_code() != 0 and "restore" in new.log()
 
-    jobctl(new, "backup", "restore", backup, key=site.key)
+    answer(new, "backup", "restore", backup, key=site.key)
     site.check_adoption(new.start())

@@ -17,11 +17,11 @@ from actors.core.ownership.homes import ranked
 from actors.model import keys
 from tests.cluster.disk import small_disk, unmount
 from tests.integration.cluster.three import three
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.faults.full_disk import fill
 from tests.integration.hooks.mail_server import receiving_mail
 from tests.integration.hooks.receiver import Answer, receiving
 from tests.integration.node_process import NodeProcess, Refused, running, until
+from tests.support.jobctl import Jobctl
 
 SCRIPT = 'grep -q broken "$JOBD_INPUT" || exit 0; echo "No space left for $KEY"; exit 11'
 
@@ -106,7 +106,7 @@ def alerting(data: Path) -> Iterator[tuple[NodeProcess, Callable[[], str]]]:
     """Yield a node with an alert, and a function that returns the text of all its messages."""
     loopback = {"JOBD_CFG_HOOKS__ALLOWED_NETWORKS": "127.0.0.1/32"}
     with receiving_mail() as mailbox, running(data, environment=loopback) as node:
-        assert Jobctl(data)("alert", "add", "mail", mailbox.url).code == 0
+        Jobctl(data)("alert", "add", "mail", mailbox.url, code=0)
         yield node, lambda: "".join(body for _, body in mailbox.messages)
 
 

@@ -15,10 +15,10 @@ import pytest
 
 from tests.environments.reach.llama import llama_command
 from tests.environments.recipes.training import set_up_recipe, training_python
-from tests.integration.doors.conftest import Laptop
 from tests.integration.gpu.conftest import machine  # noqa: F401
 from tests.integration.node_process import TERMINAL, NodeProcess, running, until
 from tests.integration.servers.servers import Server
+from tests.support.jobctl import Laptop
 from tests.support.nvml.machine import GIB, RTX_4090, Machine
 
 TEXT = "".join(f"{n} squared is {n * n}.\n" for n in range(800))
@@ -30,7 +30,7 @@ class Training:
     """The recipe's job, which is sent from `folder` and reports its progress there."""
 
     def __init__(self, node: NodeProcess, folder: Path) -> None:
-        self.node, self.folder = node, folder
+        self.node, self.folder, self.jobctl = node, folder, Laptop(node, folder)
         spec = set_up_recipe(folder, TEXT) | {"resources": {"gpu": 1}}
         spec["environment"]["HF_HUB_OFFLINE"] = "1"
         spec["shell"] = f"""
@@ -41,12 +41,7 @@ class Training:
         (folder / "train.yaml").write_text(json.dumps(spec))
         (folder / "steps").touch()
         (folder / "slow").touch()
-        self.id = self.jobctl("job", "create", "-f", "train.yaml")
-
-    def jobctl(self, *words: str) -> str:
-        ran = Laptop(self.node, self.folder)(*words)
-        assert ran.code == 0, ran.err
-        return ran.out.decode().strip()
+        self.id = self.jobctl("job", "create", "-f", "train.yaml", code=0).text.strip()
 
     @property
     def steps(self) -> int:
@@ -76,7 +71,7 @@ class Training:
         (self.folder / "slow").unlink()
         until(lambda: self.state in TERMINAL, 300)
         assert (self.state, self.steps) == ("succeeded", STEPS), self.log
-        self.jobctl("job", "download", "train")
+        self.jobctl("job", "download", "train", code=0)
         return (self.folder / "model" / "model.safetensors").read_bytes()
 
 
@@ -101,17 +96,17 @@ def play(pc: Machine, training: Training) -> None:
 
 
 def hold(training: Training) -> None:
-    training.jobctl("job", "hold", "train")
+    training.jobctl("job", "hold", "train", code=0)
     until(lambda: training.state == "pending")
-    training.jobctl("job", "release", "train")
+    training.jobctl("job", "release", "train", code=0)
 
 
 def time_out(training: Training) -> None:
     ran_s = time.time() - datetime.fromisoformat(training.attempts[-1]["started_at"]).timestamp()
-    training.jobctl("job", "update", "train", "--timeout", f"{ran_s + 5:.0f}s")
+    training.jobctl("job", "update", "train", "--timeout", f"{ran_s + 5:.0f}s", code=0)
     assert training.node.ended(training.id)["reason"] == "timeout"
-    training.id = training.jobctl("job", "retry", "train", "--resume")
-    training.jobctl("job", "update", "train", "--timeout", "20h")
+    training.id = training.jobctl("job", "retry", "train", "--resume", code=0).text.strip()
+    training.jobctl("job", "update", "train", "--timeout", "20h", code=0)
 
 
 def reboot(training: Training) -> None:

@@ -27,10 +27,10 @@ from tests.environments.pools.ray_engine import Ray
 from tests.environments.recipes.training import offline_model, training_python
 from tests.integration.containers.engines import running_engine
 from tests.integration.containers.local_images import import_image
-from tests.integration.doors.conftest import Laptop
 from tests.integration.node_process import TERMINAL, until
 from tests.integration.service.machine import Machine
 from tests.integration.service.three_machines import CLOUD, networks
+from tests.support.jobctl import Jobctl, Laptop
 
 pytestmark = pytest.mark.timeout(2400)
 
@@ -81,22 +81,24 @@ class Training:
     @property
     def job(self):
         time.sleep(2)  # polling competes with the training for CPU
-        return json.loads(self.jobctl("job", "get", "train", "-o", "json"))
+        return json.loads(self.jobctl("job", "get", "train", "-o", "json", code=0).text)
 
     def steps_of(self, *flags):
-        return len(re.findall(r"\{'loss'", self.jobctl("job", "logs", "train", *flags)))
+        log = self.jobctl("job", "logs", "train", *flags, code=0).text
+        return len(re.findall(r"\{'loss'", log))
 
     def advance(self, attempt):
         """Wait until an attempt has made two steps, and return the name of its node."""
 
         def has_advanced():
             job = self.job
-            assert job["state"] not in TERMINAL, self.jobctl("job", "logs", "train") + str(job)
+            assert job["state"] not in TERMINAL, self.jobctl("job", "logs", "train").text + str(job)
             assert job["attempt"] <= attempt, job
             return job["attempt"] == attempt and self.steps_of(f"--attempt={attempt}") >= 2
 
         until(has_advanced, _PATIENCE_S)
-        return re.search(r"^node +(\S+)", self.jobctl("job", "get", "train"), re.MULTILINE)[1]
+        shown = self.jobctl("job", "get", "train", code=0).text
+        return re.search(r"^node +(\S+)", shown, re.MULTILINE)[1]
 
     def end(self, state):
         until(lambda: self.job["state"] in TERMINAL, _PATIENCE_S)
@@ -105,9 +107,9 @@ class Training:
         self.steps += sum(self.steps_of(f"--attempt={n + 1}") for n in range(job["attempt"]))
 
     def resume(self, *flags):
-        self.jobctl("job", "cancel", "train")
+        self.jobctl("job", "cancel", "train", code=0)
         self.end("cancelled")
-        self.jobctl("run", "-d", "--resume", "train", *flags)
+        self.jobctl("run", "-d", "--resume", "train", *flags, code=0)
 
 
 @contextmanager
@@ -180,31 +182,31 @@ def test_a_training_goes_from_a_pc_to_a_rented_machine_to_ray_and_back(
     variables, undisturbed, ray, tmp_path
 ):
     with laptop_with_machines(tmp_path, ray) as laptop:
-        training = Training(jobctl := lambda *words: laptop.run("jobctl", *words))
+        training = Training(jobctl := Jobctl.on(laptop))
         write_project(laptop.home)
         for node in ("pc", "rented"):
-            jobctl("dataset", "push", "texts", "texts", "--node", node)
+            jobctl("dataset", "push", "texts", "texts", "--node", node, code=0)
         flags = [f"--env={name}={value}" for name, value in variables.items()]
         flags += ["--resumable", "--dataset=texts", "--send=train.py", "--get=model/"]
-        jobctl("node", "cordon", "rented")
-        jobctl("run", "-d", "--name=train", *flags, "--", training_python(), "train.py")
+        jobctl("node", "cordon", "rented", code=0)
+        jobctl("run", "-d", "--name=train", *flags, "--", training_python(), "train.py", code=0)
         assert training.advance(1) == "pc"
 
-        jobctl("node", "uncordon", "rented")
-        jobctl("node", "drain", "pc", "--mode=requeue")
+        jobctl("node", "uncordon", "rented", code=0)
+        jobctl("node", "drain", "pc", "--mode=requeue", code=0)
         assert training.advance(2) == "rented"
 
-        jobctl("dataset", "push", "texts", "texts", "--node", "cloud")
+        jobctl("dataset", "push", "texts", "texts", "--node", "cloud", code=0)
         training.resume("--pool=big")
         training.advance(1)
         ray.lose_worker()
         training.advance(2)
 
-        jobctl("node", "uncordon", "pc")
+        jobctl("node", "uncordon", "pc", code=0)
         training.resume("--node=pc")
         assert training.advance(1) == "pc"
         training.end("succeeded")
-        jobctl("job", "download", "train")
+        jobctl("job", "download", "train", code=0)
         assert (training.steps, weights_in(laptop.home)) == (STEPS, undisturbed())
 
 
@@ -221,17 +223,12 @@ def test_a_training_survives_the_eviction_of_its_pod(variables, undisturbed, tmp
         cluster.images("import", image)
         image.unlink()
 
-        def jobctl(*words):
-            ran = Laptop(node, project)(*words)
-            assert ran.code == 0, ran.err
-            return ran.out.decode()
-
-        training = Training(jobctl)
+        training = Training(jobctl := Laptop(node, project))
         flags = ["--pool=big", f"--image={IMAGE}", "--resumable", "--send=.", "--get=model/"]
-        jobctl("run", "-d", "--name=train", *flags, "--", "python", "train.py")
+        jobctl("run", "-d", "--name=train", *flags, "--", "python", "train.py", code=0)
         training.advance(1)
         cluster.evict()
         training.advance(2)
         training.end("succeeded")
-        jobctl("job", "download", "train")
+        jobctl("job", "download", "train", code=0)
         assert (training.steps, weights_in(project)) == (STEPS, undisturbed())

@@ -18,6 +18,7 @@ from tests.environments.recipes.training import set_up_recipe, training_python
 from tests.integration.containers.engines import running_engine
 from tests.integration.node_process import until
 from tests.integration.service.three_machines import networks, set_up
+from tests.support.jobctl import Jobctl
 from tests.support.parts import need
 
 TEXT = "JobD runs jobs.\n" * 400
@@ -69,16 +70,15 @@ def switch_off(home, inside):
 
 @pytest.mark.timeout(1200)
 def test_the_curve_is_live_and_outlasts_the_worker(home, inside):
-    def jobctl(*arguments):
-        return home.laptop.run("jobctl", *arguments)
+    jobctl = Jobctl.on(home.laptop)
 
     def losses(name):
-        series = json.loads(jobctl("job", "metrics", name, "-o", "json"))["series"]
+        series = json.loads(jobctl("job", "metrics", name, "-o", "json", code=0).text)["series"]
         return [p["value"] for each in series if each["name"] == "loss" for p in each["points"]]
 
     def is_training(name):
-        job = json.loads(jobctl("job", "get", name, "-o", "json"))
-        assert not job["finished_at"], (job, jobctl("logs", name))
+        job = json.loads(jobctl("job", "get", name, "-o", "json", code=0).text)
+        assert not job["finished_at"], (job, jobctl("logs", name, code=0).text)
         return "loss" in job["metrics"]
 
     python = training_python()
@@ -92,11 +92,12 @@ def test_the_curve_is_live_and_outlasts_the_worker(home, inside):
     for name, keys in job_types.items():
         submit(home.laptop, name, **keys)
         until(lambda name=name: is_training(name), 600)
-        assert re.search(rf"{name} .* \d+%, \w+ left", jobctl("ps"))
+        assert re.search(rf"{name} .* \d+%, \w+ left", jobctl("ps", code=0).text)
         assert losses(name)
-        jobctl("job", "exec", name, "--", "/bin/rm", "slow")
-        jobctl("job", "wait", name)
-        printed[name] = [*map(float, re.findall(r"'loss': '?([\d.]+)", jobctl("logs", name)))]
+        jobctl("job", "exec", name, "--", "/bin/rm", "slow", code=0)
+        jobctl("job", "wait", name, code=0)
+        log = jobctl("logs", name, code=0).text
+        printed[name] = [*map(float, re.findall(r"'loss': '?([\d.]+)", log))]
         assert printed[name][-1] < printed[name][0]
 
     switch_off(home, inside)

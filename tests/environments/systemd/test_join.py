@@ -9,8 +9,8 @@ import pytest
 from jobd.dev.free_port import free_port
 from jobd.node.data.link_keys import LinkKeys
 from tests.environments.systemd.guest import HOST, booted
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import running
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.timeout(3600)  # the test also builds and boots the machine
 
@@ -49,7 +49,7 @@ def test_a_worker_joins_as_a_system_service_and_runs_a_job(guest, voter):
     jobctl = Jobctl(voter.data)
     assert b"jobd@guest" in jobctl("job", "logs", job).out
 
-    report = " ".join(jobctl("node", "doctor", "guest").out.decode().split())
+    report = " ".join(jobctl("node", "doctor", "guest").text.split())
     assert "ok node guest is a worker" in report
     assert "ok voters in contact with cloud" in report
     assert b"(data in /var/lib/jobd)" in jobctl("node", "logs", "guest").out

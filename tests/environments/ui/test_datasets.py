@@ -2,8 +2,8 @@
 
 from playwright.sync_api import expect
 
-from tests.integration.doors.conftest import Laptop
 from tests.integration.node_process import running
+from tests.support.jobctl import Laptop
 
 
 def test_a_pushed_dataset_appears_with_its_size_and_node(tmp_path, new_tab):
@@ -14,6 +14,6 @@ def test_a_pushed_dataset_appears_with_its_size_and_node(tmp_path, new_tab):
         tab.log_in()
         tab.go("Datasets")
         tab.sees("There are no datasets")
-        assert Laptop(pc, tmp_path)("dataset", "push", "cats", "photos").code == 0
+        Laptop(pc, tmp_path)("dataset", "push", "cats", "photos", code=0)
         expect(tab.row("cats")).to_contain_text("pc700 B")
         tab.page.close()

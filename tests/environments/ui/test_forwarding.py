@@ -3,23 +3,19 @@
 from __future__ import annotations
 
 import os
-import subprocess
-import sys
 from contextlib import contextmanager
 from types import SimpleNamespace
 
 from playwright.sync_api import expect
 
 from tests.integration.access.conftest import invite_of, public_node
-
-JOBCTL = [sys.executable, "-m", "jobd.cli"]
+from tests.support.jobctl import Jobctl
 
 
 @contextmanager
-def forwarding(environment):
+def forwarding(jobctl):
     """Run `jobctl ui`, and yield its link."""
-    command = [*JOBCTL, "ui", "--print"]
-    with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True) as ui:
+    with jobctl.start("ui", "--print", stderr=None, text=True) as ui:
         try:
             yield ui.stdout.readline().strip()
         finally:
@@ -30,16 +26,16 @@ def test_a_tab_continues_when_the_command_runs_again(new_tab, tmp_path):
     node = public_node(tmp_path / "cloud")
     environment = {name: value for name, value in os.environ.items() if "JOBD_" not in name}
     environment["XDG_CONFIG_HOME"] = str(tmp_path)
+    jobctl = Jobctl(environment)
     try:
-        login = [*JOBCTL, "login", invite_of(node.start())]
-        subprocess.run(login, env=environment, check=True, capture_output=True, timeout=60)
-        with forwarding(environment) as link:
+        jobctl("login", invite_of(node.start()), code=0)
+        with forwarding(jobctl) as link:
             tab = new_tab(SimpleNamespace(url=link.partition("/#")[0]))
             tab.tolerate("net::ERR_", "401", "422")
             tab.page.goto(link.replace("/#", "/jobs/new#"))
             tab.write("name: unsaved")
         tab.sees("command that forwards this page may have ended")
-        with forwarding(environment) as link:
+        with forwarding(jobctl) as link:
             tab.page.context.new_page().goto(link)
             tab.page.bring_to_front()
             expect(tab.main).not_to_contain_text("has not responded")

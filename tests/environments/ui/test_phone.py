@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from types import SimpleNamespace
 
 import pytest
@@ -12,6 +10,7 @@ from playwright.sync_api import expect
 from tests.environments.ui.tab import PHONE
 from tests.integration.access.conftest import public_node, public_url
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 from tests.unit.cli.qr_reader import read_qr_code
 
 
@@ -33,9 +32,7 @@ def test_a_phone_logs_in_with_the_code_that_its_login_page_asks_for(node, new_ta
     phone.sees("Log in to JobD")
     expect(phone.main).not_to_contain_text("admin.token")
     _, *args = phone.main.locator("pre").inner_text().split()
-    command = [sys.executable, "-m", "jobd.cli", "--data", str(node.data), *args]
-    printed = subprocess.run(command, capture_output=True, text=True, check=True, timeout=60)
-    phone.page.goto(read_qr_code(printed.stderr))
+    phone.page.goto(read_qr_code(Jobctl(node.data)(*args, code=0).err))
     expect(phone.main.locator("h1")).to_have_text("Overview")
     assert phone.page.url == f"{public_url(node)}/"
 

@@ -6,9 +6,8 @@ The two share one cluster, because filling it takes most of the time.
 from __future__ import annotations
 
 import json
+import os
 import shutil
-import subprocess
-import sys
 from contextlib import ExitStack, closing
 
 import pytest
@@ -26,6 +25,7 @@ from tests.integration.job_files.conftest import succeeded, upload
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
 from tests.integration.storage.released_data import ALLOWED, fill
+from tests.support.jobctl import MODULE, Jobctl
 
 # Each reason lists the places that it explains. `+` marks a new item, and `-` a missing one.
 ALWAYS = {
@@ -91,7 +91,7 @@ class Site:
         self.cloud = self._own(public_node(place / "cloud", "--label=zone=eu"))
         self.cloud.environment[ALLOWED] = "127.0.0.1/32"
         self.cloud.start()
-        self.key = self.jobctl(self.cloud, "backup", "key")
+        self.key = self.at(self.cloud)("backup", "key", code=0).text.strip()
         invite = self.cloud.call("POST", "/invites/nodes", {})["invite"]
         self.pc = self._own(NodeProcess(place / "pc", "--name=pc", "--slots=8", f"--join={invite}"))
         self.pc.environment |= {
@@ -100,19 +100,15 @@ class Site:
             "JOBD_CFG_EXECUTION__POOLS__LAB__RAY__ADDRESS": ray.url,
         }
         self.pc.start()
-        self.jobctl(self.cloud, "node", "cordon", "cloud")
+        self.at(self.cloud)("node", "cordon", "cloud", code=0)
 
     def _own(self, node):
         node.use_python(self.python.python)
         self.stack.callback(node.end)
         return node
 
-    def jobctl(self, node, *words, key=""):
-        command = [sys.executable, "-m", "jobd.cli", "--data", node.data, *words]
-        ran = subprocess.run(command, input=key, capture_output=True, text=True, cwd=self.place)
-        assert ran.returncode == 0, ran.stderr
-        self.said = ran.stderr
-        return ran.stdout.strip()
+    def at(self, node):
+        return Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, self.place, MODULE)
 
     def sending(self, name):
         """Return the keys of a job whose code no node has run yet."""
@@ -153,7 +149,7 @@ class Site:
         call("PUT", "/cluster/keys/robot", {"key": "ab" * 32})
         issuer = self.receiver.url.replace("http", "https")
         call("PUT", "/sso/providers/ci", {"issuer": issuer, "audience": "ci", "rules": []})
-        self.jobctl(cloud, "job", "retry", ids["crashed"], "--resume")
+        self.at(cloud)("job", "retry", ids["crashed"], "--resume", code=0)
         until(lambda: call("GET", "/jobs?name=crashed&state=succeeded")["items"])
         return ids
 
@@ -169,9 +165,9 @@ class Site:
         """Store the kinds that 0.4.0 lacks. A new kind belongs here."""
         call = self.cloud.call
         (self.place / "site_app.py").write_text(APP)
-        self.jobctl(self.cloud, "app", "deploy", "site_app:app")
+        self.at(self.cloud)("app", "deploy", "site_app:app", code=0)
         old, new = (call("POST", "/tokens", {"name": n, "scopes": ["run"]})["id"] for n in "ab")
-        self.jobctl(self.cloud, "token", "revoke", old, "--replace-with", new)
+        self.at(self.cloud)("token", "revoke", old, "--replace-with", new, code=0)
 
     def recover(self):
         """Lose the cloud machine, and replace it by one that is given only its addresses."""
@@ -179,14 +175,16 @@ class Site:
         until(lambda: "can be restored from pc" in str(self.pc.call("GET", doctor)))
         self.cloud.end()
         shutil.rmtree(self.cloud.data)
-        backup = self.jobctl(self.pc, "backup", "create", "backups", "--without-files")
+        backup = self.at(self.pc)(
+            "backup", "create", "backups", "--without-files", code=0
+        ).text.strip()
         port = next(word for word in self.cloud._args if word.startswith("--cluster="))
         new = self._own(NodeProcess(self.place / "new", port))
         new.environment["JOBD_CFG_HTTP__PUBLIC"] = self.cloud.environment["JOBD_CFG_HTTP__PUBLIC"]
-        self.jobctl(new, "backup", "restore", "--hold", backup, key=self.key)
-        assert "are missing" not in self.said
+        ran = self.at(new)("backup", "restore", "--hold", backup, stdin=self.key.encode(), code=0)
+        assert "are missing" not in ran.err
         self.cloud = new.start()
-        self.jobctl(new, "cluster", "adopt", "pc")
+        self.at(new)("cluster", "adopt", "pc", code=0)
         return self.place / backup
 
 

@@ -8,8 +8,8 @@ from actors.core.python.variables import PYLOCK
 from jobd.client import Client
 from tests.docs.pages import ROOT
 from tests.environments.upgrade.releases import Installation, checkout_of
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess
+from tests.support.jobctl import MODULE, Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -28,7 +28,7 @@ def test_both_clients_warn_of_a_node_that_ignores_the_lock(is_old, tmp_path, mon
         node.start()
         with Client() as client:
             client.submit(spec)
-        ran = Jobctl(node.data)("apply", "-f", str(spec))
+        ran = Jobctl(node.data, program=MODULE)("apply", "-f", str(spec))
     finally:
         node.end()
     assert ran.code == 0, ran.err

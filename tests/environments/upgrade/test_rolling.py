@@ -19,6 +19,7 @@ from tests.environments.upgrade.releases import COMMITS, Installation, checkout_
 from tests.integration.hooks.receiver import receiving
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.node_process import Refused, until
+from tests.support.jobctl import Jobctl
 
 # Each job prints a line, waits for the gate, prints another line, and has the output 7.
 COMMAND = """
@@ -128,22 +129,18 @@ class Upgrade:
     def use_old_clients(self, node):
         programs = self.release / ".venv" / "bin"
         environment = os.environ | {"JOBD_URL": node.url, "JOBD_TOKEN": node.token}
-        for command, expected in (
-            ([programs / "jobctl", "run", "--", "echo", "old"], "old\n"),
-            (
-                [programs / "python", "-I", "-c", CLIENT, node.at["cluster"], node.token],
-                "succeeded\n",
-            ),
-        ):
-            assert subprocess.check_output(command, env=environment, text=True) == expected
+        jobctl = Jobctl(environment, program=[programs / "jobctl"])
+        assert jobctl("run", "--", "echo", "old", code=0).text == "old\n"
+        client = [programs / "python", "-I", "-c", CLIENT, node.at["cluster"], node.token]
+        assert subprocess.check_output(client, env=environment, text=True) == "succeeded\n"
 
     def use_a_narrow_token(self):
         """Start a pipeline that the old release has stored, with the old `jobctl`."""
         first, last = self.nodes[0], self.nodes[-1]
         token = first.call("POST", "/tokens", NARROW)["token"]
         environment = os.environ | {"JOBD_URL": last.url, "JOBD_TOKEN": token}
-        jobctl = self.release / ".venv" / "bin" / "jobctl"
-        subprocess.run([jobctl, "pipeline", "trigger", "p", "--wait"], env=environment, check=True)
+        jobctl = Jobctl(environment, program=[self.release / ".venv/bin/jobctl"])
+        jobctl("pipeline", "trigger", "p", "--wait", code=0)
 
 
 @pytest.fixture(params=COMMITS)

@@ -3,22 +3,14 @@
 from __future__ import annotations
 
 import os
-import sys
 from pathlib import Path
-from typing import NamedTuple
 
 import pytest
 
-from jobd.cli.__main__ import main
 from jobd.dev.free_port import free_port
 from jobd.node.data.link_keys import LinkKeys
 from tests.integration.node_process import NodeProcess
-
-
-class Ran(NamedTuple):
-    code: int
-    out: str
-    err: str
+from tests.support.jobctl import InProcess
 
 
 def public_node(data: Path, *args: str, has_keys: bool = True) -> NodeProcess:
@@ -62,12 +54,7 @@ def laptop(monkeypatch, tmp_path) -> Path:
 
 
 @pytest.fixture
-def jobctl(capfd):
-    def call(*args: str) -> Ran:
-        capfd.readouterr()
-        with pytest.raises(SystemExit) as ended:
-            main(list(args))
-        sys.stdout.flush()
-        return Ran(ended.value.code or 0, *capfd.readouterr())
-
-    return call
+def jobctl(capfdbinary, monkeypatch):
+    """The laptop's jobctl, which reaches no node of yours if its login fails."""
+    monkeypatch.setattr("jobd.discovery.choice.DEFAULT_URL", f"http://127.0.0.1:{free_port()}")
+    return InProcess(capfdbinary)

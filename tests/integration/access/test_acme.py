@@ -58,13 +58,13 @@ def test_a_node_serves_both_certificates_and_a_failed_renewal_alerts(stack, jobc
     stack.callback(node.end)
     pebble.point(NAME, "127.0.0.1")
     node.start()
-    assert jobctl("--data", str(node.data), "alert", "add", "mail", mailbox.url).code == 0
+    jobctl("--data", str(node.data), "alert", "add", "mail", mailbox.url, code=0)
     until(lambda: served_serial(address, NAME, pebble.root()))
-    assert jobctl("login", invite_of(node)).code == 0
-    cluster_ca = jobctl("cluster", "ca").out
+    jobctl("login", invite_of(node), code=0)
+    cluster_ca = jobctl("cluster", "ca").text
     assert served_serial(address, "127.0.0.1", cluster_ca)
 
-    assert "LISTEN_" not in jobctl("run", "--", "env").out
+    assert "LISTEN_" not in jobctl("run", "--", "env").text
     holders = subprocess.check_output(["ss", "-Hltnp", f"sport = {port}"], text=True)
     assert set(re.findall(r"pid=(\d+)", holders)) == {str(node.pid)}
 
@@ -86,8 +86,8 @@ def test_a_node_serves_both_certificates_and_a_failed_renewal_alerts(stack, jobc
     AcmeFolder(node.data).certificate.chain.write_text("damaged")
     node.start()
     assert served_serial(address, NAME, cluster_ca)
-    assert jobctl("run", "--", "true").code == 0
-    assert "Open TCP port 80" in jobctl("node", "doctor", "cloud").out
+    jobctl("run", "--", "true", code=0)
+    assert "Open TCP port 80" in jobctl("node", "doctor", "cloud").text
     assert pebble.orders() == 2
 
 

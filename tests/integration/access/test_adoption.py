@@ -23,10 +23,9 @@ runpy.run_module("jobd", run_name="__main__")
 
 def fetch_unknown_files(jobctl, voter, job, told):
     for kind, file in ("folder", "model"), ("checkpoint", "epoch"):
-        fetched = jobctl("job", "download", job, f"--{kind}", "--to", kind)
-        assert fetched.code == 0, fetched.err
+        jobctl("job", "download", job, f"--{kind}", "--to", kind, code=0)
         assert [Path(kind, task, file).read_text() for task in "01"] == ["weights\n"] * 2
-        assert file in jobctl("job", "files", job, f"--{kind}").out
+        assert file in jobctl("job", "files", job, f"--{kind}").text
         assert f"jobctl job download {job} --{kind}" in told
     token = voter.call("POST", "/tokens", {"name": "guest", "scopes": ["read", "run"]})["token"]
     with pytest.raises(Refused, match="404"):
@@ -36,7 +35,7 @@ def fetch_unknown_files(jobctl, voter, job, told):
 def unknown_logs(jobctl, voter, pc):
     until(lambda: not any(pc.data.glob("joblogs/unknown/*")))
     for each in voter.call("GET", "/datasets")["items"]:
-        assert jobctl("dataset", "download", each["name"], "--to", each["name"]).code == 0
+        jobctl("dataset", "download", each["name"], "--to", each["name"], code=0)
     return {file.stem: file.read_text() for file in Path().glob("recovered-logs-*/*.log")}
 
 
@@ -46,7 +45,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         stack.callback(cloud.end)
         jobctl("login", invite_of(cloud.start()), "--name", "owner")
         cloud.call("PUT", "/secrets/db", b"fish", {"Content-Type": "application/octet-stream"})
-        invite = jobctl("invite", "--node").out.strip()
+        invite = jobctl("invite", "--node").text.strip()
         pc = NodeProcess(tmp_path / "pc", "--name=pc", "--slots=3", f"--join={invite}")
         pc.program = ("-c", IMPATIENT)
         stack.callback(pc.end)
@@ -56,7 +55,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         until(lambda: pc.logs(job))
         undone = pc.submit(shell="sleep 600", **on_pc)
         until(lambda: cloud.job(undone)["state"] == "running")
-        backup = jobctl("backup", "create", "backups").out.strip()
+        backup = jobctl("backup", "create", "backups").text.strip()
         jobctl("job", "cancel", undone)
         pc.ended(undone)
         newer = pc.submit(shell="echo weights >model; echo done $DB", artifacts=["model"], **on_pc)
@@ -71,7 +70,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         port = next(word for word in cloud._args if word.startswith("--cluster="))
         new = NodeProcess(tmp_path / "new", "--name=new", port)
         new.environment = cloud.environment
-        assert jobctl("--data", str(new.data), "backup", "restore", backup).code == 0
+        jobctl("--data", str(new.data), "backup", "restore", backup, code=0)
         stack.callback(new.end)
         new.start()
         until(lambda: jobctl("status").code == 0)
@@ -93,7 +92,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         assert new.ended(reads)["state"] == "succeeded"
 
         assert "restored from a backup" in new.ended(undone)["detail"]
-        until(lambda: reads in jobctl("--data", str(pc.data), "sql", "select id from jobs").out)
+        until(lambda: reads in jobctl("--data", str(pc.data), "sql", "select id from jobs").text)
         check_that_the_old_voter_is_refused(cloud, new, pc)
 
 
@@ -102,7 +101,7 @@ def test_a_hold_repeats_nothing_and_refuses_a_worker_that_is_ahead(jobctl, tmp_p
         cloud = public_node(tmp_path / "cloud")
         stack.callback(cloud.end)
         jobctl("login", invite_of(cloud.start()), "--name", "owner")
-        invite = jobctl("invite", "--node").out.strip()
+        invite = jobctl("invite", "--node").text.strip()
         pc = NodeProcess(tmp_path / "pc", "--name=pc", f"--join={invite}")
         pc.program = ("-c", IMPATIENT)
         stack.callback(pc.end)
@@ -110,7 +109,7 @@ def test_a_hold_repeats_nothing_and_refuses_a_worker_that_is_ahead(jobctl, tmp_p
         jobctl("node", "cordon", "pc")
         jobctl("node", "cordon", "cloud")
         mail = cloud.submit(name="mail", shell=f"echo sent >>{tmp_path}/mails")
-        backup = jobctl("backup", "create", "backups").out.strip()
+        backup = jobctl("backup", "create", "backups").text.strip()
         jobctl("node", "uncordon", "pc")
         assert pc.ended(mail)["state"] == "succeeded"
         cloud.kill()
@@ -118,7 +117,7 @@ def test_a_hold_repeats_nothing_and_refuses_a_worker_that_is_ahead(jobctl, tmp_p
         port = next(word for word in cloud._args if word.startswith("--cluster="))
         new = NodeProcess(tmp_path / "new", port)
         new.environment = cloud.environment
-        assert jobctl("--data", str(new.data), "backup", "restore", backup, "--hold").code == 0
+        jobctl("--data", str(new.data), "backup", "restore", backup, "--hold", code=0)
         stack.callback(new.end)
         new.start()
         until(lambda: jobctl("status").code == 0)
@@ -128,12 +127,12 @@ def test_a_hold_repeats_nothing_and_refuses_a_worker_that_is_ahead(jobctl, tmp_p
         refused = jobctl("cluster", "adopt", "pc")
         assert refused.code and "run again or count as lost: mail" in refused.err, refused.err
         assert "backup create DIR --from pc" in refused.err
-        assert "restored with --hold" in jobctl("job", "why", mail).out
+        assert "restored with --hold" in jobctl("job", "why", mail).text
         assert [new.job(each)["state"] for each in (mail, fresh)] == ["pending"] * 2
         assert pc.job(mail)["state"] == "succeeded"
 
         jobctl("job", "cancel", mail)
-        assert jobctl("cluster", "adopt", "pc", "--force").code == 0, pc.log()
+        jobctl("cluster", "adopt", "pc", "--force", code=0)
         assert new.ended(fresh)["state"] == "succeeded"
         assert (tmp_path / "mails").read_text() == "sent\n"
 

@@ -20,11 +20,11 @@ from jobd.cli.mcp.server import Handlers
 from jobd.discovery.choice import Given
 from tests.integration.access.conftest import invite_of, public_node, serving
 from tests.integration.node_process import until
+from tests.support.jobctl import MODULE, Jobctl
 from tests.unit.files.nodes import on_loop
 
 pytestmark = pytest.mark.slow
 
-JOBCTL = ["-m", "jobd.cli"]
 READING = {"status", "list_jobs", "get_job", "read_log", "why", "wait"}
 INPUTS = {"type": "object", "properties": {"text": {"type": "string", "pattern": "^[a-z]+$"}}}
 ECHO = {"type": "command", "cmd": "echo", "args": ["got ${inputs.text}"]}
@@ -47,7 +47,7 @@ def cloud(tmp_path_factory):
 
 @pytest.fixture(autouse=True)
 def logged_in(cloud, jobctl, laptop):
-    assert jobctl("login", invite_of(cloud), "--name", "cloud").code == 0
+    jobctl("login", invite_of(cloud), "--name", "cloud", code=0)
 
 
 class Assistant:
@@ -87,8 +87,8 @@ def token_of(cloud, **access):
 
 @on_loop
 async def test_an_assistant_corrects_a_failing_job(jobctl):
-    arguments = [*JOBCTL, "mcp", "--allow", "run"]
-    command = StdioServerParameters(command=sys.executable, args=arguments, env=dict(os.environ))
+    program, *arguments = [*MODULE, "mcp", "--allow", "run"]
+    command = StdioServerParameters(command=program, args=arguments, env=dict(os.environ))
     async with Client(stdio_client(command, sys.stderr)) as client:
         ask = Assistant(client)
         tools = await client.list_tools()
@@ -98,7 +98,7 @@ async def test_an_assistant_corrects_a_failing_job(jobctl):
 
         status = await ask("status")
         assert (status["url"][:6], "echo" in status["pipelines"]) == ("https:", True)
-        assert jobctl("context", "add", "other", status["url"], "--use").code == 0  # no effect
+        jobctl("context", "add", "other", status["url"], "--use", code=0)  # no effect
 
         shell = 'echo "[${COUNT:?is missing 😀}]" > $JOBD_OUTPUT'
         job = await ask.finished(shell)
@@ -112,8 +112,7 @@ async def test_an_assistant_corrects_a_failing_job(jobctl):
 def test_the_default_only_reads_and_the_end_of_stdin_ends_a_wait(cloud):
     run = {"id": cloud.call("POST", "/pipelines/review/trigger", {})["run_id"]}
     about = {"name": "test", "version": "1"}
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-    with subprocess.Popen([sys.executable, *JOBCTL, "mcp"], text=True, **pipes) as server:
+    with Jobctl(os.environ).start("mcp", stdin=subprocess.PIPE, text=True) as server:
 
         def send(id_, method, **params):
             request = {"jsonrpc": "2.0", "id": id_, "method": method, "params": params}
@@ -251,7 +250,7 @@ async def test_the_server_outlasts_an_unreachable_node_and_a_revoked_token(cloud
                 await ask("status")
                 while messages.empty():
                     await ask("status")
-                own = json.loads(jobctl("api", "GET", "/sessions/self").out)["token_id"]
+                own = json.loads(jobctl("api", "GET", "/sessions/self").text)["token_id"]
                 cloud.call("DELETE", f"/tokens/{own}")
                 error = await ask.text("status", fails=True)
                 assert ("revoked" in error, "admin.token" in error) == (True, False)

@@ -41,15 +41,14 @@ def test_calls_use_no_default_port():
 
 
 def test_calls_do_not_ignore_an_address(cloud, jobctl, monkeypatch):
-    assert jobctl("login", invite_of(cloud)).code == 0
+    jobctl("login", invite_of(cloud), code=0)
     monkeypatch.setenv("JOBD_ADDRESS", "elsewhere.invalid:7800")
     with pytest.raises(ConfigError, match="JOBD_ADDRESS"):
         jobd.get_server("elsewhere").add(1)
 
 
 def test_a_class_is_deployed_only_to_the_cluster_of_its_calls(cloud, jobctl, tmp_path, monkeypatch):
-    added = jobctl("--token", cloud.token, "context", "add", "plain", cloud.url, "--use")
-    assert added.code == 0, added.err
+    jobctl("--token", cloud.token, "context", "add", "plain", cloud.url, "--use", code=0)
     with running(tmp_path / "jobd-data") as local:
         assert Model.deploy(name="added").who()
         _shared_client.cache_clear()
@@ -61,11 +60,11 @@ def test_a_class_is_deployed_only_to_the_cluster_of_its_calls(cloud, jobctl, tmp
 
 
 def test_a_handle_keeps_its_login_through_a_change_of_context_and_a_restart(cloud, jobctl):
-    assert jobctl("login", invite_of(cloud)).code == 0
+    jobctl("login", invite_of(cloud), code=0)
     model = Model.deploy(name="steady", idempotent=True)
     results = model.who.map(range(30))
     first = next(results)
-    assert jobctl("context", "use", "local").code == 0
+    jobctl("context", "use", "local", code=0)
     cloud.kill()
     cloud.start()
     assert model.who() == first

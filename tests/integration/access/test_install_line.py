@@ -125,7 +125,7 @@ def test_the_line_suits_every_shell_and_python_3_8(invited):
 
 def test_jobctl_prints_the_line_beside_the_invite(cloud, invited, jobctl, paste):
     ran = jobctl("--data", str(cloud.data), "invite", "--node")
-    [invite] = ran.out.splitlines()
+    [invite] = ran.text.splitlines()
     [line] = [each for each in ran.err.splitlines() if each.startswith("  sudo python3 ")]
     assert "--remote-upgrades lets the cluster's admins" in ran.err
     arguments, _ = json.loads(paste(line.removeprefix("  sudo ")).stdout)
@@ -148,7 +148,7 @@ def test_one_altered_byte_stops_the_line(invited, archive, paste):
 def test_a_used_line_runs_only_an_installed_copy_of_the_archive(
     cloud, invited, archive, jobctl, paste, tmp_path
 ):
-    assert jobctl("login", invited["invite"]).code == 0
+    jobctl("login", invited["invite"], code=0)
     used_up = "This line is used up or outdated. Ask for a new invite.\n"
     assert paste(invited["install_line"]).stderr == used_up
 

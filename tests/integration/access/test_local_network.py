@@ -30,7 +30,7 @@ def home(request, jobctl, tmp_path, monkeypatch):
     cloud = public_node(tmp_path / "cloud")
     request.addfinalizer(cloud.end)
     jobctl("login", invite_of(cloud.start()))
-    invite = jobctl("invite", "--node").out.strip()
+    invite = jobctl("invite", "--node").text.strip()
     pc = NodeProcess(tmp_path / "pc", "--name=pc", f"--join={invite}")
     request.addfinalizer(pc.end)
     pc.environment["JOBD_CFG_HTTP__LOCAL"] = f"127.0.0.1:{free_port()}"
@@ -66,14 +66,14 @@ def test_transfers_go_directly_and_an_outage_is_bridged_for_a_limited_time(home,
     for node in ("pc", "cloud"):
         (folder := Path(f"for-{node}")).mkdir()
         (folder / "data").write_bytes(data := os.urandom(3_000_000))
-        assert jobctl("dataset", "push", node, str(folder), "--node", node).code == 0
+        jobctl("dataset", "push", node, str(folder), "--node", node, code=0)
         asyncio.run(download(node, f"from-{node}"))
         assert Path(f"from-{node}/data").read_bytes() == data
         for operation in ("push_chunks", "read_dataset_chunks"):
             assert (served[operation] == local) == (node == "pc")
 
     def has_logs():
-        return str(server.port) in jobctl("job", "logs", server.job).out
+        return str(server.port) in jobctl("job", "logs", server.job).text
 
     cloud.kill()
     assert has_logs()

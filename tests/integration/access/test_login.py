@@ -23,6 +23,7 @@ from jobd.transport import http_connection
 from tests.integration.access.conftest import invite_of, public_node, public_url
 from tests.integration.access.https import fetch
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -43,14 +44,14 @@ def ids(node, path, key="id"):
 def test_after_a_login_every_client_works(cloud, jobctl, laptop):
     assert cloud.url.startswith("http://127.0.0.1:")  # although it listens on all addresses
     invited = jobctl("--data", str(cloud.data), "invite", "guest")
-    [text] = invited.out.splitlines()
+    [text] = invited.text.splitlines()
     assert "jobctl login" in invited.err
-    assert "guest" in jobctl("--data", str(cloud.data), "invite", "--list").out
-    assert jobctl("login", *textwrap.wrap(text, 72)).code == 0
+    assert "guest" in jobctl("--data", str(cloud.data), "invite", "--list").text
+    jobctl("login", *textwrap.wrap(text, 72), code=0)
     assert [(file.name, file.stat().st_mode & 0o777) for file in laptop.iterdir()] == [
         ("config.toml", 0o600)
     ]
-    assert jobctl("run", "--", "echo", "over TLS")[:2] == (0, "over TLS\n")
+    assert jobctl("run", "--", "echo", "over TLS", code=0).text == "over TLS\n"
     assert "lacks the scope admin" in jobctl("invite", "eve").err
     with Client() as client:
         assert client.status().name == "cloud"
@@ -72,15 +73,14 @@ def test_a_login_is_safe_to_repeat_but_works_for_one_machine(cloud, jobctl, lapt
         patch.setattr(HttpClient, "call", lose_the_response)
         assert "Run the same command again" in jobctl("login", text).err
     assert invite_id in ids(cloud, "/tokens")
-    assert jobctl("login", text).code == 0
+    jobctl("login", text, code=0)
     saved = (laptop / "config.toml").read_text()
-    assert jobctl("login", text).code == 0
+    jobctl("login", text, code=0)
     assert (laptop / "config.toml").read_text() == saved
-    assert jobctl("status").code == 0
+    jobctl("status", code=0)
 
     monkeypatch.setenv("XDG_CONFIG_HOME", str(laptop.parent / "another"))
-    refused = jobctl("login", text)
-    assert refused.code == 77
+    refused = jobctl("login", text, code=77)
     assert "has already been used" in refused.err
     assert f"jobctl token revoke {invite_id}" in refused.err
     assert not list((laptop.parent / "another").rglob("*.*"))
@@ -138,7 +138,7 @@ def test_a_bad_invite_is_explained_and_changes_nothing(
     }.get(change, good.text())
     ran = jobctl("login", text)
     first, second = ran.err.splitlines()
-    assert (ran.code, ran.out) == (code, "")
+    assert (ran.code, ran.text) == (code, "")
     assert cause in first
     assert remedy in second
     assert not list(laptop.glob("*"))
@@ -149,12 +149,12 @@ def test_a_bad_invite_is_explained_and_changes_nothing(
 def test_a_context_moves_only_to_a_node_of_its_cluster(cloud, jobctl):
     jobctl("login", invite_of(cloud), "--name", "home")
     before = read_contexts(os.environ)
-    assert jobctl("context", "move", "home", f"127.0.0.1:{free_port()}").code == 69
+    jobctl("context", "move", "home", f"127.0.0.1:{free_port()}", code=69)
     assert read_contexts(os.environ) == before
-    assert jobctl("context", "move", "home", "localhost").code == 0
+    jobctl("context", "move", "home", "localhost", code=0)
     moved = read_contexts(os.environ)[1]["home"]
     assert moved.urls == (public_url(cloud).replace("127.0.0.1", "localhost"),)
-    assert jobctl("status").code == 0
+    jobctl("status", code=0)
     with Client() as client:
         assert parse_person_invite(client.tokens.invite("bob", ["read"]).invite).addresses
         assert parse_node_invite(client.members.invite_node().invite).is_encrypted
@@ -163,13 +163,13 @@ def test_a_context_moves_only_to_a_node_of_its_cluster(cloud, jobctl):
 
 def test_exported_variables_are_all_that_ci_needs(cloud, jobctl, laptop, monkeypatch):
     jobctl("login", invite_of(cloud))
-    lines = jobctl("context", "export", "--scope", "read").out.splitlines()
+    lines = jobctl("context", "export", "--scope", "read").text.splitlines()
     own = (laptop / "config.toml").read_text()
     (laptop / "config.toml").unlink()
     for name, value in (line.split("=", 1) for line in lines):
         assert name not in ("JOBD_TOKEN", "JOBD_KEY") or value not in own
         monkeypatch.setenv(name, value)
-    assert jobctl("status").code == 0
+    jobctl("status", code=0)
     assert "lacks the scope run" in jobctl("run", "--", "true").err
     with Client() as client:
         assert client.status().name == "cloud"
@@ -177,7 +177,7 @@ def test_exported_variables_are_all_that_ci_needs(cloud, jobctl, laptop, monkeyp
 
 def test_other_programs_check_the_host_name_with_the_exported_ca(cloud, jobctl):
     context = ssl.create_default_context(
-        cadata=jobctl("--data", str(cloud.data), "cluster", "ca").out
+        cadata=jobctl("--data", str(cloud.data), "cluster", "ca").text
     )
     context.verify_flags |= ssl.VERIFY_X509_STRICT
     url = f"{public_url(cloud)}/api/v1/status"
@@ -188,9 +188,8 @@ def test_other_programs_check_the_host_name_with_the_exported_ca(cloud, jobctl):
 
 
 def test_the_ui_is_forwarded_without_a_credential_and_its_session_ends(cloud, jobctl):
-    jobctl("login", invite_of(cloud))
-    command = [sys.executable, "-m", "jobd.cli", "ui", "--print"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as ui:
+    jobctl("login", invite_of(cloud), code=0)
+    with Jobctl(os.environ).start("ui", "--print", text=True) as ui:
         try:
             base, _, code = ui.stdout.readline().strip().partition("/#login=")
             assert base.startswith("http://127.0.0.1:")

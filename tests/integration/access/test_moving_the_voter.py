@@ -10,27 +10,31 @@ from tests.integration.node_process import until
 
 @pytest.mark.slow
 def test_the_laptop_uses_the_new_voter_while_the_old_voter_is_off(tmp_path, jobctl):
-    def ok(*args):
-        ran = jobctl(*args)
-        assert ran.code == 0, ran.err
-        return ran.out.strip()
 
     with ExitStack() as stack:
         pc = public_node(tmp_path / "pc")
         stack.callback(pc.end)
-        ok("login", "--name=home", invite_of(pc.start()))
+        jobctl("login", "--name=home", invite_of(pc.start()), code=0)
         pc.call("PUT", "/secrets/word", b"opensesame", {"Content-Type": "application/octet-stream"})
-        cloud = public_node(tmp_path / "cloud", f"--join={ok('invite', '--node')}", has_keys=False)
+        invite = jobctl("invite", "--node", code=0).text.strip()
+        cloud = public_node(tmp_path / "cloud", f"--join={invite}", has_keys=False)
         stack.callback(cloud.end)
         cloud.start()
 
         until(lambda: jobctl("cluster", "add", "cloud").code == 0)
-        assert "2 of 2 voters" in ok("cluster")
+        assert "2 of 2 voters" in jobctl("cluster", code=0).text.strip()
         assert "stop it and run `jobctl cluster remove pc`" in jobctl("cluster", "demote", "pc").err
         until(lambda: pc.call("GET", "/status")["role"] != "voter")
-        ok("context", "move", "home", public_url(cloud).removeprefix("https://"))
+        jobctl("context", "move", "home", public_url(cloud).removeprefix("https://"), code=0)
 
         pc.stop()
-        assert ok("run", "--secret=WORD=word", "--", "sh", "-c", "echo ${#WORD}") == "10"
+        assert (
+            jobctl(
+                "run", "--secret=WORD=word", "--", "sh", "-c", "echo ${#WORD}", code=0
+            ).text.strip()
+            == "10"
+        )
         pc.start()
-        assert ok("run", "--node=pc", "--", "printenv", "JOBD_NODE") == "pc"
+        assert (
+            jobctl("run", "--node=pc", "--", "printenv", "JOBD_NODE", code=0).text.strip() == "pc"
+        )

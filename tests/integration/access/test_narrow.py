@@ -40,34 +40,34 @@ def cloud(tmp_path_factory):
 @pytest.fixture(autouse=True)
 def service(cloud, jobctl, laptop, monkeypatch):
     grants = ("--only", "pipeline/embed", "--only", "pipeline/review")
-    for line in jobctl("--data", str(cloud.data), "context", "export", *grants).out.splitlines():
+    for line in jobctl("--data", str(cloud.data), "context", "export", *grants).text.splitlines():
         monkeypatch.setenv(*line.split("=", 1))
 
 
 @pytest.mark.slow
 def test_jobctl_runs_a_pipeline_and_gets_its_results(jobctl):
     ran = jobctl("pipeline", "trigger", "embed", "--input", "text=42", "--follow", "-o", "json")
-    run = json.loads(ran.out)
+    run = json.loads(ran.text)
     assert (ran.code, run["inputs"], run["outputs"]) == (0, {"text": "42"}, {"size": 3})
     assert "embed succeeded" in ran.err
     step = f"{run['id']}/embed"
-    assert jobctl("job", "logs", "-f", step).out == "got 42\n"
-    assert jobctl("job", "logs", f"{run['id']}/each/1").out == "item 2\n"
-    assert jobctl("job", "output", step).out.strip() == "3"
-    assert jobctl("job", "download", step).code == 0
+    assert jobctl("job", "logs", "-f", step).text == "got 42\n"
+    assert jobctl("job", "logs", f"{run['id']}/each/1").text == "item 2\n"
+    assert jobctl("job", "output", step).text.strip() == "3"
+    jobctl("job", "download", step, code=0)
     assert Path("vectors").read_text() == "42\n"
     for command in ("get", "attempts", "files", "artifacts", "wait"):
         shown = jobctl("job", command, step)
-        assert (shown.code, "hunter2" in shown.out) == (0, False), shown
-    assert jobctl("runs", "get", run["id"]).code == 0
+        assert (shown.code, "hunter2" in shown.text) == (0, False), shown
+    jobctl("runs", "get", run["id"], code=0)
 
 
 def test_jobctl_cancels_and_watches_a_run_by_its_id(jobctl):
-    run_id = jobctl("pipeline", "trigger", "review").out.strip()
+    run_id = jobctl("pipeline", "trigger", "review").text.strip()
     for refused in (jobctl("runs", "cancel", "review"), jobctl("runs", "approve", run_id, "ask")):
         assert (refused.code, "full ids" in refused.err) == (77, True)
-    assert jobctl("runs", "cancel", run_id).code == 0
-    assert '"cancelled"' in jobctl("runs", "graph", "-w", run_id).out
+    jobctl("runs", "cancel", run_id, code=0)
+    assert '"cancelled"' in jobctl("runs", "graph", "-w", run_id).text
 
 
 def test_the_client_library_runs_a_pipeline_and_gets_its_results():
@@ -94,9 +94,9 @@ def test_user_actors_are_forbidden():
 def test_an_administrator_creates_and_lists_narrow_tokens(cloud, jobctl, monkeypatch):
     monkeypatch.setenv("JOBD_TOKEN", cloud.token)
     made = jobctl("token", "create", "shop", "--only", "pipeline/embed", "--only", "trigger/llm")
-    assert (made.out[:5], made.err) == ("jobd_", "jobctl: warning: there is no trigger llm\n")
-    assert "pipeline/embed,trigger/llm" in jobctl("token", "list").out
-    assert jobctl("token", "create", "both", "--only", "trigger/llm", "--scope", "run").code == 64
+    assert (made.text[:5], made.err) == ("jobd_", "jobctl: warning: there is no trigger llm\n")
+    assert "pipeline/embed,trigger/llm" in jobctl("token", "list").text
+    jobctl("token", "create", "both", "--only", "trigger/llm", "--scope", "run", code=64)
     with Client() as client:
         assert client.tokens.create("lib", only=["pipeline/embed"]).token
         assert client.tokens.list()[-1].only == ("pipeline/embed",)
@@ -105,14 +105,14 @@ def test_an_administrator_creates_and_lists_narrow_tokens(cloud, jobctl, monkeyp
 @pytest.mark.slow
 def test_the_results_stay_available_in_the_history(cloud, jobctl):
     ran = jobctl("pipeline", "trigger", "embed", "--input", "text=old", "--wait", "-o", "json")
-    run_id = json.loads(ran.out)["id"]
+    run_id = json.loads(ran.text)["id"]
     until(lambda: not cloud.call("GET", "/status")["jobs"], 90)
     assert "moved to the history" in jobctl("--token", cloud.token, "runs", "rerun", run_id).err
-    assert json.loads(jobctl("runs", "get", run_id, "-o", "json").out)["outputs"] == {"size": 3}
-    assert jobctl("job", "logs", f"{run_id}/each/0").out == "item 1\n"
-    assert jobctl("job", "output", f"{run_id}/embed").out.strip() == "3"
-    assert "hunter2" not in jobctl("job", "get", f"{run_id}/embed", "-o", "json").out
-    assert jobctl("job", "download", f"{run_id}/embed").code == 0
+    assert json.loads(jobctl("runs", "get", run_id, "-o", "json").text)["outputs"] == {"size": 3}
+    assert jobctl("job", "logs", f"{run_id}/each/0").text == "item 1\n"
+    assert jobctl("job", "output", f"{run_id}/embed").text.strip() == "3"
+    assert "hunter2" not in jobctl("job", "get", f"{run_id}/embed", "-o", "json").text
+    jobctl("job", "download", f"{run_id}/embed", code=0)
     assert Path("vectors").read_text() == "old\n"
     other = cloud.call("POST", "/tokens", {"name": "ci", "only": ["pipeline/embed"]})["token"]
     assert "there is no run" in jobctl("--token", other, "runs", "get", run_id).err

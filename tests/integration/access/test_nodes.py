@@ -42,7 +42,7 @@ def test_a_worker_joins_serves_tls_and_takes_over_the_ca(nodes, jobctl, tmp_path
     cloud = nodes(public_node(tmp_path / "cloud")).start()
     jobctl("login", invite_of(cloud), "--name", "owner")
     cloud.call("PUT", "/secrets/db", b"x", {"Content-Type": "application/octet-stream"})
-    [text] = jobctl("invite", "--node").out.splitlines()
+    [text] = jobctl("invite", "--node").text.splitlines()
     (tmp_path / "invite").write_text(f"{text}\r\n", encoding="utf-16")
     pc = nodes(
         public_node(tmp_path / "pc", f"--join={tmp_path / 'invite'}", has_keys=False)
@@ -52,12 +52,12 @@ def test_a_worker_joins_serves_tls_and_takes_over_the_ca(nodes, jobctl, tmp_path
     late = nodes(NodeProcess(tmp_path / "late", f"--join={text}"))
     late.launch()
     until(lambda: public_url(pc) in jobctl("login", invite_of(pc), "--name", "b").err)
-    assert "pc" in jobctl("status").out
+    assert "pc" in jobctl("status").text
 
     # A worker passes the replacement to a voter, and both serve the new CA without a restart.
-    unused, before = invite_of(cloud), jobctl("cluster", "ca").out
-    assert jobctl("cluster", "ca", "replace", "--yes").code == 0
-    assert until(lambda: jobctl("--context", "owner", "cluster", "ca").out) != before
+    unused, before = invite_of(cloud), jobctl("cluster", "ca").text
+    jobctl("cluster", "ca", "replace", "--yes", code=0)
+    assert until(lambda: jobctl("--context", "owner", "cluster", "ca").text) != before
     assert "doesn't match the fingerprint" in jobctl("login", unused, "--name", "c").err
 
     assert late.exit_code() == 77
@@ -65,7 +65,7 @@ def test_a_worker_joins_serves_tls_and_takes_over_the_ca(nodes, jobctl, tmp_path
     assert "jobctl invite --node" in late.log()
 
     until(lambda: jobctl("cluster", "add", "pc").code == 0)
-    assert jobctl("cluster", "remove", "cloud").code == 0
+    jobctl("cluster", "remove", "cloud", code=0)
     cloud.stop()
     pc.stop()
     (pc.data / "tls" / "node.key").unlink()  # so it has to sign a certificate for itself
@@ -91,7 +91,7 @@ def test_the_steps_for_a_stolen_voter_leave_no_way_back(nodes, jobctl, tmp_path)
 
     cloud = nodes(public_node(tmp_path / "cloud")).start()
     jobctl("login", invite_of(cloud), "--name", "owner")
-    stolen = joined("stolen", jobctl("invite", "--node").out).start()
+    stolen = joined("stolen", jobctl("invite", "--node").text).start()
     until(lambda: jobctl("cluster", "add", "stolen").code == 0)
     as_thief = {"Authorization": f"Bearer {stolen.token}"}
     for_a_node = cloud.call("POST", "/invites/nodes", {"ttl": "300d"}, as_thief)["invite"]
@@ -102,7 +102,7 @@ def test_the_steps_for_a_stolen_voter_leave_no_way_back(nodes, jobctl, tmp_path)
     stolen.kill()
     removed = until(lambda: (ran := jobctl("cluster", "remove", "stolen")).code == 0 and ran)
     assert "node/stolen removed" in removed.err
-    assert jobctl("cluster", "ca", "replace", "--yes").code == 0
+    jobctl("cluster", "ca", "replace", "--yes", code=0)
 
     with pytest.raises(Refused, match="401"):
         cloud.call("GET", "/secrets", headers=as_thief)
@@ -114,10 +114,10 @@ def test_the_steps_for_a_stolen_voter_leave_no_way_back(nodes, jobctl, tmp_path)
 def test_a_node_without_a_public_listener_invites_nodes_but_no_people(jobctl, nodes, tmp_path):
     with running(tmp_path / "alone", "--insecure-no-auth") as node:
         refused = jobctl("--data", str(node.data), "invite", "guest")
-        assert (refused.code, refused.out) == (76, "")
+        assert (refused.code, refused.text) == (76, "")
         assert "set http.public" in refused.err
         assert not (node.data / "tls").exists()
-        text = jobctl("--data", str(node.data), "invite", "--node").out
+        text = jobctl("--data", str(node.data), "invite", "--node").text
         assert not parse_node_invite(text).is_encrypted
         cut = nodes(NodeProcess(tmp_path / "cut", f"--join={text[:72]}"))
         cut.launch()
@@ -139,13 +139,13 @@ def test_own_certificate_is_served_and_tokens_are_always_needed(nodes, jobctl, t
     ) as tls:
         tls.request("GET", "/api/v1/status")
         assert tls.getresponse().status == 401
-    assert jobctl("login", invite_of(node)).code == 0
+    jobctl("login", invite_of(node), code=0)
 
     pc = nodes(
-        NodeProcess(tmp_path / "pc", "--name=pc", f"--join={jobctl('invite', '--node').out}")
+        NodeProcess(tmp_path / "pc", "--name=pc", f"--join={jobctl('invite', '--node').text}")
     )
     pc.start()
-    assert jobctl("run", "--node", "pc", "--", "echo", "joined")[:2] == (0, "joined\n")
+    assert jobctl("run", "--node", "pc", "--", "echo", "joined", code=0).text == "joined\n"
 
 
 @pytest.mark.limits(INVITE_JOIN_S=0.5)

@@ -37,7 +37,7 @@ def fetch_from_the_pc(jobctl, monkeypatch, key, old_key):
         assert "MiB free" in fetch(key).err
     made = fetch(key)
     assert made.code == 0 and "resuming" in made.err, made.err
-    return Path(made.out.strip())
+    return Path(made.text.strip())
 
 
 def check_the_scope_of_proofs(key, cloud, pc_id):
@@ -58,25 +58,25 @@ def test_a_workers_backup_becomes_a_voter_that_the_old_login_reaches(jobctl, tmp
         stack.callback(cloud.end)
         jobctl("login", invite_of(cloud.start()), "--name", "owner")
         cloud.call("PUT", "/secrets/db", b"fish", {"Content-Type": "application/octet-stream"})
-        invite = jobctl("invite", "--node").out.strip()
+        invite = jobctl("invite", "--node").text.strip()
         pc = NodeProcess(tmp_path / "pc", "--name=pc", f"--join={invite}")
         stack.callback(pc.end)
         pc.environment["JOBD_CFG_HTTP__LOCAL"] = f"127.0.0.1:{free_port()}"
         pc.start()
 
-        assert "no recovery key" in jobctl("node", "doctor", "pc").out
-        old_key = jobctl("backup", "key").out.strip()
+        assert "no recovery key" in jobctl("node", "doctor", "pc").text
+        old_key = jobctl("backup", "key").text.strip()
         assert old_key.startswith("JOBD-RECOVERY-")
         refused = jobctl("backup", "key")
-        assert not refused.out and "--replace" in refused.err
-        key = jobctl("backup", "key", "--replace").out.strip()
-        assert jobctl("cluster", "ca", "replace", "--yes").code == 0
-        until(lambda: "can be restored from pc" in jobctl("node", "doctor", "pc").out)
+        assert not refused.text and "--replace" in refused.err
+        key = jobctl("backup", "key", "--replace").text.strip()
+        jobctl("cluster", "ca", "replace", "--yes", code=0)
+        until(lambda: "can be restored from pc" in jobctl("node", "doctor", "pc").text)
         node = pc.call("GET", "/status?consistency=linearizable")["node"]
         check_the_scope_of_proofs(RecoveryKey.parse(key), cloud, node)
         cloud.kill()
 
-        assert jobctl("--data", str(pc.data), "backup", "create", "at", "--without-files").code == 0
+        jobctl("--data", str(pc.data), "backup", "create", "at", "--without-files", code=0)
         pc.kill()
         (tmp_path / "jobd-data").symlink_to(pc.data)  # a stopped node must not stand in
         assert jobctl("backup", "create", "backups").code != 0

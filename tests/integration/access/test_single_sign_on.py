@@ -40,9 +40,7 @@ def cloud(tmp_path_factory):
 @pytest.fixture
 def owner(cloud, jobctl):
     def call(*args):
-        ran = jobctl("--data", str(cloud.data), *args)
-        assert ran.code == 0, ran.err
-        return ran.out + ran.err
+        return jobctl("--data", str(cloud.data), *args, code=0).both
 
     return call
 
@@ -56,12 +54,13 @@ def authorize(url, form="sub=dev"):
 
 
 @pytest.fixture
-def paste(jobctl, monkeypatch, capfd):
+def paste(jobctl, monkeypatch, capfdbinary):
     """Sign in without a browser, and paste the address that `answer` gives for the link."""
 
     def sign_in(answer, *arguments):
         def readline():
-            return answer(next(w for w in capfd.readouterr().err.split() if "nonce=" in w))
+            words = capfdbinary.readouterr().err.decode().split()
+            return answer(next(w for w in words if "nonce=" in w))
 
         monkeypatch.setattr(redirect, "has_browser", lambda: False)
         monkeypatch.setattr("sys.stdin", SimpleNamespace(readline=readline))
@@ -92,7 +91,7 @@ def test_a_person_signs_in_with_and_without_a_browser(cloud, owner, jobctl, monk
         )
         assert "context/work is in use" in paste(authorize).err
 
-    assert jobctl("run", "--", "echo", "hello").out == "hello\n"  # the provider is down
+    assert jobctl("run", "--", "echo", "hello").text == "hello\n"  # the provider is down
     with Client() as client:
         assert client.status().name == "cloud"
     until(lambda: "submit_job" in owner("audit", "--actor", "team:dev@example.com"))
@@ -115,9 +114,9 @@ def test_a_script_calls_the_api_after_its_sign_in_has_ended(cloud, owner, jobctl
     with ScriptedProvider() as idp:
         allow("admin")
         Path("id-token").write_text(idp.id_token())
-        assert jobctl("login", "--sso", cloud.url, "--id-token", "id-token").code == 0
+        jobctl("login", "--sso", cloud.url, "--id-token", "id-token", code=0)
     Path("m.js").write_text('export async function run() { while(!await jobd.store.get("a/b")); }')
-    assert jobctl("job", "create", "script", "-t", "js", "--module", "m.js").code == 0
+    jobctl("job", "create", "script", "-t", "js", "--module", "m.js", code=0)
     allow("read", "run", "write")
     assert "has expired" in jobctl("status").err
     owner("kv", "put", "a/b", "1")
@@ -139,12 +138,12 @@ def test_a_ci_system_signs_in_and_is_revoked_with_its_tokens(cloud, owner, jobct
         owner("sso", "put", "ci", "ci.json")
         for email in ("earlier@example.com", None):
             Path("id-token").write_text(f"{idp.id_token(email=email)}\n")
-            assert jobctl("login", "--sso", cloud.url, "--id-token", "id-token").code == 0
+            jobctl("login", "--sso", cloud.url, "--id-token", "id-token", code=0)
     [context] = read_contexts(os.environ)[1].values()
     assert context.urls == (cloud.url,)  # as behind a reverse proxy
     with Client() as client:
         assert client.status().name == "cloud"
-    assert jobctl("token", "create", "leftover", "--scope", "read").code == 0
+    jobctl("token", "create", "leftover", "--scope", "read", code=0)
     assert "(leftover: read) revoked" in owner("sso", "revoke", "ci:dev", "--recursive")
     assert "ci:" not in owner("token", "list")
     assert "jobctl login --sso" in jobctl("status").err

@@ -26,9 +26,9 @@ def test_a_public_link_has_the_advertised_address(cloud, jobctl, is_logged_in):
     if is_logged_in:
         jobctl("login", invite_of(cloud))
     ran = jobctl(*() if is_logged_in else ("--data", str(cloud.data)), "ui", "--public")
-    assert read_qr_code(ran.err) == ran.out.strip()
+    assert read_qr_code(ran.err) == ran.text.strip()
     assert f"also works with {public_url(cloud)}" in ran.err
-    address, _, code = ran.out.strip().partition("/#login=")
+    address, _, code = ran.text.strip().partition("/#login=")
     assert address == "https://jobs.example:8443"
     sessions, context = f"{public_url(cloud)}/api/v1/sessions", unverified_context()
     statuses = [fetch(sessions, body={"code": code}, context=context)[0] for _ in range(2)]

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
-import sys
 import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,6 +12,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from tests.integration.node_process import NodeProcess, running, until
+from tests.support.jobctl import Jobctl
 
 RAW = {"Content-Type": "application/octet-stream"}
 
@@ -28,17 +27,10 @@ class Source(NamedTuple):
     path: Path
 
 
-def backup(data: Path, *args: str | Path) -> subprocess.CompletedProcess[str]:
-    """Run `jobctl backup`."""
-    command = [sys.executable, "-m", "jobd.cli", "--data", str(data), "backup", *map(str, args)]
-    return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-
-
 def made(data: Path, directory: Path) -> Path:
     """Make a backup and return its path."""
-    done = backup(data, "create", directory)
-    assert done.returncode == 0, done.stderr
-    return Path(done.stdout.strip())
+    done = Jobctl(data)("backup", "create", directory, code=0)
+    return Path(done.text.strip())
 
 
 def lag_of(node: NodeProcess) -> float:

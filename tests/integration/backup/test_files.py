@@ -9,9 +9,10 @@ from pathlib import Path
 import pytest
 
 from tests.cluster.files import VERIFY, make_files, upload
-from tests.integration.backup.conftest import backup, made
+from tests.integration.backup.conftest import made
 from tests.integration.job_files import conftest as job_files
 from tests.integration.node_process import running, until
+from tests.support.jobctl import Jobctl
 
 
 @pytest.mark.slow
@@ -22,15 +23,17 @@ def test_a_restored_node_has_its_file_sets_or_names_those_that_it_lacks(tmp_path
         node.call("PUT", "/schedules/s", spec | {"files": [{"set": upload(node, packed)}]})
         unneeded = job_files.upload(node, {"data": random.Random(2).randbytes(5_000_000)})
         node.ended(node.submit(cmd="true", files=[unneeded]))
-        whole = Path(backup(node.data, "create", tmp_path, "--without-files").stdout.strip())
+        whole = Path(
+            Jobctl(node.data)("backup", "create", tmp_path, "--without-files").text.strip()
+        )
         assert sum(each.stat().st_size for each in whole.glob("files/**/*")) < 5_000_000
         node.stop()
     shutil.rmtree(tmp_path / "data/files")
     without = made(tmp_path / "data", tmp_path / "without")
 
-    said = backup(tmp_path / "lacking", "restore", without).stderr
+    said = Jobctl(tmp_path / "lacking")("backup", "restore", without).err
     assert "the files of schedule s are missing: run `jobctl" in said
-    assert "are missing" not in backup(tmp_path / "restored", "restore", whole).stderr
+    assert "are missing" not in Jobctl(tmp_path / "restored")("backup", "restore", whole).err
     with running(tmp_path / "restored") as node:
         job_id = node.call("POST", "/schedules/s/fire", {})["id"]
         assert node.ended(job_id)["state"] == "succeeded"
@@ -55,15 +58,17 @@ def test_a_damaged_chunk_is_reported_and_sending_the_files_again_repairs_it(tmp_
         spec = {"name": "s", "type": "command", "cmd": "true", "trigger": {"every": "24h"}}
         node.call("PUT", "/schedules/s", spec | {"files": [sent]})
         damage(node.data / "files")
-        created = backup(node.data, "create", tmp_path / "backups")
-        assert (created.returncode, sent["set"] in created.stderr) == (0, True)
+        created = Jobctl(node.data)("backup", "create", tmp_path / "backups")
+        assert (created.code, sent["set"] in created.err) == (0, True)
         assert node.ended(node.call("POST", "/schedules/s/fire", {})["id"])["reason"] == "files"
         until(lambda: job_files.upload(node, files) and _runs(node))
-        assert "intact" in backup(node.data, "verify", made(node.data, tmp_path / "new")).stderr
-    path = created.stdout.strip()
-    verified = backup(tmp_path / "restored", "verify", path)
-    assert (verified.returncode != 0, sent["set"] in verified.stderr) == (True, True)
-    said = backup(tmp_path / "restored", "restore", path).stderr
+        assert (
+            "intact" in Jobctl(node.data)("backup", "verify", made(node.data, tmp_path / "new")).err
+        )
+    path = created.text.strip()
+    verified = Jobctl(tmp_path / "restored")("backup", "verify", path)
+    assert (verified.code != 0, sent["set"] in verified.err) == (True, True)
+    said = Jobctl(tmp_path / "restored")("backup", "restore", path).err
     assert "the files of schedule s are missing" in said
     with running(tmp_path / "restored") as node:
         job_files.upload(node, files)

@@ -18,8 +18,9 @@ import pytest
 from actors.errors import JobdError
 from jobd.node.backup.backup_files import check_files, holding, read_manifest
 from jobd.node.wiring.backup import restore
-from tests.integration.backup.conftest import Source, backup, fill, lag_of, made
+from tests.integration.backup.conftest import Source, fill, lag_of, made
 from tests.integration.node_process import NodeProcess, running, until
+from tests.support.jobctl import Jobctl
 from tests.support.parts import need
 
 pytestmark = pytest.mark.slow
@@ -79,9 +80,9 @@ def test_a_damaged_log_is_named_and_skipped(source: Source, tmp_path: Path) -> N
     path = copied(source, tmp_path)
     cut(path / "joblogs/packed/00000000.seg")
     (path / ".DS_Store").write_text("x")
-    assert "a restore leaves out the logs" in backup(tmp_path, "verify", path).stderr
-    done = backup(tmp_path / "data", "restore", path)
-    assert done.returncode == 0 and "joblogs/packed/00000000.seg was skipped" in done.stderr
+    assert "a restore leaves out the logs" in Jobctl(tmp_path)("backup", "verify", path).err
+    done = Jobctl(tmp_path / "data")("backup", "restore", path)
+    assert done.code == 0 and "joblogs/packed/00000000.seg was skipped" in done.err
     assert not (tmp_path / "data/.DS_Store").exists()
 
 
@@ -94,31 +95,31 @@ def test_a_node_works_without_any_part_but_its_state_and_keys(tmp_path) -> None:
         path = made(old.data, tmp_path / "backups")
     for part in "artifacts", "audit", "events", "history", "joblogs", "topics":
         flip(max(filter(Path.is_file, (path / part).rglob("*")), key=os.path.getsize))
-    assert "add --skip-damaged" in backup(tmp_path / "data", "restore", path).stderr
-    done = backup(tmp_path / "data", "restore", path, "--skip-damaged")
-    assert done.returncode == 0 and done.stderr.count("was skipped") == 6, done.stderr
+    assert "add --skip-damaged" in Jobctl(tmp_path / "data")("backup", "restore", path).err
+    done = Jobctl(tmp_path / "data")("backup", "restore", path, "--skip-damaged")
+    assert done.code == 0 and done.err.count("was skipped") == 6, done.err
     with running(tmp_path / "data") as node:
         assert node.call("POST", "/streams/t/records", {"records": [{"data": 2}]})
         node.ended(new := node.submit(shell="echo new"))
         assert node.logs(new)[0]["text"] == "new\n"
         assert node.call("GET", "/events")["items"] and node.job(jobs["small"])
     flip(path / "state.sqlite")
-    assert backup(tmp_path / "other", "restore", path, "--skip-damaged").returncode == 70
+    Jobctl(tmp_path / "other")("backup", "restore", path, "--skip-damaged", code=70)
 
 
 def test_a_refusal_ends_the_command(source: Source, tmp_path: Path) -> None:
     path = copied(source, tmp_path)
     flip(path / "state.sqlite")
-    for done in (backup(tmp_path, "verify", path), backup(tmp_path / "data", "restore", path)):
-        assert done.returncode == 70
-        assert "state.sqlite is damaged: its sha256" in done.stderr
+    for verb in ("verify", "restore"):
+        done = Jobctl(tmp_path / "data")("backup", verb, path, code=70)
+        assert "state.sqlite is damaged: its sha256" in done.err
 
 
 def test_a_link_is_not_followed(source: Source, tmp_path: Path) -> None:
     path = copied(source, tmp_path)
     (path / "artifacts").rename(tmp_path / "elsewhere")
     (path / "artifacts").symlink_to(tmp_path / "elsewhere")
-    assert "is not a plain file" in backup(tmp_path / "data", "restore", path).stderr
+    assert "is not a plain file" in Jobctl(tmp_path / "data")("backup", "restore", path).err
 
 
 def test_a_manifest_that_was_written_for_another_state(source: Source, tmp_path: Path) -> None:
@@ -130,9 +131,9 @@ def test_a_manifest_that_was_written_for_another_state(source: Source, tmp_path:
     body = json.dumps(manifest, separators=(",", ":")).encode()
     manifest["sha256"] = hashlib.sha256(body).hexdigest()
     (path / "manifest.json").write_text(json.dumps(manifest))
-    for done in (backup(tmp_path, "verify", path), backup(tmp_path / "data", "restore", path)):
-        assert done.returncode == 70
-        assert "digest" in done.stderr
+    for verb in ("verify", "restore"):
+        done = Jobctl(tmp_path / "data")("backup", verb, path, code=70)
+        assert "digest" in done.err
     assert not any((tmp_path / "data").iterdir())
 
 
@@ -141,24 +142,21 @@ def test_another_format(source: Source, tmp_path: Path) -> None:
     manifest = json.loads((path / "manifest.json").read_text())
     manifest["origin"] = {"format": 2, "shape": "new"}
     (path / "manifest.json").write_text(json.dumps(manifest))
-    done = backup(tmp_path, "verify", path)
-    assert done.returncode == 76
-    assert "has format 2, this JobD reads format 1" in done.stderr
+    done = Jobctl(tmp_path)("backup", "verify", path, code=76)
+    assert "has format 2, this JobD reads format 1" in done.err
 
 
 def test_a_backup_that_was_cut_short(source: Source, tmp_path: Path) -> None:
     part = tmp_path / "jobd-7.part"
     shutil.copytree(source.path, part)
     (part / "manifest.json").unlink()
-    done = backup(tmp_path / "data", "restore", part)
-    assert done.returncode == 76
-    assert "is not a complete backup" in done.stderr
+    done = Jobctl(tmp_path / "data")("backup", "restore", part, code=76)
+    assert "is not a complete backup" in done.err
 
 
 def test_a_restore_that_was_cut_short(source: Source, tmp_path: Path) -> None:
     data = tmp_path / "data"
-    command = [sys.executable, "-m", "jobd.cli", "--data", str(data), "backup", "restore"]
-    process = subprocess.Popen([*command, str(source.path)])
+    process = Jobctl(data).start("backup", "restore", source.path, stdout=None, stderr=None)
     deadline = time.monotonic() + 20
     while not (data / "format").exists() and time.monotonic() < deadline:
         time.sleep(0.0005)
@@ -168,36 +166,32 @@ def test_a_restore_that_was_cut_short(source: Source, tmp_path: Path) -> None:
     done = subprocess.run(start, capture_output=True, text=True, timeout=30, check=False)
     assert done.returncode == 73
     assert "was interrupted" in done.stderr and "restore again" in done.stderr
-    assert backup(data, "restore", source.path).returncode == 0
+    Jobctl(data)("backup", "restore", source.path, code=0)
 
 
 def test_a_directory_that_is_in_use(source: Source) -> None:
-    done = backup(source.node.data, "restore", source.path)
-    assert done.returncode == 76
-    assert "is not empty" in done.stderr
+    done = Jobctl(source.node.data)("backup", "restore", source.path, code=76)
+    assert "is not empty" in done.err
 
 
 def test_nothing_to_back_up(tmp_path: Path) -> None:
-    done = backup(tmp_path / "none", "create", tmp_path / "backups")
-    assert done.returncode == 69
+    Jobctl(tmp_path / "none")("backup", "create", tmp_path / "backups", code=69)
     assert not (tmp_path / "none").exists()
 
 
 def test_the_same_revision_again(source: Source) -> None:
-    done = backup(source.node.data, "verify", source.path)
-    assert done.returncode == 0
-    assert "intact" in done.stderr
+    done = Jobctl(source.node.data)("backup", "verify", source.path, code=0)
+    assert "intact" in done.err
 
 
 def test_one_that_is_being_copied_stays(source: Source, tmp_path: Path) -> None:
     staged = Path(source.node.call("POST", "/backups")["path"])
     before = sorted(staged.rglob("*"))
     with holding(staged):
-        done = backup(source.node.data, "create", tmp_path)
-        assert done.returncode == 76
-        assert "a backup is being copied" in done.stderr
+        done = Jobctl(source.node.data)("backup", "create", tmp_path, code=76)
+        assert "a backup is being copied" in done.err
         assert sorted(staged.rglob("*")) == before
-    assert backup(source.node.data, "create", tmp_path).returncode == 0
+    Jobctl(source.node.data)("backup", "create", tmp_path, code=0)
     assert not staged.exists()
 
 
@@ -208,11 +202,11 @@ def test_no_room(source: Source, tmp_path: Path) -> None:
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", small], check=True)
     try:
         for done in (
-            backup(source.node.data, "create", small),
-            backup(small, "restore", source.path),
+            Jobctl(source.node.data)("backup", "create", small),
+            Jobctl(small)("backup", "restore", source.path),
         ):
-            assert done.returncode == 70
-            assert "MiB free" in done.stderr
+            assert done.code == 70
+            assert "MiB free" in done.err
         assert not list(small.iterdir())
     finally:
         subprocess.run(["umount", small], check=True)
@@ -224,8 +218,7 @@ def test_a_node_that_serves_no_image(tmp_path: Path) -> None:
     node = NodeProcess(tmp_path / "data", "--config", str(config))
     try:
         node.start()
-        done = backup(node.data, "create", tmp_path / "backups")
-        assert done.returncode == 70
-        assert "storage.engine memory does not store its state on disk" in done.stderr
+        done = Jobctl(node.data)("backup", "create", tmp_path / "backups", code=70)
+        assert "storage.engine memory does not store its state on disk" in done.err
     finally:
         node.end()

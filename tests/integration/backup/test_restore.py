@@ -10,8 +10,9 @@ import duckdb
 import pytest
 
 from actors.core.cluster.restore import LEAP
-from tests.integration.backup.conftest import Source, backup, fill, lag_of, made
+from tests.integration.backup.conftest import Source, fill, lag_of, made
 from tests.integration.node_process import NodeProcess, Refused, running, until
+from tests.support.jobctl import Jobctl
 
 
 def revision_of(event_id: str) -> int:
@@ -19,8 +20,7 @@ def revision_of(event_id: str) -> int:
 
 
 def restored(source: Path, data: Path) -> Path:
-    done = backup(data, "restore", source)
-    assert done.returncode == 0, done.stderr
+    Jobctl(data)("backup", "restore", source, code=0)
     return data
 
 
@@ -151,13 +151,13 @@ def test_a_node_that_was_killed(tmp_path: Path, engine: str) -> None:
         last = node.submit(cmd="sleep", args=["60"])
         node.kill()
         (node.data / "history").mkdir(exist_ok=True)  # so that jobctl loads DuckDB
-        created = backup(node.data, "create", tmp_path / "backups")
-    assert (created.returncode, len(created.stderr.splitlines())) == (0, 1), created.stderr
-    path = Path(created.stdout.strip())
+        created = Jobctl(node.data)("backup", "create", tmp_path / "backups")
+    assert (created.code, len(created.err.splitlines())) == (0, 1), created.err
+    path = Path(created.text.strip())
     assert not (tmp_path / "data" / "backups").exists() or not any(
         (tmp_path / "data" / "backups").iterdir()
     )
-    assert backup(tmp_path, "verify", path).returncode == 0
+    Jobctl(tmp_path)("backup", "verify", path, code=0)
     with running(restored(path, tmp_path / "new"), *args) as node:
         assert node.job(last)["name"] == "test"
         assert node.job(jobs["small"])["state"] == "succeeded"

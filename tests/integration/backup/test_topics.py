@@ -15,11 +15,12 @@ from actors.core.cluster.restore import LEAP
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.wiring import force_epoch, snapshots
 from jobd.node.wiring.topics import open_topic_log
-from tests.integration.backup.conftest import backup, made
+from tests.integration.backup.conftest import made
 from tests.integration.backup.records import produce, records
 from tests.integration.cluster.three import offline
 from tests.integration.consumers.stream_triggers import consume, jobs
 from tests.integration.node_process import running, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -56,8 +57,8 @@ def test_a_restored_topic_has_its_records_and_goes_on_higher(
     source: Source, tmp_path: Path
 ) -> None:
     assert source.first != source.second, "records change no revision"
-    done = backup(tmp_path / "data", "restore", source.second)
-    assert done.returncode == 0 and "lacks" not in done.stderr, done.stderr
+    done = Jobctl(tmp_path / "data")("backup", "restore", source.second)
+    assert done.code == 0 and "lacks" not in done.err, done.err
     with running(tmp_path / "data") as node:
         assert produce(node, "orders", "new") == LEAP + 2
         assert records(node, "orders") == {0: "first", 1: "second", LEAP + 2: "new"}
@@ -73,8 +74,8 @@ def test_a_killed_node_is_backed_up_and_what_it_lacks_is_named(
     path = made(data, tmp_path / "backups")
     assert list((path / "topics" / f"{source.topic_id}-001").iterdir())
     shutil.rmtree(data / "topics" / f"{source.topic_id}-001")
-    done = backup(tmp_path / "data", "restore", made(data, tmp_path / "backups"))
-    assert "the topic orders lacks all records of its partition 1\n" in done.stderr
+    done = Jobctl(tmp_path / "data")("backup", "restore", made(data, tmp_path / "backups"))
+    assert "the topic orders lacks all records of its partition 1\n" in done.err
     with running(tmp_path / "data") as node:
         assert records(node, "orders") == {0: "first", 1: "second", 2: "third"}
         assert produce(node, "orders", "new", partition=1) == LEAP
@@ -122,8 +123,10 @@ def test_jobs_go_on_consuming_across_the_leap_also_where_their_records_are_lost(
         node.kill()
     with closing(open_topic_log(tmp_path / "old")) as log:
         log.remove(f"{topic_id}-001")
-    done = backup(tmp_path / "data", "restore", made(tmp_path / "old", tmp_path / "backups"))
-    assert "lacks all records of its partition 1" in done.stderr
+    done = Jobctl(tmp_path / "data")(
+        "backup", "restore", made(tmp_path / "old", tmp_path / "backups")
+    )
+    assert "lacks all records of its partition 1" in done.err
     ledger.touch()
     with running(tmp_path / "data") as node:
         produce(node, "orders", "new")

@@ -26,6 +26,7 @@ from jobd.client import Client
 from jobd.dev.free_port import free_port
 from tests.integration.client.conftest import Start, cluster_of
 from tests.integration.node_process import NodeProcess
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -38,17 +39,6 @@ def node(start: Start, monkeypatch: pytest.MonkeyPatch) -> Iterator[NodeProcess]
     monkeypatch.setenv("JOBD_DATA", str(node.data))
     yield node
     actors.disconnect()
-
-
-def jobctl(*args: str, **environment: str) -> int:
-    ran = subprocess.run(
-        [sys.executable, "-m", "jobd.cli", *args],
-        capture_output=True,
-        timeout=90,
-        env=os.environ | environment,
-        check=False,
-    )
-    return ran.returncode
 
 
 @contextmanager
@@ -77,18 +67,19 @@ def listening(url: str) -> Iterator[list[str]]:
 
 
 def test_jobctl_gives_a_killed_nodes_token_to_nobody(node: NodeProcess) -> None:
-    assert jobctl("status") == 0
+    jobctl = Jobctl(os.environ)
+    jobctl("status", code=0)
     node.kill()
     with listening(node.url) as came:
-        assert jobctl("status") == 69
-        assert jobctl("--url", node.url, "job", "list") == 69
-        assert jobctl("status", JOBD_TOKEN="jobd_my_own") == 69
+        jobctl("status", code=69)
+        jobctl("--url", node.url, "job", "list", code=69)
+        Jobctl(os.environ | {"JOBD_TOKEN": "jobd_my_own"})("status", code=69)
         assert came == []
         # Who names both has said where it may go.
-        assert jobctl("--url", node.url, "--token", "jobd_my_own", "api", "GET", "/x") == 0
+        jobctl("--url", node.url, "--token", "jobd_my_own", "api", "GET", "/x", code=0)
         assert came == ["Bearer jobd_my_own"]
     node.start()
-    assert jobctl("status") == 0
+    jobctl("status", code=0)
 
 
 def hear(router: zmq.Socket[bytes]) -> Iterator[bytes]:

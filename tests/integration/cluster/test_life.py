@@ -15,6 +15,7 @@ from actors.core.consensus.catch_up import SILENT_MS
 from tests.integration.backup.records import produce, records
 from tests.integration.cluster.three import SLOW_S, Three, offline, put, read, three
 from tests.integration.node_process import NodeProcess, Refused, until
+from tests.support.jobctl import Jobctl
 
 CONFLICT = 70
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
@@ -236,8 +237,7 @@ def test_what_is_left_of_a_lost_quorum_goes_on_alone(tmp_path: Path) -> None:
         produce(nodes[1], "orders", "kept")
         until(lambda: list(nodes[1].data.glob("topics/*/*.log")), SLOW_S)  # its copy, too
         before = nodes[1].call("GET", "/cluster")
-        jobctl = ("--data", str(nodes[1].data), "backup", "create", str(tmp_path / "backups"))
-        assert offline(*jobctl, program="jobd.cli").returncode == 0
+        Jobctl(nodes[1].data)("backup", "create", tmp_path / "backups", code=0)
         nodes[2].end()
         nodes[3].end()
         in_use = offline("force-epoch", "--data", str(nodes[1].data), "--new-cluster-id", "--yes")
@@ -274,8 +274,7 @@ def test_what_is_left_of_a_lost_quorum_goes_on_alone(tmp_path: Path) -> None:
         # a backup of before begins a third cluster, of one node that nobody else is told of
         restored = cluster.make(5, forms=False)
         (backup,) = (tmp_path / "backups").iterdir()
-        jobctl = ("--data", str(restored.data), "backup", "restore", str(backup))
-        assert offline(*jobctl, program="jobd.cli").returncode == 0
+        Jobctl(restored.data)("backup", "restore", backup, code=0)
         cluster.launch(5)
         assert read(restored, "kept") == "1"
         alone = restored.call("GET", "/cluster")

@@ -90,10 +90,10 @@ def read(node: NodeProcess, key: str) -> Any:
     return None
 
 
-def offline(*args: str, program: str = "jobd") -> subprocess.CompletedProcess[str]:
+def offline(*args: str) -> subprocess.CompletedProcess[str]:
     """Run a command line to its end."""
     return subprocess.run(
-        [sys.executable, "-m", program, *args],
+        [sys.executable, "-m", "jobd", *args],
         capture_output=True,
         text=True,
         env=os.environ,

@@ -25,9 +25,9 @@ from tests.integration.consumers.stream_triggers import (
     processed,
     produce,
 )
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.integration.scripts.jobs import ended, fires, lines, output, outputs
+from tests.support.jobctl import Jobctl
 
 ORDER_PROCESSOR = """
 jobd.register({

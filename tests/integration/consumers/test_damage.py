@@ -17,8 +17,8 @@ from tests.integration.consumers.stream_triggers import (
     processed,
     produce,
 )
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, running, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 

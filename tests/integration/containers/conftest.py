@@ -14,7 +14,6 @@ import pytest
 
 from tests.integration.containers.engines import Engine, running_engine
 from tests.integration.containers.gaps import GAPS
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, running
 
 ENGINE = os.environ.get("JOBD_TEST_ENGINE", "docker")
@@ -59,8 +58,3 @@ def node(
         tmp_path_factory.mktemp("node") / "data", "--slots=4", environment=environment
     ) as node:
         yield node
-
-
-@pytest.fixture(scope="module")
-def jobctl(node: NodeProcess) -> Jobctl:
-    return Jobctl(node.data)

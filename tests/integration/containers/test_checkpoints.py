@@ -7,10 +7,10 @@ import pytest
 from tests.cluster.cluster import running
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE, submit
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.job_files.conftest import kept_files, succeeded
 from tests.integration.job_files.folder_scenarios import RESUMABLE, FolderScenarios
 from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -52,8 +52,7 @@ def test_private_files_are_downloaded_and_resumed(node, engine, tmp_path):
     until(lambda: any(line["text"] == "up\n" for line in node.logs(job_id)))
     node.call("POST", f"/jobs/{job_id}/hold")
     until(lambda: node.job(job_id)["state"] == "pending")
-    ran = jobctl("job", "download", job_id, "--checkpoint", "--to", str(tmp_path / "got"))
-    assert ran.code == 0, ran.err
+    jobctl("job", "download", job_id, "--checkpoint", "--to", str(tmp_path / "got"), code=0)
     assert (tmp_path / "got/step/weights").read_text() == "41\n"
     node.call("POST", f"/jobs/{job_id}/cancel")
     resumed = node.call("POST", f"/jobs/{job_id}/retry?resume=true")
@@ -100,10 +99,9 @@ def test_private_files_move_with_their_times_and_stay_writable(pair):
     keys = {"user": "1000:1000", "checkpoint": RESUMABLE, "cwd": "/app"}
     old = submit(first, script, placement={"node": "pc"}, **keys)
     first.ended(old)
-    ran = Jobctl(first.data)("run", "--resume", old, "--node", "n1")
-    assert ran.code == 0, ran.err
+    ran = Jobctl(first.data)("run", "--resume", old, "--node", "n1", code=0)
     (saved,) = first.logs(old)
-    assert saved["text"].partition(".")[0] in ran.out.decode()  # Podman rounds to microseconds
+    assert saved["text"].partition(".")[0] in ran.text  # Podman rounds to microseconds
 
 
 @pytest.mark.parametrize("has_returned", [False, True])
@@ -114,10 +112,7 @@ def test_an_evacuation_takes_private_files_that_a_job_has_continued_without(pair
     first, pc = pair
     keys = {"user": "1000:1000", "checkpoint": RESUMABLE | {"wait": "1s"}, "cwd": "/app"}
 
-    def jobctl(line):
-        ran = Jobctl(first.data)(*line.split())
-        assert ran.code == 0, ran.err
-        return ran.err
+    jobctl = Jobctl(first.data)
 
     def await_attempt(n):
         until(lambda: first.job(job)["state"] == "running")
@@ -130,25 +125,25 @@ def test_an_evacuation_takes_private_files_that_a_job_has_continued_without(pair
     def saves(node, path):
         return [each.read_text() for each in node.data.glob(f"work/{job}.*/{path}/step/w")]
 
-    jobctl("node cordon n1")
+    jobctl("node", "cordon", "n1", code=0)
     job = submit(first, script, **keys)
     await_attempt(1)
     hold()
     pc.stop()
-    jobctl("node uncordon n1")
+    jobctl("node", "uncordon", "n1", code=0)
     first.call("POST", f"/jobs/{job}/release")
     await_attempt(2)
     pc.start()
     if has_returned:  # the node then sets files aside that only the engine can read
-        jobctl("node drain n1 --mode requeue")
+        jobctl("node", "drain", "n1", "--mode", "requeue", code=0)
         await_attempt(3)
-        jobctl("node uncordon n1")
+        jobctl("node", "uncordon", "n1", code=0)
         hold()
-    assert "Only node" not in jobctl("node drain pc --evacuate")
+    assert "Only node" not in jobctl("node", "drain", "pc", "--evacuate", code=0).err
     assert saves(first, "*") == ["2\n3\n" if has_returned else "2\n"] * 2
     assert saves(first, "abandoned-*/*") == ["1\n"] * 2
 
-    jobctl("node uncordon pc")
+    jobctl("node", "uncordon", "pc", code=0)
     first.call("POST", f"/jobs/{job}/cancel")
     first.ended(job)
     first.call("DELETE", f"/jobs/{job}")

@@ -24,7 +24,6 @@ from tests.integration.containers.jobs import ended, lines, submit
 from tests.integration.containers.kills import is_gone, kill_supervisor, running_job
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.node_process import NodeProcess, until
-from tests.integration.tunnels.shells import piped
 
 pytestmark = pytest.mark.slow
 
@@ -174,7 +173,7 @@ def test_the_doctor_warns_if_all_dns_servers_are_on_loopback(engine, resolv_conf
 
 def test_shells_are_rejected(node, jobctl):
     job_id = running_job(node, "echo up; exec sleep 600")
-    code, _, err = piped(jobctl, "job", "exec", job_id, "--", "true")
+    code, _, err = jobctl("job", "exec", job_id, "--", "true", stdin=b"")
     node.call("POST", f"/jobs/{job_id}/cancel")
     assert (code, "use a node with Docker or Podman" in err) == (126, True)
     job = ended(node, "true", interactive=True)

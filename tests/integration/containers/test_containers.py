@@ -19,8 +19,8 @@ from tests.docs.pages import ROOT, blocks
 from tests.docs.session import environment, run, sessions
 from tests.integration.containers.engines import Engine
 from tests.integration.containers.jobs import IMAGE, ended, lines, submit
-from tests.integration.doors.conftest import Jobctl, Laptop
 from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import Jobctl, Laptop
 
 pytestmark = pytest.mark.slow
 
@@ -283,8 +283,7 @@ def test_a_container_builds_an_image_where_its_operator_lets_it(
     (shared / "build" / "src" / "Dockerfile").write_text(f"FROM {IMAGE}\nRUN echo built > /a\n")
     spec = shared / "build" / "job.yaml"
     spec.write_text(BUILD_IMAGE)
-    ran = jobctl("job", "create", "-f", str(spec), "--follow")
-    assert ran.code == 0, ran.err
+    ran = jobctl("job", "create", "-f", str(spec), "--follow", code=0)
     assert lines(node, ended(node, image="myapp", command=["cat", "/a"])) == ["built"]
     (shared / "build" / "src" / "Dockerfile").write_text(f"FROM {IMAGE}\nRUN echo sent > /a\n")
     ran = Laptop(node, spec.parent)("job", "create", "-f", "job.yaml", "--follow")

@@ -3,8 +3,8 @@
 import pytest
 
 from tests.integration.containers.jobs import submit
-from tests.integration.doors.conftest import Laptop
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
+from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.slow
 
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.slow
 def photos(node, tmp_path_factory):
     folder = tmp_path_factory.mktemp("photos")
     (folder / "a").write_text("cat")
-    assert Laptop(node, folder)("dataset", "push", "photos", ".").code == 0
+    Laptop(node, folder)("dataset", "push", "photos", ".", code=0)
 
 
 def test_any_user_can_read_a_dataset_and_not_even_root_can_change_it(node):

@@ -13,8 +13,7 @@ WRITE = "head -c 2000000 /dev/urandom >"
 
 
 def run(node, jobctl, verb, *flags):
-    ran = jobctl("node", verb, node.call("GET", "/status")["node"], *flags, "-o", "json")
-    assert ran.code == 0, ran.err
+    ran = jobctl("node", verb, node.call("GET", "/status")["node"], *flags, "-o", "json", code=0)
     return json.loads(ran.out)["items"]
 
 

@@ -12,9 +12,9 @@ from jobd.client import Client
 from jobd.dev.free_port import free_port
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.engines import IMAGE, running_engine
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.faults.full_disk import fill, fill_to
 from tests.integration.node_process import running, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 PULLED = "127.0.0.1:5000/pulled:1"
@@ -31,9 +31,8 @@ class Laptop:
         self.cloud, self.address, self.jobctl = cloud, address, Jobctl(cloud.data)
 
     def says(self, *arguments, code=0):
-        ran = self.jobctl(*arguments)
-        assert ran.code == code, ran.err
-        return " ".join((ran.out.decode() + ran.err).split())
+        ran = self.jobctl(*arguments, code=code)
+        return " ".join(ran.both.split())
 
     @property
     def pc(self):

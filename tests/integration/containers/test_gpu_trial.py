@@ -49,7 +49,7 @@ def node(engine, tmp_path_factory):
 def test_all_checks_pass_and_leave_the_gpu_free(node, jobctl):
     other = node.submit(shell="sleep 600")
     ran = jobctl(*TEST)
-    report = ran.out.decode()
+    report = ran.text
     assert (ran.code, report.count("  ok ")) == (0, 15 if sees_all_processes() else 12), ran
     assert GPU not in report
     assert (card(node)["state"], card(node)["jobs"]) == ("ok", [])
@@ -70,5 +70,5 @@ def test_another_job_and_the_owners_pause_are_left_alone(node, jobctl):
     assert "the job train is using GPU 0" in jobctl(*TEST).err
     node.call("POST", f"/nodes/{card(node)['node']}/gpus/pause", {})
     until(lambda: not card(node)["jobs"])
-    assert jobctl(*TEST).code == 76
+    jobctl(*TEST, code=76)
     assert card(node)["paused"]

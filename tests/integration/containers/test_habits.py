@@ -14,8 +14,8 @@ from actors.backends.proc import machine_memory
 from tests.integration.containers.engines import Engine
 from tests.integration.containers.jobs import IMAGE, ended, lines
 from tests.integration.containers.trainer import TRAINER, build, cancelled
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, running, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -104,7 +104,7 @@ def test_the_usual_options_work(jobctl: Jobctl, shared: Path) -> None:
     (shared / "job.json").write_text(json.dumps(spec))
     ran = jobctl("job", "create", "-f", str(shared / "job.json"), "--follow")
     said = ["weights", "read-only", "1", "10.0.0.5"]
-    assert (ran.code, ran.out.decode().split()) == (0, said), ran.err
+    assert (ran.code, ran.text.split()) == (0, said), ran.err
 
 
 def test_ulimits_hold_inside(node: NodeProcess) -> None:

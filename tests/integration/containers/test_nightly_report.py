@@ -9,8 +9,8 @@ import pytest
 
 from tests.docs.pages import ROOT
 from tests.integration.containers.engines import Engine
-from tests.integration.doors.conftest import Jobctl, Laptop
 from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import Jobctl, Laptop
 
 pytestmark = pytest.mark.slow
 
@@ -42,8 +42,7 @@ def test_it_runs_from_a_machine_with_or_without_a_node(
         ("apply", "-f", str(tmp_path / "nightly.yaml")),
         ("pipeline", "trigger", "nightly-report", "--wait"),
     ):
-        ran = jobctl(*command)
-        assert ran.code == 0, ran.err
+        ran = jobctl(*command, code=0)
         if command[0] == "apply":
             assert ("./validate.sh: sent 1 file" in ran.err) != has_node
     jobs = node.call("GET", "/jobs?limit=4")["items"]

@@ -12,7 +12,6 @@ from tests.integration.tunnels.shells import (
     check_hang_up,
     check_pipes,
     check_terminal,
-    piped,
     started,
 )
 
@@ -31,7 +30,7 @@ def job(node):
 
 def test_a_command_has_pipes_and_the_surroundings_of_its_container(jobctl, job):
     check_pipes(jobctl, "job", "exec", job)
-    ran = piped(jobctl, "job", "exec", job, "echo $(id -u) $(pwd) $A $JOBD_JOB_ID")
+    ran = jobctl("job", "exec", job, "echo $(id -u) $(pwd) $A $JOBD_JOB_ID", stdin=b"")
     assert ran == (0, f"1234 /tmp b {job}\n".encode(), "")
 
 
@@ -40,14 +39,14 @@ def test_a_killed_client_hangs_up(jobctl, job):
 
 
 def test_a_missing_program_is_named(jobctl, job):
-    ran = piped(jobctl, "job", "exec", job, "--", "nosuch")
+    ran = jobctl("job", "exec", job, "--", "nosuch", stdin=b"")
     assert (ran.code in (126, 127), "nosuch" in ran.err, ran.out) == (True, True, b""), ran
 
 
 def test_an_interactive_container_ends_with_its_shell(engine, node, jobctl):
     before = set(engine.containers())
     check_terminal(jobctl, *RUN)
-    assert piped(jobctl, *RUN, "--", "tr", "a", "b", data=b"a") == (0, b"b", "")
+    assert jobctl(*RUN, "--", "tr", "a", "b", stdin=b"a") == (0, b"b", "")
     until(lambda: set(engine.containers()) <= before)
 
 
@@ -64,7 +63,7 @@ def test_output_that_waits_for_a_slow_reader_outlasts_its_command(jobctl, job):
     script = f"echo up; {fill} & sleep 3; kill $!; wait; touch /dev/shm/over"
     with started(jobctl, "job", "exec", job, script) as process:
         count = "until [ -e /dev/shm/over ]; do sleep 0.1; done; sleep 3; wc -l </dev/shm/blocks"
-        blocks = int(piped(jobctl, "job", "exec", job, count).out)
+        blocks = int(jobctl("job", "exec", job, count, stdin=b"").out)
         assert len(process.stdout.read()) >= 4096 * blocks
         assert process.wait(WAIT_S) == 0
 

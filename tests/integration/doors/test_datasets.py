@@ -6,10 +6,10 @@ import pytest
 
 from actors.core.files.listing import digest_of
 from jobd.client import Client
-from tests.integration.doors.conftest import Laptop
 from tests.integration.job_files.conftest import succeeded, upload
 from tests.integration.job_files.unpacking import stalled_unpacking, waits_of
 from tests.integration.node_process import Refused, until
+from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.slow
 

@@ -14,15 +14,14 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import Jobctl
 
 
 @pytest.fixture(scope="module", autouse=True)
-def oldest(jobctl: Jobctl) -> str:
+def oldest(node: NodeProcess) -> str:
     """A job that ended at the beginning: ids of the last seconds can't be deleted at once."""
-    ended = jobctl("job", "create", "oldest", "--wait", "-o", "json", "--", "true")
-    assert ended.code == 0
+    Jobctl(node.data)("job", "create", "oldest", "--wait", "-o", "json", "--", "true", code=0)
     return "oldest"
 
 
@@ -47,7 +46,7 @@ def test_run_is_the_command_itself(jobctl: Jobctl) -> None:
     ],
 )
 def test_exit_codes(jobctl: Jobctl, words: list[str], code: int) -> None:
-    assert jobctl("run", *words).code == code
+    jobctl("run", *words, code=code)
 
 
 def test_missing_program_says_so(jobctl: Jobctl) -> None:
@@ -84,8 +83,7 @@ def test_any_bytes_and_long_lines_come_through(jobctl: Jobctl, tmp_path: Path) -
 
 @pytest.mark.slow
 def test_a_fast_writer_loses_nothing(jobctl: Jobctl) -> None:
-    ran = jobctl("run", "--", "seq", "200000")
-    assert ran.code == 0
+    ran = jobctl("run", "--", "seq", "200000", code=0)
     assert ran.out == b"".join(b"%d\n" % i for i in range(1, 200_001))
 
 
@@ -136,41 +134,41 @@ def test_each_line_is_shown_before_the_job_writes_the_next(jobctl: Jobctl, tmp_p
 
 @pytest.mark.slow
 def test_why_cancel_retry(jobctl: Jobctl) -> None:
-    job_id = jobctl("job", "create", "later", "--delay", "1h", "--", "true").out.decode().strip()
-    assert "scheduled" in jobctl("job", "why", job_id, "-o", "json").out.decode()
-    assert jobctl("job", "wait", job_id, "--timeout", "50ms").code == 75
-    assert jobctl("job", "cancel", job_id).code == 0
-    assert jobctl("job", "wait", job_id).code == 130
-    again = jobctl("job", "retry", job_id).out.decode().strip()
-    assert jobctl("job", "wait", again).code == 0
+    job_id = jobctl("job", "create", "later", "--delay", "1h", "--", "true").text.strip()
+    assert "scheduled" in jobctl("job", "why", job_id, "-o", "json").text
+    jobctl("job", "wait", job_id, "--timeout", "50ms", code=75)
+    jobctl("job", "cancel", job_id, code=0)
+    jobctl("job", "wait", job_id, code=130)
+    again = jobctl("job", "retry", job_id).text.strip()
+    jobctl("job", "wait", again, code=0)
 
 
 @pytest.mark.slow
 def test_unbuilt_types_wait_and_say_why(jobctl: Jobctl) -> None:
-    job_id = jobctl("job", "create", "c", "-t", "container", "alpine:latest").out.decode().strip()
-    explained = jobctl("job", "why", job_id).out.decode()
+    job_id = jobctl("job", "create", "c", "-t", "container", "alpine:latest").text.strip()
+    explained = jobctl("job", "why", job_id).text
     assert explained.startswith("queued (c, ")
     assert "no node can run jobs of type container" in explained
-    assert jobctl("job", "cancel", job_id).code == 0
+    jobctl("job", "cancel", job_id, code=0)
 
 
 @pytest.mark.slow
 def test_output_of_a_job(jobctl: Jobctl, node: NodeProcess) -> None:
     line = """echo '{"rows": 7}' > $JOBD_OUTPUT"""
-    job_id = jobctl("job", "create", "rows", line).out.decode().strip()
-    assert jobctl("job", "wait", job_id).code == 0
+    job_id = jobctl("job", "create", "rows", line).text.strip()
+    jobctl("job", "wait", job_id, code=0)
     assert json.loads(jobctl("api", "GET", f"/jobs/{job_id}/output").out) == {"rows": 7}
     big = "head -c 100000 /dev/zero | tr '\\0' 1 > $JOBD_OUTPUT"
-    job_id = jobctl("job", "create", "big", big).out.decode().strip()
-    assert jobctl("job", "wait", job_id).code == 0
+    job_id = jobctl("job", "create", "big", big).text.strip()
+    jobctl("job", "wait", job_id, code=0)
     assert jobctl("api", "GET", f"/jobs/{job_id}/output").out == b"1" * 100_000
     (item,) = node.call("GET", f"/jobs/{job_id}/artifacts")["items"]
     assert item["size_bytes"] == 100_000
 
 
 def test_event_stream_is_complete_and_resumable(jobctl: Jobctl, node: NodeProcess) -> None:
-    first = jobctl("event", "emit", "order:created", "--data", '{"n": 1}').out.decode().strip()
-    assert jobctl("run", "--name", "seen", "--", "true").code == 0
+    first = jobctl("event", "emit", "order:created", "--data", '{"n": 1}').text.strip()
+    jobctl("run", "--name", "seen", "--", "true", code=0)
     told = [
         event["type"]
         for _, event in _events(node, f"types=jobd:job:*&after={first}", 3)
@@ -185,11 +183,11 @@ def test_event_stream_is_complete_and_resumable(jobctl: Jobctl, node: NodeProces
 
 @pytest.mark.slow
 def test_tokens_bound_what_a_client_may(jobctl: Jobctl) -> None:
-    reader = jobctl("token", "create", "reader", "--scope", "read").out.decode().strip()
-    assert jobctl("--token", reader, "job", "list").code == 0
-    assert jobctl("--token", reader, "run", "--", "true").code == 77
-    assert jobctl("token", "revoke", reader.split("_")[1]).code == 0
-    assert jobctl("--token", reader, "job", "list").code == 77
+    reader = jobctl("token", "create", "reader", "--scope", "read").text.strip()
+    jobctl("--token", reader, "job", "list", code=0)
+    jobctl("--token", reader, "run", "--", "true", code=77)
+    jobctl("token", "revoke", reader.split("_")[1], code=0)
+    jobctl("--token", reader, "job", "list", code=77)
 
 
 def test_metrics_have_a_port_of_their_own(node: NodeProcess) -> None:
@@ -253,9 +251,9 @@ def test_pipe_to_a_reader_that_has_enough(jobctl: Jobctl) -> None:
 
 
 def test_deleted_job_is_gone_with_its_log(jobctl: Jobctl, oldest: str) -> None:
-    assert jobctl("job", "delete", oldest).code == 0
-    assert jobctl("job", "get", oldest).code == 66
-    assert jobctl("job", "logs", oldest).code == 66
+    jobctl("job", "delete", oldest, code=0)
+    jobctl("job", "get", oldest, code=66)
+    jobctl("job", "logs", oldest, code=66)
 
 
 def test_ctrl_c_in_the_middle_of_a_write_to_stderr_cancels_the_job(jobctl, node):

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from jobd.discovery.choice import Given, discover
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, running, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -19,11 +19,6 @@ pytestmark = pytest.mark.slow
 def node(tmp_path: Path) -> Iterator[NodeProcess]:
     with running(tmp_path / "data") as started:
         yield started
-
-
-@pytest.fixture
-def jobctl(node: NodeProcess) -> Jobctl:
-    return Jobctl(node.data)
 
 
 def test_run_outlives_a_killed_node_that_comes_back_elsewhere(
@@ -46,15 +41,15 @@ def test_accepted_is_there_after_a_kill_and_its_key_still_holds(
     node: NodeProcess, jobctl: Jobctl
 ) -> None:
     create = ("job", "create", "kept", "--delay", "1h", "--idempotency-key", "k", "--", "true")
-    job_id = jobctl(*create).out.decode().strip()
-    revision = jobctl("kv", "put", "app/greeting", "hello").out.decode().strip()
-    emitted = jobctl("event", "emit", "order:created").out.decode().strip()
+    job_id = jobctl(*create).text.strip()
+    revision = jobctl("kv", "put", "app/greeting", "hello").text.strip()
+    emitted = jobctl("event", "emit", "order:created").text.strip()
     node.kill()
     node.start()
-    assert jobctl(*create).out.decode().strip() == job_id
+    assert jobctl(*create).text.strip() == job_id
     assert len(node.call("GET", "/jobs?name=kept")["items"]) == 1
     assert jobctl("kv", "get", "app/greeting").out == b"hello"
-    assert jobctl("kv", "put", "app/greeting", "x", "--if-match", revision).code == 0
+    jobctl("kv", "put", "app/greeting", "x", "--if-match", revision, code=0)
     assert jobctl("event", "list", "--type", "order:*", "-o", "name").out == (
         f"event/{emitted}\n".encode()
     )
@@ -78,7 +73,7 @@ def test_stopping_node_ends_streams_and_says_where_it_is_not(
     assert node.stop() == 0
     assert not (node.data / "run" / "node.json").exists()
     node.start()
-    emitted = jobctl("event", "emit", "again").out.decode().strip()
+    emitted = jobctl("event", "emit", "again").text.strip()
     line = b""
     while line != f"event/{emitted}\n".encode():
         line = tail.stdout.readline()
@@ -111,7 +106,6 @@ def test_submission_is_safe_while_the_node_is_killed(node: NodeProcess, jobctl: 
 def test_a_node_that_is_gone_is_69(node: NodeProcess, jobctl: Jobctl) -> None:
     assert json.loads(jobctl("status", "-o", "json").out)["slots_total"] > 0
     node.stop()
-    ran = jobctl("status")
-    assert ran.code == 69
+    ran = jobctl("status", code=69)
     assert f"no node is running in {node.data}" in ran.err
     assert "jobd start" in ran.err

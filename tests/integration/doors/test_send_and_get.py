@@ -23,7 +23,7 @@ from jobd.client.transfers import SetUploads
 from jobd.discovery.choice import Given
 from jobd.files.sources import Source, prepare
 from jobd.files.upload import upload
-from tests.integration.doors.conftest import Laptop
+from tests.support.jobctl import Laptop
 
 MIB = 1024 * 1024
 
@@ -44,8 +44,7 @@ def test_results_of_a_failed_job_come_back_with_its_exit_code(laptop, tmp_path):
     (tmp_path / "in.txt").write_text("data")
     (tmp_path / ".env").write_text("SECRET=1")
     script = "ls -A > seen.txt; echo other > in.txt; exit 3"
-    ran = laptop("run", "--send", ".", "--get", "seen.txt", "--get", "*.png", script)
-    assert ran.code == 3, ran.err
+    ran = laptop("run", "--send", ".", "--get", "seen.txt", "--get", "*.png", script, code=3)
     assert (tmp_path / "seen.txt").read_text().split() == ["in.txt", "seen.txt"]
     assert (tmp_path / "in.txt").read_text() == "data"
     assert "left out (may contain credentials): .env" in ran.err
@@ -66,9 +65,9 @@ def test_get_keeps_an_edit_that_was_made_while_the_job_ran(laptop, tmp_path):
     assert sorted(each.name for each in net.parent.iterdir()) == ["net.py", "w.pt"]
     assert "didn't change: model/net.py" in said
     for later in ([], ["--force"]):
-        assert laptop("job", "download", "train", *later).code == 0
+        laptop("job", "download", "train", *later, code=0)
         assert net.read_text() == "layers = 4"
-    assert laptop("job", "download", "train", "--to", "other").code == 0
+    laptop("job", "download", "train", "--to", "other", code=0)
     assert (tmp_path / "other/model/net.py").read_text() == "layers = 2"
 
 
@@ -76,7 +75,7 @@ def test_get_keeps_an_edit_that_was_made_while_the_job_ran(laptop, tmp_path):
 def test_force_keeps_edits_on_a_machine_that_does_not_know_the_upload(laptop, node, tmp_path):
     (tmp_path / "net.py").write_text("sent")
     arguments = ("--name", "forgotten", "--tasks", "2", "--send", ".", "--get", ".")
-    assert laptop("run", *arguments, "echo job > w").code == 0
+    laptop("run", *arguments, "echo job > w", code=0)
     shutil.rmtree(node.data.parent / "laptop-home/.cache")
     for folder, more in ((tmp_path / "1", ()), (tmp_path, ("--task", "0"))):
         for name in ("net.py", "w"):
@@ -105,7 +104,7 @@ def test_get_keeps_both_versions_of_a_file_that_both_sides_wrote(laptop, tmp_pat
 @pytest.mark.slow
 def test_the_folders_of_all_tasks_are_checked_before_any_is_written(laptop, tmp_path):
     job = ("job", "create", "two", "--wait", "--tasks", "2", "--get", "r", "echo 1 > r")
-    assert laptop(*job).code == 0
+    laptop(*job, code=0)
     for folder in ("linked", "elsewhere", "taken/1"):
         (tmp_path / folder).mkdir(parents=True)
     (tmp_path / "linked/1").symlink_to("../elsewhere")
@@ -139,15 +138,16 @@ def test_a_missing_path_creates_no_job(laptop, node):
 
 @pytest.mark.slow
 def test_each_task_is_downloaded_into_its_own_folder(laptop, node, address, tmp_path):
-    ran = laptop("run", "--name", "fan", "--tasks", "2", "--get", "n", "echo $JOBD_TASK_INDEX > n")
-    assert ran.code == 0, ran.err
+    laptop(
+        "run", "--name", "fan", "--tasks", "2", "--get", "n", "echo $JOBD_TASK_INDEX > n", code=0
+    )
     assert [(tmp_path / task / "n").read_text() for task in "01"] == ["0\n", "1\n"]
     (tmp_path / "n").write_text("mine")
     refused = laptop("job", "download", "fan", "--task", "1")
     assert (refused.code, "--force" in refused.err) == (76, True)
-    assert laptop("job", "download", "fan", "--task", "1", "--force").code == 0
+    laptop("job", "download", "fan", "--task", "1", "--force", code=0)
     assert (tmp_path / "n").read_text() == "1\n"
-    assert laptop("job", "download", "fan", "other").code == 66
+    laptop("job", "download", "fan", "other", code=66)
     with Client(address, token=node.token) as client:
         (job,) = client.list_jobs(name="fan")
         assert client.download_files(job, to="all", task=None).files == 2
@@ -156,7 +156,7 @@ def test_each_task_is_downloaded_into_its_own_folder(laptop, node, address, tmp_
 
 def test_a_file_with_a_line_break_in_its_name_is_served(laptop, node):
     script = "printf 1 > 'a\nb'; printf 2 > 'a\n'; printf 3 > a"
-    assert laptop("run", "--name", "break", "--get", ".", "--", "sh", "-c", script).code == 0
+    laptop("run", "--name", "break", "--get", ".", "--", "sh", "-c", script, code=0)
     (job,) = node.call("GET", "/jobs?name=break")["items"]
     files = f"/jobs/{job['id']}/files"
     assert [node.call("GET", f"{files}/{name}") for name in ("a%0Ab", "a%0A", "a")] == [1, 2, 3]
@@ -180,7 +180,7 @@ def test_the_skipped_files_that_are_not_named_are_counted(laptop):
 
 
 def test_a_job_without_artifacts_says_how_to_get_some(laptop):
-    assert laptop("run", "--name", "plain", "--", "true").code == 0
+    laptop("run", "--name", "plain", "--", "true", code=0)
     ran = laptop("job", "download", "plain")
     assert (ran.code, "`artifacts`" in ran.err) == (66, True)
 

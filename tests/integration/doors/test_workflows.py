@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import running, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -47,21 +47,23 @@ def test_a_step_passes_text_on_and_is_not_mistaken_for_a_schedule(tmp_path):
     with running(tmp_path / "data") as node:
         jobctl = Jobctl(node.data)
 
-        def run(*args):
-            ran = jobctl(*args)
-            assert ran.code == 0, ran.err
-            return ran.out
-
         def fires():
-            return [each["fires"] for each in json.loads(run("hook", "list", "-ojson"))["items"]]
+            return [
+                each["fires"]
+                for each in json.loads(jobctl("hook", "list", "-ojson", code=0).out)["items"]
+            ]
 
-        run("apply", "-f", str(tmp_path / "specs.yaml"))
-        run("schedule", "run", "sync")
-        run("pipeline", "trigger", "other")
+        jobctl("apply", "-f", str(tmp_path / "specs.yaml"), code=0)
+        jobctl("schedule", "run", "sync", code=0)
+        jobctl("pipeline", "trigger", "other", code=0)
         until(lambda: all(fires()))
-        assert run("logs", "other/sync") == b"192.0.2.7\n"
-        assert run("logs", "sync") == b"scheduled\n"
+        assert jobctl("logs", "other/sync", code=0).out == b"192.0.2.7\n"
+        assert jobctl("logs", "sync", code=0).out == b"scheduled\n"
         assert fires() == [1, 1, 1]
-        until(lambda: json.loads(run("trigger", "get", "report", "-ojson"))["fires"])
-        warned = [name for name in HOOKS if b"not the step" in run("hook", "get", name, "-ojson")]
+        until(lambda: json.loads(jobctl("trigger", "get", "report", "-ojson", code=0).out)["fires"])
+        warned = [
+            name
+            for name in HOOKS
+            if b"not the step" in jobctl("hook", "get", name, "-ojson", code=0).out
+        ]
         assert warned == ["bare"]

@@ -9,8 +9,8 @@ import pytest
 
 from tests.docs.pages import ROOT, blocks, files
 from tests.docs.session import environment, run, sessions
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import running, until
+from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import RTX_4090, Machine
 
 pytestmark = pytest.mark.slow

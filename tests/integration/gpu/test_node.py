@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
-import sys
 import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,6 +12,7 @@ import pytest
 
 from actors.backends.proc import sees_all_processes
 from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import GIB, GPU, RTX_4090, Machine
 from tests.support.parts import need
 
@@ -147,8 +146,8 @@ def test_a_deploy_is_checked_on_this_node_while_a_training_has_its_gpu(node, tmp
     until(lambda: node.job(training)["state"] == "running")
     code = "import jobd\napp = jobd.App('shop')\n@app.job(resources={'gpu': 1})\ndef embed(): ..."
     (tmp_path / "shop.py").write_text(code)
-    deploy = [sys.executable, "-m", "jobd.cli", "--data", node.data, "app", "deploy", "shop"]
-    subprocess.run(deploy, cwd=tmp_path, check=True)
+    jobctl = Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, tmp_path)
+    jobctl("app", "deploy", "shop", code=0)
     assert node.call("GET", "/apps/shop")["checked"]
     (check,) = node.call("GET", "/jobs?name=shop-deploy")["items"]
     assert node.job(check["id"])["spec"]["placement"]["node"]

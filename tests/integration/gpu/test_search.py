@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from tests.docs.pages import ROOT
-from tests.integration.doors.conftest import Laptop
 from tests.integration.gpu.downloads import REACH
 from tests.integration.node_process import running
+from tests.support.jobctl import Laptop
 from tests.support.parts import need
 
 pytestmark = pytest.mark.slow

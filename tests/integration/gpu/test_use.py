@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from tests.integration.access.conftest import public_node
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.tunnels.forwards import on_machine
+from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import GIB, RTX_4090, Machine
 
 pytestmark = pytest.mark.slow
@@ -25,7 +25,7 @@ def test_a_voter_shows_the_use_on_a_worker(machine: Machine, tmp_path: Path) -> 
         cloud = on_machine(public_node(tmp_path / "cloud"), "cloud")
         stack.callback(cloud.end)
         jobctl = Jobctl(cloud.start().data)
-        invite = jobctl("invite", "--node").out.decode().strip()
+        invite = jobctl("invite", "--node").text.strip()
         pc = on_machine(NodeProcess(tmp_path / "pc", "--stop-jobs", "--join", invite), "pc")
         pc.environment |= machine.environment
         stack.callback(pc.end)

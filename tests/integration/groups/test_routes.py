@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import json
-import subprocess
-import sys
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import Any
 
 import pytest
@@ -14,6 +13,7 @@ import pytest
 from jobd.client import Client
 from tests.integration.groups.conftest import Topic
 from tests.integration.node_process import NodeProcess, Refused, until
+from tests.support.jobctl import Jobctl
 
 
 def join(topic: Topic, member: str, **body: Any) -> Any:
@@ -213,13 +213,13 @@ def test_a_group_that_retention_has_passed_is_told_once(
 
 @pytest.mark.slow
 def test_jobctl_commits_what_it_has_printed(topic: Topic, node: NodeProcess) -> None:
-    def jobctl(verb: str, *args: str) -> list[str]:
-        command = [sys.executable, "-m", "jobd.cli", "--data", str(node.data), "stream", verb]
-        return subprocess.check_output([*command, topic.name, *args], text=True).splitlines()
+    stream = partial(Jobctl(node.data), "stream", code=0)
 
     topic.produce(3)
-    assert len(jobctl("consume", "--group", "g", "--limit", "4")) == 4
+    assert len(stream("consume", topic.name, "--group", "g", "--limit", "4").text.splitlines()) == 4
     assert topic.offsets() == [3, 1]
-    assert [json.loads(line)["data"] for line in jobctl("consume", "--group", "g")] == [1, 2]
-    assert jobctl("reset", "g", "--to", "1h")[1].split() == ["0", "3", "0"]
+    lines = stream("consume", topic.name, "--group", "g").text.splitlines()
+    assert [json.loads(line)["data"] for line in lines] == [1, 2]
+    lines = stream("reset", topic.name, "g", "--to", "1h").text.splitlines()
+    assert lines[1].split() == ["0", "3", "0"]
     assert topic.call("GET")["state"] == "empty"

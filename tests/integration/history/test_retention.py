@@ -2,21 +2,16 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
-
 import pytest
 
 from tests.integration.node_process import running
+from tests.support.jobctl import Jobctl
 
 STEP = {"type": "command", "shell": "echo 1 > out", "artifacts": ["out"]}
 
 
 @pytest.mark.slow
 def test_settings_survive_a_restart_and_a_deleted_run_leaves_nothing(tmp_path) -> None:
-    def jobctl(*arguments: str) -> str:
-        command = [sys.executable, "-m", "jobd.cli", "--data", str(node.data), *arguments]
-        return subprocess.check_output(command, text=True)
 
     def count(table: str) -> int:
         return node.call("POST", "/query", {"sql": f"select count(*) from {table}"})["rows"][0][0]
@@ -28,11 +23,12 @@ def test_settings_survive_a_restart_and_a_deleted_run_leaves_nothing(tmp_path) -
             runs.append(node.call("POST", f"/pipelines/{name}/trigger", {})["run_id"])
             assert node.call("GET", f"/runs/{runs[-1]}?wait=30s")["state"] == "succeeded"
         assert count("runs") == 3
-        jobctl("cluster", "retention", "--logs", "30d")
+        Jobctl(node.data)("cluster", "retention", "--logs", "30d", code=0)
         node.stop()
         node.start()
-        assert "finished   14d\nlogs       30d\n" in jobctl("cluster", "retention")
-        jobctl("runs", "delete", "whole")
+        shown = Jobctl(node.data)("cluster", "retention", code=0).text
+        assert "finished   14d\nlogs       30d\n" in shown
+        Jobctl(node.data)("runs", "delete", "whole", code=0)
         assert [run["id"] for run in node.call("GET", "/runs")["items"]] == runs[:1]
         assert [job["run"] for job in node.call("GET", "/jobs")["items"]] == runs[:1]
         assert [count(table) for table in ("runs", "steps", "jobs")] == [1, 1, 1]

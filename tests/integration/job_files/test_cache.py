@@ -11,6 +11,7 @@ import pytest
 
 from tests.integration.job_files.conftest import artifacts, fetch, succeeded, upload
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 RANDOM = "od -An -N6 -tu8 /dev/urandom"
 PROGRAM = """
@@ -34,16 +35,6 @@ def python(node, folder, *arguments):
     environment = os.environ | {"JOBD_DATA": str(node.data)}
     command = [sys.executable, *arguments]
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
-
-
-@pytest.fixture
-def jobctl(node, tmp_path):
-    def call(*arguments):
-        done = python(node, tmp_path, "-m", "jobd.cli", *arguments)
-        assert done.returncode == 0, done.stderr
-        return (done.stdout + done.stderr).strip()
-
-    return call
 
 
 def steps_that_ran(node, run_id):
@@ -114,42 +105,48 @@ def test_deleting_a_job_deletes_its_cached_result(node):
 
 
 @pytest.mark.slow
-def test_jobctl_downloads_the_files_of_a_hit_and_says_where_its_log_is(jobctl, tmp_path):
+def test_jobctl_downloads_the_files_of_a_hit_and_says_where_its_log_is(node, tmp_path):
+    jobctl = Jobctl(node.data, tmp_path)
     flags = ("--name=copy", "--cache=1h", "--send=in", "--get=out", "--get=absent")
     for text in "aba":
         (tmp_path / "in").write_text(text)
-        jobctl("run", *flags, "--", "cp", "in", "out")
+        jobctl("run", *flags, "--", "cp", "in", "out", code=0)
         assert (tmp_path / "out").read_text() == text
-    assert "no log, because it reused the cached result of job" in jobctl("job", "logs", "copy")
+    said = jobctl("job", "logs", "copy", code=0).both
+    assert "no log, because it reused the cached result of job" in said
 
 
 @pytest.mark.slow
-def test_no_cache_replaces_the_result_of_a_spec_file(jobctl, tmp_path):
+def test_no_cache_replaces_the_result_of_a_spec_file(node, tmp_path):
+    jobctl = Jobctl(node.data, tmp_path)
     spec = cached(f"{RANDOM} >$JOBD_OUTPUT", name="draw")
     (tmp_path / "job.json").write_text(json.dumps(spec))
 
     def drawn(*flags):
-        jobctl("run", "-f", "job.json", *flags)
-        return jobctl("job", "output", "draw").splitlines()[0]
+        jobctl("run", "-f", "job.json", *flags, code=0)
+        return jobctl("job", "output", "draw", code=0).both.strip().splitlines()[0]
 
     assert drawn() != drawn("--no-cache") == drawn()
 
 
 @pytest.mark.slow
-def test_jobctl_sends_the_program_of_a_cached_step_and_marks_the_hit(node, jobctl, tmp_path):
+def test_jobctl_sends_the_program_of_a_cached_step_and_marks_the_hit(node, tmp_path):
+    jobctl = Jobctl(node.data, tmp_path)
     step = {"type": "command", "cmd": "./check.sh", "cache": "1h"}
     (tmp_path / "q.json").write_text(json.dumps({"name": "q", "jobs": {"check": step}}))
     (tmp_path / "check.sh").touch(0o755)
     for line in ("true", "echo"):
         (tmp_path / "check.sh").write_text(f"#!/bin/sh\n{line}")
-        jobctl("apply", "-f", "q.json")
-        assert steps_that_ran(node, jobctl("pipeline", "trigger", "q")) == {"check"}
-    run_id = jobctl("pipeline", "trigger", "q")
+        jobctl("apply", "-f", "q.json", code=0)
+        run_id = jobctl("pipeline", "trigger", "q", code=0).both.strip()
+        assert steps_that_ran(node, run_id) == {"check"}
+    run_id = jobctl("pipeline", "trigger", "q", code=0).both.strip()
     assert not steps_that_ran(node, run_id)
-    assert "check succeeded (cached)" in jobctl("runs", "graph", run_id)
-    assert steps_that_ran(node, jobctl("runs", "rerun", run_id, "--from=start", "--no-cache"))
+    assert "check succeeded (cached)" in jobctl("runs", "graph", run_id, code=0).both
+    run_id = jobctl("runs", "rerun", run_id, "--from=start", "--no-cache", code=0).both.strip()
+    assert steps_that_ran(node, run_id)
     node.call("PUT", "/pipelines/outer", {"name": "outer", "jobs": {"q": {"pipeline": "q"}}})
-    jobctl("pipeline", "trigger", "outer", "--no-cache", "--wait")
+    jobctl("pipeline", "trigger", "outer", "--no-cache", "--wait", code=0)
     assert node.call("GET", "/jobs?name=check")["items"][0]["attempt"] == 1
 
 
@@ -161,11 +158,12 @@ def test_a_function_runs_once_for_each_argument(node, tmp_path):
 
 
 @pytest.mark.slow
-def test_the_key_covers_the_contents_of_a_dataset(jobctl, tmp_path):
+def test_the_key_covers_the_contents_of_a_dataset(node, tmp_path):
+    jobctl = Jobctl(node.data, tmp_path)
     spec = cached("head photos/a", name="look", files=[{"dataset": "photos"}])
     (tmp_path / "job.json").write_text(json.dumps(spec))
     (tmp_path / "photos").mkdir()
     for text, said in (("cat", "cat"), ("cut", "cut"), ("cat", "reused the cached result")):
         (tmp_path / "photos" / "a").write_text(text)
-        jobctl("dataset", "push", "photos", "photos")
-        assert said in jobctl("run", "-f", "job.json")
+        jobctl("dataset", "push", "photos", "photos", code=0)
+        assert said in jobctl("run", "-f", "job.json", code=0).both

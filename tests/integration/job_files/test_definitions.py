@@ -6,10 +6,10 @@ import json
 
 import pytest
 
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.job_files.pipelines import command, run
 from tests.integration.node_process import Refused, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.shares_node
 
@@ -122,6 +122,6 @@ def test_jobctl_shows_that_an_artifact_is_missing(node):
     jobctl, note = Jobctl(node.data), "no artifact matches x"
     waited = jobctl("pipeline", "trigger", "typo", "--wait")
     assert (waited.code, f"warning: a: {note}" in waited.err) == (0, True)
-    assert f"step a succeeded ({note})" in jobctl("why", "run", "typo").out.decode()
-    assert f"a succeeded — {note}" in jobctl("runs", "graph", "typo").out.decode()
+    assert f"step a succeeded ({note})" in jobctl("why", "run", "typo").text
+    assert f"a succeeded — {note}" in jobctl("runs", "graph", "typo").text
     assert f"warning: {note}" in jobctl("logs", "typo/a").err

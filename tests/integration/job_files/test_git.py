@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 import math
+import os
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
@@ -18,6 +18,7 @@ from actors.errors import InvalidInput
 from tests.integration.job_files.conftest import artifacts
 from tests.integration.job_files.repository import served_repository
 from tests.integration.node_process import running, until
+from tests.support.jobctl import Jobctl
 
 LOOPBACK = ("127.0.0.1/32", "::1/128")
 
@@ -151,8 +152,7 @@ def test_a_module_that_was_applied_from_a_clone_follows_the_branch(repository, t
     (file := clone / "p.json").write_text(json.dumps(spec))
     allowed = {"JOBD_CFG_EXECUTION__DOWNLOAD_NETWORKS": LOOPBACK[0]}
     with running(tmp_path / "data", environment=allowed) as node:
-        apply = [sys.executable, "-m", "jobd.cli", "--data", node.data, "apply", "-f", file]
-        said = subprocess.run(apply, capture_output=True, text=True, check=True).stderr
+        said = Jobctl(os.environ | {"JOBD_DATA": str(node.data)})("apply", "-f", file, code=0).err
         assert "this machine's untracked.py" in said and "train.py comes from Git" in said
         repository.commit({"jobs/train.py": python % "new", "a.js": "export const run = () => 1"})
         run = "/runs/" + node.call("POST", "/pipelines/p/trigger", {})["run_id"]

@@ -13,10 +13,10 @@ from actors.core.text.sizes import size_text
 from actors.errors import NotFound
 from jobd.client import Client
 from jobd.dev.free_port import free_port
-from tests.integration.doors.conftest import Laptop
 from tests.integration.faults.full_disk import fill
 from tests.integration.job_files.conftest import fetch, kept_files, succeeded, work_directories
 from tests.integration.node_process import running, until
+from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.shares_node
 
@@ -33,7 +33,7 @@ def test_a_mistyped_get_prints_the_commands_that_fetch_the_results(node, tmp_pat
     listing, download = (line.split()[1:] for line in ran.err.splitlines() if "--folder" in line)
     assert ran.code == 0 and b"model/w" in jobctl(*listing).out
     assert " ".join(listing) in jobctl(*listing[:-1]).err  # there are no artifacts to list
-    assert jobctl(*download).code == 0
+    jobctl(*download, code=0)
     assert (tmp_path / "model/w").read_text() == "w\n"
 
 

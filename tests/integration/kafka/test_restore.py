@@ -8,9 +8,10 @@ import pytest
 from kafka import KafkaConsumer, TopicPartition
 
 from actors.core.cluster.restore import LEAP
-from tests.integration.backup.conftest import backup, made
+from tests.integration.backup.conftest import made
 from tests.integration.kafka.broker import listening
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -20,7 +21,7 @@ def test_a_consumer_reaches_the_end_of_a_restored_topic(tmp_path):
         topic = old.new_topic()
         old.put(topic, 0, 1)
         archive = made(old.node.data, tmp_path / "backups")
-    assert backup(tmp_path / "new", "restore", archive).returncode == 0
+    Jobctl(tmp_path / "new")("backup", "restore", archive, code=0)
     first, read = TopicPartition(topic, 0), []
     with (
         listening(tmp_path / "new") as new,

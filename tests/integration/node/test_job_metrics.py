@@ -1,14 +1,11 @@
 """A real job's progress and metrics reach `jobctl` and Python."""
 
-import os
-import subprocess
-import sys
-
 import pytest
 
 import jobd
 from jobd.client import Client
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.shares_node
 
@@ -22,22 +19,17 @@ EPOCH = 'cd "$JOBD_CHECKPOINT"; echo >> epochs; echo loss=$(wc -l < epochs); exi
 
 
 def test_progress_is_live_and_curves_continue_across_attempts(node, tmp_path):
-    def jobctl(*arguments):
-        command = [sys.executable, "-m", "jobd.cli", *arguments]
-        return subprocess.check_output(
-            command, env=os.environ | {"JOBD_DATA": str(node.data)}, text=True
-        )
 
     job_id = node.submit(shell=TRAIN, cwd=str(tmp_path), retry={"max_attempts": 2})
     until(lambda: node.job(job_id)["progress"])
-    assert "training 40%, 1h05m left" in jobctl("ps")
+    assert "training 40%, 1h05m left" in Jobctl(node.data)("ps", code=0).text
     assert node.call("GET", "/queue")["items"][0]["progress"]["done"] == 4
     with Client(node.url, token=node.token) as client:
         assert jobd.Call(job_id, client).progress().remaining_s == 3900
         (tmp_path / "go").touch()
         loss = client.wait(job_id).metrics["loss"]
     assert (loss.last, loss.best, loss.max) == ("NaN", 0.25, 0.5)
-    rows = jobctl("job", "metrics", job_id, "-o", "csv").splitlines()[1:]
+    rows = Jobctl(node.data)("job", "metrics", job_id, "-o", "csv", code=0).text.splitlines()[1:]
     assert [row.split(",", 2)[2] for row in rows] == [
         f"{each},{job_id}" for each in ("1,,0.25", "2,,0.5", "2,,NaN")
     ]

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import json
-import subprocess
-import sys
 from pathlib import Path
 
 import msgspec
@@ -14,6 +12,7 @@ import pytest
 from actors import limits
 from jobd.client import Client
 from tests.integration.node_process import NodeProcess, running
+from tests.support.jobctl import Jobctl
 from tests.support.payloads import github_push
 
 pytestmark = pytest.mark.slow
@@ -63,11 +62,4 @@ def test_the_client_library_and_jobctl_send_it(node: NodeProcess, tmp_path: Path
     file.write_text(json.dumps(github_push()))
     command = ["job", "create", "large", "--wait", "--input", f"@{file}", "--", "sh", "-c"]
     script = f'test "$(wc -c <"$JOBD_INPUT")" = {size}'
-    done = subprocess.run(
-        [sys.executable, "-m", "jobd.cli", "--data", node.data, *command, script],
-        capture_output=True,
-        text=True,
-        check=False,
-        timeout=60,
-    )
-    assert done.returncode == 0, done
+    Jobctl(node.data)(*command, script, code=0)

@@ -1,11 +1,8 @@
 """A checkpoint outlives a failure on a real node, and a later job continues from it."""
 
 import json
-import os
 import re
 import shutil
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -23,14 +20,6 @@ def client(node, monkeypatch):
     monkeypatch.setenv("JOBD_DATA", str(node.data))
     with Client() as made:
         yield made
-
-
-def jobctl(*words, code=0):
-    program = Path(sys.executable).with_name("jobctl")
-    assert os.environ["JOBD_DATA"]
-    done = subprocess.run([program, *words], capture_output=True, text=True, check=False)
-    assert done.returncode == code, done.stderr
-    return done
 
 
 def test_resumes_hand_a_checkpoint_on(node, client, tmp_path):
@@ -65,73 +54,75 @@ def test_a_resume_never_starts_from_scratch(node, client, is_emptied):
 
 
 @pytest.mark.slow
-def test_each_task_continues_from_its_own_checkpoint(client, tmp_path):
+def test_each_task_continues_from_its_own_checkpoint(client, jobctl, tmp_path):
     job = client.submit(SPEC | {"tasks": 2}, wait=True)
     job = client.wait(client.retry(job, resume=True))
-    jobctl("job", "download", job.id, "--checkpoint", "--to", tmp_path)
+    jobctl("job", "download", job.id, "--checkpoint", "--to", tmp_path, code=0)
     assert [(tmp_path / task / "epochs").read_text() for task in "01"] == ["\n\n"] * 2
     assert client.wait(client.retry(job, resume=True)).state == "succeeded"
 
 
 @pytest.mark.slow
-def test_jobctl_resumes_after_a_timeout(client, tmp_path):
+def test_jobctl_resumes_after_a_timeout(client, jobctl, tmp_path):
     slow = f"{TRAINING}; sleep 99"
-    first = jobctl("run", "-d", "--checkpoint", "--timeout", "2s", slow).stdout.strip()
+    first = jobctl("run", "-d", "--checkpoint", "--timeout", "2s", slow, code=0).text.strip()
     assert client.wait(first).reason == "timeout"
-    assert "epochs" in jobctl("job", "files", first, "--checkpoint").stdout
-    assert "--resume" in jobctl("job", "retry", first).stderr
-    hint = jobctl("run", "--resume", first, TRAINING, code=1).stderr
+    assert "epochs" in jobctl("job", "files", first, "--checkpoint", code=0).text
+    assert "--resume" in jobctl("job", "retry", first, code=0).err
+    hint = jobctl("run", "--resume", first, TRAINING, code=1).err
     second = hint.split("run --resume ")[-1].split()[0]
     (tmp_path / "job.json").write_text(json.dumps(SPEC))
-    third = jobctl("job", "retry", second, "--resume", "-f", tmp_path / "job.json").stdout.strip()
+    third = jobctl(
+        "job", "retry", second, "--resume", "-f", tmp_path / "job.json", code=0
+    ).text.strip()
     assert client.wait(third).state == "succeeded"
 
 
 @pytest.mark.slow
-def test_a_prune_deletes_a_checkpoint_only_by_name(node, client):
+def test_a_prune_deletes_a_checkpoint_only_by_name(node, client, jobctl):
     job = client.submit(SPEC, wait=True)
     client.prune_node(job.node)
-    listed = jobctl("node", "disk", job.node).stdout.splitlines()
+    listed = jobctl("node", "disk", job.node, code=0).text.splitlines()
     assert any(job.id in line and "prune --checkpoint" in line for line in listed)
-    jobctl("node", "prune", job.node, "--checkpoint", job.id)
+    jobctl("node", "prune", job.node, "--checkpoint", job.id, code=0)
     assert not node.checkpoint(job.id).exists()
     with pytest.raises(Conflict, match="to free disk space"):
         client.retry(job, resume=True)
 
 
 @pytest.mark.slow
-def test_a_rerun_resumes_its_steps(client):
+def test_a_rerun_resumes_its_steps(client, jobctl):
     step = {key: value for key, value in SPEC.items() if key != "name"}
     client.pipelines.put("nightly", {"name": "nightly", "jobs": {"train": step}})
     run = client.runs.wait(client.pipelines.trigger("nightly"))
     assert run.checkpoints == ["train"]
-    assert "--resume" in jobctl("runs", "rerun", run.id).stderr
+    assert "--resume" in jobctl("runs", "rerun", run.id, code=0).err
     run = client.runs.wait(client.runs.rerun(run, resume=True))
-    jobctl("runs", "rerun", run.id, "--resume", "--wait")
+    jobctl("runs", "rerun", run.id, "--resume", "--wait", code=0)
 
 
 @pytest.mark.slow
-def test_a_name_means_the_latest_job_of_a_training(client):
+def test_a_name_means_the_latest_job_of_a_training(client, jobctl):
     spec = SPEC | {"name": "again"}
     client.submit(spec | {"shell": "true"}, wait=True)
     client.submit(spec, wait=True)
-    client.wait(jobctl("job", "retry", "again", "--resume").stdout.strip())
-    jobctl("run", "--resume", "again", TRAINING)
+    client.wait(jobctl("job", "retry", "again", "--resume", code=0).text.strip())
+    jobctl("run", "--resume", "again", TRAINING, code=0)
     for _ in range(2):
         client.submit(spec, wait=True)
-    assert "2 jobs" in jobctl("job", "retry", "again", "--resume", code=64).stderr
+    assert "2 jobs" in jobctl("job", "retry", "again", "--resume", code=64).err
 
 
 @pytest.mark.slow
-def test_a_running_job_must_be_held_for_a_download(client):
+def test_a_running_job_must_be_held_for_a_download(client, jobctl):
     job = client.wait(client.submit(SPEC | {"shell": "sleep 99"}), until="running")
-    said = jobctl("job", "files", job.id, "--checkpoint", code=66).stderr
+    said = jobctl("job", "files", job.id, "--checkpoint", code=66).err
     client.cancel(job)
     assert f"jobctl job hold {job.id}" in said
 
 
 @pytest.mark.slow
-def test_a_fixed_script_continues_and_its_model_comes_back(client, tmp_path, monkeypatch):
+def test_a_fixed_script_continues_and_its_model_comes_back(client, jobctl, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("model").mkdir()
     Path("model/best").write_text("an earlier run")
@@ -139,23 +130,25 @@ def test_a_fixed_script_continues_and_its_model_comes_back(client, tmp_path, mon
     Path("fit.sh").write_text(script)
     Path("bug").touch()
     flags = ("--resumable", "--send", ".", "--get", "model/", "-e", "LR=3")
-    assert jobctl("run", *flags, "sh", "fit.sh", code=1).stderr.endswith(" --send .\n")
+    assert jobctl("run", *flags, "sh", "fit.sh", code=1).err.endswith(" --send .\n")
     jobctl("run", "--resume", "fit.sh", "-e", "LR=2", code=1)
     assert Path("model/best").read_text() == "3\n2\n"
     Path("bug").unlink()
     Path("epochs").write_text("the laptop's")
-    said = jobctl("run", "--resume", "fit.sh", "--send", ".", "--timeout", "20h").stderr
+    said = jobctl("run", "--resume", "fit.sh", "--send", ".", "--timeout", "20h", code=0).err
     assert Path("model/best").read_text() == "3\n2\n2\n"
     assert re.search("warning: .*epochs", said), said
     hint = re.search("keeps 1 file .*: epochs\n  jobctl (.*)", said)
     assert hint, said
-    jobctl(*hint[1].split(), "--to", "kept")
+    jobctl(*hint[1].split(), "--to", "kept", code=0)
     assert Path("kept/epochs").read_text() == "3\n2\n2\n"
-    assert client.wait(jobctl("run", "-d", "--resume", "fit.sh").stdout.strip()).exit_code == 0
+    assert (
+        client.wait(jobctl("run", "-d", "--resume", "fit.sh", code=0).text.strip()).exit_code == 0
+    )
 
 
 @pytest.mark.slow
-def test_a_step_resumes_with_the_artifacts_that_it_got(client):
+def test_a_step_resumes_with_the_artifacts_that_it_got(client, jobctl):
     steps = {
         "prepare": {"type": "command", "shell": "touch data", "artifacts": ["data"]},
         "fit": {
@@ -168,4 +161,4 @@ def test_a_step_resumes_with_the_artifacts_that_it_got(client):
     }
     client.pipelines.put("weekly", {"name": "weekly", "jobs": steps})
     assert client.runs.wait(client.pipelines.trigger("weekly")).state == "failed"
-    assert "warning: $:" not in jobctl("run", "--resume", "weekly/fit", "-e", "DATA=.").stderr
+    assert "warning: $:" not in jobctl("run", "--resume", "weekly/fit", "-e", "DATA=.", code=0).err

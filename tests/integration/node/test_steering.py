@@ -1,8 +1,6 @@
 """Steer jobs while they run on a real node."""
 
 import os
-import subprocess
-import sys
 from datetime import timedelta
 
 import pytest
@@ -10,6 +8,7 @@ import pytest
 from jobd.client import Client
 from tests.integration.conftest import SLOTS
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 # It saves on the stop signal, and succeeds if it finds what it saved.
 TRAINING = """cd $JOBD_CHECKPOINT; test -e saved && exit
@@ -38,19 +37,16 @@ def test_a_held_job_saves_and_continues_after_its_release(node, client):
 
 
 @pytest.mark.slow
-def test_leftover_processes_do_not_hide_the_exit_code(client):
-    command = [sys.executable, "-m", "jobd.cli", "run", "--wait", "--", "sh", "-c"]
-    ran = subprocess.run([*command, "sleep 99 & exit 3"], capture_output=True, check=False)
-    assert ran.returncode == 3
-    assert b"failed: exit code 3; the job left processes running" in ran.stderr
+def test_leftover_processes_do_not_hide_the_exit_code(jobctl):
+    ran = jobctl("run", "--wait", "--", "sh", "-c", "sleep 99 & exit 3", code=3)
+    assert "failed: exit code 3; the job left processes running" in ran.err
 
 
 @pytest.mark.slow
 def test_jobctl_run_reports_an_interruption_a_hold_and_the_next_attempt(node, client, tmp_path):
-    command = [sys.executable, "-m", "jobd.cli", "run", "--name", "told", "--checkpoint"]
-    command += ["--", "sh", "-c", TRAINING]
+    words = ("run", "--name", "told", "--checkpoint", "--", "sh", "-c", TRAINING)
     output = tmp_path / "output"
-    with output.open("w") as file, subprocess.Popen(command, stdout=file, stderr=file) as run:
+    with output.open("w") as file, Jobctl(node.data).start(*words, stdout=file, stderr=file) as run:
         try:
             until(lambda: "up\n" in output.read_text())
             (job_id,) = [job.id for job in client.queue().items if job.name == "told"]
@@ -96,8 +92,7 @@ def test_next_says_that_an_interrupted_job_continues_first(node, client):
     urgent = node.submit(priority=95, preempt=True, **whole)
     until(lambda: node.job(urgent)["state"] == "running")
     moved = node.submit(**whole)
-    command = [sys.executable, "-m", "jobd.cli", "job", "next", moved]
-    said = subprocess.check_output(command, stderr=subprocess.STDOUT, text=True)
+    said = Jobctl(node.data)("job", "next", moved, code=0).both
     for job_id in (moved, train, urgent):
         client.cancel(job_id)
         node.ended(job_id)

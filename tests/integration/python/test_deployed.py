@@ -17,6 +17,7 @@ from actors.errors import Forbidden, InvalidInput, NotFound
 from jobd.client import Client
 from jobd.client.endpoints import Ops
 from tests.integration.node_process import until
+from tests.support.jobctl import MODULE, Jobctl
 
 _TASKS = """\
 import pathlib, time, jobd
@@ -65,13 +66,8 @@ def deploy(node, tmp_path):
 
     def deploy(version, more="", code=0):
         (tmp_path / "store.py").write_text(_TASKS.format(version=version, more=more))
-        argv = [sys.executable, "-m", "jobd.cli", "--data", node.data, "app", "deploy", "store:app"]
-        env = os.environ | {"PYTHONDONTWRITEBYTECODE": "1"}
-        ran = subprocess.run(
-            argv, cwd=tmp_path, env=env, capture_output=True, text=True, check=False
-        )
-        assert ran.returncode == code, ran.stderr
-        return ran.stderr
+        env = os.environ | {"JOBD_DATA": str(node.data), "PYTHONDONTWRITEBYTECODE": "1"}
+        return Jobctl(env, tmp_path, MODULE)("app", "deploy", "store:app", code=code).err
 
     yield deploy
     for name in "nightly", "slow":

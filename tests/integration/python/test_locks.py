@@ -19,6 +19,7 @@ from jobd.client import Client
 from jobd.files.locked_packages import locked_packages
 from tests.integration.python.conftest import write_wheel
 from tests.integration.python.lock_shapes import SHAPES, Shape, write_indexes
+from tests.support.jobctl import MODULE
 from tests.support.package_indexes import serving_indexes
 
 pytestmark = pytest.mark.slow
@@ -252,9 +253,8 @@ if __name__ == "__main__":
 """
     spec = "{name: a, type: python, module: a.py, project: ., extras: [cu128], groups: [dev]}"
     project.write({"a.py": "import cv, triton", "b.py": functions, "job.yaml": spec})
-    jobctl = sys.executable, "-m", "jobd.cli"
-    project.run(*jobctl, "run", "-tpython", "--project=.", "--extra=cu128", "--group=dev", "a.py")
-    project.run(*jobctl, "job", "create", "-f", "job.yaml", "--follow")
+    project.run(*MODULE, "run", "-tpython", "--project=.", "--extra=cu128", "--group=dev", "a.py")
+    project.run(*MODULE, "job", "create", "-f", "job.yaml", "--follow")
     assert "without --extra=cpu" in project.run(sys.executable, "b.py")
 
 

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, running
 
 
@@ -14,8 +13,3 @@ from tests.integration.node_process import NodeProcess, running
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
     with running(tmp_path_factory.mktemp("node") / "data", "--slots=2") as node:
         yield node
-
-
-@pytest.fixture(scope="module")
-def jobctl(node: NodeProcess) -> Jobctl:
-    return Jobctl(node.data)

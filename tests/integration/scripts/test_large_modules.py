@@ -6,9 +6,9 @@ import pytest
 
 from actors.limits import CONTENT_BYTES, SPEC_BYTES
 from jobd.client import Client
-from tests.integration.doors.conftest import Laptop
 from tests.integration.npm.packages import installed
 from tests.integration.scripts.jobs import outputs
+from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.slow
 
@@ -61,8 +61,7 @@ def test_a_large_module_in_a_hook_and_in_a_registration(node, laptop):
     register = "jobd.register({ name: 'late', function: 'run', events: 'large:again' });"
     hook = json.dumps({"name": "early", "on": "large:first", "js": "main.js"})
     write(laptop, {"main.js": LARGE + register + RUN, "hook.json": hook})
-    ran = laptop("apply", "-f", "hook.json")
-    assert ran.code == 0, ran.err
+    laptop("apply", "-f", "hook.json", code=0)
     node.call("POST", "/events", {"type": "large:first", "data": {}})
     assert outputs(node, "early", 1) == [33_000]
     node.call("POST", "/events", {"type": "large:again", "data": {}})
@@ -72,7 +71,7 @@ def test_a_large_module_in_a_hook_and_in_a_registration(node, laptop):
 def test_large_code_needs_no_name(node, laptop):
     spec = {"name": "unnamed", "type": "js", "code": LARGE + RUN}
     write(laptop, {"job.json": json.dumps(spec)})
-    assert laptop("job", "create", "-f", "job.json").code == 0
+    laptop("job", "create", "-f", "job.json", code=0)
     assert outputs(node, "unnamed", 1) == [33_000]
 
 
@@ -82,7 +81,7 @@ def test_a_stored_module_of_several_mib_runs_as_a_job_and_as_a_reducer(node, lap
     reducing = ("broadcast", "run", "--code", "1", "--wait", "--reduce-js")
     write(laptop, {"one.js": f"{text}; {RUN}"})
     assert "jobctl module put" in laptop(*reducing, "one.js").err
-    assert laptop("module", "put", "main.js", "--name", "huge.js").code == 0
+    laptop("module", "put", "main.js", "--name", "huge.js", code=0)
     assert "file set" in laptop("module", "get", "huge.js").err
     node.call("POST", "/jobs", {"name": "huge", "type": "js", "module": "huge.js"})
     assert outputs(node, "huge", 1) == [3 * CONTENT_BYTES]
@@ -100,8 +99,7 @@ def test_the_library_stores_a_module_of_several_mib(node, monkeypatch):
 def test_waiting_for_a_failed_job_shows_its_error(laptop):
     spec = {"name": "bare", "type": "js", "code": "import 'zod'"}
     write(laptop, {"job.json": json.dumps(spec)})
-    ran = laptop("job", "create", "-f", "job.json", "--wait")
-    assert ran.code == 1
+    ran = laptop("job", "create", "-f", "job.json", "--wait", code=1)
     assert "failed: ReferenceError: bare.js imports zod" in ran.err
     assert "with jobctl" in ran.err
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.scripts.jobs import ended, lines, submit
+from tests.support.jobctl import Jobctl
 
 
 def test_a_module_runs_from_its_file(jobctl: Jobctl, tmp_path: Path) -> None:
@@ -38,7 +38,7 @@ def test_a_spec_takes_its_module_along(jobctl: Jobctl, tmp_path: Path) -> None:
     (tmp_path / "job.yaml").write_text(
         "name: process-data\ntype: javascript\nmodule: process_data.js\ninput: 21\n"
     )
-    assert jobctl("job", "create", "-f", str(tmp_path / "job.yaml"), "--wait").code == 0
+    jobctl("job", "create", "-f", str(tmp_path / "job.yaml"), "--wait", code=0)
     assert jobctl("job", "output", "process-data").out.strip() == b"42"
 
 
@@ -49,16 +49,16 @@ def test_a_stored_module(jobctl: Jobctl, tmp_path: Path) -> None:
     refused = jobctl("module", "put", str(file))
     assert "stored.ts:2" in refused.err
     file.write_text("export const run = (): number => 1\n")
-    assert jobctl("module", "put", str(file)).code == 0
+    jobctl("module", "put", str(file), code=0)
     words = ["-t", "js", "--module", "stored.ts", "--wait"]
-    assert jobctl("job", "create", "of-a-module", *words).code == 0
+    jobctl("job", "create", "of-a-module", *words, code=0)
     assert jobctl("job", "output", "of-a-module").out.strip() == b"1"
     missing = jobctl("job", "create", "of-none", "-t", "js", "--module", "none.js", "--wait")
     assert "there is no module none.js" in missing.err
 
 
 def newest(jobctl: Jobctl) -> str:
-    found = jobctl("job", "list", "--limit", "1", "-o", "name").out.decode()
+    found = jobctl("job", "list", "--limit", "1", "-o", "name").text
     return found.strip().removeprefix("job/")
 
 

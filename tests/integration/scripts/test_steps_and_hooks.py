@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, Refused
 from tests.integration.scripts.jobs import outputs
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -40,8 +40,7 @@ def test_a_hook_calls_a_module_beside_it(node: NodeProcess, jobctl: Jobctl, tmp_
     (tmp_path / "alert.js").write_text(code)
     file = tmp_path / "hook.yaml"
     file.write_text("on: disk:full\njs: alert.js\n")
-    put = jobctl("hook", "put", "alert", "-f", str(file))
-    assert put.code == 0, put.err
+    jobctl("hook", "put", "alert", "-f", str(file), code=0)
     node.call("POST", "/events", {"type": "disk:full", "data": {"n": 9}})
     assert outputs(node, "alert", 1) == ["9!"]
     file.write_text(f"name: alert\n{file.read_text()}")

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from jobd.client import Client
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, Refused, running, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -78,20 +78,18 @@ def test_tampering_is_found_by_jobctl(node: NodeProcess) -> None:
         node.call("PUT", f"/kv/a/{i}", b"x", BYTES)
     until(lambda: len(records(node, operation="put_value")) == 5)
     jobctl = Jobctl(node.data)
-    whole = jobctl("audit", "verify", "-o", "json")
-    assert whole.code == 0
+    whole = jobctl("audit", "verify", "-o", "json", code=0)
     head = json.loads(whole.out)["head"]
     (file,) = (node.data / "audit").iterdir()
     text = file.read_text()
     file.write_text(text.replace("/kv/a/2", "/kv/b/2"))
-    found = jobctl("audit", "verify")
-    assert found.code == 76
+    found = jobctl("audit", "verify", code=76)
     assert "does not follow" in found.err
     node.stop()
     file.write_text("".join(text.splitlines(keepends=True)[:-2]))
     node.start()
-    assert jobctl("audit", "verify").code == 0
-    assert jobctl("audit", "verify", "--head", head).code == 76
+    jobctl("audit", "verify", code=0)
+    jobctl("audit", "verify", "--head", head, code=76)
 
 
 def test_nothing_confidential_is_in_it(node: NodeProcess) -> None:

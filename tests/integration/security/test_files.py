@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import os
 import stat
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from tests.integration.node_process import running
+from tests.support.jobctl import MODULE, Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -37,10 +36,9 @@ def test_files_are_the_users_own_where_the_directory_is_not(tmp_path: Path) -> N
             assert readable_by_others(data) == []
             assert node.stop() == 0
             assert readable_by_others(data) == []
-        jobctl = [sys.executable, "-m", "jobd.cli", "--data"]
-        export = str(tmp_path / "state.ndjson")
-        subprocess.run([*jobctl, str(data), "store", "export", export], check=True)
-        subprocess.run([*jobctl, str(moved), "store", "import", export], check=True)
+        export = tmp_path / "state.ndjson"
+        Jobctl(data, program=MODULE)("store", "export", export, code=0)  # inherits the umask
+        Jobctl(moved, program=MODULE)("store", "import", export, code=0)
         assert readable_by_others(moved) == []
     finally:
         os.umask(before)

@@ -9,8 +9,6 @@ import os
 import select
 import signal
 import socket
-import subprocess
-import sys
 from contextlib import ExitStack, closing, suppress
 from urllib.parse import urlsplit
 
@@ -23,6 +21,7 @@ from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.integration.servers import web as web_program
 from tests.integration.servers.servers import Server
 from tests.integration.tunnels.forwards import client_of, patch
+from tests.support.jobctl import Jobctl
 
 slow = pytest.mark.slow
 
@@ -462,9 +461,8 @@ def test_a_paused_response_on_a_forward_keeps_a_job_waiting_but_probes_do_not(se
 @slow
 def test_a_forwarded_connection_starts_the_server_but_does_not_keep_it(server, node):
     shop, _ = narrow(server.define(serve={"idle": "1s"}))
-    environment = os.environ | {"JOBD_URL": node.url, "JOBD_TOKEN": shop.token}
-    command = [sys.executable, "-m", "jobd.cli", "job", "forward", server.name]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=environment) as forward:
+    jobctl = Jobctl(os.environ | {"JOBD_URL": node.url, "JOBD_TOKEN": shop.token})
+    with jobctl.start("job", "forward", server.name, stderr=None, text=True) as forward:
         try:
             address, _, rest = forward.stdout.readline().removeprefix("Forwarding ").partition(" ")
             assert (rest.startswith(f"to the server {server.name}"), server.jobs) == (True, [])

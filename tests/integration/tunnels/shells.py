@@ -10,19 +10,14 @@ from contextlib import contextmanager
 from functools import partial
 from subprocess import PIPE
 
-from tests.integration.doors.conftest import Jobctl, Ran
+from tests.support.jobctl import Jobctl, Ran
 
 DATA = bytes(range(256)) * 12_289  # three windows, and a little more
 WAIT_S = 60
 
 
 def piped(jobctl: Jobctl, *args: str, data: bytes = b"") -> Ran:
-    with jobctl.start(*args, stdin=PIPE) as process:
-        try:
-            out, err = process.communicate(data, WAIT_S)
-        finally:
-            process.kill()
-    return Ran(process.returncode, out, err.decode(errors="replace"))
+    return jobctl(*args, stdin=data)
 
 
 @contextmanager
@@ -81,7 +76,7 @@ def screen(jobctl: Jobctl, *args: str) -> Iterator[Screen]:
 def check_pipes(jobctl: Jobctl, *command: str) -> None:
     """Check the three streams and the exit code. `command` is jobctl's part before `--`."""
     script = "test -t 0 || cat; echo oops >&2; exit 3"
-    code, out, err = piped(jobctl, *command, "--", "sh", "-c", script, data=DATA)
+    code, out, err = jobctl(*command, "--", "sh", "-c", script, stdin=DATA)
     assert (code, err, len(out)) == (3, "oops\n", len(DATA))
     assert out == DATA
 
@@ -107,4 +102,4 @@ def check_hang_up(jobctl: Jobctl, job: str) -> None:
     script = "trap 'rm $F; exit' HUP; F=$(mktemp -p /dev/shm) || exit; echo $F; sleep 600 & wait"
     with started(jobctl, "job", "exec", job, script) as process:
         gone = f"while [ -e {process.line} ]; do sleep 0.05; done"
-    assert piped(jobctl, "job", "exec", job, gone) == (0, b"", "")
+    assert jobctl("job", "exec", job, gone, stdin=b"") == (0, b"", "")

@@ -7,8 +7,6 @@ from __future__ import annotations
 
 import os
 import signal
-import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
@@ -16,7 +14,6 @@ import pytest
 
 from jobd.dev.free_port import free_port
 from tests.integration.access.conftest import public_node
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
 from tests.integration.tunnels import server
@@ -31,6 +28,7 @@ from tests.integration.tunnels.forwards import (
     start_server,
 )
 from tests.integration.tunnels.shells import check_hang_up, check_pipes
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -43,8 +41,7 @@ def nodes(tmp_path_factory):
         stack.callback(made["cloud"].end)
         made["cloud"].start()
         for name, machine in (("pc", "pc"), ("twin", "pc"), ("nas", "nas")):
-            command = [sys.executable, "-m", "jobd.cli", f"--data={folder / 'cloud'}", "invite"]
-            invite = subprocess.check_output([*command, "--node"], text=True).strip()
+            invite = Jobctl(folder / "cloud")("invite", "--node", code=0).text.strip()
             flags = (f"--name={name}", "--slots=4", f"--http=127.0.0.1:{free_port()}")
             made[name] = on_machine(NodeProcess(folder / name, *flags, "--join", invite), machine)
             stack.callback(made[name].end)
@@ -139,8 +136,7 @@ def test_a_sleeping_node_is_named_and_is_reached_again_when_it_wakes(nodes, jobs
 @pytest.mark.parametrize("restarted", ["pc", "nas"])
 def test_the_command_outlasts_the_restart_of_a_node(nodes, jobs, restarted):
     job, nas = jobs["pc"], nodes["nas"]
-    command = [sys.executable, "-m", "jobd.cli", f"--data={nas.data}", "job", "forward"]
-    with subprocess.Popen([*command, job.job, f"0:{job.port}"], stdout=subprocess.PIPE) as jobctl:
+    with Jobctl(nas.data).start("job", "forward", job.job, f"0:{job.port}", stderr=None) as jobctl:
         try:
             local = Forwarded(int(jobctl.stdout.readline().split()[1].rpartition(b":")[2]))
             with local.connect() as old:

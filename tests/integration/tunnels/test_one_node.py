@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import socket
-import subprocess
 import sys
 import time
 from contextlib import ExitStack
@@ -16,7 +15,6 @@ import pytest
 
 from jobd.dev.free_port import free_port
 from tests.bench.processes import rss_mib
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.tunnels import server
 from tests.integration.tunnels.forwards import (
@@ -62,11 +60,6 @@ def local(node, job):
         yield made
 
 
-def jobctl(node, *arguments):
-    command = [sys.executable, "-m", "jobd.cli", "--data", str(node.data), *arguments]
-    return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-
-
 def local_port(line):
     return Forwarded(int(line.split()[1].rpartition(":")[2]))
 
@@ -93,9 +86,9 @@ def test_bytes_and_half_closes_travel_both_ways_and_are_audited(node, job, local
     until(lambda: any(each["subject"] == path for each in node.call("GET", "/audit")["items"]))
 
 
-def test_a_shell_carries_any_bytes_and_only_its_command_is_recorded(node, job):
+def test_a_shell_carries_any_bytes_and_only_its_command_is_recorded(node, jobctl, job):
     logged = node.logs(job.job)
-    check_pipes(Jobctl(node.data), "job", "exec", job.job)
+    check_pipes(jobctl, "job", "exec", job.job)
     assert node.logs(job.job) == logged
     line = "sh -c 'test -t 0 || cat; echo oops >&2; exit 3'"
 
@@ -226,11 +219,11 @@ def test_a_job_that_ends_delivers_its_last_bytes_to_a_slow_reader(node, capfd):
         assert "has ended" in complaint(capfd, local)
 
 
-def test_the_command_follows_a_job_through_a_retry_and_ends_with_it(node):
+def test_the_command_follows_a_job_through_a_retry_and_ends_with_it(node, jobctl):
     port = free_port()
     serve = f"{sys.executable} -IS {server.__file__} {port} 0.0.0.0; exit 1"
     job = node.submit(name="train", shell=serve, retry={"max_attempts": 2, "delay": "1ms"})
-    with jobctl(node, "job", "forward", "train", str(port)) as command:
+    with jobctl.start("job", "forward", "train", str(port), text=True) as command:
         local = local_port(command.stdout.readline())
         for attempt in (1, 2):
             until(lambda n=attempt: node.job(job)["attempt"] == n and local.works())
@@ -240,10 +233,10 @@ def test_the_command_follows_a_job_through_a_retry_and_ends_with_it(node):
 
 
 @pytest.mark.parametrize("start", ["run", "job create web"])
-def test_a_new_job_s_forward_leaves_its_own_port_free(node, start):
+def test_a_new_job_s_forward_leaves_its_own_port_free(node, jobctl, start):
     port = str(free_port())
     script = (sys.executable, "-IS", server.__file__, port, "127.0.0.1")
-    with jobctl(node, *start.split(), "--forward", port, "--", *script) as command:
+    with jobctl.start(*start.split(), "--forward", port, "--", *script, text=True) as command:
         local = local_port(command.stderr.readline())
         assert command.stdout.readline() == f"{port}\n"
         with local.connect("last_words 3") as connection:
@@ -252,10 +245,10 @@ def test_a_new_job_s_forward_leaves_its_own_port_free(node, start):
 
 
 @pytest.mark.slow
-def test_a_taken_local_port_stops_run_before_it_creates_a_job(node):
+def test_a_taken_local_port_stops_run_before_it_creates_a_job(node, jobctl):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         wanted = f"{taken.getsockname()[1]}:80"
-        with jobctl(node, "run", "--name=never", "--forward", wanted, "true") as command:
+        with jobctl.start("run", "--name=never", "--forward", wanted, "true", text=True) as command:
             assert "Address already in use" in command.communicate()[1]
     assert node.call("GET", "/jobs?name=never")["items"] == []
 

@@ -14,7 +14,6 @@ from actors.errors import JobdError
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of
 from jobd.client.tunnels import open_tunnel
-from tests.integration.doors.conftest import Jobctl, Laptop
 from tests.integration.node_process import running, until
 from tests.integration.supervisor.node import wait_gone
 from tests.integration.tunnels.forwards import client_of
@@ -22,10 +21,10 @@ from tests.integration.tunnels.shells import (
     WAIT_S,
     check_pipes,
     check_terminal,
-    piped,
     screen,
     started,
 )
+from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.slow
 SLEEP = "echo $$; exec sleep 600"
@@ -40,11 +39,6 @@ def node(tmp_path_factory):
             made.call("POST", f"/jobs/{job['id']}/cancel")
             made.ended(job["id"])
         assert "Traceback" not in made.log()
-
-
-@pytest.fixture(scope="module")
-def jobctl(node):
-    return Jobctl(node.data)
 
 
 def sleeping(node, **spec):
@@ -100,7 +94,7 @@ def test_arguments_arrive_unchanged_in_the_chosen_task(node, jobctl):
     until(lambda: node.job(job)["task_states"] == {"running": 2})
     words = ("", "a b&c=%41+", "ü\n", "--", "-it")
     script = 'printf "%s|" $JOBD_TASK_INDEX "$@"'
-    ran = piped(jobctl, "job", "exec", job, "--task=1", "--", "sh", "-c", script, "sh", *words)
+    ran = jobctl("job", "exec", job, "--task=1", "--", "sh", "-c", script, "sh", *words, stdin=b"")
     assert ran == (0, "|".join(("1", *words, "")).encode(), "")
     node.call("POST", f"/jobs/{job}/cancel")
 
@@ -134,21 +128,21 @@ def test_a_shell_needs_the_scope_run(node, job, grant, tmp_path):
     server = {"name": "mine", "type": "command", "cmd": "true", "trigger": {"serve": {}}}
     node.call("POST", "/jobs", server)
     token = node.call("POST", "/tokens", {"name": next(iter(grant)), **grant})["token"]
-    ran = piped(Laptop(node, tmp_path), f"--token={token}", "job", "exec", job, "--", "true")
+    ran = Laptop(node, tmp_path)(f"--token={token}", "job", "exec", job, "--", "true", stdin=b"")
     assert (ran.code, ran.out) == (77, b"")
     assert "run" in ran.err
 
 
 def test_a_command_that_cannot_start_is_explained(jobctl, job):
-    code, _, err = piped(jobctl, "job", "exec", job, "--", "nosuch")
+    code, _, err = jobctl("job", "exec", job, "--", "nosuch", stdin=b"")
     assert (code, "'nosuch' was not found" in err) == (126, True)
 
 
 @pytest.mark.limits("SHELL_COMMAND_BYTES")
 def test_the_longest_command_fits_into_a_request(jobctl, job):
     size = limits.SHELL_COMMAND_BYTES - len("command=true&command=")
-    assert piped(jobctl, "job", "exec", job, "--", "true", "x" * size) == (0, b"", "")
-    code, _, err = piped(jobctl, "job", "exec", job, "--", "true", "x" * (size + 1))
+    assert jobctl("job", "exec", job, "--", "true", "x" * size, stdin=b"") == (0, b"", "")
+    code, _, err = jobctl("job", "exec", job, "--", "true", "x" * (size + 1), stdin=b"")
     assert (code, "(SHELL_COMMAND_BYTES)" in err, "sh < script.sh" in err) == (64, True, True)
 
 
@@ -198,8 +192,7 @@ def test_a_terminal_with_redirected_output_gets_a_warning(jobctl, job):
 def test_an_interactive_script_has_its_arguments_and_leaves_its_files(node, tmp_path: Path):
     (tmp_path / "ask.py").write_text("import sys\nopen('out', 'w').write(input() + sys.argv[1])")
     command = (*RUN, "--get=out", "-t", "python", "ask.py", "b")
-    ran = piped(Laptop(node, tmp_path), *command, data=b"a\n")
-    assert ran.code == 0, ran
+    Laptop(node, tmp_path)(*command, stdin=b"a\n", code=0)
     assert (tmp_path / "out").read_text() == "ab"
 
 
@@ -211,7 +204,7 @@ def test_an_interactive_script_has_its_arguments_and_leaves_its_files(node, tmp_
     ],
 )
 def test_an_interactive_job_that_fails_is_reported_like_any_other(jobctl, args, code, says):
-    ran = piped(jobctl, *RUN, *args)
+    ran = jobctl(*RUN, *args, stdin=b"")
     assert (ran.code, says in ran.err) == (code, True), ran
 
 

@@ -9,10 +9,10 @@ import pytest
 from wasmtime import wat2wasm
 
 from jobd.client import Client
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.wasm import guests
 from tests.integration.wasm.conftest import printed, submit
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 
@@ -39,8 +39,7 @@ def test_jobctl_sends_the_modules_of_a_pipeline(node, project):
     )
     jobctl = Jobctl(node.data)
     for command in (("apply", "-f", str(spec)), ("pipeline", "trigger", "resize", "--wait")):
-        ran = jobctl(*command)
-        assert ran.code == 0, ran.err
+        jobctl(*command, code=0)
 
 
 def test_the_client_library_sends_the_module_beside_a_spec(node, project, monkeypatch):
@@ -74,7 +73,7 @@ def test_a_node_offers_the_type_only_once_wasmtime_is_installed(tmp_path):
         job_id = submit(node, guests.NO_OP)
         assert node.ended(node.submit(cmd="true"))["state"] == "succeeded"
         command = "pip install 'jobd-cluster[wasm]'"
-        assert command in Jobctl(node.data)("job", "why", job_id).out.decode()
+        assert command in Jobctl(node.data)("job", "why", job_id).text
         doctor = f"/nodes/{node.call('GET', '/nodes')['items'][0]['id']}/doctor"
         assert command in json.dumps(node.call("GET", doctor))
         assert not (node.data / "wasm/run").exists()

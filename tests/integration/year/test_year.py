@@ -25,7 +25,7 @@ def test_nothing_needs_a_login_and_old_work_leaves_nothing_behind(tmp_path):
         year.owner.check_expiry()
         assert len(list(year.pc.node.data.glob("python/environments/*/*/ready"))) == 1
         assert _has_work(year.cloud)
-        year.owner.jobctl("pipeline", "delete", "nightly")
+        year.owner.jobctl("pipeline", "delete", "nightly", code=0)
         hours = itertools.count(0, 3)
 
         def is_clean():

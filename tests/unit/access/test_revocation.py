@@ -152,12 +152,11 @@ def test_a_mixed_cluster_can_store_creators() -> None:
 
 @pytest.mark.parametrize("by_itself", [False, True])
 def test_jobctl_lists_the_tokens_that_stay_valid(jobctl, by_itself: bool) -> None:  # noqa: F811
-    text = jobctl("token", "create", "laptop", "--scope", "admin").out.decode().strip()
+    text = jobctl("token", "create", "laptop", "--scope", "admin").text.strip()
     laptop, as_laptop = text.split("_")[1], ("--token", text)
     jobctl(*as_laptop, "token", "create", "ci", "--scope", "run")
     assert f"{laptop} (laptop)".encode() in jobctl("token", "list", "-o", "wide").out
-    ran = jobctl(*(as_laptop if by_itself else ()), "token", "revoke", laptop)
-    assert ran.code == 0
+    ran = jobctl(*(as_laptop if by_itself else ()), "token", "revoke", laptop, code=0)
     assert "(ci: run)" in ran.err.partition("still valid")[2]
     assert f"{laptop} (deleted)".encode() in jobctl("token", "list", "-o", "wide").out
     assert ("with another admin token" in ran.err) == by_itself
@@ -179,8 +178,7 @@ def test_jobctl_lists_the_changes_of_a_token_and_its_deleted_offspring(jobctl, s
     for _ in range(22):
         by_thief("POST", "/jobs", JOB | {"name": "noise"})
     for code in (0, NOT_FOUND):
-        ran = jobctl("token", "revoke", stolen["id"])
-        assert ran.code == code
+        ran = jobctl("token", "revoke", stolen["id"], code=code)
         assert "put_provider /sso/providers/back" in ran.err
         assert "submit_job /schedules/miner" in ran.err
         assert "and 2 more" in ran.err
@@ -192,8 +190,7 @@ def test_jobctl_names_the_nodes_whose_changes_it_can_not_list(jobctl, served):  
     served.api("POST", "/jobs", JOB | {"name": "seen"}, token=stolen["token"])
     away = keys.session("n2"), encode(Session("lost", 1, 1, "pc"))
     served.do(served.node.commit, Txn((), (away,)))
-    ran = jobctl("token", "revoke", stolen["id"])
-    assert ran.code == 0
+    ran = jobctl("token", "revoke", stolen["id"], code=0)
     assert "node pc are not listed" in ran.err and "submit_job /jobs/" in ran.err
 
 
@@ -203,15 +200,14 @@ def test_a_month_after_the_creator_has_expired(jobctl, served) -> None:  # noqa:
         made = Token(name, b"", ("run",), 1, expires_ms, creators=(gone,))
         key = keys.token(served.do(served.node.new_id))
         served.do(served.node.commit, Txn((), ((key, encode(made)),)))
-    ran = jobctl("token", "revoke", gone)
-    assert ran.code == NOT_FOUND
+    ran = jobctl("token", "revoke", gone, code=NOT_FOUND)
     assert "(ci: run)" in ran.err and "trial" not in ran.err
-    assert jobctl(*ran.err.split("`")[1].split()[1:]).code == 0
+    jobctl(*ran.err.split("`")[1].split()[1:], code=0)
     assert gone.encode() not in jobctl("token", "list", "-o", "wide").out
 
 
 def test_narrow_tokens_are_revoked_with_their_seats(jobctl) -> None:  # noqa: F811
-    text = jobctl("token", "create", "laptop", "--scope", "admin").out.decode().strip()
+    text = jobctl("token", "create", "laptop", "--scope", "admin").text.strip()
     count = limits.TXN_OPS // limits.RUNS_PER_NARROW_TOKEN + 1
     for _ in range(count):
         jobctl("--token", text, "token", "create", "shop", "--only", "pipeline/p")

@@ -4,24 +4,14 @@ from __future__ import annotations
 
 import os
 import signal
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
-from typing import NamedTuple
 
 import pytest
 
-from jobd.cli.__main__ import main
 from jobd.system.process_tree import below
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade, facade
-
-
-class Ran(NamedTuple):
-    code: int
-    out: bytes
-    err: str
-
-
-Jobctl = Callable[..., Ran]
 
 
 @pytest.fixture
@@ -33,20 +23,11 @@ def served() -> Iterator[Facade]:
 @pytest.fixture
 def jobctl(
     served: Facade, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
-) -> Jobctl:
+) -> InProcess:
     """Run jobctl in this process against the facade."""
     monkeypatch.setenv("JOBD_URL", served.url)
     monkeypatch.setenv("JOBD_TOKEN", served.token)
-
-    def call(*args: str) -> Ran:
-        capfdbinary.readouterr()
-        with pytest.raises(SystemExit) as ended:
-            main(list(args))
-        out, err = capfdbinary.readouterr()
-        code = ended.value.code
-        return Ran(code if isinstance(code, int) else 0, out, err.decode())
-
-    return call
+    return InProcess(capfdbinary)
 
 
 @pytest.fixture(autouse=True)

@@ -36,7 +36,7 @@ def _secrets(served):
 def test_deleting_an_alert_leaves_no_secret(jobctl, served, group):
     _add(served, "phone", "alert-phone")
     assert jobctl("alert", "list", "-o", "name").out == b"alert/phone\n"
-    assert jobctl(group, "delete", "phone").code == 0
+    jobctl(group, "delete", "phone", code=0)
     assert (jobctl("alert", "list", "-o", "name").out, _secrets(served)) == (b"", [])
 
 
@@ -44,7 +44,7 @@ def test_a_secret_stays_if_it_is_shared_or_not_the_alerts_own(jobctl, served):
     _add(served, "phone", "alert-phone")
     _add(served, "second", "alert-phone")
     assert "secret/alert-phone stays" in jobctl("alert", "delete", "phone").err
-    assert jobctl("alert", "delete", "second").code == 0
+    jobctl("alert", "delete", "second", code=0)
     assert _secrets(served) == ["alert-phone"]
 
 
@@ -52,7 +52,7 @@ def test_another_hook_is_no_alert(jobctl, served):
     job = {"name": "clean", "type": "command", "cmd": "true"}
     served.api("PUT", "/hooks/clean", {"on": "disk:full", "job": job})
     assert jobctl("alert", "list", "-o", "name").out == b""
-    assert jobctl("alert", "delete", "clean").code == 66
+    jobctl("alert", "delete", "clean", code=66)
     assert served.api("GET", "/hooks/clean").status == 200
 
 
@@ -97,5 +97,5 @@ def test_the_status_lists_broken_hooks(jobctl, served):
         served.api("PUT", f"/hooks/{name}", {"on": "disk:full", "job": job})
     health = encode(HealthRecord(problem=HealthFinding("failed", 1, "exit code 3")))
     served.do(served.node.commit, Txn((), ((keys.health(keys.hook("clean")), health),)))
-    _, row = jobctl("status").out.decode().partition("\n\n")[0].splitlines()
+    _, row = jobctl("status").text.partition("\n\n")[0].splitlines()
     assert row.split()[:2] == ["hook/clean", "failed"] and row.endswith("exit code 3")

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from jobd.api.gateway import StagedBackup
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 
 ORIGIN = {
@@ -51,11 +51,11 @@ def answer(served: Facade, path: Path | str) -> None:
 
 
 def test_a_staged_copy_is_taken_and_removed(
-    served: Facade, jobctl: Jobctl, data: Path, tmp_path: Path
+    served: Facade, jobctl: InProcess, data: Path, tmp_path: Path
 ) -> None:
     answer(served, data / "backups" / "7")
     ran = jobctl("backup", "create", str(tmp_path / "to"))
-    assert (ran.code, ran.out.decode().strip()) == (0, str(tmp_path / "to" / "jobd-7"))
+    assert (ran.code, ran.text.strip()) == (0, str(tmp_path / "to" / "jobd-7"))
     assert (tmp_path / "to" / "jobd-7" / "state.sqlite").read_text() == "state"
     assert not any((data / "backups").iterdir())
 
@@ -68,7 +68,7 @@ def test_a_staged_copy_is_taken_and_removed(
     ],
 )  # fmt: skip
 def test_any_other_place_is_left_alone(
-    served: Facade, jobctl: Jobctl, data: Path, tmp_path: Path, named: str
+    served: Facade, jobctl: InProcess, data: Path, tmp_path: Path, named: str
 ) -> None:
     stage(tmp_path / "other" / "backups" / "7")  # where no node lives
     (tmp_path / "other" / "node.json").write_text('{"id": "n"}')
@@ -78,7 +78,6 @@ def test_any_other_place_is_left_alone(
     (data / "link").symlink_to(tmp_path / "other" / "backups")
     before = sorted(tmp_path.rglob("*"))
     answer(served, f"{tmp_path}/{named}" if named else "")
-    ran = jobctl("backup", "create", str(tmp_path / "to"))
-    assert ran.code == 76
+    ran = jobctl("backup", "create", str(tmp_path / "to"), code=76)
     assert "was not staged by a local node" in ran.err
     assert sorted(tmp_path.rglob("*")) == before

@@ -29,7 +29,7 @@ def test_a_short_command_reports_a_server_error(jobctl):
 
 
 def test_a_submission_waits_for_the_node(jobctl):
-    assert jobctl("job", "create", "a", "--", "true").code == 0
+    jobctl("job", "create", "a", "--", "true", code=0)
 
 
 def test_a_timeout_names_the_setting_of_the_proxy():

@@ -10,14 +10,12 @@ import pytest
 
 from actors.model.broadcast import Policy, Targets
 from jobd.cli.base.failure import CANCELLED, INVALID_SPEC, NOT_FOUND, USAGE
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 
 
-def start(jobctl: Jobctl, *args: str) -> str:
-    ran = jobctl("broadcast", "run", *args)
-    assert ran.code == 0, ran.err
-    return ran.out.decode().strip()
+def start(jobctl: InProcess, *args: str) -> str:
+    return jobctl("broadcast", "run", *args, code=0).text.strip()
 
 
 def stored(served: Facade, key: str) -> Any:
@@ -26,7 +24,7 @@ def stored(served: Facade, key: str) -> Any:
     return entry.noun
 
 
-def test_flags_become_the_spec(jobctl: Jobctl, served: Facade) -> None:
+def test_flags_become_the_spec(jobctl: InProcess, served: Facade) -> None:
     flags = (
         "--count 1 --stagger 2s --min-success 50% --timeout 1m --env A=b --image alpine -- df -h"
     )
@@ -40,7 +38,7 @@ def test_flags_become_the_spec(jobctl: Jobctl, served: Facade) -> None:
     )
 
 
-def test_a_file_takes_its_modules_along(jobctl: Jobctl, served: Facade, tmp_path: Path) -> None:
+def test_a_file_takes_its_modules_along(jobctl: InProcess, served: Facade, tmp_path: Path) -> None:
     for name in ("map", "reduce"):
         (tmp_path / f"{name}.js").write_text(name)
     file = tmp_path / "b.yaml"
@@ -63,27 +61,27 @@ def test_a_file_takes_its_modules_along(jobctl: Jobctl, served: Facade, tmp_path
         ("get unknown", NOT_FOUND),
     ],
 )
-def test_mistakes(jobctl: Jobctl, args: str, code: int) -> None:
-    assert jobctl("broadcast", *args.split()).code == code
+def test_mistakes(jobctl: InProcess, args: str, code: int) -> None:
+    jobctl("broadcast", *args.split(), code=code)
 
 
-def test_a_repeat_starts_nothing(jobctl: Jobctl, served: Facade) -> None:
+def test_a_repeat_starts_nothing(jobctl: InProcess, served: Facade) -> None:
     key = ("--idempotency-key", "k")
     assert start(jobctl, *key, "true") == start(jobctl, *key, "true")
     assert "a different body" in jobctl("broadcast", "run", *key, "false").err
     assert served.node.state.count("broadcast") == 1
 
 
-def test_list_and_cancel(jobctl: Jobctl) -> None:
+def test_list_and_cancel(jobctl: InProcess) -> None:
     first, second = start(jobctl, "true"), start(jobctl, "true")
     page = json.loads(jobctl("broadcast", "list", "--limit", "1", "-o", "json").out)
     assert [item["group_id"] for item in page["items"]] == [second]
     rest = jobctl("broadcast", "list", "--cursor", page["next_cursor"], "-o", "name")
-    assert rest.out.decode() == f"broadcast/{first}\n"
-    assert jobctl("broadcast", "cancel", "true").code == USAGE
+    assert rest.text == f"broadcast/{first}\n"
+    jobctl("broadcast", "cancel", "true", code=USAGE)
     jobctl("broadcast", "cancel", second)
-    assert first in jobctl("broadcast", "cancel", "true").out.decode()
-    assert jobctl("broadcast", "get", first, "--wait").code == CANCELLED
+    assert first in jobctl("broadcast", "cancel", "true").text
+    jobctl("broadcast", "get", first, "--wait", code=CANCELLED)
 
 
 def test_202_then_the_stream_tells_changes_and_closes(served: Facade) -> None:

@@ -39,9 +39,8 @@ def finish(served, job_id, output):
 
 
 def table(jobctl, *words):
-    ran = jobctl("job", "compare", *words)
-    assert ran.code == 0, ran.err
-    return [line.split() for line in ran.out.decode().splitlines()]
+    ran = jobctl("job", "compare", *words, code=0)
+    return [line.split() for line in ran.text.splitlines()]
 
 
 def row(spec=None, **results):
@@ -52,7 +51,7 @@ def row(spec=None, **results):
 def test_a_reader_ranks_a_sweep(served, jobctl, monkeypatch):
     line = "run --sweep lr=1e-4,2e-5,0.1 -e OUT=out/{lr} -- train --rate {lr} --loss mse"
     ran = jobctl(*line.split())
-    first, second, _ = ran.out.decode().split()[2::2]
+    first, second, _ = ran.text.split()[2::2]
     finish(served, first, {"loss": 0.4, "test": {"f1": 1}, "ok": True, "path": "x"})
     finish(served, second, {"loss": 0.3})
     monkeypatch.setenv("JOBD_TOKEN", served.do(served.node.mint, "read"))
@@ -87,7 +86,7 @@ def test_a_fan_out_has_a_row_for_each_task_up_to_a_limit(jobctl):
 
 def test_jobs_in_the_history_are_compared_too(served, jobctl):
     ran = jobctl("run", "--sweep", "lr=1,2", "train", "{lr}")
-    first = ran.out.decode().split()[2]
+    first = ran.text.split()[2]
     served.do(served.node.run, first)
     forget(served, first, kept=True)
     assert [each[4] for each in table(jobctl, "--label", "sweep", "--sort=lr")] == ["lr", "1", "2"]
@@ -99,13 +98,13 @@ def test_a_single_name_gets_the_command_that_compares_its_namesakes(served, jobc
     for rate in "12":
         jobctl("job", "create", "train", "--", "train", "--lr", rate)
     listing = jobctl("job", "compare", "train").err.split("$(jobctl ")[1].split(")")[0]
-    references = jobctl(*listing.split()).out.decode().split()
+    references = jobctl(*listing.split()).text.split()
     assert [each[4] for each in table(jobctl, *references, "--sort=lr")] == ["lr", "1", "2"]
 
 
 def test_a_map_has_a_row_for_each_item_that_has_run(served, jobctl):
     group = json.dumps({"jobd.items": [0.1, 0.2, 0.3], "first": 4})
-    job_id = jobctl("run", "-d", "--input", group, "train").out.decode().strip()
+    job_id = jobctl("run", "-d", "--input", group, "train").text.strip()
     finish(served, job_id, {"values": [7, None], "errors": {"1": []}})
     assert [" ".join(each[1:]) for each in table(jobctl, job_id)] == [
         "ITEM NAME STATE DURATION input output",

@@ -10,8 +10,7 @@ CREATE = ("job", "create", "a", "-t", "command")
 
 
 def test_a_job_gets_both_kinds_of_limit(served, jobctl):
-    ran = jobctl(*CREATE, "--concurrency", "a/b=60/1m", "--concurrency", "a=b=4", "--", "true")
-    assert ran.code == 0, ran.err
+    jobctl(*CREATE, "--concurrency", "a/b=60/1m", "--concurrency", "a=b=4", "--", "true", code=0)
     assert spec_of(served, newest(served))["concurrency"] == [
         {"key": "a/b", "max": 60, "per_ms": 60_000},
         {"key": "a=b", "max": 4},

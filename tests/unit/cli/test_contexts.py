@@ -19,7 +19,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.suggestions import with_options
 from jobd.client.endpoints import Ops
 from jobd.discovery.choice import Found
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade, facade
 from tests.unit.http.members import populate
 
@@ -27,7 +27,7 @@ DEAD = "http://127.0.0.1:9"
 
 
 @pytest.fixture
-def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, jobctl: Jobctl) -> Path:
+def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, jobctl: InProcess) -> Path:
     """A user without a node: what is found comes from contexts alone."""
     monkeypatch.chdir(tmp_path)
     for name in ("JOBD_URL", "JOBD_TOKEN", "JOBD_DATA", "XDG_RUNTIME_DIR", "XDG_CONFIG_HOME"):
@@ -45,16 +45,16 @@ def other() -> Iterator[Facade]:
 
 
 def test_a_context_is_added_used_shown_and_deleted(
-    served: Facade, jobctl: Jobctl, home: Path
+    served: Facade, jobctl: InProcess, home: Path
 ) -> None:
     token_file = home.parents[2] / "token"
     token_file.write_text(served.token + "\n")
     added = ("context", "add", "prod", f"{DEAD},{served.url}", "--token-file", str(token_file))
-    assert jobctl(*added).code == 0
-    assert jobctl("status").code == 69
-    assert jobctl("--context", "prod", "status").code == 0
-    assert jobctl("context", "use", "prod").code == 0
-    assert jobctl("status").code == 0
+    jobctl(*added, code=0)
+    jobctl("status", code=69)
+    jobctl("--context", "prod", "status", code=0)
+    jobctl("context", "use", "prod", code=0)
+    jobctl("status", code=0)
     assert home.stat().st_mode & 0o777 == 0o600
     assert tomllib.loads(home.read_text()) == {
         "current": "prod",
@@ -66,25 +66,25 @@ def test_a_context_is_added_used_shown_and_deleted(
     assert [item["name"] for item in json.loads(listed.out)["items"] if item["current"]] == ["prod"]
     secret = served.token.rpartition("_")[2].encode()
     assert secret not in shown.out + listed.out + jobctl("context", "show", "prod").out
-    assert jobctl("context", "delete", "prod").code == 0
+    jobctl("context", "delete", "prod", code=0)
     assert jobctl("context", "list", "-o", "name").out == b"context/local\n"
-    assert jobctl("status").code == 69
+    jobctl("status", code=69)
 
 
 def test_the_token_of_a_context_gives_way_to_one_that_is_given(
-    served: Facade, jobctl: Jobctl, home: Path, monkeypatch: pytest.MonkeyPatch
+    served: Facade, jobctl: InProcess, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert jobctl("--token", "jobd_x_y", "context", "add", "c", served.url, "--use").code == 0
-    assert jobctl("status").code == 77
-    assert jobctl("--token", served.token, "status").code == 0
+    jobctl("--token", "jobd_x_y", "context", "add", "c", served.url, "--use", code=0)
+    jobctl("status", code=77)
+    jobctl("--token", served.token, "status", code=0)
     monkeypatch.setenv("JOBD_CONTEXT", "local")
-    assert jobctl("status").code == 69
-    assert jobctl("--context", "c", "--token", served.token, "status").code == 0
+    jobctl("status", code=69)
+    jobctl("--context", "c", "--token", served.token, "status", code=0)
 
 
 @pytest.mark.parametrize("name", ["local", "a b", "", "-x", "a.b"])
-def test_names_that_no_context_can_have(jobctl: Jobctl, home: Path, name: str) -> None:
-    assert jobctl("context", "add", "--", name, DEAD).code == 64
+def test_names_that_no_context_can_have(jobctl: InProcess, home: Path, name: str) -> None:
+    jobctl("context", "add", "--", name, DEAD, code=64)
     assert not home.exists()
 
 
@@ -100,21 +100,19 @@ def test_names_that_no_context_can_have(jobctl: Jobctl, home: Path, name: str) -
         '[contexts.a]\nurls = ["x"]\ntoken = 1',
     ],
 )
-def test_a_file_that_makes_no_sense_is_named(jobctl: Jobctl, home: Path, text: str) -> None:
+def test_a_file_that_makes_no_sense_is_named(jobctl: InProcess, home: Path, text: str) -> None:
     home.parent.mkdir(parents=True)
     home.write_text(text)
-    ran = jobctl("status")
-    assert ran.code == 64
+    ran = jobctl("status", code=64)
     assert ran.err.startswith(f"jobctl: {home}: ")
     assert home.read_text() == text
 
 
-def test_unknown_context_is_66(jobctl: Jobctl, home: Path) -> None:
+def test_unknown_context_is_66(jobctl: InProcess, home: Path) -> None:
     for args in (["use", "x"], ["delete", "x"], ["show", "x"]):
-        ran = jobctl("context", *args)
-        assert ran.code == 66
+        ran = jobctl("context", *args, code=66)
         assert "jobctl context list" in ran.err
-    assert jobctl("--context", "x", "status").code == 66
+    jobctl("--context", "x", "status", code=66)
 
 
 # -- fail-over
@@ -225,7 +223,7 @@ def test_a_frozen_node_is_not_waited_for_while_there_are_others(
 
 
 def test_several_urls_stand_in_one_variable(
-    served: Facade, jobctl: Jobctl, monkeypatch: pytest.MonkeyPatch
+    served: Facade, jobctl: InProcess, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("JOBD_URL", f"{DEAD}, {served.url}")
     assert jobctl("status", "-o", "name").out == b"node/n1\n"
@@ -260,7 +258,7 @@ def test_what_may_have_been_received_is_not_sent_twice(served: Facade) -> None:
         taking.join()
 
 
-def test_suggested_commands_name_the_chosen_context(served: Facade, jobctl: Jobctl, home: Path):
+def test_suggested_commands_name_the_chosen_context(served: Facade, jobctl: InProcess, home: Path):
     jobctl("context", "add", "prod", served.url)
     missing = ("--token", served.token, "job", "get", "missing")
     assert "`jobctl --context prod job list" in jobctl("--context", "prod", *missing).err
@@ -270,7 +268,7 @@ def test_suggested_commands_name_the_chosen_context(served: Facade, jobctl: Jobc
     assert "`jobctl job list" in jobctl(*missing).err
 
 
-def test_suggested_commands_keep_the_url_and_data_but_no_token(served: Facade, jobctl: Jobctl):
+def test_suggested_commands_keep_the_url_and_data_but_no_token(served: Facade, jobctl: InProcess):
     given = ("--url", served.url, "--data", "my data", "--token", served.token)
     suggested = f"`jobctl --url {served.url} --data 'my data' job list"
     assert suggested in jobctl(*given, "job", "get", "missing").err

@@ -6,25 +6,24 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.cli.jobs import newest, spec_of, worker
 from tests.unit.http.facade import Facade
 
 
-def _is_refused(served: Facade, jobctl: Jobctl, *args: str) -> str:
-    ran = jobctl("job", "create", *args)
-    assert ran.code == 64
+def _is_refused(served: Facade, jobctl: InProcess, *args: str) -> str:
+    ran = jobctl("job", "create", *args, code=64)
     assert served.api("GET", "/jobs").json["items"] == []
     return ran.err
 
 
-def test_no_word_behind_the_dashes_is_the_jobs_name(served: Facade, jobctl: Jobctl) -> None:
+def test_no_word_behind_the_dashes_is_the_jobs_name(served: Facade, jobctl: InProcess) -> None:
     said = _is_refused(served, jobctl, "--wait", "--", "echo", "rm", "-f", "FILE")
     assert "the job has no name" in said
     assert "Put a name before --" in said
 
 
-def test_a_command_stands_on_one_side(served: Facade, jobctl: Jobctl) -> None:
+def test_a_command_stands_on_one_side(served: Facade, jobctl: InProcess) -> None:
     said = _is_refused(served, jobctl, "j", "git", "log", "--", "README.md")
     assert "'git log' comes before --" in said
 
@@ -32,21 +31,21 @@ def test_a_command_stands_on_one_side(served: Facade, jobctl: Jobctl) -> None:
 @pytest.mark.parametrize(
     "words", ["docker run --memory 1g alpine", "sort -o name file", "rsync a --user b host:"]
 )
-def test_no_option_is_taken_out_of_a_command(served: Facade, jobctl: Jobctl, words: str) -> None:
+def test_no_option_is_taken_out_of_a_command(served: Facade, jobctl: InProcess, words: str) -> None:
     said = _is_refused(served, jobctl, "j", *words.split())
     assert "a jobctl option appears in the middle of the command" in said
-    assert jobctl("job", "create", "j", "--", *words.split()).code == 0
+    jobctl("job", "create", "j", "--", *words.split(), code=0)
 
 
-def test_options_may_stand_around_a_command(served: Facade, jobctl: Jobctl) -> None:
+def test_options_may_stand_around_a_command(served: Facade, jobctl: InProcess) -> None:
     ran = jobctl(
         "job", "create", "--cpu", "1", "j", "-t", "command", "ls", "/srv", "--label", "a=b"
     )
-    spec = spec_of(served, ran.out.decode().strip())
+    spec = spec_of(served, ran.text.strip())
     assert (spec["argv"], spec["labels"]) == (["ls", "/srv"], {"a": "b"})
 
 
-def test_a_file_says_what_to_run(served: Facade, jobctl: Jobctl, tmp_path: Path) -> None:
+def test_a_file_says_what_to_run(served: Facade, jobctl: InProcess, tmp_path: Path) -> None:
     file = tmp_path / "job.yaml"
     file.write_text("{name: j, type: command, cmd: 'true'}")
     for more in (["--", "false"], ["-t", "container"], ["--module", "m"]):
@@ -62,28 +61,29 @@ def test_a_file_says_what_to_run(served: Facade, jobctl: Jobctl, tmp_path: Path)
     ],
 )
 def test_no_word_behind_the_dashes_is_an_option(
-    served: Facade, jobctl: Jobctl, words: list[str], argv: list[str]
+    served: Facade, jobctl: InProcess, words: list[str], argv: list[str]
 ) -> None:
     ran = jobctl("job", "create", "j", *words)
-    assert spec_of(served, ran.out.decode().strip())["argv"] == argv
+    assert spec_of(served, ran.text.strip())["argv"] == argv
 
 
-def test_a_container_without_a_name_says_what_comes_first(served: Facade, jobctl: Jobctl) -> None:
-    ran = jobctl("job", "create", "-t", "container", "alpine")
-    assert ran.code == 64
+def test_a_container_without_a_name_says_what_comes_first(
+    served: Facade, jobctl: InProcess
+) -> None:
+    ran = jobctl("job", "create", "-t", "container", "alpine", code=64)
     assert "jobctl job create NAME -t container IMAGE" in ran.err
 
 
-def test_a_containers_image_may_stand_on_either_side(served: Facade, jobctl: Jobctl) -> None:
+def test_a_containers_image_may_stand_on_either_side(served: Facade, jobctl: InProcess) -> None:
     for words in (["alpine", "--", "ls", "-l"], ["--", "alpine", "ls", "-l"]):
         ran = jobctl("job", "create", "j", "-t", "container", *words)
-        backend = spec_of(served, ran.out.decode().strip())["backend"]
+        backend = spec_of(served, ran.text.strip())["backend"]
         assert (backend["image"], backend["command"]) == ("alpine", ["ls", "-l"])
 
 
-def test_one_string_is_run_by_the_containers_shell(served: Facade, jobctl: Jobctl) -> None:
+def test_one_string_is_run_by_the_containers_shell(served: Facade, jobctl: InProcess) -> None:
     ran = jobctl("job", "create", "j", "-t", "container", "alpine", "echo hi | wc -c")
-    backend = spec_of(served, ran.out.decode().strip())["backend"]
+    backend = spec_of(served, ran.text.strip())["backend"]
     assert (backend["entrypoint"], backend["command"]) == (["/bin/sh", "-c"], ["echo hi | wc -c"])
 
 
@@ -97,14 +97,14 @@ def test_one_string_is_run_by_the_containers_shell(served: Facade, jobctl: Jobct
     ],
 )
 def test_run_takes_every_word_from_the_command_on(
-    served: Facade, jobctl: Jobctl, words: list[str], argv: list[str]
+    served: Facade, jobctl: InProcess, words: list[str], argv: list[str]
 ) -> None:
     with worker(served, lambda job_id: served.do(served.node.run, job_id)):
-        assert jobctl("run", *words).code == 0
+        jobctl("run", *words, code=0)
     assert spec_of(served, newest(served))["argv"] == argv
 
 
-def test_run_without_a_command_says_what_it_takes(jobctl: Jobctl) -> None:
+def test_run_without_a_command_says_what_it_takes(jobctl: InProcess) -> None:
     for words in ([], ["--"]):
         ran = jobctl("run", *words)
         assert (ran.code, "no command was given" in ran.err) == (64, True)

@@ -8,7 +8,7 @@ import pytest
 
 from jobd.cli.base.client import Client
 from jobd.client.endpoints import Ops
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 
 FILES = b'{"items": [], "next_cursor": null}'
@@ -34,9 +34,9 @@ def with_files(monkeypatch: pytest.MonkeyPatch) -> None:
 )
 @pytest.mark.parametrize("tasks", [1, 3])
 def test_the_default_task_is_mentioned(
-    served: Facade, jobctl: Jobctl, line: str, tasks: int
+    served: Facade, jobctl: InProcess, line: str, tasks: int
 ) -> None:
-    job_id = jobctl("job", "create", "a", "--tasks", str(tasks), "--", "true").out.decode().strip()
+    job_id = jobctl("job", "create", "a", "--tasks", str(tasks), "--", "true").text.strip()
     for reference in ("a", job_id):
         words = line.format(reference).split()
         default, chosen = jobctl(*words), jobctl(*words, "--task", "0")

@@ -30,8 +30,7 @@ def test_every_editor_gives_the_same_values(env, encoding, newline):
 @pytest.mark.parametrize("line", ["hunter2", "B='hunter2", "B: hunter2", "B-C=hunter2"])
 def test_a_bad_line_is_named_but_not_shown(jobctl, env, line):
     env.write_text(f"A=1\n\n{line}\n")
-    done = jobctl("job", "create", "x", "--env-file", str(env), "--", "true")
-    assert done.code == 64
+    done = jobctl("job", "create", "x", "--env-file", str(env), "--", "true", code=64)
     assert "a.env:3: expected NAME=VALUE" in done.err
     assert "hunter2" not in done.err
 
@@ -39,7 +38,7 @@ def test_a_bad_line_is_named_but_not_shown(jobctl, env, line):
 def test_flags_override_the_file_and_credentials_get_a_warning(served, jobctl, env):
     env.write_text("A=1\nHF_TOKEN=abc\n")
     done = jobctl("job", "create", "x", "-e", "A=2", "--env-file", str(env), "--", "true")
-    spec = served.node.state.get(keys.spec(done.out.decode().strip())).noun
+    spec = served.node.state.get(keys.spec(done.text.strip())).noun
     assert spec.environment == {"A": "2", "HF_TOKEN": "abc"}
     assert "secret put --env-file" in done.err
 
@@ -50,8 +49,7 @@ def test_steps_get_the_file_beside_their_spec_without_templates(served, jobctl, 
         "name: p\ndefaults: {type: command, env_file: a.env}\n"
         "jobs: {a: {cmd: a, environment: {A: own}}}"
     )
-    done = jobctl("apply", "-f", str(file))
-    assert done.code == 0, done.err
+    jobctl("apply", "-f", str(file), code=0)
     step = served.api("GET", "/pipelines/p").json["spec"]["jobs"]["a"]
     assert fill(step["environment"], str) == VALUES | {"A": "own"}
     env.unlink()
@@ -72,8 +70,7 @@ def test_the_nearer_level_wins_whether_it_has_a_file_or_a_mapping(served, jobctl
           no-mapping: {environment: null}
           gate: {gate: {}}
     """)
-    done = jobctl("apply", "-f", str(file))
-    assert done.code == 0, done.err
+    jobctl("apply", "-f", str(file), code=0)
     steps = served.api("GET", "/pipelines/p").json["spec"]["jobs"]
     assert {name: step.get("environment") for name, step in steps.items()} == {
         "plain": {"DB": "prod", "REGION": "eu"},
@@ -90,7 +87,7 @@ def test_each_variable_becomes_a_secret(served, jobctl, env):
     done = jobctl("secret", "put", "--env-file", str(env))
     assert done.out == b"environment:\n  DB_PASSWORD: {secret: db-password}\n"
     env.write_text("DB_PASSWORD=first\ndb_password=second\n")
-    assert jobctl("secret", "put", "--env-file", str(env)).code == 64
+    jobctl("secret", "put", "--env-file", str(env), code=64)
     assert served.do(served.node.vault.open, "db-password") == "hunter2"
 
 
@@ -139,6 +136,6 @@ def test_a_later_file_wins_even_with_an_empty_value(served, jobctl, tmp_path):
         jobs: {a: {}}
         finally: {b: {env_file: [a.env, b.env], environment: {D: null}}}
     """)
-    assert jobctl("apply", "-f", str(file)).code == 0
+    jobctl("apply", "-f", str(file), code=0)
     step = served.api("GET", "/pipelines/p").json["spec"]["finally"]["b"]
     assert step["environment"] == {"A": "", "B": "b", "C": "a"}

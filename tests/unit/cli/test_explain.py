@@ -43,7 +43,7 @@ ROOT = Path(__file__).parents[3]
     ],
 )
 def test_keys_are_described(jobctl, path, text):
-    assert text in " ".join(jobctl("explain", path).out.decode().split())
+    assert text in " ".join(jobctl("explain", path).text.split())
 
 
 @pytest.mark.parametrize(
@@ -84,7 +84,7 @@ def test_paths_are_completed(typed, offered):
 
 
 def test_the_help_of_sso_put_has_every_key(jobctl):
-    words = re.findall(r"^ +(\w+)  ", jobctl("sso", "put", "--help").out.decode(), re.MULTILINE)
+    words = re.findall(r"^ +(\w+)  ", jobctl("sso", "put", "--help").text, re.MULTILINE)
     assert set(words) == {*ProviderBody.__struct_fields__, *RuleBody.__struct_fields__}
 
 

@@ -43,8 +43,7 @@ def refusal(served, job, query=""):
 
 def test_a_port_is_never_a_host(jobctl):
     for port in ("0", "65536", "65536:80", "db:80", "80:db:80", ""):
-        ran = jobctl("job", "forward", "train", port)
-        assert ran.code == USAGE
+        ran = jobctl("job", "forward", "train", port, code=USAGE)
         assert "is not a port such as 8888" in ran.err
 
 
@@ -107,8 +106,7 @@ def test_a_container_on_this_machine_keeps_the_port_that_it_needs(
     if is_server:
         spec["trigger"] = {"serve": {"port": port}}
     served.api("POST", "/jobs", spec)
-    ran = jobctl("job", "forward", "web", str(port))
-    assert ran.code == 0, ran.err
+    ran = jobctl("job", "forward", "web", str(port), code=0)
     assert (f"127.0.0.1:{port} ".encode() in ran.out) == (network == "free port")
 
 

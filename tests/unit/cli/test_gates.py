@@ -18,10 +18,10 @@ def test_a_gate_shows_its_description_and_then_its_decision(served, jobctl, flag
     served.do(advance, served, run_id)
 
     def shown():
-        return [jobctl("runs", command, run_id).out.decode() for command in ("graph", "get")]
+        return [jobctl("runs", command, run_id).text for command in ("graph", "get")]
 
     assert all("Publishes the report to all customers" in text for text in shown())
-    assert jobctl("runs", "approve", run_id, *flags).code == 0
+    jobctl("runs", "approve", run_id, *flags, code=0)
     (step,) = served.api("GET", f"/runs/{run_id}").json["graph"]
     assert step["answered_by_name"]
     assert all(decision.format(step["answered_by_name"]) in text for text in shown())

@@ -16,7 +16,7 @@ from actors.model import keys
 from actors.model.gpu import GpuGrant, GpuProcess
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.jobs.gpu_node import GIB, card
 
@@ -24,17 +24,17 @@ GAME = GpuProcess(4711, "game.exe", 3 * GIB)
 
 
 @pytest.fixture
-def job(served: Facade, jobctl: Jobctl) -> str:
+def job(served: Facade, jobctl: InProcess) -> str:
     """One that holds 16 of 24 GiB, beside a game."""
     served.node.cards = (card(0, 24, foreign_bytes=3 * GIB, foreign=(GAME,), driver="570.1"),)
     options = ("--gpu-memory", "16GiB", "--timeout", "1h")
-    made = jobctl("job", "create", "ollama", *options, "--", "serve").out.decode().strip()
+    made = jobctl("job", "create", "ollama", *options, "--", "serve").text.strip()
     served.do(served.node.start, made)
     return made
 
 
-def test_the_list_says_who_has_what(served: Facade, jobctl: Jobctl, job: str) -> None:
-    head, row = jobctl("gpu", "list").out.decode().splitlines()
+def test_the_list_says_who_has_what(served: Facade, jobctl: InProcess, job: str) -> None:
+    head, row = jobctl("gpu", "list").text.splitlines()
     assert " ".join(head.split()) == "NODE GPU NAME LOAD TEMP USED FREE STATE JOBS OTHERS"
     assert re.split("  +", row)[-2:] == ["ollama 16 GiB", "game.exe 3 GiB"]
     assert "5/24 GiB" in row
@@ -59,18 +59,18 @@ def test_real_use_stands_beside_the_reservation(served, jobctl, job, is_visible,
         read = Reading(uuid="GPU-0", index=0, name="", memory_bytes=0, processes=own, **whole)
         served.node.gpu_meter.read((read,), {mark: Running(job, (GpuGrant("GPU-0", GIB),))})
     for ran in (jobctl("gpu", "list"), jobctl("top")):
-        assert re.search("40% +71C +9 GiB +5/24 GiB", ran.out.decode())
-        assert f"ollama reserves 16 GiB; {text}" in ran.out.decode() + ran.err
-    assert text in jobctl("get", job).out.decode()
+        assert re.search("40% +71C +9 GiB +5/24 GiB", ran.text)
+        assert f"ollama reserves 16 GiB; {text}" in ran.both
+    assert text in jobctl("get", job).text
 
 
-def test_top_shows_a_pause(served: Facade, jobctl: Jobctl, job: str) -> None:
+def test_top_shows_a_pause(served: Facade, jobctl: InProcess, job: str) -> None:
     served.node.cards = (card(0, 24, state="yielding", reason="paused"),)
     assert b"yielding: paused" in jobctl("top").out
 
 
 def test_the_list_says_how_much_is_used_by_programs_that_no_node_sees(
-    served: Facade, jobctl: Jobctl
+    served: Facade, jobctl: InProcess
 ) -> None:
     sizeless = GpuProcess(4711, "game.exe", 0)
     served.node.cards = (
@@ -78,7 +78,7 @@ def test_the_list_says_how_much_is_used_by_programs_that_no_node_sees(
         card(1, 24, foreign_bytes=GIB),
         card(2, 24, foreign_bytes=GIB, foreign=(sizeless,)),
     )
-    _, *rows = jobctl("gpu", "list").out.decode().splitlines()
+    _, *rows = jobctl("gpu", "list").text.splitlines()
     told = [re.split("  +", row)[-1] for row in rows]
     assert told == [
         "game.exe 3 GiB, unknown programs 6 GiB",
@@ -88,44 +88,44 @@ def test_the_list_says_how_much_is_used_by_programs_that_no_node_sees(
 
 
 def test_simulate_says_what_a_job_would_wait_for(
-    served: Facade, jobctl: Jobctl, job: str, tmp_path: Path
+    served: Facade, jobctl: InProcess, job: str, tmp_path: Path
 ) -> None:
-    assert jobctl("gpu", "simulate", "--gpu-memory", "5GiB").out.decode() == (
+    assert jobctl("gpu", "simulate", "--gpu-memory", "5GiB").text == (
         "it fits now\n  node n1: has room\n"
     )
-    later = jobctl("gpu", "simulate", "--gpu-memory", "6GiB").out.decode()
+    later = jobctl("gpu", "simulate", "--gpu-memory", "6GiB").text
     wanted = (
         "needs a GPU with 6 GiB: GPU 0 has 5 GiB free; enough is freed when job ollama finishes ("
     )
     assert later.startswith(f"it doesn't fit now\n  node n1: {wanted}20")
-    never = jobctl("gpu", "simulate", "--model", "A100").out.decode()
+    never = jobctl("gpu", "simulate", "--model", "A100").text
     assert "needs a whole A100: GPU 0 is a NVIDIA GeForce RTX 4000" in never
     spec = tmp_path / "job.yaml"
     spec.write_text("{name: x, type: command, cmd: x, resources: {gpu: 2}}")
-    assert "needs 2 GPUs" in jobctl("gpu", "simulate", "-f", str(spec)).out.decode()
-    assert jobctl("gpu", "simulate", "-f", str(spec), "--gpu", "1").code == 64
+    assert "needs 2 GPUs" in jobctl("gpu", "simulate", "-f", str(spec)).text
+    jobctl("gpu", "simulate", "-f", str(spec), "--gpu", "1", code=64)
 
 
 def test_why_names_the_holder_and_the_end_of_its_time(
-    served: Facade, jobctl: Jobctl, job: str
+    served: Facade, jobctl: InProcess, job: str
 ) -> None:
     jobctl("job", "create", "waits", "--gpu-memory", "8GiB", "--", "train")
-    told = jobctl("job", "why", "waits").out.decode()
+    told = jobctl("job", "why", "waits").text
     assert "no node has enough free capacity right now" in told
     assert "GPU 0 has 5 GiB free; enough is freed when job ollama finishes (20" in told
     jobctl("job", "create", "never", "--gpu-memory", "80GiB", "--", "train")
-    told = jobctl("job", "why", "never").out.decode()
+    told = jobctl("job", "why", "never").text
     assert "no node meets the job's requirements" in told
     assert "needs a GPU with 80 GiB: GPU 0 has only 24 GiB in total" in told
 
 
-def test_the_list_explains_the_decision_below_the_table(served: Facade, jobctl: Jobctl) -> None:
+def test_the_list_explains_the_decision_below_the_table(served: Facade, jobctl: InProcess) -> None:
     served.node.cards = (card(0, 24, verdict="other programs use 1.9 GiB"), card(1, 24))
     assert jobctl("gpu", "list").err == "n1, GPU 0: other programs use 1.9 GiB\n"
     assert not jobctl("gpu", "list", "-o", "json").err
 
 
-def test_pause_and_resume_find_the_only_node_with_gpus(jobctl: Jobctl, job: str) -> None:
+def test_pause_and_resume_find_the_only_node_with_gpus(jobctl: InProcess, job: str) -> None:
     def listed() -> tuple[str, bool, bool]:
         (shown,) = json.loads(jobctl("gpu", "list", "-o", "json").out)["items"]
         return shown["state"], shown["paused"], shown["paused_until"] is not None
@@ -149,16 +149,15 @@ def test_pause_and_resume_find_the_only_node_with_gpus(jobctl: Jobctl, job: str)
         (("n1", "--for", "999999d"), "a pause can't last '999999d'"),
     ],
 )
-def test_a_pause_is_refused(jobctl: Jobctl, arguments: tuple[str, ...], error: str) -> None:
+def test_a_pause_is_refused(jobctl: InProcess, arguments: tuple[str, ...], error: str) -> None:
     ran = jobctl("gpu", "pause", *arguments)
     assert ran.code != 0
     assert error in ran.err
 
 
-def test_a_job_that_no_gpu_can_ever_run_gets_a_warning(served: Facade, jobctl: Jobctl) -> None:
+def test_a_job_that_no_gpu_can_ever_run_gets_a_warning(served: Facade, jobctl: InProcess) -> None:
     def warned(size: str) -> str:
-        ran = jobctl("job", "create", "train", "--gpu-memory", size, "--", "train")
-        assert ran.code == 0
+        ran = jobctl("job", "create", "train", "--gpu-memory", size, "--", "train", code=0)
         return "".join(line for line in ran.err.splitlines() if "warning" in line)
 
     assert "no node has a GPU" in warned("1GiB")
@@ -170,7 +169,7 @@ def test_a_job_that_no_gpu_can_ever_run_gets_a_warning(served: Facade, jobctl: J
     assert not warned("24GiB")
 
 
-def test_schedules_and_batches_get_that_warning_too(jobctl: Jobctl, tmp_path: Path) -> None:
+def test_schedules_and_batches_get_that_warning_too(jobctl: InProcess, tmp_path: Path) -> None:
     spec = {"name": "nightly", "type": "command", "cmd": "x", "resources": {"gpu": 1}}
     file = tmp_path / "body.json"
     for method, path, body in (

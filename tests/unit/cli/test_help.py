@@ -12,7 +12,7 @@ from click.testing import CliRunner
 import jobd.__main__
 import jobd.cli.__main__
 from jobd.cli.commands import ENTRY_POINTS
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 
 
 @pytest.mark.parametrize("program", [jobd.__main__.cli, jobd.cli.__main__.cli])
@@ -65,15 +65,15 @@ def test_the_version_is_a_command_and_a_flag(word: str) -> None:
 
 
 @pytest.mark.parametrize("words", [[], ["run"], ["ls"], ["job"], ["cluster", "token", "list"]])
-def test_help_is_a_command_too(jobctl: Jobctl, words: list[str]) -> None:
+def test_help_is_a_command_too(jobctl: InProcess, words: list[str]) -> None:
     assert jobctl("help", *words) == (0, jobctl(*words, "--help").out, "")
 
 
-def test_help_runs_nothing_and_rejects_an_unknown_command(jobctl: Jobctl) -> None:
+def test_help_runs_nothing_and_rejects_an_unknown_command(jobctl: InProcess) -> None:
     assert jobctl("help", "run", "echo", "hi") == jobctl("run", "--help")
     code, _, err = jobctl("help", "job", "stop")
     assert (code, "`jobctl job cancel`" in err) == (64, True)
 
 
-def test_the_tail_of_a_log_has_the_short_flag_of_docker(jobctl: Jobctl) -> None:
+def test_the_tail_of_a_log_has_the_short_flag_of_docker(jobctl: InProcess) -> None:
     assert b"-n, --tail N" in jobctl("logs", "--help").out

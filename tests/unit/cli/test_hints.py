@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 
 
 @pytest.mark.parametrize(
@@ -54,7 +54,7 @@ from tests.unit.cli.conftest import Jobctl
     ],
 )
 def test_a_wrong_command_leads_to_the_right_command(
-    jobctl: Jobctl, line: str, meant: list[str]
+    jobctl: InProcess, line: str, meant: list[str]
 ) -> None:
     code, out, err = jobctl(*line.split())
     commands = " or ".join(f"`jobctl {each}`" for each in meant)
@@ -76,6 +76,6 @@ def test_a_wrong_command_leads_to_the_right_command(
         ("run --imag a", "Did you mean `--image`"),
     ],
 )
-def test_a_wrong_flag_gets_a_hint(jobctl: Jobctl, line: str, hint: str) -> None:
+def test_a_wrong_flag_gets_a_hint(jobctl: InProcess, line: str, hint: str) -> None:
     code, _, err = jobctl(*line.split())
     assert (code, hint in err) == (64, True), err

@@ -14,7 +14,7 @@ from tests.unit.http.jobs import submit
 
 def fields(ran):
     assert ran.code == 0, ran.err
-    return dict(line.split(maxsplit=1) for line in ran.out.decode().splitlines() if " " in line)
+    return dict(line.split(maxsplit=1) for line in ran.text.splitlines() if " " in line)
 
 
 @pytest.fixture
@@ -52,7 +52,7 @@ def test_tables_name_the_node_and_json_keeps_its_id(served, jobctl, name):
     served.node.end(attempt, Ending("succeeded", "exit", exit_code=0))
     assert fields(jobctl("job", "get", job))["node"] == name
     for command in (("job", "list", "-o", "wide"), ("job", "attempts", job)):
-        assert name in jobctl(*command).out.decode().split()
+        assert name in jobctl(*command).text.split()
     assert json.loads(jobctl("job", "get", job, "-o", "json").out)["node"] == "n1"
 
 
@@ -89,19 +89,19 @@ def test_why_takes_a_job_s_name_and_explains_a_wait(jobctl):
 def test_servers_have_a_list(served, jobctl, tmp_path):
     file = tmp_path / "llm.yaml"
     file.write_text("{name: llm, type: command, cmd: serve, trigger: {serve: {port: 8000}}}")
-    assert jobctl("apply", "-f", str(file)).code == 0
+    jobctl("apply", "-f", str(file), code=0)
     assert jobctl("server", "list").out.splitlines()[1].startswith(b"llm ")
 
 
 def test_ps_shows_the_exit_code_node_and_duration(served, jobctl):
-    job_id = jobctl("run", "-d", "train", "--lr", "1").out.decode().strip()
+    job_id = jobctl("run", "-d", "train", "--lr", "1").text.strip()
     served.do(lambda: served.node.run(job_id, code=3))
     assert b" ".join(jobctl("ps").out.split()).endswith(b"n1 0:00:00 failed: exit code 3")
     assert jobctl("ps", "-o", "wide").out.endswith(b"train --lr 1\n")
 
 
 def test_an_unknown_cpu_time_is_not_shown_as_zero(served, jobctl):
-    job = jobctl("job", "create", "j", "--", "true").out.decode().strip()
+    job = jobctl("job", "create", "j", "--", "true").text.strip()
     served.do(served.node.start, job)
-    shown = jobctl("job", "attempts", job).out.decode()
+    shown = jobctl("job", "attempts", job).text
     assert "running" in shown and "0.0s" not in shown

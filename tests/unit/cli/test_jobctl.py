@@ -19,8 +19,7 @@ from actors.core.job import Ending
 from actors.errors import JobdError, ReadOnly
 from jobd.cli.base.failure import of_error
 from jobd.discovery.choice import DEFAULT_URL, Given, discover
-from tests.unit.cli.conftest import Jobctl
-from tests.unit.cli.program import JOBCTL
+from tests.support.jobctl import InProcess, Jobctl
 from tests.unit.http.facade import Facade
 from tests.unit.pipelines.over_http import DEMO, YAML, advance
 
@@ -40,30 +39,28 @@ from tests.unit.pipelines.over_http import DEMO, YAML, advance
         ["--url", "ftp://x", "status"],
     ],
 )
-def test_usage_errors_are_64(jobctl: Jobctl, args: list[str]) -> None:
+def test_usage_errors_are_64(jobctl: InProcess, args: list[str]) -> None:
     ran = jobctl(*args)
     assert (ran.code, ran.out) == (64, b"")
     assert ran.err
 
 
-def test_a_verb_without_its_noun_is_told_where_it_is(jobctl: Jobctl) -> None:
+def test_a_verb_without_its_noun_is_told_where_it_is(jobctl: InProcess) -> None:
     assert "Did you mean `jobctl job attempts x`?" in jobctl("attempts", "x").err
     assert "Did you mean" not in jobctl("xyzzy").err
 
 
-def test_an_option_of_jobctl_after_its_command_is_told_where_it_goes(jobctl: Jobctl) -> None:
-    ran = jobctl("job", "list", "--url", "http://127.0.0.1:9")
-    assert ran.code == 64
+def test_an_option_of_jobctl_after_its_command_is_told_where_it_goes(jobctl: InProcess) -> None:
+    ran = jobctl("job", "list", "--url", "http://127.0.0.1:9", code=64)
     assert "Put it before the command: `jobctl --url … job list`." in ran.err
 
 
-def test_a_wrong_token_is_told_where_to_give_another(jobctl: Jobctl) -> None:
-    ran = jobctl("--token", "wrong", "status")
-    assert ran.code == 77
+def test_a_wrong_token_is_told_where_to_give_another(jobctl: InProcess) -> None:
+    ran = jobctl("--token", "wrong", "status", code=77)
     assert "--token or JOBD_TOKEN" in ran.err
 
 
-def test_a_port_that_is_not_http_is_named_as_such(jobctl: Jobctl) -> None:
+def test_a_port_that_is_not_http_is_named_as_such(jobctl: InProcess) -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]
 
@@ -80,36 +77,33 @@ def test_a_port_that_is_not_http_is_named_as_such(jobctl: Jobctl) -> None:
     assert "(the response is not HTTP)" in ran.err
 
 
-def test_no_node_is_69_with_a_remedy(jobctl: Jobctl) -> None:
+def test_no_node_is_69_with_a_remedy(jobctl: InProcess) -> None:
     for args in (["status"], ["run", "--", "true"], ["job", "logs", "-f", "7" + "z" * 25]):
-        ran = jobctl("--url", "http://127.0.0.1:9", *args)
-        assert ran.code == 69
+        ran = jobctl("--url", "http://127.0.0.1:9", *args, code=69)
         assert "no node reachable at http://127.0.0.1:9" in ran.err
         assert "jobd start" in ran.err
 
 
-def test_refused_credentials_are_77(served: Facade, jobctl: Jobctl) -> None:
-    assert jobctl("--token", "jobd_x_y", "status").code == 77
+def test_refused_credentials_are_77(served: Facade, jobctl: InProcess) -> None:
+    jobctl("--token", "jobd_x_y", "status", code=77)
     reader = served.do(served.node.mint, "read")
-    assert jobctl("--token", reader, "job", "create", "j", "--", "true").code == 77
+    jobctl("--token", reader, "job", "create", "j", "--", "true", code=77)
 
 
-def test_a_token_with_its_line_end_is_taken(served: Facade, jobctl: Jobctl) -> None:
-    assert jobctl("--token", f"{served.token}\n", "job", "list").code == 0
+def test_a_token_with_its_line_end_is_taken(served: Facade, jobctl: InProcess) -> None:
+    jobctl("--token", f"{served.token}\n", "job", "list", code=0)
 
 
 @pytest.mark.parametrize("token", ["jobd_a\nb", "jobd_€", "jobd_\x00"])
-def test_a_token_that_is_none_is_77_and_not_shown(jobctl: Jobctl, token: str) -> None:
-    ran = jobctl("--token", token, "job", "list")
-    assert ran.code == 77
+def test_a_token_that_is_none_is_77_and_not_shown(jobctl: InProcess, token: str) -> None:
+    ran = jobctl("--token", token, "job", "list", code=77)
     assert "this is not a JobD token" in ran.err
     assert token not in ran.err
 
 
 @pytest.mark.parametrize("url", ["http://127.0.0.1:99999", "http://[::1", "ftp://x", "http://x:y"])
-def test_what_is_no_url_is_64_with_a_remedy(jobctl: Jobctl, url: str) -> None:
-    ran = jobctl("--url", url, "job", "list")
-    assert ran.code == 64
+def test_what_is_no_url_is_64_with_a_remedy(jobctl: InProcess, url: str) -> None:
+    ran = jobctl("--url", url, "job", "list", code=64)
     assert f"{url!r} is not a valid node URL" in ran.err
     assert "Use a URL such as" in ran.err
 
@@ -135,56 +129,54 @@ def test_the_unused_parts_of_a_url_get_a_warning(served, jobctl, url, ignored):
 
 def test_the_credentials_of_a_url_are_not_passed_on(served, jobctl):
     ran = jobctl("--url", f"http://ops:hidden@127.0.0.1:{served.port}", "ui", "--print")
-    assert ran.out.decode().startswith(served.url)
+    assert ran.text.startswith(served.url)
 
 
 @pytest.mark.parametrize("verb", ["get", "cancel", "delete", "retry", "logs", "wait", "why"])
-def test_an_empty_reference_is_no_job(jobctl: Jobctl, verb: str) -> None:
-    assert jobctl("job", "create", "one", "-t", "command", "true").code == 0
-    ran = jobctl("job", verb, "")
-    assert ran.code == 64
+def test_an_empty_reference_is_no_job(jobctl: InProcess, verb: str) -> None:
+    jobctl("job", "create", "one", "-t", "command", "true", code=0)
+    ran = jobctl("job", verb, "", code=64)
     assert "is empty" in ran.err
 
 
-def test_full_disk_is_70_at_once(served: Facade, jobctl: Jobctl) -> None:
+def test_full_disk_is_70_at_once(served: Facade, jobctl: InProcess) -> None:
     served.node.replica.broken = ReadOnly("the disk is full", remedy="Make room.")
-    ran = jobctl("run", "--", "true")
-    assert ran.code == 70
+    ran = jobctl("run", "--", "true", code=70)
     assert "the disk is full\n  Make room." in ran.err
 
 
-def test_kv_events_tokens_and_api(served: Facade, jobctl: Jobctl, tmp_path: Path) -> None:
-    assert jobctl("kv", "put", "app/a b", "x").code == 64
-    revision = jobctl("kv", "put", "app/k", "v1", "--create").out.decode().strip()
-    assert jobctl("kv", "put", "app/k", "v2", "--create").code == 76
+def test_kv_events_tokens_and_api(served: Facade, jobctl: InProcess, tmp_path: Path) -> None:
+    jobctl("kv", "put", "app/a b", "x", code=64)
+    revision = jobctl("kv", "put", "app/k", "v1", "--create").text.strip()
+    jobctl("kv", "put", "app/k", "v2", "--create", code=76)
     file = tmp_path / "value"
     file.write_bytes(b"\x00\xff")
-    assert jobctl("kv", "put", "app/k", f"@{file}", "--if-match", revision).code == 0
+    jobctl("kv", "put", "app/k", f"@{file}", "--if-match", revision, code=0)
     assert jobctl("kv", "get", "app/k").out == b"\x00\xff"
     assert jobctl("kv", "list", "app", "-o", "name").out == b"kv/app/k\n"
-    assert jobctl("kv", "delete", "app/k", "--if-match", "1").code == 76
-    assert jobctl("kv", "delete", "app/k").code == 0
-    assert jobctl("kv", "get", "app/k").code == 66
+    jobctl("kv", "delete", "app/k", "--if-match", "1", code=76)
+    jobctl("kv", "delete", "app/k", code=0)
+    jobctl("kv", "get", "app/k", code=66)
 
-    emitted = jobctl("event", "emit", "order:made", "--data", '{"n":1}').out.decode().strip()
-    listed = jobctl("event", "list", "--type", "order:*", "-o", "name").out.decode()
+    emitted = jobctl("event", "emit", "order:made", "--data", '{"n":1}').text.strip()
+    listed = jobctl("event", "list", "--type", "order:*", "-o", "name").text
     assert listed == f"event/{emitted}\n"
 
-    minted = jobctl("token", "create", "ci", "--scope", "read", "--ttl", "1h").out.decode().strip()
-    assert jobctl("--token", minted, "status").code == 0
-    assert minted.split("_")[2] not in jobctl("token", "list").out.decode()
-    assert jobctl("token", "revoke", minted.split("_")[1]).code == 0
-    assert jobctl("--token", minted, "status").code == 77
+    minted = jobctl("token", "create", "ci", "--scope", "read", "--ttl", "1h").text.strip()
+    jobctl("--token", minted, "status", code=0)
+    assert minted.split("_")[2] not in jobctl("token", "list").text
+    jobctl("token", "revoke", minted.split("_")[1], code=0)
+    jobctl("--token", minted, "status", code=77)
 
     body = json.loads(jobctl("api", "GET", "/jobs?limit=1&state=failed").out)
     assert body == {"items": [], "next_cursor": None}
     posted = jobctl("api", "post", "/events", "-d", '{"type":"x"}')
     assert "id" in json.loads(posted.out)
-    assert jobctl("api", "GET", "/nothing").code == 66
+    jobctl("api", "GET", "/nothing", code=66)
 
 
 def test_status_warns_of_other_time_zones(
-    served: Facade, jobctl: Jobctl, monkeypatch: pytest.MonkeyPatch
+    served: Facade, jobctl: InProcess, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert not jobctl("status").err
     status = msgspec.structs.replace(
@@ -194,7 +186,7 @@ def test_status_warns_of_other_time_zones(
     assert "different time zone data: 2026b here, 2025b at n2" in jobctl("status").err
 
 
-def test_status_in_its_forms(jobctl: Jobctl) -> None:
+def test_status_in_its_forms(jobctl: InProcess) -> None:
     assert b"slots_total" in jobctl("status").out
     assert json.loads(jobctl("status", "-o", "json").out)["name"] == "n1"
     assert jobctl("status", "-o", "name").out == b"node/n1\n"
@@ -283,12 +275,7 @@ def _environment(served: Facade) -> dict[str, str]:
 
 def _run_sleep(served: Facade) -> tuple[subprocess.Popen[bytes], str, str]:
     """Start `jobctl run` and the attempt of its job; return it, the job and the attempt."""
-    ctl = subprocess.Popen(
-        [*JOBCTL, "run", "--", "sleep", "60"],
-        env=_environment(served),
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-    )
+    ctl = Jobctl(_environment(served)).start("run", "--", "sleep", "60")
     while not (items := served.api("GET", "/jobs").json["items"]):
         time.sleep(0.01)
     attempt = served.do(served.node.start, items[0]["id"])
@@ -335,11 +322,7 @@ def test_whoever_is_killed_says_that_the_job_goes_on(served: Facade, sent: signa
 @pytest.mark.parametrize("sent", [signal.SIGTERM, signal.SIGINT])
 def test_whoever_leaves_a_run_says_that_it_goes_on(served: Facade, sent: signal.Signals) -> None:
     served.api("PUT", "/pipelines/demo", DEMO, headers=YAML)
-    ctl = subprocess.Popen(
-        [*JOBCTL, "pipeline", "trigger", "demo", "--follow"],
-        env=_environment(served),
-        stderr=subprocess.PIPE,
-    )
+    ctl = Jobctl(_environment(served)).start("pipeline", "trigger", "demo", "--follow", stdout=None)
     while not (items := served.api("GET", "/runs").json["items"]):
         time.sleep(0.01)
     served.do(advance, served, items[0]["id"])
@@ -356,11 +339,7 @@ def test_whoever_leaves_a_run_says_that_it_goes_on(served: Facade, sent: signal.
 def test_that_no_node_can_run_a_job_is_said_without_a_terminal(
     served: Facade, command: list[str]
 ) -> None:
-    ctl = subprocess.Popen(
-        [*JOBCTL, *command, "--cpu", "1000", "--", "true"],
-        env=_environment(served),
-        stderr=subprocess.PIPE,
-    )
+    ctl = Jobctl(_environment(served)).start(*command, "--cpu", "1000", "--", "true", stdout=None)
     assert ctl.stderr is not None
     said = [ctl.stderr.readline().decode() for _ in range(3)]
     job_id = served.api("GET", "/jobs").json["items"][0]["id"]
@@ -378,12 +357,7 @@ def test_interrupted_follower_leaves_the_job(served: Facade) -> None:
     job_id = served.api("POST", "/jobs", {"name": "j", "type": "command", "cmd": "x"}).json["id"]
     attempt = served.do(served.node.start, job_id)
     served.do(served.node.write_log, attempt, b"up\n")
-    ctl = subprocess.Popen(
-        [*JOBCTL, "job", "logs", "-f", job_id],
-        env=_environment(served),
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-    )
+    ctl = Jobctl(_environment(served)).start("job", "logs", "-f", job_id)
     assert ctl.stdout is not None
     assert ctl.stdout.readline() == b"up\n"
     ctl.send_signal(signal.SIGINT)
@@ -413,21 +387,21 @@ def test_commas_alone_name_no_node() -> None:
         discover(Given(), {"HOME": "/nowhere", "JOBD_URL": " , "})
 
 
-def test_a_trigger_is_listed_with_what_it_refused(jobctl: Jobctl, served: Facade) -> None:
+def test_a_trigger_is_listed_with_what_it_refused(jobctl: InProcess, served: Facade) -> None:
     trigger = {"webhook": {"path": "in", "auth": {"scheme": "none"}}, "emit": "got:it"}
     assert served.api("PUT", "/triggers/t", trigger).status == 200
     for body in (b"{}", b"{"):
         headers = {"Content-Type": "application/json"}
         served.api("POST", "/webhooks/in", body, headers=headers, token=None)
-    head, row = jobctl("trigger", "list").out.decode().splitlines()
+    head, row = jobctl("trigger", "list").text.splitlines()
     assert head.split()[-3:] == ["FIRES", "LAST", "REFUSED"]
     assert "  1  " in row
     assert "1: the body is not JSON" in row
 
 
 def test_the_first_sentence_of_a_command_is_shown_whole(
-    jobctl: Jobctl, monkeypatch: pytest.MonkeyPatch
+    jobctl: InProcess, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("COLUMNS", "80")
-    said = " ".join(jobctl("schedule", "--help").out.decode().split())
+    said = " ".join(jobctl("schedule", "--help").text.split())
     assert "Show a schedule, what it is waiting for, and the results of its recent runs." in said

@@ -160,7 +160,7 @@ def test_the_remedy_for_the_extra_fits_the_installation(
 @pytest.mark.parametrize("arguments", [{}, {"line": 0}, {"line": 7}, {"search": "a"}])
 def test_an_expired_log_says_so(served, jobctl, arguments):
     jobctl("cluster", "retention", "--logs", "1h")
-    job_id = jobctl("job", "create", "old", "--", "true").out.decode().strip()
+    job_id = jobctl("job", "create", "old", "--", "true").text.strip()
     served.do(served.node.run, job_id, out=b"a\n")
     served.node.clock.time_ms += 2 * 3_600_000
     served.node.logs.delete(job_id)

@@ -10,7 +10,7 @@ import pytest
 from actors.backends.job_supervisor.commands.spawn import SpawnError, find_program
 from jobd.cli.jobs import job_create
 from jobd.client.endpoints import Ops
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.pipelines.over_http import DEMO, YAML
 
@@ -53,7 +53,7 @@ def no_programs(monkeypatch: pytest.MonkeyPatch) -> None:
 )
 def test_a_missing_program_gets_a_hint(
     served: Facade,
-    jobctl: Jobctl,
+    jobctl: InProcess,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     line: str,

@@ -10,7 +10,7 @@ from actors.errors import Forbidden
 from actors.model.cause import CauseKind
 from jobd.api.views.job_views import CauseView
 from jobd.cli.base.client import Client
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.pipelines.over_http import DEMO, YAML, trigger
 
@@ -18,16 +18,16 @@ JOB = {"name": "a", "type": "command", "cmd": "true"}
 CRON = {"cron": "0 3 * * *"}
 
 
-def _fired(served: Facade, jobctl: Jobctl) -> str:
+def _fired(served: Facade, jobctl: InProcess) -> str:
     served.api("POST", "/jobs", JOB | {"trigger": CRON})
-    job_id = jobctl("schedule", "run", "a").out.decode().strip()
+    job_id = jobctl("schedule", "run", "a").text.strip()
     served.do(served.node.run, job_id)
     served.node.clock.time_ms += 60_000  # until then, a deletion would wait
     return job_id
 
 
 @pytest.mark.parametrize("verb", ["cancel", "delete"])
-def test_the_schedule_outlives_its_job(served: Facade, jobctl: Jobctl, verb: str) -> None:
+def test_the_schedule_outlives_its_job(served: Facade, jobctl: InProcess, verb: str) -> None:
     _fired(served, jobctl)
     code, out, err = jobctl("job", verb, "a")
     assert (code, out, "the schedule a continues" in err) == (0, b"", True)
@@ -36,7 +36,7 @@ def test_the_schedule_outlives_its_job(served: Facade, jobctl: Jobctl, verb: str
 
 @pytest.mark.parametrize("kind", ["event", "request"])
 def test_the_trigger_outlives_its_job(
-    served: Facade, jobctl: Jobctl, monkeypatch: pytest.MonkeyPatch, kind: CauseKind
+    served: Facade, jobctl: InProcess, monkeypatch: pytest.MonkeyPatch, kind: CauseKind
 ) -> None:
     served.api("POST", "/jobs", JOB | {"trigger": {"serve": {}}})
     served.api("POST", "/jobs", JOB)
@@ -48,12 +48,12 @@ def test_the_trigger_outlives_its_job(
     assert "had already finished (cancelled)\njobctl: the trigger a is paused" in err
 
 
-def test_an_id_means_only_the_job(served: Facade, jobctl: Jobctl) -> None:
+def test_an_id_means_only_the_job(served: Facade, jobctl: InProcess) -> None:
     job_id = _fired(served, jobctl)
     assert jobctl("job", "delete", job_id[:-1]).err == f"job/{job_id} deleted\n"
 
 
-def test_a_paused_schedule_does_not_continue(served: Facade, jobctl: Jobctl) -> None:
+def test_a_paused_schedule_does_not_continue(served: Facade, jobctl: InProcess) -> None:
     _fired(served, jobctl)
     jobctl("schedule", "pause", "a")
     err = jobctl("job", "delete", "a").err
@@ -62,7 +62,7 @@ def test_a_paused_schedule_does_not_continue(served: Facade, jobctl: Jobctl) -> 
 
 
 def test_a_token_that_may_not_read_schedules_gets_no_warning(
-    served: Facade, jobctl: Jobctl, monkeypatch: pytest.MonkeyPatch
+    served: Facade, jobctl: InProcess, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job_id, request = _fired(served, jobctl), Client.send
     refused = []
@@ -89,7 +89,7 @@ def test_a_token_that_may_not_read_schedules_gets_no_warning(
     ],
 )
 def test_before_the_first_job_the_remedy_stops_the_definition(
-    served: Facade, jobctl: Jobctl, verb: str, when: dict[str, Any], commands: str
+    served: Facade, jobctl: InProcess, verb: str, when: dict[str, Any], commands: str
 ) -> None:
     served.api("POST", "/jobs", JOB | {"trigger": when})
     code, _, err = jobctl("job", verb, "a")
@@ -109,19 +109,19 @@ def test_before_the_first_job_the_remedy_stops_the_definition(
         ("get runs", "runs list"),
     ],
 )
-def test_another_kind_leads_to_its_own_command(jobctl: Jobctl, line: str, meant: str) -> None:
+def test_another_kind_leads_to_its_own_command(jobctl: InProcess, line: str, meant: str) -> None:
     code, _, err = jobctl(*line.split())
     assert (code, f"Did you mean `jobctl {meant}`?" in err) == (66, True), err
 
 
-def test_a_job_may_be_named_like_a_kind(served: Facade, jobctl: Jobctl) -> None:
+def test_a_job_may_be_named_like_a_kind(served: Facade, jobctl: InProcess) -> None:
     job_id = served.api("POST", "/jobs", JOB | {"name": "nodes"}).json["id"]
     assert jobctl("get", "nodes", "-o", "name") == (0, f"job/{job_id}\n".encode(), "")
 
 
 @pytest.mark.parametrize("when", [b"", b"trigger: {cron: '0 3 * * *'}"])
 def test_the_logs_of_a_pipeline_are_those_of_its_steps(
-    served: Facade, jobctl: Jobctl, when: bytes
+    served: Facade, jobctl: InProcess, when: bytes
 ) -> None:
     served.api("PUT", "/pipelines/demo", DEMO + when, headers=YAML)
     assert "`jobctl pipeline run demo`" in jobctl("logs", "demo").err
@@ -132,7 +132,7 @@ def test_the_logs_of_a_pipeline_are_those_of_its_steps(
     assert ("schedule pause" in err, "schedule delete" in err) == (bool(when), False)
 
 
-def test_a_pipeline_is_stopped_by_cancelling_its_run(served: Facade, jobctl: Jobctl) -> None:
+def test_a_pipeline_is_stopped_by_cancelling_its_run(served: Facade, jobctl: InProcess) -> None:
     served.api("PUT", "/pipelines/demo", DEMO, headers=YAML)
     assert "pipeline run" not in jobctl("job", "cancel", "demo").err
     trigger(served)

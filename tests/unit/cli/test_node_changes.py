@@ -28,7 +28,7 @@ from jobd.release.installer.manifest import MANIFEST, Manifest
 from jobd.upgrade.overlay import REMOTE_KEYS
 from tests.docs.pages import table
 from tests.integration.node_process import until
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.http.members import populate
 from tests.unit.memory.machine import MemoryMachine
@@ -60,7 +60,7 @@ def references(served: Facade) -> int:
 
 
 def test_a_release_is_referenced_until_its_upgrade_ends(
-    served: Facade, jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path, monkeypatch
+    served: Facade, jobctl: InProcess, machine: MemoryMachine, tmp_path: Path, monkeypatch
 ) -> None:
     def interrupt(self: object, step: str) -> None:
         if step == "trial":
@@ -68,8 +68,7 @@ def test_a_release_is_referenced_until_its_upgrade_ends(
 
     machine.ends_as, archive = "trial", release(tmp_path)
     monkeypatch.setattr(node_changes._Node, "_say", interrupt)
-    ran = jobctl("node", "upgrade", "n1", str(archive), "--extra", "s3")
-    assert ran.code == 130
+    ran = jobctl("node", "upgrade", "n1", str(archive), "--extra", "s3", code=130)
     assert "`jobctl node config n1` shows the outcome" in ran.err
     assert machine.archive.read_bytes() == archive.read_bytes()
     assert machine.begun[0].digest == hashlib.sha256(archive.read_bytes()).hexdigest()
@@ -85,7 +84,7 @@ def test_a_release_is_referenced_until_its_upgrade_ends(
 
 
 def test_an_upgrade_needs_another_release(
-    jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path
+    jobctl: InProcess, machine: MemoryMachine, tmp_path: Path
 ) -> None:
     assert "has no release to send" in jobctl("node", "upgrade", "n1").err
     assert "is not a release of JobD" in jobctl("node", "upgrade", "n1", __file__).err
@@ -99,7 +98,7 @@ def test_an_upgrade_needs_another_release(
 
 @pytest.mark.parametrize(("own", "is_older"), [("9.9rc1", True), ("9.10", False), ("x", False)])
 def test_only_a_named_file_downgrades_a_node(
-    served: Facade, jobctl: Jobctl, tmp_path: Path, own: str, is_older: bool
+    served: Facade, jobctl: InProcess, tmp_path: Path, own: str, is_older: bool
 ) -> None:
     served.do(populate, served.node)  # n2 runs 9.9
     changes, archive = served.node.gateway.changes, release(tmp_path)
@@ -114,7 +113,7 @@ def test_only_a_named_file_downgrades_a_node(
 
 @pytest.mark.limits(RELEASE_BYTES=10)
 def test_a_node_fetches_no_huge_file(
-    served: Facade, jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path
+    served: Facade, jobctl: InProcess, machine: MemoryMachine, tmp_path: Path
 ) -> None:
     ran = jobctl("node", "upgrade", "n1", str(release(tmp_path)), "-o", "json")
     assert (ran.code, json.loads(ran.out)["last_change"]["state"]) == (1, "failed")
@@ -124,7 +123,7 @@ def test_a_node_fetches_no_huge_file(
 
 
 def test_a_rollback_is_reported_once_the_node_is_ready(
-    served: Facade, jobctl: Jobctl, machine: MemoryMachine, monkeypatch: pytest.MonkeyPatch
+    served: Facade, jobctl: InProcess, machine: MemoryMachine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def get_ready(self: object, step: str) -> None:
         if step == "rolled back; waiting for its session":
@@ -140,17 +139,16 @@ def test_a_rollback_is_reported_once_the_node_is_ready(
 
 @pytest.mark.limits(NODE_CHANGE_AWAY_S=0)
 def test_a_rollback_is_also_reported_if_the_node_never_gets_ready(
-    served: Facade, jobctl: Jobctl, machine: MemoryMachine
+    served: Facade, jobctl: InProcess, machine: MemoryMachine
 ) -> None:
     machine.ends_as, served.node.ready = "rolled_back", (False, "a majority")
-    ran = jobctl("node", "restart", "n1")
-    assert ran.code == 1
+    ran = jobctl("node", "restart", "n1", code=1)
     assert "was rolled back" in ran.err
     assert "It is still waiting for a majority." in ran.err
 
 
 def test_no_release_is_uploaded_for_a_node_that_refuses_it(
-    served: Facade, jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path
+    served: Facade, jobctl: InProcess, machine: MemoryMachine, tmp_path: Path
 ) -> None:
     machine.now = replace(machine.now, refusal="its owner forbids it")
     ran = jobctl("node", "upgrade", "n1", str(release(tmp_path)))
@@ -176,18 +174,18 @@ def test_the_manual_lists_the_remote_keys() -> None:
 
 
 def test_settings_reach_the_machine_as_text_and_stay_out_of_the_audit_trail(
-    served: Facade, jobctl: Jobctl, machine: MemoryMachine
+    served: Facade, jobctl: InProcess, machine: MemoryMachine
 ) -> None:
     given = {"a.list": "[x, 'y z']", "a.map": "{k: 010}", "a.word": "off", "a.text": "'[x'"}
     options = [f"--set={key}={value}" for key, value in given.items()]
-    assert jobctl("node", "config", "n1", *options, "--unset", "a.old").code == 0
+    jobctl("node", "config", "n1", *options, "--unset", "a.old", code=0)
     (change,) = machine.begun
     assert change.set == {"a.list": "x,y z", "a.map": "k=010", "a.word": "off", "a.text": "[x"}
     assert change.unset == ("a.old",)
     (record,) = served.api("GET", "/audit?operation=configure_node").json["items"]
     assert (record["subject"], record["args"]) == ("/nodes/n1/config", "")
     for bad in ("a", "a=[", "a=[&x b, *x]", "a=['b,c']", "a=[[b]]"):
-        assert jobctl("node", "config", "n1", "--set", bad).code == 64, bad
+        jobctl("node", "config", "n1", "--set", bad, code=64)
 
 
 def test_a_repeated_request_begins_one_change_and_each_end_is_announced(
@@ -202,7 +200,7 @@ def test_a_repeated_request_begins_one_change_and_each_end_is_announced(
 
 
 def test_a_contacted_node_that_lacks_the_routes_is_explained_or_waited_out(
-    jobctl: Jobctl, machine: MemoryMachine, monkeypatch: pytest.MonkeyPatch
+    jobctl: InProcess, machine: MemoryMachine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """While the contacted node restarts, jobctl turns to another node, which may run 0.2.0."""
     request, unknown = Client.send, ["restart", "machine"]
@@ -237,7 +235,7 @@ class Failing:
     ],
 )
 def test_an_older_or_absent_node_is_explained(
-    served: Facade, jobctl: Jobctl, error: Exception, said: str, monkeypatch: pytest.MonkeyPatch
+    served: Facade, jobctl: InProcess, error: Exception, said: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("jobd.cli.cluster.node_changes._RECONNECT_S", 0)
     served.do(populate, served.node)
@@ -248,7 +246,7 @@ def test_an_older_or_absent_node_is_explained(
 
 
 @pytest.mark.limits(NODE_CHANGE_AWAY_S=0)
-def test_the_wait_for_a_node_that_stays_away_ends(served: Facade, jobctl: Jobctl) -> None:
+def test_the_wait_for_a_node_that_stays_away_ends(served: Facade, jobctl: InProcess) -> None:
     class Leaving(Failing):
         def carry(self, address: str, letter) -> None:
             if letter.message.operation != "restart_node":
@@ -257,14 +255,13 @@ def test_the_wait_for_a_node_that_stays_away_ends(served: Facade, jobctl: Jobctl
 
     served.do(populate, served.node)
     served.node.host.routes["n2"] = Leaving(ActorUnavailable("no link", maybe_executed=False))
-    ran = jobctl("node", "restart", "n2")
-    assert ran.code == 75
+    ran = jobctl("node", "restart", "n2", code=75)
     assert "NODE_CHANGE_AWAY_S" in ran.err
     assert "`jobctl node config n2`" in ran.err
 
 
 def test_a_change_outlasts_a_short_absence_and_happens_once(
-    served: Facade, jobctl: Jobctl, machine: MemoryMachine, monkeypatch: pytest.MonkeyPatch
+    served: Facade, jobctl: InProcess, machine: MemoryMachine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     changes, requests = served.node.gateway.changes, []
     begin = changes.begin
@@ -287,7 +284,7 @@ def test_a_change_outlasts_a_short_absence_and_happens_once(
 
 
 def test_an_upgrade_from_a_file_outlasts_a_short_absence(
-    jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    jobctl: InProcess, machine: MemoryMachine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     status = machine.status
 

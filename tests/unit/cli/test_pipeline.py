@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.pipelines.over_http import YAML, advance
 
@@ -42,18 +42,17 @@ jobs: {a: {type: command, cmd: 'true'}}
     ],
 )
 def test_an_input_is_read_by_its_type(
-    served: Facade, jobctl: Jobctl, given: str, value: Any
+    served: Facade, jobctl: InProcess, given: str, value: Any
 ) -> None:
     served.api("PUT", "/pipelines/p", SPEC, headers=YAML)
-    ran = jobctl("pipeline", "trigger", "p", "--input", given)
-    assert ran.code == 0, ran.err
-    run = served.api("GET", f"/runs/{ran.out.decode().strip()}").json
+    ran = jobctl("pipeline", "trigger", "p", "--input", given, code=0)
+    run = served.api("GET", f"/runs/{ran.text.strip()}").json
     assert run["inputs"] == {given.partition("=")[0]: value}
 
 
 def test_a_step_says_that_its_job_is_still_waiting(served, jobctl):
     served.api("PUT", "/pipelines/p", SPEC, headers=YAML)
-    run = jobctl("pipeline", "trigger", "p").out.decode().strip()
+    run = jobctl("pipeline", "trigger", "p").text.strip()
     served.do(advance, served, run)
     for command in ("get", "graph"):
         assert b"its job is queued" in jobctl("runs", command, run).out

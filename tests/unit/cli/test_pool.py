@@ -17,7 +17,7 @@ def pool(served):
 
 
 def test_the_list_has_the_counts_and_each_problem(served, jobctl):
-    head, row = jobctl("pool", "list").out.decode().splitlines()
+    head, row = jobctl("pool", "list").text.splitlines()
     shown = dict(zip(head.split(), row.split(), strict=True))
     assert [shown[key] for key in ("STATE", "SLOTS", "RUNNING", "WAITING")] == [
         "ready",
@@ -41,8 +41,7 @@ def test_a_pool_whose_holder_is_gone_is_still_listed(served, jobctl):
 
 
 def test_a_job_for_an_unknown_pool_is_accepted_with_a_warning(jobctl):
-    made = jobctl("job", "create", "j", "--pool", "bgi", "--", "true")
-    assert made.code == 0
+    made = jobctl("job", "create", "j", "--pool", "bgi", "--", "true", code=0)
     assert "no node has a pool bgi" in made.err
     assert b"no node has a pool bgi" in jobctl("job", "why", "j").out
 
@@ -68,7 +67,7 @@ def test_the_gpus_of_nodes_do_not_matter_in_a_pool(served, jobctl):
 
 
 def test_a_job_that_waits_in_its_pool_says_why_until_it_starts(served, jobctl):
-    job_id = jobctl("job", "create", "j", "--pool", "big", "--", "true").out.decode().strip()
+    job_id = jobctl("job", "create", "j", "--pool", "big", "--", "true").text.strip()
     served.node.pool_waits[served.do(served.node.start, job_id)] = "no machine has a GPU"
     assert b"waiting in pool big: no machine has a GPU" in jobctl("job", "why", "j").out
     assert b"waiting in pool big" in jobctl("job", "list").out

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.cli.conftest import Jobctl, Ran
+from tests.support.jobctl import InProcess, Ran
 from tests.unit.http.facade import Facade
 
 FILES = {
@@ -34,17 +34,15 @@ def results(ran: Ran) -> dict[str, str]:
     }
 
 
-def there(jobctl: Jobctl) -> set[str]:
+def there(jobctl: InProcess) -> set[str]:
     nouns = ("schedule", "trigger", "pipeline", "hook")
-    return {
-        id_ for noun in nouns for id_ in jobctl(noun, "list", "-o", "name").out.decode().split()
-    }
+    return {id_ for noun in nouns for id_ in jobctl(noun, "list", "-o", "name").text.split()}
 
 
-def test_what_a_set_has_no_more_is_deleted_once_agreed_to(jobctl: Jobctl, files: Path) -> None:
+def test_what_a_set_has_no_more_is_deleted_once_agreed_to(jobctl: InProcess, files: Path) -> None:
     apply = ("apply", "-f", str(files), "-o", "json")
     assert results(jobctl(*apply)) == dict.fromkeys(MADE, "created")
-    assert jobctl(*apply, "--prune").code == 0  # there is nothing to ask
+    jobctl(*apply, "--prune", code=0)  # there is nothing to ask
     for name in FILES.keys() - {"once.yaml"}:
         (files / name).unlink()
     asked = jobctl(*apply, "--prune")
@@ -57,35 +55,35 @@ def test_what_a_set_has_no_more_is_deleted_once_agreed_to(jobctl: Jobctl, files:
     assert jobctl("kv", "list", "applied", "-o", "name").out == b""
 
 
-def test_what_others_have_made_stays(served: Facade, jobctl: Jobctl, files: Path) -> None:
+def test_what_others_have_made_stays(served: Facade, jobctl: InProcess, files: Path) -> None:
     """Before an apply, after one, by another set, or again under the same name."""
-    assert jobctl("job", "create", "-f", str(files / "tick.yaml")).code == 0
+    jobctl("job", "create", "-f", str(files / "tick.yaml"), code=0)
     apply = ("apply", "-f", str(files), "--set", "web", "-o", "json")
     assert results(jobctl(*apply))["schedule/tick"] == "unchanged"
-    assert jobctl("trigger", "delete", "ship").code == 0
+    jobctl("trigger", "delete", "ship", code=0)
     served.node.clock.time_ms += 1
-    assert jobctl("job", "create", "-f", str(files / "ship.yaml")).code == 0
-    assert jobctl("apply", "-f", str(files / "flow.yaml"), "--set", "flows").code == 0
+    jobctl("job", "create", "-f", str(files / "ship.yaml"), code=0)
+    jobctl("apply", "-f", str(files / "flow.yaml"), "--set", "flows", code=0)
     for name in ("tick.yaml", "ship.yaml", "flow.yaml", "tell.yaml"):
         (files / name).unlink()
     assert results(jobctl(*apply, "--prune", "--yes")) == {"hook/tell": "deleted"}
     assert there(jobctl) == MADE - {"hook/tell"}
 
 
-def test_nothing_is_deleted_while_a_file_is_wrong(jobctl: Jobctl, files: Path) -> None:
+def test_nothing_is_deleted_while_a_file_is_wrong(jobctl: InProcess, files: Path) -> None:
     apply = ("apply", "-f", str(files), "--prune", "--yes")
-    assert jobctl(*apply).code == 0
+    jobctl(*apply, code=0)
     (files / "tick.yaml").write_text("{name: tick, type: comand}")
     assert (jobctl(*apply).code, there(jobctl)) == (78, MADE)
 
 
-def test_a_set_has_a_name(jobctl: Jobctl, files: Path) -> None:
-    assert jobctl("apply", "-f", "-", "--prune").code == 64
-    assert jobctl("apply", "-f", str(files), "--set", "No Name").code == 64
+def test_a_set_has_a_name(jobctl: InProcess, files: Path) -> None:
+    jobctl("apply", "-f", "-", "--prune", code=64)
+    jobctl("apply", "-f", str(files), "--set", "No Name", code=64)
 
 
 def test_a_file_that_replaces_what_another_one_defined_says_so(
-    jobctl: Jobctl, tmp_path: Path
+    jobctl: InProcess, tmp_path: Path
 ) -> None:
     for name, command in (("a.yaml", "date"), ("b.yaml", "ls")):
         text = f"{{name: tick, type: command, cmd: {command}, trigger: {{every: 1h}}}}"
@@ -98,7 +96,7 @@ def test_a_file_that_replaces_what_another_one_defined_says_so(
 
 
 def test_what_comes_from_stdin_says_what_it_replaces(
-    jobctl: Jobctl, monkeypatch: pytest.MonkeyPatch
+    jobctl: InProcess, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     told = []
     for command in ("date", "ls", "ls"):

@@ -12,7 +12,7 @@ from jobd.cli.base.progress import why_lines
 
 
 def _rows(jobctl):
-    rows = [line.split() for line in jobctl("queue").out.decode().splitlines()[1:]]
+    rows = [line.split() for line in jobctl("queue").text.splitlines()[1:]]
     return [(place, name, priority) for place, _, name, priority, *_ in rows]
 
 
@@ -20,8 +20,7 @@ def test_the_queue_shows_each_change(served, jobctl):
     for name in ("train", "bulk", "sweep", "eval"):
         jobctl("job", "create", name, "-t", "command", "true")
     for words in ("next eval", "hold train", "update sweep --priority 70 --timeout 20h"):
-        ran = jobctl("job", *words.split())
-        assert ran.code == 0, ran.err
+        jobctl("job", *words.split(), code=0)
     first = [("1", "eval", "50"), ("2", "sweep", "70")]
     assert _rows(jobctl) == [*first, ("3", "bulk", "50"), ("held", "train", "50")]
     assert "the first 1 of 4 jobs" in jobctl("queue", "--limit", "1").err
@@ -44,7 +43,7 @@ def test_a_bad_timeout_changes_nothing(served, jobctl, timeout):
 def test_lists_tell_a_sweep_apart_and_say_why_it_waits(served, jobctl):
     jobctl("job", "create", "train", "--sweep", "lr=1,2", "--node", "pc", "--", "./train", "{lr}")
     ambiguous = jobctl("job", "next", "train").err
-    for text in (jobctl("queue").out.decode(), jobctl("ps").out.decode(), ambiguous):
+    for text in (jobctl("queue").text, jobctl("ps").text, ambiguous):
         (row,) = [line for line in text.splitlines() if "train lr=2" in line]
         assert "queued for node pc" in row
     assert b"; no node meets the job's requirements" in jobctl("queue").out
@@ -53,7 +52,7 @@ def test_lists_tell_a_sweep_apart_and_say_why_it_waits(served, jobctl):
 
 def test_the_guides_filter_finds_the_jobs_behind_a_key(served, jobctl):
     create = "job", "create", "train", "--concurrency", "card=1", "--", "true"
-    served.do(served.node.start, jobctl(*create).out.decode().strip())
+    served.do(served.node.start, jobctl(*create).text.strip())
     waiting = jobctl(*create).out
     guide = (Path(__file__).parents[3] / "docs/guides/jobs.md").read_text()
     (listing,) = re.findall(r"jobctl (.*) \| xargs -r jobctl cancel", guide)
@@ -62,8 +61,8 @@ def test_the_guides_filter_finds_the_jobs_behind_a_key(served, jobctl):
 
 def test_why_says_that_preempt_frees_no_key(served, jobctl):
     create = "job", "create", "train", "--concurrency", "card=1"
-    served.do(served.node.start, jobctl(*create, "--", "true").out.decode().strip())
-    urgent = jobctl(*create, "--preempt", "--", "true").out.decode().strip()
+    served.do(served.node.start, jobctl(*create, "--", "true").text.strip())
+    urgent = jobctl(*create, "--preempt", "--", "true").text.strip()
     assert b"`preempt` frees no key" in jobctl("job", "why", urgent).out
 
 
@@ -92,9 +91,9 @@ def test_a_display_name_refers_to_its_job(served, jobctl):
     sweep = "--sweep", "lr=1,2", "--sweep", "text=a b,c"
     jobctl("job", "create", "train", *sweep, "--", "./train", "{lr}", "{text}")
     name = "train lr=2 text=a b"
-    assert jobctl("job", "next", name).code == 0
-    assert name in jobctl("queue").out.decode().splitlines()[1]
-    assert name in jobctl("job", "why", name).out.decode()
+    jobctl("job", "next", name, code=0)
+    assert name in jobctl("queue").text.splitlines()[1]
+    assert name in jobctl("job", "why", name).text
     assert "2 jobs that have not finished" in jobctl("job", "hold", "train lr=1").err
     assert "no job has" in jobctl("job", "hold", "train lr=3").err
 
@@ -123,7 +122,7 @@ def test_the_queue_names_the_condition_of_the_only_node(served, jobctl, monkeypa
 
 
 def test_top_says_how_a_running_job_stands(served, jobctl):
-    job_id = jobctl("job", "create", "train", "-t", "command", "true").out.decode().strip()
+    job_id = jobctl("job", "create", "train", "-t", "command", "true").text.strip()
     served.do(served.node.start, job_id)
     served.api("POST", f"/jobs/{job_id}/cancel", {})
     assert b"stopping" in jobctl("top").out

@@ -39,7 +39,7 @@ def test_a_token_whose_secret_was_lost_is_replaced(jobctl, monkeypatch, operatio
 
 
 def test_a_download_continues_after_a_timeout(served, jobctl, monkeypatch):
-    served.do(served.node.run, jobctl("job", "create", "a", "--", "true").out.decode().strip())
+    served.do(served.node.run, jobctl("job", "create", "a", "--", "true").text.strip())
     undisturbed = jobctl("job", "download", "a")
     left = lose_first_response(monkeypatch, "list_results", AskTimeout("late"))
     assert (jobctl("job", "download", "a"), left) == (undisturbed, [])

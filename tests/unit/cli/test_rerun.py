@@ -36,7 +36,7 @@ def test_the_plan_comes_before_the_rerun(served, jobctl):
         "upload run it did not succeed",
         "the input lr stays 1, although its default is now 2",
     ]
-    specs = [served.api("GET", f"/runs/{r}/definition") for r in (run, ran.out.decode().strip())]
+    specs = [served.api("GET", f"/runs/{r}/definition") for r in (run, ran.text.strip())]
     assert [each.json["spec"]["jobs"]["upload"]["cmd"] for each in specs] == ["rclnoe", "rclone"]
 
 

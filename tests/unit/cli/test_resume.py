@@ -20,9 +20,8 @@ def run(served, jobctl, tmp_path, monkeypatch):
     Path("t.py").write_text(SCRIPT % 1)
 
     def call(line, command="run -d"):
-        ran = jobctl(*shlex.split(f"{command} {line}"))
-        assert ran.code == 0, ran.err
-        job_id = ran.out.decode().strip()
+        ran = jobctl(*shlex.split(f"{command} {line}"), code=0)
+        job_id = ran.text.strip()
         served.do(lambda: served.node.run(job_id, code=1))
         return spec_of(served, job_id), ran.err
 

@@ -39,7 +39,7 @@ def files(tmp_path, monkeypatch):
 )
 def test_both_commands_build_the_same_spec(served, jobctl, flags, type_):
     ran, created, named = (
-        spec_of(served, jobctl(*f"{command} j {flags}".split()).out.decode().strip())
+        spec_of(served, jobctl(*f"{command} j {flags}".split()).text.strip())
         for command in ("run -d --name", "job create", "job create -d --name")
     )
     assert (ran, ran, ran["type"]) == (created, named, type_)
@@ -51,7 +51,7 @@ def test_both_commands_have_the_same_flags():
 
 @pytest.mark.parametrize("words", [("ls /", "-d"), ("-d", "ls"), ("--image", "alpine", "-d")])
 def test_detach_is_accepted_where_it_can_t_be_the_command_s(served, jobctl, words):
-    assert jobctl("job", "create", "j", *words).code == 0
+    jobctl("job", "create", "j", *words, code=0)
 
 
 def test_run_prints_the_response(served, jobctl):
@@ -61,14 +61,14 @@ def test_run_prints_the_response(served, jobctl):
 
 def test_run_reads_a_file(served, jobctl):
     ran = jobctl("run", "-d", "-f", "job.yaml")
-    assert spec_of(served, ran.out.decode().strip())["argv"] == ["ls"]
+    assert spec_of(served, ran.text.strip())["argv"] == ["ls"]
 
 
 @pytest.mark.parametrize("command", ["run -d", "job create"])
 def test_flags_mean_the_same_with_a_file(served, jobctl, command):
     flags = "--name k -e A=b --retry 2 --cpu 1 --input [1] --get out"
     with_file, without = (
-        spec_of(served, jobctl(*f"{command} {flags} {rest}".split()).out.decode().strip())
+        spec_of(served, jobctl(*f"{command} {flags} {rest}".split()).text.strip())
         for rest in ("-f job.yaml", "ls")
     )
     assert with_file == without
@@ -130,7 +130,7 @@ def test_flags_hide_no_mistake_and_invent_no_line_number(served, jobctl, more, s
 def test_flags_apply_to_every_file_that_the_node_accepts(served, jobctl):
     Path("comma.json").write_text('{"name": "j", "type": "command", "cmd": "ls",}')
     ran = jobctl("run", "-d", "-f", "comma.json", "--name", "k")
-    assert spec_of(served, ran.out.decode().strip())["name"] == "k"
+    assert spec_of(served, ran.text.strip())["name"] == "k"
 
 
 @pytest.mark.parametrize(
@@ -220,8 +220,7 @@ def test_a_resumable_job_is_named_after_its_target(command, name):
     ],
 )
 def test_set_reaches_any_key(served, jobctl, program, flags, key, value):
-    ran = jobctl("run", "-d", *shlex.split(f"{flags} {program}"))
-    assert ran.code == 0, ran.err
+    jobctl("run", "-d", *shlex.split(f"{flags} {program}"), code=0)
     assert spec_of(served, newest(served)).get(key) == value
 
 

@@ -40,8 +40,7 @@ def test_the_job_is_a_container_named_after_its_program_or_image(
 def test_a_container_gets_volumes_and_ports(served, jobctl, monkeypatch, forwards, ports):
     monkeypatch.setattr("jobd.cli.jobs.job_create.follow_log", succeed)
     options = ["-v", "models:/models:ro", "-p", "8080:80", *(f"--forward={f}" for f in forwards)]
-    ran = jobctl("run", "--image", "alpine", *options, "ls", "-v")
-    assert ran.code == 0, ran.err
+    jobctl("run", "--image", "alpine", *options, "ls", "-v", code=0)
     keys = spec_of(served, newest(served))["backend"]
     assert keys["volumes"] == [{"source": "models", "target": "/models", "read_only": True}]
     assert (keys["ports"], keys["command"]) == (ports, ["ls", "-v"])

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 
 FILE = """name: nightly
 type: command
@@ -17,81 +17,80 @@ trigger: {cron: "30 2 * * *", timezone: Europe/Berlin}
 """
 
 
-def test_a_schedule_is_made_seen_and_steered(jobctl: Jobctl) -> None:
+def test_a_schedule_is_made_seen_and_steered(jobctl: InProcess) -> None:
     made = jobctl(
         "job", "create", "nightly", "--cron", "30 2 * * *", "--timezone", "Asia/Tokyo", "--", "true"
     )
     assert (made.code, made.out) == (0, b"schedule/nightly\n")
-    listed = jobctl("schedule", "list").out.decode()
+    listed = jobctl("schedule", "list").text
     local = datetime.fromisoformat("2027-01-15T17:30:00Z").astimezone().isoformat()
     assert f"active  30 2 * * * Asia/Tokyo  {local}" in listed
-    assert f"nightly   {local}  in " in jobctl("schedule", "upcoming", "--limit", "1").out.decode()
-    preview = jobctl("schedule", "preview", "nightly", "--count", "1").out.decode()
+    assert f"nightly   {local}  in " in jobctl("schedule", "upcoming", "--limit", "1").text
+    preview = jobctl("schedule", "preview", "nightly", "--count", "1").text
     assert "2027-01-16T02:30:00+09:00" in preview
     assert (
         "no upcoming clock changes" in jobctl("schedule", "preview", "nightly", "--around-dst").err
     )
-    assert jobctl("schedule", "pause", "nightly").code == 0
-    assert "why: the schedule is paused" in jobctl("schedule", "get", "nightly").out.decode()
-    job_id = jobctl("schedule", "fire", "nightly", "--input", "[1]").out.decode().strip()
-    assert f"job/{job_id}" in jobctl("job", "get", job_id, "-o", "name").out.decode()
-    assert "manual" in jobctl("schedule", "get", "nightly").out.decode()
-    assert jobctl("schedule", "resume", "nightly").code == 0
+    jobctl("schedule", "pause", "nightly", code=0)
+    assert "why: the schedule is paused" in jobctl("schedule", "get", "nightly").text
+    job_id = jobctl("schedule", "fire", "nightly", "--input", "[1]").text.strip()
+    assert f"job/{job_id}" in jobctl("job", "get", job_id, "-o", "name").text
+    assert "manual" in jobctl("schedule", "get", "nightly").text
+    jobctl("schedule", "resume", "nightly", code=0)
     times = ("--from", "2027-01-01T00:00:00Z", "--to", "2027-01-03T00:00:00Z")
-    assert jobctl("schedule", "backfill", "nightly", *times).code == 0
-    assert jobctl("schedule", "delete", "nightly").code == 0
-    assert jobctl("schedule", "get", "nightly").code == 66
+    jobctl("schedule", "backfill", "nightly", *times, code=0)
+    jobctl("schedule", "delete", "nightly", code=0)
+    jobctl("schedule", "get", "nightly", code=66)
 
 
-def test_a_schedule_is_no_job_to_wait_for(jobctl: Jobctl) -> None:
-    assert jobctl("job", "create", "n", "--every", "5m", "--wait", "--", "true").code == 64
-    assert jobctl("run", "--cron", "* * * * *", "--", "true").code == 64
+def test_a_schedule_is_no_job_to_wait_for(jobctl: InProcess) -> None:
+    jobctl("job", "create", "n", "--every", "5m", "--wait", "--", "true", code=64)
+    jobctl("run", "--cron", "* * * * *", "--", "true", code=64)
     wrong = jobctl("job", "create", "n", "--cron", "* * * *", "--", "true")
     assert (wrong.code, "expected 5 fields" in wrong.err) == (78, True)
 
 
-def test_a_file_is_put_whenever_it_is_applied(tmp_path: Path, jobctl: Jobctl) -> None:
+def test_a_file_is_put_whenever_it_is_applied(tmp_path: Path, jobctl: InProcess) -> None:
     file = tmp_path / "nightly.yaml"
     file.write_text(FILE)
     results = []
     for text in (FILE, FILE, FILE.replace("backup", "restore"), FILE):
         file.write_text(text)
-        results.append(jobctl("apply", "-f", str(file)).out.decode().splitlines()[1].split()[0])
+        results.append(jobctl("apply", "-f", str(file)).text.splitlines()[1].split()[0])
     assert results == ["created", "unchanged", "changed", "changed"]
     assert jobctl("apply", "-f", str(file), "-o", "name").out == b"schedule/nightly\n"
-    assert jobctl("diff", "-f", str(file)).code == 0
+    jobctl("diff", "-f", str(file), code=0)
     file.write_text(FILE.replace("30 2", "0 3"))
     shown = jobctl("diff", "-f", str(file))
-    assert (shown.code, "+    - 0 3 * * *" in shown.out.decode()) == (1, True)
-    assert jobctl("schedule", "put", "nightly", "-f", str(file)).code == 0
-    assert jobctl("diff", "-f", str(file)).code == 0
+    assert (shown.code, "+    - 0 3 * * *" in shown.text) == (1, True)
+    jobctl("schedule", "put", "nightly", "-f", str(file), code=0)
+    jobctl("diff", "-f", str(file), code=0)
 
 
 def test_a_file_whose_schedule_becomes_a_trigger_says_what_to_do(
-    tmp_path: Path, jobctl: Jobctl
+    tmp_path: Path, jobctl: InProcess
 ) -> None:
     file = tmp_path / "often.yaml"
     for trigger, code in (("{every: 5m}", 0), ("{event: 'order:*'}", 76)):
         file.write_text(f"name: often\ntype: command\ncmd: x\ntrigger: {trigger}\n")
-        ran = jobctl("apply", "-f", str(file))
-        assert ran.code == code
+        ran = jobctl("apply", "-f", str(file), code=code)
     assert "often is a schedule\n  delete it first" in ran.err
 
 
-def test_why_names_what_started_a_job_or_why_there_is_none(jobctl: Jobctl) -> None:
+def test_why_names_what_started_a_job_or_why_there_is_none(jobctl: InProcess) -> None:
     jobctl("job", "create", "nightly", "--cron", "30 2 * * *", "--", "true")
     why = jobctl("job", "why", "nightly")
     assert (why.code, "`jobctl schedule get nightly` shows why" in why.err) == (66, True)
-    job_id = jobctl("schedule", "fire", "nightly").out.decode().strip()
+    job_id = jobctl("schedule", "fire", "nightly").text.strip()
     assert jobctl("why", "job", job_id).out.startswith(b"schedule nightly@2027-01-15T08")
 
 
-def test_events_start_jobs_by_a_flag(jobctl: Jobctl) -> None:
+def test_events_start_jobs_by_a_flag(jobctl: InProcess) -> None:
     made = jobctl("job", "create", "ship", "--on-event", "order:*", "--on-event", "x", "--", "true")
     assert (made.code, made.out) == (0, b"trigger/ship\n")
     shown = json.loads(jobctl("trigger", "get", "ship", "-o", "json").out)
     assert shown["event"]["types"] == ["order:*", "x"]
-    assert jobctl("run", "--on-event", "x", "--", "true").code == 64
+    jobctl("run", "--on-event", "x", "--", "true", code=64)
     both = jobctl("job", "create", "n", "--on-event", "x", "--cron", "@daily", "--", "true")
     assert (both.code, "event can't be combined" in both.err) == (78, True)
 
@@ -109,8 +108,8 @@ def test_events_start_jobs_by_a_flag(jobctl: Jobctl) -> None:
 def test_a_backfill_takes_days_in_the_zone_of_its_schedule(served, jobctl, days, first, last):
     when = ("--cron", "30 0 * * *", "--timezone", "Europe/Berlin")
     jobctl("job", "create", "n", *when, "--", "true")
-    assert jobctl("schedule", "backfill", "n", "--from", days[0], "--to", days[1]).code == 0
+    jobctl("schedule", "backfill", "n", "--from", days[0], "--to", days[1], code=0)
     (backfill,) = served.api("GET", "/schedules/n").json["backfills"]
     assert (backfill["first"], backfill["last"]) == (first, last)
     for wrong in ("2026-02-30", "2027-01-16", "9999-12-31"):
-        assert jobctl("schedule", "backfill", "n", "--from", days[0], "--to", wrong).code == 64
+        jobctl("schedule", "backfill", "n", "--from", days[0], "--to", wrong, code=64)

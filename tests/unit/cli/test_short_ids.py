@@ -15,15 +15,12 @@ from tests.unit.pipelines.over_http import DEMO, YAML, advance, trigger
 
 
 def created(jobctl, *words):
-    ran = jobctl(*words, "--", "true")
-    assert ran.code == 0, ran.err
-    return ran.out.decode().strip()
+    return jobctl(*words, "--", "true", code=0).text.strip()
 
 
 def named(jobctl, *words):
-    ran = jobctl(*words, "-o", "name")
-    assert ran.code == 0, ran.err
-    return ran.out.decode().strip().partition("/")[2]
+    ran = jobctl(*words, "-o", "name", code=0)
+    return ran.text.strip().partition("/")[2]
 
 
 @pytest.fixture
@@ -37,10 +34,10 @@ def run(served):
 def test_a_job_is_not_confused_with_a_name_that_contains_its_short_id(jobctl):
     job = created(jobctl, "job", "create", "a")
     created(jobctl, "job", "create", f"copy-of-{job[-6:]}")
-    assert jobctl("job", "cancel", job[-6:]).code == 0
-    assert jobctl("logs", f"job/{job[-6:]}").code == 0
+    jobctl("job", "cancel", job[-6:], code=0)
+    jobctl("logs", f"job/{job[-6:]}", code=0)
     assert named(jobctl, "job", "get", job[-6:]) == job
-    assert jobctl("job", "get", "zzzzzz").code == 66
+    jobctl("job", "get", "zzzzzz", code=66)
 
 
 def test_a_name_comes_first(jobctl):

@@ -8,7 +8,7 @@ from urllib.parse import quote
 import pytest
 
 from jobd.cli.base.shown import marked, one_line, shown, unmarked
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 
 EVIL = "a\x1b]0;owned\x07\x9b2Jb\u202ec\x7f"
@@ -37,7 +37,7 @@ def test_control_characters_are_written_out_and_colours_are_not() -> None:
     ids=" ".join,
 )
 def test_no_command_prints_a_control_character(
-    served: Facade, jobctl: Jobctl, command: tuple[str, ...], form: str
+    served: Facade, jobctl: InProcess, command: tuple[str, ...], form: str
 ) -> None:
     job_id = served.api("POST", "/jobs", {"name": "j", "type": "command", "cmd": "x"}).json["id"]
     for path, body in (
@@ -47,16 +47,15 @@ def test_no_command_prints_a_control_character(
         (f"/jobs/{quote(EVIL)}/cancel", {}),
     ):
         assert served.api("POST", path, body).status != 500, path
-    ran = jobctl(*command, "-o", form)
-    assert ran.code == 0, ran.err
-    text = ran.out.decode() + ran.err
+    ran = jobctl(*command, "-o", form, code=0)
+    text = ran.both
     assert text
     assert not [each for each in text if each not in "\n\t" and not each.isprintable()], text
     if form == "json":
         assert json.loads(ran.out)
 
 
-def test_a_refusal_is_said_without_control_characters(jobctl: Jobctl) -> None:
+def test_a_refusal_is_said_without_control_characters(jobctl: InProcess) -> None:
     for command in (("job", "get", EVIL), ("kv", "get", f"a/{EVIL}"), (EVIL,)):
         ran = jobctl(*command)
         assert ran.code != 0

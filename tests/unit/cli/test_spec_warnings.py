@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from jobd.cli.specs.documents import Document, is_valid
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 
 JOB = "name: a\ntype: command\ncmd: tar\n"
@@ -107,16 +107,15 @@ def test_a_correct_spec_gets_no_warning(spec: str, capfd: pytest.CaptureFixture[
 
 
 def test_apply_and_the_api_repeat_the_warnings(
-    served: Facade, jobctl: Jobctl, tmp_path: Path
+    served: Facade, jobctl: InProcess, tmp_path: Path
 ) -> None:
     file = tmp_path / "f.yaml"
     file.write_text(NEEDS_DAY)
-    assert jobctl("apply", "-f", str(file)).code == 0
+    jobctl("apply", "-f", str(file), code=0)
     for noun, key in (("hook", "on"), ("trigger", "event")):
         file.write_text(f"name: a\npipeline: p\n{key}: jobd:job:failure")
         for command in (["apply"], [noun, "put", "a"]):
-            ran = jobctl(*command, "-f", str(file))
-            assert ran.code == 0, ran.err
+            ran = jobctl(*command, "-f", str(file), code=0)
             assert ran.err.count("f.yaml:3:1") == ran.err.count('the input "day"') == 1
         assert len(served.api("GET", f"/{noun}s/a").json["warnings"]) == 2
     job = {"name": "a", "type": "command", "cmd": "x", "trigger": {"event": "jobd:job:failure"}}
@@ -124,7 +123,7 @@ def test_apply_and_the_api_repeat_the_warnings(
     assert warning["path"] == "$.trigger.event"
 
 
-def test_apply_warns_about_a_step_that_a_filter_skips(jobctl: Jobctl, tmp_path: Path) -> None:
+def test_apply_warns_about_a_step_that_a_filter_skips(jobctl: InProcess, tmp_path: Path) -> None:
     schedule = "{name: s, type: command, cmd: x, trigger: {cron: '@daily'}}"
     (file := tmp_path / "f.yaml").write_text(f"{PIPELINE}---\n{schedule}\n---\n{FAILED}{{name: s}}")
     assert "not the step in the pipeline p" in jobctl("apply", "-f", str(file)).err
@@ -132,7 +131,7 @@ def test_apply_warns_about_a_step_that_a_filter_skips(jobctl: Jobctl, tmp_path: 
 
 @pytest.mark.parametrize("command", ["apply", "pipeline apply", "hook put a", "schedule put a"])
 def test_a_spec_with_a_local_file_gets_one_warning_at_its_own_line(
-    command: str, jobctl: Jobctl, tmp_path: Path
+    command: str, jobctl: InProcess, tmp_path: Path
 ) -> None:
     (tmp_path / "a.py").write_text("print(1)")
     job = "type: python, module: a.py,\n  environment: {A: $B}"
@@ -148,7 +147,7 @@ def test_a_spec_with_a_local_file_gets_one_warning_at_its_own_line(
 @pytest.mark.parametrize("command", ["apply", "validate", "pipeline apply"])
 @pytest.mark.parametrize("more", ["", ", env_file: a.env", ", files: [./a.env]"])
 def test_a_command_warns_once_of_an_ignored_default(
-    served: Facade, jobctl: Jobctl, tmp_path: Path, more: str, command: str
+    served: Facade, jobctl: InProcess, tmp_path: Path, more: str, command: str
 ) -> None:
     (tmp_path / "a.env").write_text("A=a")
     (file := tmp_path / "p.yaml").write_text(

@@ -10,7 +10,7 @@ import pytest
 
 from actors.core.history.history_port import RunQuery
 from actors.core.history.query_result import QueryResult
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.memory.past import MemoryPast
 
@@ -35,10 +35,11 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[RunQuery]:
     return queries
 
 
-def test_a_table_says_when_it_is_cut(jobctl: Jobctl, asked: list[RunQuery]) -> None:
-    ran = jobctl("sql", "select $1", "-p", "3", "-p", "x", "--timeout", "5", "--max-rows", "2")
-    assert ran.code == 0
-    assert ran.out.decode().splitlines() == [
+def test_a_table_says_when_it_is_cut(jobctl: InProcess, asked: list[RunQuery]) -> None:
+    ran = jobctl(
+        "sql", "select $1", "-p", "3", "-p", "x", "--timeout", "5", "--max-rows", "2", code=0
+    )
+    assert ran.text.splitlines() == [
         "NAME        N  LABELS",
         'a           7  {"k": "v"}',
         "long, name  -  {}",
@@ -47,13 +48,13 @@ def test_a_table_says_when_it_is_cut(jobctl: Jobctl, asked: list[RunQuery]) -> N
     assert asked == [RunQuery("select $1", [3, "x"], 5.0, 2)]
 
 
-def test_csv_and_ndjson_are_for_other_programs(jobctl: Jobctl, asked: list[RunQuery]) -> None:
-    assert jobctl("sql", "q", "-o", "csv").out.decode().splitlines() == [
+def test_csv_and_ndjson_are_for_other_programs(jobctl: InProcess, asked: list[RunQuery]) -> None:
+    assert jobctl("sql", "q", "-o", "csv").text.splitlines() == [
         "name,n,labels",
         'a,7,"{""k"": ""v""}"',
         '"long, name",,{}',
     ]
-    lines = jobctl("sql", "q", "-o", "ndjson").out.decode().splitlines()
+    lines = jobctl("sql", "q", "-o", "ndjson").text.splitlines()
     assert [json.loads(line) for line in lines] == [
         {"name": "a", "n": 7, "labels": {"k": "v"}},
         {"name": "long, name", "n": None, "labels": {}},
@@ -62,16 +63,16 @@ def test_csv_and_ndjson_are_for_other_programs(jobctl: Jobctl, asked: list[RunQu
 
 
 def test_a_query_comes_from_stdin(
-    jobctl: Jobctl, asked: list[RunQuery], monkeypatch: pytest.MonkeyPatch
+    jobctl: InProcess, asked: list[RunQuery], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for arguments in (("sql",), ("sql", "-")):
         monkeypatch.setattr("sys.stdin", io.StringIO("select 1"))
-        assert jobctl(*arguments).code == 0
+        jobctl(*arguments, code=0)
     assert [query.sql for query in asked] == ["select 1", "select 1"]
 
 
 def test_a_token_without_admin_asks_nothing(
-    jobctl: Jobctl, asked: list[Any], served: Facade, monkeypatch: pytest.MonkeyPatch
+    jobctl: InProcess, asked: list[Any], served: Facade, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("JOBD_TOKEN", served.node.mint("read", "run", "write"))
     ran = jobctl("sql", "select 1")

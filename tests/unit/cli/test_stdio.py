@@ -11,8 +11,8 @@ import pytest
 
 from actors.core.job import Ending
 from actors.core.supervisor.log_record import STDERR
+from tests.support.jobctl import MODULE, Jobctl
 from tests.unit.cli.jobs import worker
-from tests.unit.cli.program import JOBCTL
 from tests.unit.http.facade import Facade
 
 pytestmark = pytest.mark.slow
@@ -23,7 +23,7 @@ def _shell(served: Facade, line: str) -> subprocess.CompletedProcess[bytes]:
     environment = os.environ | {"JOBD_URL": served.url, "JOBD_TOKEN": served.token}
     return subprocess.run(
         ["bash", "-o", "pipefail", "-c", line],
-        env=environment | {"ctl": " ".join(JOBCTL)},
+        env=environment | {"ctl": " ".join(MODULE)},
         capture_output=True,
         check=False,
     )
@@ -100,9 +100,9 @@ def test_a_terminal_that_is_gone_is_no_traceback(served: Facade, tmp_path: Path)
     os.close(ours)
     environment = os.environ | {"JOBD_URL": served.url, "JOBD_TOKEN": served.token}
     with (tmp_path / "err").open("w+b") as err:
-        ran = subprocess.run([*JOBCTL, "status"], env=environment, stdout=theirs, stderr=err)
+        code = Jobctl(environment).start("status", stdout=theirs, stderr=err).wait()
         err.seek(0)
         said = err.read()
     os.close(theirs)
-    assert ran.returncode == 74
+    assert code == 74
     assert said == b"jobctl: the output can't be written: Input/output error\n"

@@ -15,7 +15,7 @@ import pytest
 
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.streams.stream_input import requests_of
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade, facade
 from tests.unit.memory.topics import topics_of
 
@@ -29,7 +29,7 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Facade]:
 
 
 @pytest.fixture
-def topic(jobctl: Jobctl) -> str:
+def topic(jobctl: InProcess) -> str:
     name = next(NAMES)
     assert jobctl("stream", "create", name, "--partitions", "2").err == f"stream/{name} created\n"
     return name
@@ -44,18 +44,18 @@ def parsed(out: bytes) -> list[Any]:
     return [json.loads(line) for line in out.splitlines()]
 
 
-def test_a_topic_is_changed_shown_and_deleted(jobctl: Jobctl, topic: str) -> None:
+def test_a_topic_is_changed_shown_and_deleted(jobctl: InProcess, topic: str) -> None:
     assert "configured" in jobctl("stream", "create", topic, "--retention=36h", "--compact").err
-    _, row = jobctl("stream", "list", "--prefix", topic).out.decode().splitlines()
+    _, row = jobctl("stream", "list", "--prefix", topic).text.splitlines()
     assert row.split()[:5] == [topic, "2", "0", "0", "36h,compact"]
     assert jobctl("stream", "get", topic).out.split()[-8:] == b"1 n1 n1 n1 0 0 0 0".split()
-    assert jobctl("stream", "delete", f"stream/{topic}").code == 0
+    jobctl("stream", "delete", f"stream/{topic}", code=0)
     for verb in (("get", topic), ("produce", topic, os.devnull), ("tail", topic)):
-        assert jobctl("stream", *verb).code == NOT_FOUND
+        jobctl("stream", *verb, code=NOT_FOUND)
 
 
 def test_lines_become_records_and_these_can_be_produced_again(
-    jobctl: Jobctl, topic: str, tmp_path: Path
+    jobctl: InProcess, topic: str, tmp_path: Path
 ) -> None:
     lines = file_of(tmp_path, b'\xef\xbb\xbf{"n":1e999}\r\n\r\n \nhello \r\n\xff\nlast')
     ran = jobctl("stream", "produce", topic, lines, "--key=k", "--header=h=1")
@@ -70,7 +70,7 @@ def test_lines_become_records_and_these_can_be_produced_again(
     assert jobctl("stream", "tail", "copy", "-n", "4", "--limit=4").out == out
 
 
-def test_consume_goes_through_pages(jobctl: Jobctl, topic: str, tmp_path: Path) -> None:
+def test_consume_goes_through_pages(jobctl: InProcess, topic: str, tmp_path: Path) -> None:
     lines = file_of(tmp_path, b"".join(b"%d\n" % number for number in range(4_100)))
     jobctl("stream", "produce", topic, lines, "--partition=1")
     out = jobctl("stream", "consume", topic, "--offset=50", "--limit=4001").out
@@ -78,10 +78,9 @@ def test_consume_goes_through_pages(jobctl: Jobctl, topic: str, tmp_path: Path) 
     assert jobctl("stream", "consume", topic, "--partition=0").out == b""
 
 
-def test_a_wrong_line_says_how_far_it_came(jobctl: Jobctl, topic: str, tmp_path: Path) -> None:
+def test_a_wrong_line_says_how_far_it_came(jobctl: InProcess, topic: str, tmp_path: Path) -> None:
     lines = file_of(tmp_path, b'{"data": 1}\n\n{"data": 2},{"data": 3}\n{"data": 4}\n')
-    ran = jobctl("stream", "produce", topic, lines, "--records")
-    assert ran.code == USAGE
+    ran = jobctl("stream", "produce", topic, lines, "--records", code=USAGE)
     assert ran.err.startswith("jobctl: 1 record produced before this failed\njobctl: line 3: ")
     assert len(parsed(jobctl("stream", "consume", topic).out)) == 1
     utf16 = file_of(tmp_path, "a\r\n".encode("utf-16"))

@@ -14,7 +14,7 @@ import pytest
 
 from actors import limits
 from jobd.cli.base.failure import USAGE
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade, facade
 from tests.unit.memory.topics import topics_of
 
@@ -31,7 +31,7 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Facade]:
 
 
 @pytest.fixture
-def produce(jobctl: Jobctl, tmp_path: Path):
+def produce(jobctl: InProcess, tmp_path: Path):
     """Produce bytes to a new topic. Return how that ended, and the values in the topic."""
 
     def run(content: bytes, *options: str):

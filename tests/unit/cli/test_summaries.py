@@ -19,7 +19,7 @@ JOB = {"name": "nightly", "type": "command", "cmd": "true"}
 
 def test_a_cluster_with_a_dead_voter_has_no_failure_to_spare(served, jobctl):
     served.do(populate, served.node)
-    page = jobctl("cluster").out.decode()
+    page = jobctl("cluster").text
     assert "0 may fail" in page
     assert "1 of 3 voters is not responding, so the cluster cannot tolerate another failure" in page
     quorums = served.api("GET", "/cluster").json["quorums"]
@@ -29,7 +29,7 @@ def test_a_cluster_with_a_dead_voter_has_no_failure_to_spare(served, jobctl):
 def test_a_silent_voter_is_not_listed_as_up(served, jobctl):
     served.do(populate, served.node)
     lose_contact(served.node)
-    rows = [line.split() for line in jobctl("cluster", "members").out.decode().splitlines()]
+    rows = [line.split() for line in jobctl("cluster", "members").text.splitlines()]
     assert [row[3] for row in rows if row[0] == "n2"] == ["silent"]
     warning = served.api("GET", "/cluster").json["warning"]
     assert "2 of 3 voters are not responding, which is more than the cluster tolerates" in warning
@@ -76,6 +76,6 @@ def test_a_hook_is_failing_until_a_later_delivery_succeeds(served, jobctl):
 
     served.api("PUT", "/hooks/h", {"on": "a", "webhook": {"url": "https://example.com/x"}})
     attempt(7, "failed", "502 Bad Gateway")
-    assert "(failed: 502 Bad Gateway)" in jobctl("hook", "list").out.decode()
+    assert "(failed: 502 Bad Gateway)" in jobctl("hook", "list").text
     attempt(8, "delivered", "")
     assert served.api("GET", "/hooks/h").json["failure"] is None

@@ -16,8 +16,7 @@ def sweep(served, jobctl, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
     def specs(line):
-        ran = jobctl("run", "-o", "json", *shlex.split(line))
-        assert ran.code == 0, ran.err
+        ran = jobctl("run", "-o", "json", *shlex.split(line), code=0)
         return [spec_of(served, item["id"]) for item in json.loads(ran.out)["items"]]
 
     return specs
@@ -38,7 +37,7 @@ def test_each_combination_is_one_job_even_if_the_command_is_repeated(served, swe
 
 def test_the_job_list_tells_the_runs_apart(jobctl, sweep):
     sweep("--sweep lr=1e-5,2e-5 -- train {lr}")
-    rows = jobctl("ps").out.decode().splitlines()
+    rows = jobctl("ps").text.splitlines()
     assert sorted(row.split()[2] for row in rows[1:]) == ["lr=1e-5", "lr=2e-5"]
 
 

@@ -47,7 +47,7 @@ def test_a_detail_stays_on_its_line(served, jobctl, command):
     served.node.end(served.node.start(job), Ending("failed", "spawn", detail=FORGERY))
     advance(served, run)
     ran = jobctl(*command.replace("JOB", job).replace("RUN", run).split())
-    assert_is_not_forged(ran.out.decode() + ran.err)
+    assert_is_not_forged(ran.both)
 
 
 def test_a_watched_screen_has_no_forged_line(capfd):
@@ -92,13 +92,13 @@ def test_a_module_is_written_to_a_file_exactly(served, jobctl):
 
 def test_a_column_name_stays_on_its_line(jobctl, answer):
     answer([FORGERY], [1])
-    assert_is_not_forged(jobctl("sql", "q").out.decode())
+    assert_is_not_forged(jobctl("sql", "q").text)
 
 
 def test_csv_is_exact(jobctl, answer):
     rows = [["a\rb", "=1+1"], ["a\r\nb\n", "\x1b[0m"]]
     answer(["x", "y"], *rows)
-    text = jobctl("sql", "q", "-o", "csv").out.decode()
+    text = jobctl("sql", "q", "-o", "csv").text
     assert text.startswith("x,y\n")
     assert list(csv.reader(io.StringIO(text, newline=""))) == [["x", "y"], *rows]
 

@@ -28,7 +28,7 @@ PARENT = b"name: parent\njobs: {sub: {pipeline: demo}}"
 
 def made(ran):
     assert ran.code == 0, ran.err
-    return ran.out.decode().strip()
+    return ran.text.strip()
 
 
 def emitted(served, jobctl, key):
@@ -92,11 +92,11 @@ def test_the_table_of_verbs_and_kinds(served, jobctl, kind):
     if is_definition and kind != "pipeline":
         bystander = served.api("POST", "/jobs", JOB).json["id"]  # it only has the same name
     before = json.loads(jobctl("get", target, "-o", "json").out)
-    assert jobctl("logs", target).code == 0
+    jobctl("logs", target, code=0)
     waited = jobctl("wait", target, "--timeout", "0")
     assert (waited.code, work.replace("/", " ") in waited.err) == (75, True)
 
-    assert jobctl("cancel", target).code == 0
+    jobctl("cancel", target, code=0)
     if work.startswith("run/"):
         served.do(advance, served, work.removeprefix("run/"))
     assert jobctl("wait", target, "-o", "name")[:2] == (130, f"{work}\n".encode())
@@ -126,7 +126,7 @@ def test_a_job_keeps_a_name_that_a_pipeline_has_too(served, jobctl):
     put(served, DEMO)
     run = trigger(served)
     assert made(jobctl("get", "demo", "-o", "name")) == f"run/{run}"
-    assert jobctl("get", "job/demo").code == 66
+    jobctl("get", "job/demo", code=66)
     job = served.api("POST", "/jobs", JOB | {"name": "demo"}).json["id"]
     assert made(jobctl("get", "demo", "-o", "name")) == f"job/{job}"
 
@@ -134,7 +134,7 @@ def test_a_job_keeps_a_name_that_a_pipeline_has_too(served, jobctl):
 def test_cancel_stops_nothing_if_a_schedule_has_several_jobs(served, jobctl):
     prepare(served, jobctl, "schedule")
     jobctl("schedule", "run", "a")
-    assert jobctl("cancel", "schedule/a").code == 64
+    jobctl("cancel", "schedule/a", code=64)
     assert len(served.api("GET", "/jobs?state=pending").json["items"]) == 2
 
 
@@ -155,8 +155,8 @@ def test_a_path_reaches_into_a_sub_run(served, jobctl):
     assert made(jobctl("job", "get", "parent/sub/one", "-o", "name")) == job
     assert f"==> parent/sub/one ({job}) <==" in jobctl("logs", "parent").err
     assert job in jobctl("logs", "parent/sub").err
-    assert jobctl("logs", "parent/sub/one").code == 0
-    assert jobctl("logs", "parent/sub/two").code == 66
+    jobctl("logs", "parent/sub/one", code=0)
+    jobctl("logs", "parent/sub/two", code=66)
 
 
 def test_a_path_reaches_into_the_run_of_an_item(served, jobctl):
@@ -269,7 +269,7 @@ def test_a_command_exits_as_the_job_that_it_started(served, jobctl, tmp_path, co
     jobctl("cancel", prepare(served, jobctl, "schedule")[1])
     (file := tmp_path / "a.json").write_text(json.dumps(JOB))
     with worker(served, lambda job: served.api("POST", f"/jobs/{job}/cancel", {})):
-        assert jobctl(*command.replace("FILE", str(file)).split(), flag).code == 130
+        jobctl(*command.replace("FILE", str(file)).split(), flag, code=130)
 
 
 @contextmanager
@@ -369,7 +369,7 @@ def test_following_the_logs_of_a_run_includes_the_steps_that_start_later(
         end(served, run, path.removeprefix("demo/"))
 
     monkeypatch.setattr("jobd.cli.pipelines.run_logs.logs_among", show)
-    assert jobctl("logs", "-f", f"run/{run}").code == 0
+    jobctl("logs", "-f", f"run/{run}", code=0)
     assert shown == [("demo/z", True), ("demo/a", True)]
 
 
@@ -380,7 +380,7 @@ def test_the_status_begins_with_what_is_broken(served, jobctl):
     health = encode(HealthRecord(problem=HealthFinding("failed", 1, "exit code 3")))
     subjects = (keys.pipeline("demo"), keys.schedule("a"))
     served.do(served.node.commit, Txn((), tuple((keys.health(each), health) for each in subjects)))
-    table = jobctl("status").out.decode().partition("\n\n")[0].splitlines()
+    table = jobctl("status").text.partition("\n\n")[0].splitlines()
     assert [line.split()[0] for line in table] == ["BROKEN", "pipeline/demo", "schedule/a"]
     assert "exit code 3" in table[1]
 
@@ -389,4 +389,4 @@ def test_the_status_begins_with_what_is_broken(served, jobctl):
 def test_a_command_that_repeats_apply_is_hidden(jobctl, command):
     group, name = command.split()
     assert f"\n  {name} ".encode() not in jobctl(group, "--help").out
-    assert jobctl(group, name, "--help").code == 0
+    jobctl(group, name, "--help", code=0)

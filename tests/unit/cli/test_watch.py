@@ -6,13 +6,13 @@ import json
 import os
 import signal
 import subprocess
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
 import pytest
 
+from tests.support.jobctl import Jobctl
 from tests.unit.http.facade import Facade
 from tests.unit.http.jobs import forget
 
@@ -20,8 +20,7 @@ from tests.unit.http.jobs import forget
 @contextmanager
 def watching(served: Facade, *args: str) -> Iterator[subprocess.Popen[bytes]]:
     env = os.environ | {"JOBD_URL": served.url, "JOBD_TOKEN": served.token}
-    command = [sys.executable, "-m", "jobd.cli", *args, "--watch"]
-    watcher = subprocess.Popen(command, env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    watcher = Jobctl(env).start(*args, "--watch")
     try:
         yield watcher
     finally:

@@ -8,9 +8,9 @@ JOB = {"name": "ship", "type": "command", "cmd": "true"}
 
 def test_trigger_run_and_a_retry_with_another_input_belong_to_the_trigger(jobctl, served):
     def started(*words):
-        job_id = jobctl(*words, "--input", "n=1").out.decode().strip().removeprefix("job/")
+        job_id = jobctl(*words, "--input", "n=1").text.strip().removeprefix("job/")
         assert WorkIndex(served.node.state).read(keys.job(job_id)) == (keys.trigger("ship"),)
-        assert jobctl("cancel", job_id).code == 0
+        jobctl("cancel", job_id, code=0)
         return job_id
 
     served.api("POST", "/jobs", JOB | {"trigger": {"event": "order"}})

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.cli.conftest import Jobctl
+from tests.support.jobctl import InProcess
 from tests.unit.cli.jobs import newest, spec_of
 from tests.unit.http.facade import Facade
 
@@ -39,40 +39,37 @@ def _is_placed(spec: dict[str, Any], cwd: Path, node: str) -> bool:
 
 @pytest.mark.parametrize(("given", "below"), [(".", ""), ("sub", "sub"), ("../x", "../x")])
 def test_the_flag_starts_in_the_callers_directory(
-    served: Facade, jobctl: Jobctl, here: Path, node: str, given: str, below: str
+    served: Facade, jobctl: InProcess, here: Path, node: str, given: str, below: str
 ) -> None:
-    ran = jobctl("job", "create", "j", "--cwd", given, "--", "true")
-    assert ran.code == 0, ran.err
+    jobctl("job", "create", "j", "--cwd", given, "--", "true", code=0)
     assert _is_placed(spec_of(served, newest(served)), here / below, node)
 
 
 def test_a_file_starts_in_its_own_directory(
-    served: Facade, jobctl: Jobctl, here: Path, node: str
+    served: Facade, jobctl: InProcess, here: Path, node: str
 ) -> None:
     (here / "jobs").mkdir()
     file = here / "jobs" / "job.yaml"
     file.write_text("name: j\ntype: command\ncmd: 'true'\ncwd: sub\nplacement: {spread: true}\n")
     for command in (["job", "create"], ["job", "batch"], ["apply"]):
-        ran = jobctl(*command, "-f", "jobs/job.yaml")
-        assert ran.code == 0, ran.err
+        jobctl(*command, "-f", "jobs/job.yaml", code=0)
         spec = spec_of(served, newest(served))
         assert _is_placed(spec, here / "jobs" / "sub", node)
         assert spec["placement"]["spread"]
-    assert jobctl("validate", "-f", "jobs").code == 0
-    assert f"cwd: {here}/jobs/sub" in jobctl("plan", "-f", "jobs").out.decode()
-    assert jobctl("diff", "-f", "jobs").code == 0
+    jobctl("validate", "-f", "jobs", code=0)
+    assert f"cwd: {here}/jobs/sub" in jobctl("plan", "-f", "jobs").text
+    jobctl("diff", "-f", "jobs", code=0)
     file.write_text("name: j\ntype: command\ncmd: 'true'\ncwd: sub\ntrigger: {every: 1h}\n")
-    assert jobctl("schedule", "put", "j", "-f", "jobs/job.yaml").code == 0
+    jobctl("schedule", "put", "j", "-f", "jobs/job.yaml", code=0)
     assert _is_placed(served.api("GET", "/schedules/j").json["spec"], here / "jobs" / "sub", node)
 
 
 def test_a_containers_volumes_start_in_the_callers_directory(
-    served: Facade, jobctl: Jobctl, here: Path, node: str
+    served: Facade, jobctl: InProcess, here: Path, node: str
 ) -> None:
     (here / "models").mkdir()
     words = ["-v", "./src:/app:ro", "-v", "models:/models", "-p", "80:80", "alpine"]
-    ran = jobctl("job", "create", "j", "-t", "container", *words)
-    assert ran.code == 0, ran.err
+    ran = jobctl("job", "create", "j", "-t", "container", *words, code=0)
     spec = spec_of(served, newest(served))
     assert spec["backend"]["volumes"] == [
         {"source": str(here / "src"), "target": "/app", "read_only": True},
@@ -83,7 +80,7 @@ def test_a_containers_volumes_start_in_the_callers_directory(
 
 
 def test_other_problems_of_such_a_file_keep_their_places(
-    jobctl: Jobctl, here: Path, node: str
+    jobctl: InProcess, here: Path, node: str
 ) -> None:
     (here / "job.yaml").write_text("name: j\ntype: command\ncwd: sub\ncmd: 'true'\nvolums: []\n")
     for command in (["job", "create"], ["apply"], ["validate"]):
@@ -92,7 +89,7 @@ def test_other_problems_of_such_a_file_keep_their_places(
         assert "$.cwd" not in ran.err
 
 
-def test_without_a_node_here_it_is_refused(served: Facade, jobctl: Jobctl, here: Path) -> None:
+def test_without_a_node_here_it_is_refused(served: Facade, jobctl: InProcess, here: Path) -> None:
     for command in (["run"], ["job", "create", "j"]):
         ran = jobctl(*command, "--cwd", ".", "--", "true")
         assert (ran.code, "no node of the cluster was found here" in ran.err) == (78, True)
@@ -100,10 +97,10 @@ def test_without_a_node_here_it_is_refused(served: Facade, jobctl: Jobctl, here:
     assert served.api("GET", "/jobs").json["items"] == []
 
 
-def test_another_node_has_no_such_directory(jobctl: Jobctl, node: str) -> None:
+def test_another_node_has_no_such_directory(jobctl: InProcess, node: str) -> None:
     ran = jobctl("job", "create", "j", "--cwd", ".", "--node", "far", "--", "true")
     assert (ran.code, "the job is pinned to node far" in ran.err) == (78, True)
-    assert jobctl("job", "create", "j", "--cwd", ".", "--node", node, "--", "true").code == 0
+    jobctl("job", "create", "j", "--cwd", ".", "--node", node, "--", "true", code=0)
 
 
 @pytest.mark.parametrize("path", ["/jobs", "/jobs/plan"])

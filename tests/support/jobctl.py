@@ -1,0 +1,106 @@
+"""The two ways in which tests call jobctl: in their own process, and as another process.
+
+Both return a `Ran`, and both check the exit code if you pass `code`.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from subprocess import DEVNULL, PIPE
+from typing import Any, NamedTuple
+
+import pytest
+
+MODULE = (sys.executable, "-m", "jobd.cli")
+SCRIPT = (Path(sys.executable).with_name("jobctl"),)
+_TIMEOUT_S = 120
+
+
+class Ran(NamedTuple):
+    code: int
+    out: bytes
+    err: str
+
+    @property
+    def text(self) -> str:
+        return self.out.decode()
+
+    @property
+    def both(self) -> str:
+        return self.text + self.err
+
+
+class InProcess:
+    """jobctl in the test's process, whose environment must name the node or hold a login."""
+
+    def __init__(self, capture: pytest.CaptureFixture[bytes]) -> None:
+        self._capture = capture
+
+    def __call__(self, *words: object, code: int | None = None) -> Ran:
+        from jobd.cli.__main__ import main
+
+        self._capture.readouterr()
+        with pytest.raises(SystemExit) as ended:
+            main([*map(str, words)])
+        out, err = self._capture.readouterr()
+        return _checked(Ran(ended.value.code, out, err.decode()), words, code)
+
+
+class Jobctl:
+    """jobctl as a process that runs in `folder`.
+
+    `target` is a node's data directory, or a whole environment that names the node or holds a
+    login. `program` is the command before jobctl's arguments, such as an older release's script.
+    """
+
+    def __init__(
+        self,
+        target: Path | Mapping[str, str],
+        folder: Path | None = None,
+        program: Sequence[str | Path] = (),
+    ) -> None:
+        if isinstance(target, Path):
+            target = _blank(target.parent) | {"JOBD_DATA": str(target)}
+        self._environment, self.folder, self._program = target, folder, program
+
+    @classmethod
+    def on(cls, machine: Any) -> Jobctl:
+        """Return the jobctl of a machine that has its own user, home and network."""
+        return cls(machine.environment, machine.home, (*machine._prefix, "jobctl"))
+
+    def __call__(self, *words: object, code: int | None = None, stdin: bytes | None = None) -> Ran:
+        with self.start(*words, stdin=DEVNULL if stdin is None else PIPE) as process:
+            try:
+                out, err = process.communicate(stdin, _TIMEOUT_S)
+            finally:
+                process.kill()
+        return _checked(Ran(process.returncode, out, err.decode(errors="replace")), words, code)
+
+    def start(self, *words: object, **options: Any) -> subprocess.Popen[Any]:
+        """Start jobctl in the background. Its output goes to pipes, unless you redirect it."""
+        command = [*(self._program or MODULE), *map(str, words)]
+        options = {"stdout": PIPE, "stderr": PIPE} | options
+        return subprocess.Popen(command, env=self._environment, cwd=self.folder, **options)
+
+
+class Laptop(Jobctl):
+    """jobctl as on a machine that has no node: it knows only a URL and a token."""
+
+    def __init__(self, node: Any, folder: Path, program: Sequence[str | Path] = ()) -> None:
+        address = {"JOBD_URL": node.url, "JOBD_TOKEN": node.token}
+        super().__init__(_blank(node.data.parent / "laptop-home") | address, folder, program)
+
+
+def _blank(home: Path) -> dict[str, str]:
+    return {"PATH": os.environ["PATH"], "HOME": str(home)}
+
+
+def _checked(ran: Ran, words: Sequence[object], code: int | None) -> Ran:
+    assert code in (None, ran.code), (
+        f"jobctl {words} exited with {ran.code}, not {code}:\n{ran.out[-2000:]!r}\n{ran.err}"
+    )
+    return ran
