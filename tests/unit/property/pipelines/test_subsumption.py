@@ -73,13 +73,13 @@ _SCHEMAS = st.recursive(_LEAVES, _nested, max_leaves=5)
 
 @pytest.mark.slow
 @examples(400)
-@given(narrow=_SCHEMAS, wide=_SCHEMAS, values=st.lists(_VALUES, min_size=5, max_size=20))
-def test_yes_has_no_counterexample(narrow: Any, wide: Any, values: list[Any]) -> None:
+@given(narrow=_SCHEMAS, wide=_SCHEMAS, data=st.data())
+def test_yes_has_no_counterexample(narrow: Any, wide: Any, data: st.DataObject) -> None:
     if subsumes(wide, narrow).answer != "yes":
         return
-    for value in values:
-        if Draft202012Validator(narrow).is_valid(value):
-            assert Draft202012Validator(wide).is_valid(value), (narrow, wide, value)
+    values = data.draw(st.lists(_VALUES, min_size=5, max_size=20))
+    for value in filter(Draft202012Validator(narrow).is_valid, values):
+        assert Draft202012Validator(wide).is_valid(value), (narrow, wide, value)
 
 
 @examples(200)
