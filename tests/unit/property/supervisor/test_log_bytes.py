@@ -64,8 +64,10 @@ def read(data: Path, **how: int) -> LogPage:
 
 @examples(60)
 @given(pieces=PIECES, step=st.integers(1, 7))
-def test_streams_come_back_as_written(pieces: list[tuple[int, bytes]], step: int) -> None:
-    with tempfile.TemporaryDirectory() as name:
+def test_streams_come_back_as_written(
+    memory_folder: Path, pieces: list[tuple[int, bytes]], step: int
+) -> None:
+    with tempfile.TemporaryDirectory(dir=memory_folder) as name:
         writer = write(Path(name), pieces)
         whole = read(Path(name), limit=10_000)
         assert whole.gaps == []
@@ -91,8 +93,10 @@ def test_streams_come_back_as_written(pieces: list[tuple[int, bytes]], step: int
 
 @examples(60)
 @given(pieces=PIECES, log_bytes=st.integers(1, 200))
-def test_the_bound_holds_and_is_told(pieces: list[tuple[int, bytes]], log_bytes: int) -> None:
-    with tempfile.TemporaryDirectory() as name:
+def test_the_bound_holds_and_is_told(
+    memory_folder: Path, pieces: list[tuple[int, bytes]], log_bytes: int
+) -> None:
+    with tempfile.TemporaryDirectory(dir=memory_folder) as name:
         writer = write(Path(name), pieces, log_bytes=log_bytes)
         page = read(Path(name), limit=10_000)
         size = sum(len(piece) for _, piece in pieces)
@@ -116,9 +120,9 @@ def test_the_bound_holds_and_is_told(pieces: list[tuple[int, bytes]], log_bytes:
     archived=st.booleans(),
 )
 def test_a_flipped_bit_is_a_gap_and_never_served(
-    pieces: list[tuple[int, bytes]], place: float, bit: int, archived: bool
+    memory_folder: Path, pieces: list[tuple[int, bytes]], place: float, bit: int, archived: bool
 ) -> None:
-    with tempfile.TemporaryDirectory() as name:
+    with tempfile.TemporaryDirectory(dir=memory_folder) as name:
         write(Path(name), pieces)
         whole = read(Path(name), limit=10_000)
         (file,) = (Path(name) / "spool" / "j.00000.0001").glob("*.chunk")

@@ -49,7 +49,8 @@ class ShadowedDisk(Disk):
                 shadow.keep(
                     data, {at for at in sorted(shadow.dirty) if rng.random() < chance}, size
                 )
-                path.write_bytes(shadow.durable)
+                if shadow.durable != data:
+                    path.write_bytes(shadow.durable)
         for path in sorted(self._new_names):
             if rng.random() < 0.5 and path.exists():
                 shutil.rmtree(path) if path.is_dir() else path.unlink()

@@ -5,6 +5,8 @@ from __future__ import annotations
 import errno
 import itertools
 import random
+import shutil
+import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -36,6 +38,12 @@ def small_bounds(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "TOPIC_OPEN_FILES", 3)
     monkeypatch.setattr(limits, "TOPIC_COMPACTION_KEYS", 6)
     monkeypatch.setattr("actors.backends.topic_log.segments._BLOCK", 2)
+
+
+@pytest.fixture
+def folder(memory_folder: Path) -> Iterator[Path]:
+    with tempfile.TemporaryDirectory(dir=memory_folder) as name:
+        yield Path(name)
 
 
 class Run:
@@ -148,8 +156,8 @@ def _raising(error: BaseException, *, at: int = 0, only: str = "") -> Callable[[
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_every_read_answers_as_the_model_does(tmp_path: Path, seed: int) -> None:
-    run = Run(tmp_path, seed)
+def test_every_read_answers_as_the_model_does(folder: Path, seed: int) -> None:
+    run = Run(folder, seed)
     for _ in range(120):
         run.step()
         partition = run.rng.choice(PARTITIONS)
@@ -162,9 +170,9 @@ def test_every_read_answers_as_the_model_does(tmp_path: Path, seed: int) -> None
 
 
 @pytest.mark.slow
-def test_a_kill_at_every_operation_loses_nothing_that_was_durable(tmp_path: Path) -> None:
+def test_a_kill_at_every_operation_loses_nothing_that_was_durable(folder: Path) -> None:
     for at in itertools.count():
-        run = Run(tmp_path / str(at), seed=3)
+        run = Run(folder / str(at), seed=3)
         run.disk.before = _raising(Killed(), at=at)
         try:
             for _ in range(16):
@@ -174,6 +182,7 @@ def test_a_kill_at_every_operation_loses_nothing_that_was_durable(tmp_path: Path
             run.restart(loses_power=at % 2 == 0)
             run.restart(loses_power=True)  # what it has served after a kill was durable
             run.log._store.close()
+            shutil.rmtree(folder / str(at))
         else:
             break
     assert at > 100
@@ -182,8 +191,8 @@ def test_a_kill_at_every_operation_loses_nothing_that_was_durable(tmp_path: Path
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
-def test_faults_one_after_the_other_also_during_recovery(tmp_path: Path, seed: int) -> None:
-    run = Run(tmp_path, seed)
+def test_faults_one_after_the_other_also_during_recovery(folder: Path, seed: int) -> None:
+    run = Run(folder, seed)
     for _ in range(12):
         failed_sync = _raising(OSError(errno.EIO, "I/O"), at=run.rng.randrange(25), only="sync")
         run.disk.before = run.rng.choice(
@@ -209,8 +218,8 @@ def test_faults_one_after_the_other_also_during_recovery(tmp_path: Path, seed: i
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
-def test_a_full_disk_refuses_whole_writes_and_they_resume(tmp_path: Path, seed: int) -> None:
-    run, refused = Run(tmp_path, seed), 0
+def test_a_full_disk_refuses_whole_writes_and_they_resume(folder: Path, seed: int) -> None:
+    run, refused = Run(folder, seed), 0
     for number in range(150):
         run.disk.is_full = number % 30 >= 20
         try:
