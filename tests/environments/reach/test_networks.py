@@ -79,7 +79,7 @@ def test_a_download_over_a_slow_link_is_not_taken_for_silence(inside, forward):
 
 
 @pytest.mark.parametrize("machine", ["laptop", "pc"])
-def test_a_connection_survives_a_short_absence(inside, forwarding, machine):
+def test_a_connection_survives_a_short_absence(inside, forward, machine):
     until(Forwarded(PORT).works)
     with Forwarded(PORT).connect() as connection:
         assert echoes(connection)
@@ -90,7 +90,7 @@ def test_a_connection_survives_a_short_absence(inside, forwarding, machine):
 
 
 @pytest.mark.parametrize("machine", ["laptop", "pc"])
-def test_a_long_absence_ends_the_connections_but_not_the_command(inside, forwarding, machine):
+def test_a_long_absence_ends_the_connections_but_not_the_command(inside, forward, machine):
     local = Forwarded(PORT)
     until(local.works)
     with local.connect() as idle, local.connect("download 100000") as stalled:
