@@ -14,13 +14,13 @@ import pytest
 
 from actors.backends.javascript.stack import engine_stack_bytes
 from jobd.system.user_folders import cache_folder
-from tests.integration.node_process import NodeProcess
+from tests.support.forking import commands
 from tests.unit.limits.lowering import lowered
 
 os.environ["DOCKER_HOST"] = "unix:///none"  # a test that wants an engine starts its own
-NodeProcess.forked = True
 # These folders keep large installations in your cache from one run to the next.
 _INSTALLING = {"bench", "environments"}
+_FORKING = {"pools", "ui"}  # among the environments
 
 # A shell starts background commands with these signals ignored, and so does nohup. The processes
 # that tests start would inherit that, whereas a handler is reset to the default for them.
@@ -34,6 +34,7 @@ gc.set_threshold(50_000, 20, 20)  # simulations allocate many objects and keep t
 def pytest_configure(config):
     config.addinivalue_line("markers", "slow: runs in `scripts/test slow`, not in the quick stage")
     config.addinivalue_line("markers", "shares_node: its `node` also serves other modules")
+    config.addinivalue_line("markers", "real_starts: no forks; see tests/support/forking")
     config.addinivalue_line("markers", "limits: reaches these limits; see tests/unit/limits")
 
 
@@ -57,6 +58,22 @@ def restored_environment():
     os.umask(umask)
     resource.setrlimit(resource.RLIMIT_STACK, stack)
     engine_stack_bytes.cache_clear()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def fork_servers():
+    with commands.fork_servers():
+        yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def real_starts(request):
+    """Start new interpreters for a module with this mark, and in the tests of installations."""
+    top, stage = request.path.parts[-3:-1]
+    is_installed = top == "environments" and stage not in _FORKING
+    is_real = is_installed or request.node.get_closest_marker("real_starts")
+    with mock.patch.object(commands, "sockets", None if is_real else commands.sockets):
+        yield
 
 
 @pytest.fixture(scope="session")

@@ -17,6 +17,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.docs.pages import FILE_NAME, Block
+from tests.support.forking.commands import forked
+from tests.support.jobctl import MODULE
 
 INTERPRETERS = {
     "bash": ["bash", "-euo", "pipefail", "-c"],
@@ -57,6 +59,14 @@ def environment(directory: Path) -> dict[str, str]:
         "JOBD_CFG_TELEMETRY__METRICS": "127.0.0.1:0",
     }
     return {"PATH": path, "HOME": str(directory), "LC_ALL": "C.UTF-8", "TZ": "UTC", **node}
+
+
+def with_forked_jobctl(variables: Mapping[str, str], folder: Path) -> dict[str, str]:
+    """Put a `jobctl` that skips its imports into the folder, and the folder first on PATH."""
+    script = folder / "jobctl"
+    script.write_text(f'#!/bin/sh\nexec {shlex.join(forked(MODULE, variables))} "$@"\n')
+    script.chmod(0o755)
+    return {**variables, "PATH": f"{folder}{os.pathsep}{variables['PATH']}"}
 
 
 def sessions(blocks: Iterable[Block]) -> Iterator[Block]:

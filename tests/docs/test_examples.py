@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from tests.docs.pages import ROOT, Block, blocks, pages
-from tests.docs.session import agrees, commands, environment, run, sessions
+from tests.docs.session import agrees, commands, environment, run, sessions, with_forked_jobctl
 from tests.integration.node_process import NodeProcess
 from tests.support.parts import need
 
@@ -31,16 +31,19 @@ QUICK = ("README.md", "docs/start/first-node.md")
     "page",
     [pytest.param(page, marks=() if page in QUICK else pytest.mark.slow) for page in EXAMPLES],
 )
-def test_examples_run(page: str, node: NodeProcess, tmp_path: Path) -> None:
+def test_examples_run(page: str, node: NodeProcess, tmp_path: Path, tmp_path_factory) -> None:
     if any("| jq " in block.code for block in EXAMPLES[page]):
         need("jq", shutil.which("jq") is not None, "jq is not installed")
     url = json.loads((node.data / "run" / "node.json").read_text())["url"]
     (tmp_path / "jobd-data").symlink_to(node.data)
     for name in ("LICENSE", "docs"):
         (tmp_path / name).symlink_to(ROOT / name)
+    variables = environment(tmp_path)
+    if page not in QUICK:
+        variables = with_forked_jobctl(variables, tmp_path_factory.mktemp("bin"))
     for block in sessions(EXAMPLES[page]):
         code = block.code.replace(DEFAULT_URL, url)
-        wrong = run(block._replace(code=code), tmp_path, environment(tmp_path))
+        wrong = run(block._replace(code=code), tmp_path, variables)
         assert not wrong, f"{page}:{block.line}\n{wrong}"
 
 

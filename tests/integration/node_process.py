@@ -18,9 +18,9 @@ from typing import Any
 from actors.backends.job_supervisor.endpoint import socket_path, used_seats
 from actors.core.spec.job_types import JOB_TYPES
 from jobd.system.process_tree import below
-from tests.integration.forked_node import ForkedNode, can_fork
+from tests.support.forking.commands import NODE, forked, pid_of_fork
 
-_JOBD = ("-m", "jobd")
+_JOINING_NAMESPACES = ("ip", "nsenter")  # the only prefixes whose effect a fork inherits
 TERMINAL = ("succeeded", "failed", "cancelled", "expired")
 
 
@@ -48,15 +48,14 @@ def until(condition: Callable[[], Any], timeout_s: float = 60.0) -> Any:
 class NodeProcess:
     """`jobd start` on a data directory."""
 
-    forked = False  # skip the imports where possible; the suite does, benchmarks do not
-
     def __init__(self, data: Path, *args: str) -> None:
         self.data = data
-        self.program: tuple[str, ...] = _JOBD
+        self.program: tuple[str, ...] = ("-m", "jobd")
         self.prefix: tuple[str, ...] = ()  # what becomes the node by exec
         self.environment: dict[str, str] = {}
         self._args = args
-        self._process: subprocess.Popen[bytes] | ForkedNode | None = None
+        self._process: subprocess.Popen[bytes] | None = None
+        self._pid = 0
         self.url = ""
         self.token = ""
 
@@ -79,12 +78,12 @@ class NodeProcess:
         ports = [f"{flag}=127.0.0.1:0" for flag in ("--http", "--cluster", "--metrics")]
         arguments = ["start", "--data", str(self.data), *ports, *self._args]
         environment = os.environ | self.environment
+        command = real = [sys.executable, *self.program, *arguments]
+        if not self.prefix or self.prefix[0] in _JOINING_NAMESPACES:
+            command = forked(real, environment, NODE)
         with log.open("ab") as stderr:
-            if self.forked and self.program == _JOBD and not self.prefix and can_fork(environment):
-                self._process = ForkedNode(arguments, environment, log)
-            else:
-                command = [*self.prefix, sys.executable, *self.program, *arguments]
-                self._process = subprocess.Popen(command, stderr=stderr, env=environment)
+            process = subprocess.Popen([*self.prefix, *command], stderr=stderr, env=environment)
+        self._process, self._pid = process, process.pid if command == real else pid_of_fork(process)
 
     def _found(self) -> bool:
         assert self._process is not None
@@ -114,12 +113,14 @@ class NodeProcess:
     def pid(self) -> int:
         """The node's process id."""
         assert self._process is not None
-        return self._process.pid
+        return self._pid
 
     def kill(self) -> None:
         """Kill -9."""
         assert self._process is not None
-        self._process.send_signal(signal.SIGKILL)
+        if self._process.poll() is None:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(self.pid, signal.SIGKILL)
         self._process.wait()
 
     def stop(self) -> int:

@@ -15,6 +15,8 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from tests.support.forking.commands import forked
+
 MODULE = (sys.executable, "-m", "jobd.cli")
 SCRIPT = (Path(sys.executable).with_name("jobctl"),)
 _TIMEOUT_S = 120
@@ -73,7 +75,9 @@ class Jobctl:
         return cls(machine.environment, machine.home, (*machine._prefix, "jobctl"))
 
     def __call__(self, *words: object, code: int | None = None, stdin: bytes | None = None) -> Ran:
-        with self.start(*words, stdin=DEVNULL if stdin is None else PIPE) as process:
+        """Run jobctl to its end. Unless you have named a program, the process is a fork."""
+        program = self._program or forked(MODULE, self._environment)
+        with self._start([*program, *words], stdin=DEVNULL if stdin is None else PIPE) as process:
             try:
                 out, err = process.communicate(stdin, _TIMEOUT_S)
             finally:
@@ -82,7 +86,10 @@ class Jobctl:
 
     def start(self, *words: object, **options: Any) -> subprocess.Popen[Any]:
         """Start jobctl in the background. Its output goes to pipes, unless you redirect it."""
-        command = [*(self._program or MODULE), *map(str, words)]
+        return self._start([*(self._program or MODULE), *words], **options)
+
+    def _start(self, words: Sequence[object], **options: Any) -> subprocess.Popen[Any]:
+        command = [*map(str, words)]
         options = {"stdout": PIPE, "stderr": PIPE} | options
         return subprocess.Popen(command, env=self._environment, cwd=self.folder, **options)
 

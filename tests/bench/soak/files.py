@@ -24,7 +24,8 @@ from pathlib import Path
 from jobd.client.operation import mint_key
 from tests.cluster.cluster import running
 from tests.cluster.files import VERIFY, download, hidden_worker, make_files
-from tests.integration.node_process import NodeProcess, Refused, until
+from tests.integration.node_process import Refused, until
+from tests.support.forking.commands import fork_servers
 
 _FAILURES = (Refused, OSError, http.client.HTTPException)
 _CLIENTS = 2
@@ -33,6 +34,7 @@ _UPLOAD = """
 import sys, pathlib
 from actors.folders.packing import pack, walk
 from tests.cluster.files import upload
+from tests.support.forking.commands import fork_servers
 from tests.integration.node_process import NodeProcess
 node = NodeProcess(pathlib.Path())
 node.url, node.token = sys.argv[1], input()
@@ -170,8 +172,8 @@ def _is_intact(data):
 
 def soak_files(kills, seed):
     """Run the campaign, print what it found, and return the exit status."""
-    NodeProcess.forked = True  # more kills in the same time
-    with tempfile.TemporaryDirectory(prefix="jobd-files-") as directory:
+    # Forked nodes allow more kills in the same time.
+    with fork_servers(), tempfile.TemporaryDirectory(prefix="jobd-files-") as directory:
         place = Path(directory)
         with (
             running([place / f"n{number}" for number in (1, 2, 3)]) as cluster,

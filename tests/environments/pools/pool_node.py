@@ -30,8 +30,6 @@ class PoolNode(NodeProcess):
     `pool` has the pool's settings; the nodes of one cluster must get the same.
     """
 
-    forked = False  # the process that forks nodes lives in another network
-
     def __init__(self, data: Path, engine: Engine, pool: dict[str, Any], *args: str) -> None:
         config = data.with_suffix(".json")
         config.write_text(json.dumps({"execution": {"pools": {POOL: pool}}}))

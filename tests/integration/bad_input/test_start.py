@@ -18,7 +18,7 @@ from tests.integration.node_process import NodeProcess, running
 from tests.support.parts import need
 from tests.unit.ordinary_user import NOBODY
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.real_starts]
 
 
 @pytest.fixture(scope="module")

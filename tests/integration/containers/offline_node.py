@@ -15,7 +15,6 @@ from tests.integration.node_process import NodeProcess
 def offline_node(engine: Engine, data: Path, **environment: str) -> Iterator[NodeProcess]:
     """Run a node and this thread in an engine's network, which has no route."""
     node = NodeProcess(data)
-    node.forked = False  # the process that forks nodes lives in another network
     node.environment = engine.environment | environment
     with in_network(engine.pid):
         try:

@@ -28,7 +28,7 @@ exec nc -ll -p 7 -e sh -c 'read line; exec cat'
 @pytest.fixture(scope="module")
 def node(engine, tmp_path_factory):
     made = NodeProcess(tmp_path_factory.mktemp("node") / "data", "--slots=4", "--stop-jobs")
-    made.prefix = tuple(engine.inside())  # a forked node would be in the network of its parent
+    made.prefix = tuple(engine.inside())
     made.environment = engine.environment | {
         "JOBD_CFG_EXECUTION__CONTAINER__HOST_NETWORK": "busybox"
     }

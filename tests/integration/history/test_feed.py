@@ -17,7 +17,7 @@ import pytest
 
 from tests.integration.node_process import NodeProcess, until
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.real_starts]
 
 TITLE = "jobd: history"
 

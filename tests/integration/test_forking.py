@@ -1,0 +1,53 @@
+"""A fork behaves like the process that it replaces, as far as the other tests can tell."""
+
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.integration.node_process import until
+from tests.support.forking.commands import forked, pid_of_fork
+
+REPORT = """
+import os, sys
+print(sys.argv[1:], os.getcwd(), os.environ["WORD"], os.getenv("HOME"), os.umask(0), input())
+sys.exit(3)
+"""
+WAIT = "print(flush=True); input()"
+
+
+def start(folder, code, *, is_real=False):
+    (folder / "program.py").write_text(code)
+    real, variables = [sys.executable, "-m", "program", "a b", ""], {"WORD": "é="}
+    command = real if is_real else forked(real, variables, "actors.backends.job_supervisor")
+    assert (command == real) == is_real
+    pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+    return subprocess.Popen(command, cwd=folder, env=variables, umask=0o027, **pipes)
+
+
+@pytest.mark.parametrize("code", [REPORT, "", "1 / 0", "raise SystemExit('why')"])
+def test_a_fork_has_the_outcome_of_a_real_start(tmp_path, code):
+    def outcome(process):
+        out, err = process.communicate(b"typed\n")
+        return process.returncode, out, err.splitlines()[-1:]
+
+    assert outcome(start(tmp_path, code)) == outcome(start(tmp_path, code, is_real=True))
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.parametrize("victim", ["fork", "stand-in"])
+def test_a_signal_ends_both_the_fork_and_its_stand_in(tmp_path, victim, number):
+    with start(tmp_path, WAIT) as stand_in:
+        fork = pid_of_fork(stand_in)
+        assert stand_in.stdout.readline() and fork != stand_in.pid
+        os.kill(fork if victim == "fork" else stand_in.pid, number)
+        assert stand_in.wait() == -number
+        until(lambda: not Path(f"/proc/{fork}").exists())
+
+
+def test_a_variable_that_only_a_new_interpreter_reads_causes_a_real_start():
+    command = [sys.executable, "-m", "jobd"]
+    assert forked(command, {"LD_PRELOAD": "x.so"}) == command != forked(command, {})

@@ -1,0 +1,101 @@
+"""Turn a server's fork into the process that its stand-in would have been."""
+
+from __future__ import annotations
+
+import atexit
+import ctypes
+import os
+import re
+import resource
+import runpy
+import sys
+import tempfile
+import threading
+import time
+import traceback
+from pathlib import Path
+from typing import NoReturn
+
+from tests.support.forking.commands import HISTORY, NODE, forked
+
+_LIBC = ctypes.CDLL(None)
+_LIMITS = {getattr(resource, name) for name in dir(resource) if name.startswith("RLIMIT_")}
+_STAND_IN_WORDS = 5
+
+
+def run_for(stand_in: int, files: list[int], program: str) -> NoReturn:
+    """Run the command of the stand-in with this pid, and exit like an interpreter."""
+    code = 0
+    try:
+        _take_files(files)
+        command = _words(Path(f"/proc/{stand_in}/cmdline"))[_STAND_IN_WORDS:]
+        _inherit(stand_in)
+        if program == NODE:
+            _fork_helpers()
+        elif program == HISTORY:  # it checks who its parent is
+            command[command.index("--node") + 1] = str(os.getppid())
+        _run(command)
+    except SystemExit as ended:
+        code = ended.code or 0
+    except BaseException:
+        code = traceback.format_exc()
+    try:
+        if not isinstance(code, int):
+            print(code, file=sys.stderr)  # noqa: T201
+        threading._shutdown()
+        atexit._run_exitfuncs()
+        sys.stdout.flush()
+    finally:
+        os._exit(code if isinstance(code, int) else 1)  # finalizing would copy the server's memory
+
+
+def _words(file: Path) -> list[str]:
+    return os.fsdecode(file.read_bytes()).split("\0")[:-1]
+
+
+def _take_files(files: list[int]) -> None:
+    for number, name in enumerate(("stdin", "stdout", "stderr")):
+        os.dup2(files[number], number)
+        os.close(files[number])
+        old = getattr(sys, name)
+        new = os.fdopen(number, old.mode, 1, old.encoding, old.errors, "\n", closefd=False)
+        setattr(sys, name, new)
+        setattr(sys, f"__{name}__", new)
+
+
+def _inherit(pid: int) -> None:
+    """Take over the namespaces, the folder, the variables, the umask and the limits."""
+    theirs = Path(f"/proc/{pid}")
+    for kind in ("ns/net", "ns/mnt"):
+        if (theirs / kind).readlink() != Path("/proc/self", kind).readlink():
+            with (theirs / kind).open("rb") as namespace:
+                assert _LIBC.setns(namespace.fileno(), 0) == 0, kind
+    os.chdir(theirs / "cwd")
+    os.environ.clear()
+    os.environ.update(each.split("=", 1) for each in _words(theirs / "environ"))
+    time.tzset()
+    tempfile.tempdir = None
+    os.umask(int(re.search(r"Umask:\s(\d+)", (theirs / "status").read_text())[1], 8))
+    for limit in _LIMITS:
+        resource.setrlimit(limit, resource.prlimit(pid, limit))
+
+
+def _fork_helpers() -> None:
+    import asyncio
+
+    spawn, create = os.posix_spawn, asyncio.create_subprocess_exec
+    os.posix_spawn = lambda path, command, env, **options: spawn(
+        path, forked(command, env), env, **options
+    )
+    asyncio.create_subprocess_exec = lambda *command, **options: create(
+        *forked(command, options.get("env", os.environ)), **options
+    )
+
+
+def _run(command: list[str]) -> None:
+    sys.orig_argv, sys.argv = command, command[command.index("-m") + 1 :]
+    sys.path[:1] = [] if command[1] == "-I" else [str(Path.cwd())]
+    module = sys.argv[0]
+    if not sys.modules.pop(f"{module}.__main__", None):  # or runpy warns that it runs twice
+        sys.modules.pop(module, None)
+    runpy.run_module(module, run_name="__main__", alter_sys=True)
