@@ -38,7 +38,7 @@ def run_for(stand_in: int, files: list[int], program: str) -> NoReturn:
     except SystemExit as ended:
         code = ended.code or 0
     except BaseException:
-        code = traceback.format_exc()
+        code = traceback.format_exc().rstrip()
     try:
         if not isinstance(code, int):
             print(code, file=sys.stderr)  # noqa: T201
