@@ -42,6 +42,8 @@ jobs:
           fetch-depth: 0 # the tests install earlier releases from the history
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo iptables --policy FORWARD ACCEPT # Docker's policy can drop bridged traffic
+      # The tests of isolation drop root, and Ubuntu keeps user namespaces from ordinary users.
+      - run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
       - name: Run the stage as root
         run: |
           sudo env "PATH=$PATH" bash -ec "
