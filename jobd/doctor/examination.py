@@ -10,6 +10,7 @@ from typing import Final
 
 from jobd.api.views.diagnosis_views import Diagnosis, Finding
 from jobd.doctor import (
+    apparmor,
     containers,
     extras,
     gpus,
@@ -41,6 +42,7 @@ CHECKS: Final[tuple[Check, ...]] = (
     containers.devices,
     extras.extras,
     isolation.isolation,
+    apparmor.apparmor,
     gpus.gpus,
     variables.variables,
     pools.pools,

@@ -54,23 +54,24 @@ def system_user() -> pwd.struct_passwd | None:
 def create_system_user(home: Path) -> pwd.struct_passwd:
     """Create the user of the system service. Raises ConfigError."""
     options = ("--system", "--user-group", "--no-create-home", "--shell", "/usr/sbin/nologin")
-    _administer("useradd", *options, "--home-dir", str(home), SYSTEM_USER)
+    remedy = f"Create a system user named {SYSTEM_USER} yourself, and try again."
+    administer("useradd", *options, "--home-dir", str(home), SYSTEM_USER, remedy=remedy)
     return pwd.getpwnam(SYSTEM_USER)
 
 
 def remove_system_user() -> None:
     """Undo `create_system_user`. Raises ConfigError."""
-    _administer("userdel", SYSTEM_USER)
+    administer("userdel", SYSTEM_USER)
 
 
-def _administer(*command: str) -> None:
+def administer(*command: str, remedy: str = "") -> None:
+    """Run one of the system's programs, whatever root's PATH is. Raises ConfigError."""
     try:
         subprocess.run(  # noqa: S603 - fixed programs
             command, env={"PATH": _SERVICE_PATH}, capture_output=True, text=True, check=True
         )
     except (OSError, subprocess.CalledProcessError) as error:
         cause = str(getattr(error, "stderr", "") or error).strip()
-        remedy = f"Create a system user named {SYSTEM_USER} yourself, and try again."
         raise ConfigError(f"{command[0]} failed: {cause}", remedy=remedy) from None
 
 

@@ -19,14 +19,16 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.findings import print_findings
 from jobd.client.endpoints import Ops
 from jobd.discovery import is_alive
+from jobd.doctor.apparmor import OLD_PROFILE
 from jobd.node.data.invite_note import leave_contacts
 from jobd.node.telemetry.own_log import read_own_log
 from jobd.release.line import JOIN_NOTES, LOGIN_NOTES
 from jobd.service.account import ENGINE_GROUP, as_owner_of
 from jobd.service.acme import await_certificate, end_back_off, switch_port_80
+from jobd.service.apparmor import load_profile, remove_profile
 from jobd.service.diagnosis import diagnose
 from jobd.service.enrolment import enrol, has_joined, has_served
-from jobd.service.isolation import prepare_isolation
+from jobd.service.isolation import install_bubblewrap
 from jobd.service.layout import SYSTEM_USER, Layout
 from jobd.service.local_node import drained_by_uninstall, running_node, why_not_ready
 from jobd.service.plan import Plan, make_plan
@@ -169,8 +171,13 @@ def _set_up(layout: Layout, plan: Plan, invite: NodeInvite | None, say: Say) -> 
         change = file.change
         file.write()
         say(_WRITTEN[change].format(file.path))
-    if layout.apparmor_profile is not None:
-        prepare_isolation(plan.data, layout.apparmor_profile, say)
+    if layout.root is not None:
+        for line in remove_profile(layout.root, OLD_PROFILE):
+            say(line)
+        install_bubblewrap(say)
+    if plan.profile is not None:
+        for line in load_profile(plan.profile.path):
+            say(line)
     if not layout.is_system and not plan.config.execution.isolate:
         say("Warning: jobs run as you, so anyone who may submit jobs can read your files.")
     elif ENGINE_GROUP in plan.groups:

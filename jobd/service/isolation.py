@@ -1,4 +1,4 @@
-"""Prepare a machine for isolated jobs: install bubblewrap, and let AppArmor allow it."""
+"""Offer to isolate all jobs, and install bubblewrap for isolated jobs."""
 
 from __future__ import annotations
 
@@ -7,15 +7,11 @@ import shutil
 import subprocess
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from pathlib import Path
 from typing import Final
 
 import click
 
 from jobd.cli.base.output import is_attended
-from jobd.doctor.isolation import is_blocked_by_apparmor
-from jobd.service.account import as_owner_of
-from jobd.service.managed_file import ManagedFile
 
 _PACKAGE: Final = "bubblewrap"
 _INSTALL: Final = {
@@ -25,15 +21,6 @@ _INSTALL: Final = {
     "pacman": ("--sync", "--noconfirm"),
 }
 _STEP_S: Final = 120
-_PROFILE: Final = """\
-# Let bubblewrap create the user namespaces in which JobD isolates jobs.
-abi <abi/4.0>,
-include <tunables/global>
-
-profile jobd-bwrap {program} flags=(unconfined) {{
-  userns,
-}}
-"""
 
 
 def ask_for_isolation() -> bool | None:
@@ -46,18 +33,14 @@ def ask_for_isolation() -> bool | None:
     return click.confirm(question, default=False) if is_attended(on_stdout=True) else None
 
 
-def prepare_isolation(data: Path, profile: Path, say: Callable[[str], None]) -> None:
-    """Do the steps that need root. The doctor reports the result, so failures aren't errors."""
+def install_bubblewrap(say: Callable[[str], None]) -> None:
+    """Install the package. The doctor reports the result, so failures aren't errors."""
     manager = next(filter(shutil.which, _INSTALL), None)
     if shutil.which("bwrap") is None and manager is not None:
         say(f"Installing the package {_PACKAGE}, which isolates jobs...")
         install = (manager, *_INSTALL[manager], _PACKAGE)
         if not _succeeds(install) and manager == "apt-get" and _succeeds((manager, "update")):
             _succeeds(install)
-    if (program := shutil.which("bwrap")) and as_owner_of(data, is_blocked_by_apparmor):
-        ManagedFile(profile, _PROFILE.format(program=program)).write()
-        _succeeds(("apparmor_parser", "--replace", str(profile)))
-        say(f"Wrote {profile}, which lets all users create namespaces with bubblewrap.")
 
 
 def _succeeds(command: Sequence[str]) -> bool:

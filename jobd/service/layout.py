@@ -34,7 +34,7 @@ class Layout(NamedTuple):
     polkit_rule: Path | None = None
     old_polkit_rule: Path | None = None
     home: Path | None = None
-    apparmor_profile: Path | None = None
+    root: Path | None = None  # of the machine, if the installer may change AppArmor's profiles
 
     @property
     def socket_unit(self) -> Path:
@@ -65,7 +65,7 @@ SYSTEM: Final = Layout(
     polkit_rule=Path("/etc/polkit-1/rules.d/50-jobd.rules"),
     old_polkit_rule=Path("/etc/polkit-1/localauthority/50-local.d/jobd.pkla"),
     home=Path("/var/lib/jobd-home"),
-    apparmor_profile=Path("/etc/apparmor.d/jobd-bwrap"),
+    root=Path("/"),
 )
 
 

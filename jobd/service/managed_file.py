@@ -49,6 +49,14 @@ def is_edited(path: Path) -> bool:
     return not first.endswith(_checksum(body))
 
 
+def remove_file(path: Path, suffix: str = ".saved") -> str:
+    """Remove a file, or give it a suffix if it was edited. Return the line for the user."""
+    if is_edited(path):
+        return f"Moved {path}, which was edited, to {path.replace(f'{path}{suffix}')}."
+    path.unlink()
+    return f"Removed {path}."
+
+
 def _header(body: str) -> str:
     return f"Written by `jobd install`, which keeps your edits. {_checksum(body)}"
 

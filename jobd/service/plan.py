@@ -15,6 +15,7 @@ from jobd.doctor.network import listen_failure
 from jobd.release.installed import lasting_program
 from jobd.service.account import service_groups
 from jobd.service.acme import check_port_80, socket_file
+from jobd.service.apparmor import needed_profile
 from jobd.service.layout import Layout
 from jobd.service.managed_file import ManagedFile
 from jobd.service.remote_upgrades import launcher_command
@@ -33,6 +34,7 @@ class Plan(NamedTuple):
     files: list[ManagedFile]
     command: list[str]
     groups: list[str]
+    profile: ManagedFile | None = None  # the one among the files that AppArmor has to load
 
     @property
     def data(self) -> Path:
@@ -77,12 +79,15 @@ def make_plan(
     command = [*launcher_command(config), *command]
     plan = Plan(config, [file], command, list(service_groups()) if layout.is_system else [])
     if systemd is not None:
+        if layout.root is not None and (profile := needed_profile(layout.root)):
+            plan = plan._replace(files=[file, profile], profile=profile)
         text = unit_text(
             command,
             plan.data,
             is_system=layout.is_system,
             version=systemd.version,
             groups=plan.groups,
+            has_profile=plan.profile is not None,
         )
         plan.files.append(ManagedFile(layout.unit, text))
         if config.http.tls.acme and layout.is_system:

@@ -14,12 +14,14 @@ from actors.errors import ConfigError, JobdError
 from jobd.cli.base.failure import Failure
 from jobd.client.endpoints import Ops
 from jobd.discovery import is_alive
+from jobd.doctor.apparmor import OLD_PROFILE, PROFILE
 from jobd.release.installed import remains_of_installation
 from jobd.service.account import as_owner_of
 from jobd.service.acme import switch_port_80
+from jobd.service.apparmor import remove_profile
 from jobd.service.layout import SYSTEM, Layout
 from jobd.service.local_node import drained_by_uninstall, running_node
-from jobd.service.managed_file import is_edited
+from jobd.service.managed_file import remove_file
 from jobd.service.systemd import Systemd
 from jobd.system.process_tree import below, holds
 
@@ -36,7 +38,8 @@ def uninstall(layout: Layout, systemd: Systemd | None, say: Callable[[str], None
         if not layout.is_system and SYSTEM.unit.exists():
             remedy = "To remove this machine's system service, run this command with sudo."
         raise ConfigError(f"no service is installed at {layout.unit}", remedy=remedy)
-    data = Path(layout.load_config().node.data)
+    config = layout.load_config()
+    data = Path(config.node.data)
     if systemd is not None and layout.unit.exists():
         _requeue_jobs(data, say)
         systemd.stop()
@@ -47,10 +50,13 @@ def uninstall(layout: Layout, systemd: Systemd | None, say: Callable[[str], None
             remedy="Stop the node with SIGTERM or Ctrl-C, and repeat this command.",
         )
     kill_job_supervisors(data)
-    rules = (layout.polkit_rule, layout.old_polkit_rule, layout.apparmor_profile)
-    for path in (layout.unit, layout.socket_unit, *rules):
+    for path in (layout.unit, layout.socket_unit, layout.polkit_rule, layout.old_polkit_rule):
         if path is not None and path.exists():
-            say(_remove(path))
+            say(remove_file(path))
+    if layout.root is not None:
+        for name in (OLD_PROFILE, PROFILE):
+            for line in remove_profile(layout.root, name):
+                say(line)
     if systemd is not None:
         systemd.reload()
     say(f"Kept the configuration in {layout.config} and the data in {data}.")
@@ -107,11 +113,3 @@ def kill_job_supervisors(data: Path) -> None:
 def _signal(pid: int, number: int) -> None:
     with suppress(ProcessLookupError):
         os.kill(pid, number)
-
-
-def _remove(path: Path) -> str:
-    """Remove a file, or put it aside if it was edited. Return the line for the user."""
-    if is_edited(path):
-        return f"Moved {path}, which was edited, to {path.replace(f'{path}.saved')}."
-    path.unlink()
-    return f"Removed {path}."

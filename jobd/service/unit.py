@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.limits import SHUTDOWN_GRACE_S
+from jobd.doctor.apparmor import UNIT_SETTING
 from jobd.service.layout import SYSTEM_USER
 
 # Before `DelegateSubgroup`, systemd can't restart a service that has divided its cgroup among jobs.
@@ -40,7 +41,13 @@ _PLAIN: Final = re.compile(r"[\w./=:@+-]+")
 
 
 def unit_text(
-    command: Sequence[str], data: Path, *, is_system: bool, version: int, groups: Sequence[str] = ()
+    command: Sequence[str],
+    data: Path,
+    *,
+    is_system: bool,
+    version: int,
+    groups: Sequence[str] = (),
+    has_profile: bool = False,
 ) -> str:
     """Return the unit for a version of systemd. Only a system service joins the `groups`."""
     unit = ["Description=JobD node", "StartLimitIntervalSec=0"]
@@ -65,6 +72,7 @@ def unit_text(
         ]
         service += [_KILL_AT_SHUTDOWN, f"User={SYSTEM_USER}"]
         service += [f"SupplementaryGroups={' '.join(groups)}"] if groups else []
+        service += [UNIT_SETTING] if has_profile else []
     install = [f"WantedBy={'multi-user' if is_system else 'default'}.target"]
     sections = {"Unit": unit, "Service": service, "Install": install}
     return "\n".join("\n".join([f"[{name}]", *lines, ""]) for name, lines in sections.items())
