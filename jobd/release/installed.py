@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shlex
 import sys
 import sysconfig
@@ -11,7 +12,7 @@ from typing import IO, NamedTuple
 
 from actors.errors import InvalidInput
 from jobd.release.installer.failure import InstallError
-from jobd.release.installer.installation import COMMANDS, SYSTEM, user_installation
+from jobd.release.installer.installation import COMMANDS, SYSTEM, saved_command, user_installation
 from jobd.release.installer.manifest import (
     ARCHIVE_COPY,
     Manifest,
@@ -78,3 +79,6 @@ def remains_of_installation() -> Iterator[str]:
             paths = [str(each.root), *(str(each.commands / name) for name in COMMANDS)]
             yield "Kept the programs. To remove them as well, run:"
             yield f"  {'sudo ' if each is SYSTEM else ''}rm -r {shlex.join(paths)}"
+            for command in (each.commands / name for name in COMMANDS):
+                if os.path.lexists(saved := saved_command(command)):
+                    yield f"Your earlier {command} is in {saved}. Move it back if you need it."

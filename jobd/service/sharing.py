@@ -6,7 +6,7 @@ import os
 import pwd
 import shlex
 import stat
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -48,11 +48,32 @@ def share(folder: Path, data: Path, config: Path, say: Callable[[str], None]) ->
         )
     say(f"To undo this, remove it from execution.container.volume_roots in {config}, and run:")
     if needs_lists:
-        remove = f"sudo setfacl --remove user:{user.pw_name}"
-        say(f"  {remove} --recursive {shlex.quote(str(folder))}    # from the package acl")
+        say(f"{_removal(user, '--recursive', folder)}    # from the package acl")
         if parents:
-            say(f"  {remove} {shlex.join(parents)}    # unless other shared folders are there")
+            say(f"{_removal(user, *parents)}    # unless other shared folders are there")
     say(f"  {'sudo ' if os.geteuid() == 0 else ''}jobd install")
+
+
+def remains_of_sharing(roots: Iterable[Path], user: pwd.struct_passwd) -> Iterator[str]:
+    """Yield the lines that tell the owner how to close the shared folders to a user."""
+    folders = [root for root in roots if root.is_absolute()]
+    if not folders:
+        return
+    yield f"Kept the ACLs that let {user.pw_name} read your shared folders. To remove them, run:"
+    yield f"{_removal(user, '--recursive', *folders)}    # from the package acl"
+    above = {parent for folder in folders for parent in folder.parents}
+    if parents := sorted(parent for parent in above if _has_entry(parent, user.pw_uid)):
+        yield _removal(user, *parents)
+
+
+def _removal(user: pwd.struct_passwd, *words: Path | str) -> str:
+    return f"  sudo setfacl --remove user:{user.pw_name} {shlex.join(map(str, words))}"
+
+
+def _has_entry(path: Path, uid: int) -> bool:
+    with suppress(OSError), _opened(path) as fd:
+        return any(who == uid for _, who in read_list(fd))
+    return False
 
 
 def _open_path(folder: Path, uid: int, undo: ExitStack) -> tuple[list[Path], list[str]]:

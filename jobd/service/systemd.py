@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import pwd
 import re
 import shutil
 import subprocess
@@ -44,7 +45,7 @@ class Systemd:
         try:
             _run("loginctl", "--no-ask-password", "enable-linger", user)
         except ConfigError:
-            return (_LINGERING / user).exists()
+            return is_lingering()
         return True
 
     def enable(self, unit: str) -> None:
@@ -78,6 +79,14 @@ class Systemd:
             if not self._is_system:
                 error.remedy += " A user's service needs a login session, or lingering."
             raise
+
+
+def is_lingering() -> bool:
+    """Return whether this user's services run while the user is logged out."""
+    try:
+        return (_LINGERING / pwd.getpwuid(os.geteuid()).pw_name).exists()
+    except KeyError:  # a container's user may have no name
+        return False
 
 
 def _run(*command: str) -> str:

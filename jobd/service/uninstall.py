@@ -15,13 +15,13 @@ from jobd.cli.base.failure import Failure
 from jobd.client.endpoints import Ops
 from jobd.discovery import is_alive
 from jobd.doctor.apparmor import OLD_PROFILE, PROFILE
-from jobd.release.installed import remains_of_installation
 from jobd.service.account import as_owner_of
 from jobd.service.acme import switch_port_80
 from jobd.service.apparmor import remove_profile
 from jobd.service.layout import SYSTEM, Layout
 from jobd.service.local_node import drained_by_uninstall, running_node
 from jobd.service.managed_file import remove_file
+from jobd.service.remains import remains
 from jobd.service.systemd import Systemd
 from jobd.system.process_tree import below, holds
 
@@ -59,10 +59,7 @@ def uninstall(layout: Layout, systemd: Systemd | None, say: Callable[[str], None
                 say(line)
     if systemd is not None:
         systemd.reload()
-    say(f"Kept the configuration in {layout.config} and the data in {data}.")
-    if layout.home is not None and layout.home.exists():
-        say(f"Kept the jobs' home directory {layout.home}, which may hold large caches.")
-    for line in remains_of_installation():
+    for line in remains(layout, config):
         say(line)
     say("If this node won't return to its cluster, run `jobctl cluster remove` at another node.")
 

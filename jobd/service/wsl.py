@@ -3,6 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Final
+
+WINDOWS_REMAINS: Final = (
+    "If you have set Windows up for the node, run `Unregister-ScheduledTask JobD` in PowerShell,\n"
+    "turn sleep and hibernation on again, and undo your changes to %UserProfile%\\.wslconfig."
+)
 
 
 def is_under_wsl(kernel_release: str) -> bool:

@@ -95,7 +95,7 @@ class Installation(NamedTuple):
             own, on_path = self.root / "bin" / command, self.commands / command
             _link(own, Path("..", "current", "bin", command))
             if on_path.exists() and on_path.resolve() != own.resolve():
-                saved = on_path.replace(on_path.with_name(f"{command}.saved"))
+                saved = on_path.replace(saved_command(on_path))
                 say(f"Moved the earlier {on_path} to {saved}.")
             _link(on_path, own)
         sync(self.root)
@@ -152,6 +152,11 @@ def user_installation() -> Installation:
     """Return this user's installation, which has the same place on every operating system."""
     local = Path.home() / ".local"
     return Installation(local / "share" / "jobd", local / "bin")
+
+
+def saved_command(command: Path) -> Path:
+    """Return the place of another program that had a command's path before the installation."""
+    return command.with_name(f"{command.name}.saved")
 
 
 def _numbers(version: str) -> list[int]:

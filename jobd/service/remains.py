@@ -1,0 +1,45 @@
+"""Name each change of the installer that `jobd uninstall` keeps, and how to undo it.
+
+docs/operations/systemd.md lists all changes.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+from jobd.config import Config
+from jobd.release.installed import remains_of_installation
+from jobd.service.account import system_user
+from jobd.service.layout import Layout
+from jobd.service.sharing import remains_of_sharing
+from jobd.service.systemd import is_lingering
+from jobd.service.wsl import WINDOWS_REMAINS, is_under_wsl
+
+
+def remains(layout: Layout, config: Config) -> Iterator[str]:
+    """Yield the lines for the owner. The commands in them work in this order."""
+    yield f"Kept the configuration in {layout.config} and the data in {config.node.data}."
+    if layout.is_system:
+        yield from _of_system_service(layout, config)
+    elif is_lingering():
+        yield "Kept lingering on. Unless your other services need it, run:"
+        yield "  loginctl disable-linger"
+    yield from remains_of_installation()
+    if config.http.public or config.http.local:
+        yield "If you have opened ports for the node in a firewall, close them."
+    if is_under_wsl(os.uname().release):
+        yield WINDOWS_REMAINS
+
+
+def _of_system_service(layout: Layout, config: Config) -> Iterator[str]:
+    if layout.home is not None and layout.home.exists():
+        yield f"Kept the jobs' home directory {layout.home}, which may hold large caches."
+    if user := system_user():
+        yield from remains_of_sharing(map(Path, config.execution.container.volume_roots), user)
+        yield f"Kept the user and the group {user.pw_name}. Once you have deleted their files, run:"
+        yield f"  sudo userdel {user.pw_name}"
+    if shutil.which("bwrap"):
+        yield "Kept the package bubblewrap, which your desktop or other programs may need."
