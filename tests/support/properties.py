@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import functools
+import gc
 import os
 
 import hypothesis
@@ -31,6 +32,9 @@ settings.load_profile("fixed")
 # Hypothesis parses every module of ours that is loaded, and mixes their constants into the inputs,
 # which would then depend on the tests that ran earlier. It has no setting for that.
 providers.is_local_module_file = lambda _path: False
+
+if _SEED:  # with the suite's rare full collections, the finished examples would take gigabytes
+    gc.set_threshold(50_000, 5, 2)
 
 
 def _seeded(test):
