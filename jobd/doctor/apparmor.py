@@ -55,7 +55,7 @@ def namespace_remedy(root: Path = _ROOT) -> str:
     return (
         "AppArmor restricts user namespaces. Install JobD 0.6.0 or later with sudo, whose systemd "
         "service gets an exception. For any other node, enable Ubuntu's profile "
-        "bwrap-userns-restrict, which applies to all users."
+        "bwrap-userns-restrict, which applies to all users and can disturb Flatpak."
     )
 
 

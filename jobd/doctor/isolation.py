@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import subprocess
 from collections.abc import Iterator
-from contextlib import suppress
-from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.backends.bubblewrap import NAME, NEW_NAMESPACES, find_tool
@@ -13,6 +11,7 @@ from actors.backends.job_supervisor.commands.probe import PROBE_S, failure_of_ow
 from actors.core.supervisor.isolation import ISOLATED_JOBS
 from jobd.api.views.diagnosis_views import Finding
 from jobd.config import Config
+from jobd.doctor.apparmor import namespace_remedy
 from jobd.doctor.subject import Subject, ok, problem, warning
 
 _CHECK: Final = "isolation"
@@ -30,11 +29,6 @@ def isolation_obstacle(config: Config) -> Obstacle | None:
     if not config.auth.enabled:
         return Obstacle("without authentication, any job may use the API", "Set auth.enabled.")
     return obstacle()
-
-
-def is_blocked_by_apparmor() -> bool:
-    """Return whether bubblewrap fails for this user on a machine such as Ubuntu 24.04."""
-    return _is_restricted_by_apparmor() and obstacle_to_namespaces() is not None
 
 
 def isolation(subject: Subject) -> Iterator[Finding]:
@@ -66,7 +60,7 @@ def obstacle_to_namespaces() -> Obstacle | None:
     """Return why bubblewrap fails even if it hides no files."""
     for name, package in ((NAME, "bubblewrap"), ("setsid", "util-linux")):
         if find_tool(name) is None:
-            remedy = f"Install the system's package {package}, or run `sudo jobd install` again."
+            remedy = f"Install the system's package {package}, and restart the node."
             return Obstacle(f"{package} is not installed", remedy)
     mounts = ("--ro-bind", "/", "/", "--proc", "/proc", "--dev", "/dev")
     command = [str(find_tool(NAME)), *NEW_NAMESPACES, "--unshare-ipc", *mounts]
@@ -89,17 +83,8 @@ def obstacle_to_namespaces() -> Obstacle | None:
     return Obstacle(f"bubblewrap fails ({said[:200]})", _remedy())
 
 
-def _is_restricted_by_apparmor() -> bool:
-    """Return whether only programs with a profile may use user namespaces, as on Ubuntu 24.04."""
-    with suppress(OSError):
-        return int(Path("/proc/sys/kernel/apparmor_restrict_unprivileged_userns").read_text()) > 0
-    return False
-
-
 def _remedy() -> str:
-    if _is_restricted_by_apparmor():
-        return "AppArmor restricts user namespaces; `sudo jobd install` adds a profile for it."
-    return (
+    return namespace_remedy() or (
         "Let the node's user create user namespaces, which the settings user.max_user_namespaces "
         "and kernel.unprivileged_userns_clone can forbid. A node in a container usually can't."
     )
