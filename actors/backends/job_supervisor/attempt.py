@@ -8,6 +8,7 @@ Invariants
 1. The first cause of termination wins. No limit applies once there is a cause or a result.
 2. An attempt finishes exactly once, with its log closed and its output read.
 3. The log and the exit record contain no secrets, whichever runner supplied the text.
+4. After an unexpected exception in its work, it has *crashed*, and ignores its runner's events.
 """
 
 from __future__ import annotations
@@ -15,11 +16,13 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Callable
-from typing import Final, NamedTuple, Protocol
+from contextlib import suppress
+from typing import Final, NamedTuple, Protocol, TypeVarTuple
 
 import msgspec
 
 from actors.backends.job_supervisor.checkpoint import has_changed
+from actors.backends.job_supervisor.complaints import complain_of
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.output import find_output
 from actors.backends.job_supervisor.spool import Spawned
@@ -37,6 +40,7 @@ from actors.core.supervisor.supervisor_protocol import (
     ExitReason,
     ExitRecord,
     RunningContainer,
+    encode_frame,
 )
 from actors.errors import Busy, TooLarge
 from actors.limits import ATTEMPT_CALL_BYTES, ATTEMPT_CALLS, OUTPUT_BYTES, POOL_TEXT_CHARS
@@ -44,6 +48,7 @@ from actors.limits import ATTEMPT_CALL_BYTES, ATTEMPT_CALLS, OUTPUT_BYTES, POOL_
 NEVER: Final = float("inf")
 _OPEN_LINE_S: Final = 0.1  # a line without its end is shown this long after its first byte
 _OUTPUT_CHECK_S: Final = 1.0
+_Arguments = TypeVarTuple("_Arguments")
 
 
 class Listener(Protocol):
@@ -66,6 +71,9 @@ class Listener(Protocol):
 
     def ended(self, attempt: Attempt, exit_record: ExitRecord) -> None:
         """Nothing of it is left."""
+
+    def crashed(self, attempt: Attempt) -> None:
+        """Have its runner discard it, and then report its `crash_record`."""
 
 
 Answered = Callable[[bool, bytes], None]  # whether it went well, and what it came to as JSON
@@ -99,6 +107,8 @@ class Attempt:
         )
         self.cause: ExitReason | None = None  # if it did not end by itself
         self.is_ending = False  # it has a cause, or its first process has exited
+        self.crash = ""  # describes the first unexpected exception
+        self.may_have_run = launch.pool is not None  # even before `started`
         self.own_code: int | None = None  # of an interactive attempt's own command
         self.explanation = ""  # of its cause, where that alone says too little
         self.container: RunningContainer | None = None  # its runner sets this before `started`
@@ -127,6 +137,42 @@ class Attempt:
         """Continue in its directory, which has another path now."""
         self.directory = self.log.chunks.directory = directory
 
+    # -- unexpected exceptions
+
+    def guard(self, work: Callable[[*_Arguments], object], *arguments: *_Arguments) -> None:
+        """Do work for this attempt on the loop. An exception fails only this attempt."""
+        try:
+            work(*arguments)
+        except Exception as error:
+            self.crashed(error)
+
+    def crashed(self, error: BaseException, *, can_mask: bool = True) -> None:
+        """Log an unexpected exception, and fail the attempt unless it has ended."""
+        said = complain_of(self.key, error, self.masked if can_mask else None)
+        self.crash = self.crash or said
+        self.lift_limits()
+        self._held_back_at, self._open_lines_at = NEVER, {}
+        self._listener.crashed(self)
+
+    def crash_record(self) -> ExitRecord:
+        """Close the log if that still works, and return the exit record after a crash."""
+        now_ms = _now_ms()
+        with suppress(Exception):
+            self.log.note(self.crash, now_ms)
+            self.log.close(now_ms)
+        with suppress(Exception):
+            self.log.chunks.close()
+        reason: ExitReason = "lost" if self._started_ms or self.may_have_run else "spawn"
+        return ExitRecord(
+            reason=reason if self.cause is None or self.cause == "exit" else self.cause,
+            detail=self.crash,
+            started_ms=self._started_ms or now_ms,
+            ended_ms=now_ms,
+            log_seq=self.log.chunks.next_seq,
+            may_have_metrics=self.log.chunks.may_have_metrics,
+            kill_reason=self._kill_reason,
+        )
+
     # -- events from its runner
 
     def starting(self, spawned: Spawned) -> None:
@@ -149,6 +195,8 @@ class Attempt:
 
     def started(self, spawned: Spawned, started_ms: int = 0) -> None:
         """Note that it runs: its limits count from now on, its timeout from its start."""
+        if self.crash:
+            return
         if self._started_ms:  # its reused worker had died, and another has taken its place
             self.starting(spawned)
             return
@@ -181,10 +229,14 @@ class Attempt:
 
     def failed(self, why: str) -> None:
         """Report that nothing runs; `why` is one sentence with cause and remedy."""
+        if self.crash:
+            return
         self._report(not_started(why))
 
     def wrote(self, stream: int, data: bytes) -> None:
         """Log what it wrote to stdout or stderr."""
+        if self.crash:
+            return
         now = time.monotonic()
         self._heard_at = now
         seq = self.log.chunks.next_seq
@@ -244,7 +296,8 @@ class Attempt:
 
     def log_note(self, text: str) -> None:
         """Add a sentence to the log only."""
-        self.log.note(self.masked(text), _now_ms())
+        if not self.crash:
+            self.log.note(self.masked(text), _now_ms())
 
     def ended(
         self,
@@ -261,6 +314,8 @@ class Attempt:
         left_in: str = "",
     ) -> None:
         """Report the end; `reason` and `detail` count unless there was another cause."""
+        if self.crash:
+            return
         now_ms = _now_ms()
         if self.cause is not None:
             reason, detail = self.cause, self._why()
@@ -310,7 +365,9 @@ class Attempt:
     def _report(self, exit_record: ExitRecord) -> None:
         if self.launch.isolation is not None and exit_record.obstacle not in SUSPENSIONS:
             exit_record = with_isolation_note(exit_record)
-        self._listener.ended(self, with_texts(exit_record, self.masked))
+        exit_record = with_texts(exit_record, self.masked)
+        encode_frame(exit_record)  # if this failed later, it would break the journal for all
+        self._listener.ended(self, exit_record)
 
     def masked(self, text: str) -> str:
         """Return a text of the job or of its engine without the attempt's secrets."""

@@ -1,4 +1,8 @@
-"""Pass a job supervisor's attempts to its runner, and enforce their limits."""
+"""Pass a job supervisor's attempts to its runner, and enforce their limits.
+
+An attempt that has crashed is discarded between the loop's handlers, when no runner is in the
+middle of a step. Its exit is reported once its processes are gone.
+"""
 
 from __future__ import annotations
 
@@ -6,6 +10,7 @@ from collections.abc import Callable
 from typing import Final
 
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
+from actors.backends.job_supervisor.complaints import complain_of
 from actors.backends.job_supervisor.runner import Runner, WorkerRunner
 from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spawned, Spool
@@ -13,12 +18,14 @@ from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
     Answer,
     Call,
+    ExitReason,
     ExitRecord,
     RunningContainer,
     WorkerFiles,
 )
 
 _TELL_S: Final = 0.02  # new output of an attempt is reported at most this often
+_DISCARD_S: Final = 0.05  # between two looks at the remains of a crashed attempt
 
 
 class Attempts:
@@ -46,6 +53,8 @@ class Attempts:
         self._on_ended = on_ended
         self._held: dict[str, Attempt] = {}
         self._untold: dict[str, Attempt] = {}  # with new output to report
+        self._crashed: set[Attempt] = set()
+        self._discard_at = NEVER
         self._tell_at = NEVER
         self._due_at = NEVER  # no later than any attempt's due()
 
@@ -56,15 +65,37 @@ class Attempts:
 
     def start(self, key: str, launch: Launch) -> None:
         """Start an attempt."""
-        attempt = self._held[key] = Attempt(key, launch, self._spool.path(key), self)
+        if not (attempt := self._hold(key, launch)).crash:
+            attempt.guard(self._start, attempt, launch)
+
+    def resume(self, key: str, launch: Launch) -> None:
+        """Continue an earlier instance's attempt. If its launch is a refusal, end it as lost."""
+        attempt = self._hold(key, launch)
+        attempt.may_have_run = True
+        attempt.guard(attempt.log.chunks.resume)
+        if not attempt.crash:
+            attempt.guard(self._resume, attempt, launch)
+
+    def _hold(self, key: str, launch: Launch) -> Attempt:
+        directory = self._spool.path(key)
+        try:
+            attempt = Attempt(key, launch, directory, self)
+        except Exception as error:
+            attempt = Attempt(key, Launch(argv=()), directory, self)
+            attempt.crashed(error, can_mask=False)
+        self._held[key] = attempt
+        return attempt
+
+    def _intact(self, key: str) -> Attempt | None:
+        attempt = self._held.get(key)
+        return None if attempt is None or attempt.crash else attempt
+
+    def _start(self, attempt: Attempt, launch: Launch) -> None:
         for note in launch.notes:
             attempt.log_note(note)
         self._runner.start(attempt)
 
-    def resume(self, key: str, launch: Launch) -> None:
-        """Continue an earlier instance's attempt. If its launch is a refusal, end it as lost."""
-        attempt = self._held[key] = Attempt(key, launch, self._spool.path(key), self)
-        attempt.log.chunks.resume()
+    def _resume(self, attempt: Attempt, launch: Launch) -> None:
         self._runner.start(attempt)
         if launch.refusal:
             attempt.note(launch.refusal)
@@ -72,11 +103,12 @@ class Attempts:
 
     def terminate(self, key: str, reason: str, grace_ms: int) -> None:
         """Terminate an attempt. One that has just exited by itself keeps its own result."""
-        attempt = self._held.get(key)
+        attempt = self._intact(key)
         if attempt is not None:
             if reason == "superseded":  # the node may not know the job, and so its grace period
                 grace_ms = max(grace_ms, attempt.launch.kill_grace_ms)
-            self._runner.terminate(attempt, "killed", reason, grace_ms / 1000)
+            cause: ExitReason = "killed"
+            attempt.guard(self._runner.terminate, attempt, cause, reason, grace_ms / 1000)
 
     def terminate_all(self, reason: str) -> None:
         """Terminate every attempt, each with its job's grace period."""
@@ -85,33 +117,34 @@ class Attempts:
 
     def signal(self, key: str, number: int) -> None:
         """Send a signal to a running attempt."""
-        attempt = self._held.get(key)
+        attempt = self._intact(key)
         if attempt is not None:
-            self._runner.signal(attempt, number)
+            attempt.guard(self._runner.signal, attempt, number)
 
     def set_timeout(self, key: str, timeout_ms: int) -> None:
         """Change the timeout of an attempt that hasn't ended."""
         if (attempt := self._held.get(key)) is not None:
-            attempt.set_timeout(timeout_ms)
+            attempt.guard(attempt.set_timeout, timeout_ms)
             self._due_at = min(self._due_at, attempt.due())
 
     def take_files(self, frame: WorkerFiles) -> None:
         """Give an attempt the files for its new worker."""
-        if isinstance(self._runner, WorkerRunner):
-            self._runner.take_files(frame)
+        if isinstance(self._runner, WorkerRunner) and (attempt := self._intact(frame.attempt)):
+            attempt.guard(self._runner.take_files, frame)
 
     def answered(self, answer: Answer) -> None:
         """Give an attempt the response to its call."""
-        attempt = self._held.get(answer.attempt)
+        attempt = self._intact(answer.attempt)
         if attempt is not None:
-            attempt.answered(answer)
+            attempt.guard(attempt.answered, answer)
 
     def abandon(self) -> None:
         """Drop all attempts, after the runner has let go of them."""
         for attempt in self._held.values():
-            attempt.log.close(0)
+            attempt.guard(attempt.log.close, 0)
         self._held.clear()
         self._untold.clear()
+        self._crashed.clear()
 
     def follow(self) -> None:
         """Find the spool again if its data directory was moved."""
@@ -127,18 +160,18 @@ class Attempts:
 
     def due(self) -> float:
         """Return when `on_time` must next be called, in monotonic seconds."""
-        return min(self._tell_at, self._due_at, self._runner.due(), self._shells.due())
+        return min(
+            self._tell_at, self._due_at, self._discard_at, self._runner.due(), self._shells.due()
+        )
 
     def on_time(self, now: float) -> None:
         """Enforce the limits that have expired, and report new output."""
+        if now >= self._discard_at:
+            self._discard_crashed(now)
         if now >= self._due_at:
             for attempt in list(self._held.values()):
                 if now >= attempt.due():
-                    limit = attempt.passed(now)
-                    self.wrote(attempt, now)
-                    if limit is not None:
-                        grace_s = attempt.launch.kill_grace_ms / 1000
-                        self._runner.terminate(attempt, limit.cause, limit.reason, grace_s)
+                    attempt.guard(self._enforce_limits, attempt, now)
             self._due_at = min((each.due() for each in self._held.values()), default=NEVER)
         self._shells.on_time(now)
         self._runner.on_time(now)
@@ -148,7 +181,32 @@ class Attempts:
             for key, attempt in untold.items():
                 self._on_wrote(key, attempt.log.chunks.next_seq)
 
+    def _enforce_limits(self, attempt: Attempt, now: float) -> None:
+        limit = attempt.passed(now)
+        self.wrote(attempt, now)
+        if limit is not None:
+            grace_s = attempt.launch.kill_grace_ms / 1000
+            self._runner.terminate(attempt, limit.cause, limit.reason, grace_s)
+
+    def _discard_crashed(self, now: float) -> None:
+        for attempt in list(self._crashed):
+            try:
+                if not self._runner.discard(attempt):
+                    continue
+            except Exception as error:
+                complain_of(attempt.key, error)
+                attempt.crash += "; some of the job's processes may still be running"
+            self._crashed.remove(attempt)
+            if self._held.get(attempt.key) is attempt:
+                self.ended(attempt, attempt.crash_record())
+        self._discard_at = now + _DISCARD_S if self._crashed else NEVER
+
     # -- what attempts tell
+
+    def crashed(self, attempt: Attempt) -> None:
+        """Discard an attempt at the end of this turn of the loop."""
+        self._crashed.add(attempt)
+        self._discard_at = 0.0
 
     def starting(self, attempt: Attempt, spawned: Spawned) -> None:
         """Record for a later instance that the attempt may be running from now on."""
@@ -181,4 +239,4 @@ class Attempts:
         del self._held[attempt.key]
         self._untold.pop(attempt.key, None)
         self._on_ended(attempt.key, exit_record)
-        self._shells.ended(attempt)
+        attempt.guard(self._shells.ended, attempt)

@@ -2,6 +2,9 @@
 
 The rest of a job supervisor is the same for all kinds: the node's connection, the registry, the
 spool, logs and limits. A runner only runs attempts, and reports their events to each `Attempt`.
+
+A runner doesn't handle unexpected exceptions. It only says whose work it is doing: a callback, or a
+step in a loop over attempts, goes through that attempt's `guard`. Calls of this port already do.
 """
 
 from __future__ import annotations
@@ -53,6 +56,12 @@ class Runner(Protocol):
         """End it: its kill signal, the grace, then SIGKILL to all of it; then call its `ended`.
 
         It may be starting yet. `cause` and `reason` go to its `blame`, unless it ended by itself.
+        """
+
+    def discard(self, attempt: Attempt) -> bool:
+        """Kill and forget an attempt that has crashed at any step, even after its end.
+
+        Return whether nothing of it runs any more. The call is repeated until then.
         """
 
     def signal(self, attempt: Attempt, number: int) -> None:

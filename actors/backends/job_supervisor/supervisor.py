@@ -30,7 +30,7 @@ from actors.backends.job_supervisor.attempt import NEVER, not_started
 from actors.backends.job_supervisor.attempts import Attempts
 from actors.backends.job_supervisor.census import has_node_without_seats
 from actors.backends.job_supervisor.children import Children
-from actors.backends.job_supervisor.complaints import complain
+from actors.backends.job_supervisor.complaints import complain, complain_of
 from actors.backends.job_supervisor.peer import Peer
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.predecessors import MAKE_WAY
@@ -354,6 +354,8 @@ class Supervisor:
                 self._remove_trash()
         except OSError as error:  # it stays; a successor reports it once more, to be forgotten
             complain(f"can't remove the files of {attempt}: {error}")
+        except Exception as error:
+            complain_of(attempt, error)
 
     def _remove_trash(self) -> None:
         """Delete large directories in a separate process, so that the loop doesn't block."""

@@ -122,3 +122,5 @@ class Holder:
 
     def ended(self, key, end):
         self.ends[key] = end
+
+    crashed = ended

@@ -29,6 +29,9 @@ class Echoes:
         attempt.blame(cause, reason)
         attempt.ended(cause)
 
+    def discard(self, attempt):
+        return True
+
     def signal(self, attempt, number):
         pass
 

@@ -123,6 +123,8 @@ class Holder:
     def ended(self, key, end):
         self.ends[key] = end
 
+    crashed = ended
+
 
 def shell(script: str, **fields) -> Launch:
     return Launch(argv=("/bin/sh", "-c", script), **{"pool": InPool(), **fields})

@@ -24,6 +24,15 @@ def test_a_request_fails_if_an_upgrade_has_made_the_http_client_unloadable(monke
     assert "restart" in json.loads(error)["message"]
 
 
+def test_a_request_fails_after_an_unexpected_exception(monkeypatch, capsys):
+    monkeypatch.setattr("actors.backends.fetch.requests.open_request", None)
+    answers = queue.SimpleQueue()
+    call = Call(call=1, operation="http", arguments=b'[{"url": "http://127.0.0.1/"}]')
+    Requests(lambda call: call()).take(call, {}, (), lambda *answer: answers.put(answer))
+    assert b"internal error (TypeError)" in answers.get(timeout=30)[1]
+    assert "in _send" in capsys.readouterr().err
+
+
 def test_a_job_supervisor_of_the_first_release_gets_a_whole_response():
     allowed = Allowed(parse_networks(["127.0.0.1/32"]), "egress")
     with facade() as served:

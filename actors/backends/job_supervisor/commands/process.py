@@ -88,7 +88,7 @@ class Process:
         self.pipes = {child.stdout: STDOUT, child.stderr: STDERR}
         self.ended = False  # the leader was waited for
         self.is_doomed = False  # what is left of it is killed wherever it is seen
-        self._pid = child.pid
+        self.pid = child.pid
         self._group = child.pid  # of the leader; under bubblewrap, as it was last seen
         self._kill_signal = signal_number(attempt.launch.kill_signal)
         self._grace_s = attempt.launch.kill_grace_ms / 1000
@@ -105,7 +105,7 @@ class Process:
     @property
     def shell_plan(self) -> Plan:
         """The plan for a command beside the attempt's processes."""
-        return self.plan._replace(beside=self._pid)
+        return self.plan._replace(beside=self.pid)
 
     def _group_under(self, pid: int) -> int:
         """Return the process group of the program that a child of this process stands for."""
@@ -151,17 +151,13 @@ class Process:
         if self._saving and now >= self._saving.due:
             self._tell(self._saving.take_due(now))
         if not self.ended and now >= self._kill_at:
-            self._tell_killed([self._pid, *descendants_of(self._pid)])
+            self._tell_killed([self.pid, *descendants_of(self.pid)])
             self.kill_tree()
         elif now >= self._pass_on_at:
             self._pass_on_at = NEVER
             if not self.ended:  # a shell waits for what it started in another group
                 self._tell(
-                    [
-                        pid
-                        for pid in descendants_of(self._pid)
-                        if group_of(pid) == pid != self._group
-                    ]
+                    [pid for pid in descendants_of(self.pid) if group_of(pid) == pid != self._group]
                 )
 
     def terminate(self, cause: ExitReason, reason: str, grace_s: float, now: float) -> None:
@@ -182,7 +178,7 @@ class Process:
 
     def _ask_to_stop(self, grace_s: float, now: float) -> None:
         """Start the plan of a job that can save, or send the kill signal to the leader's group."""
-        self._group = self._group_under(self._pid)
+        self._group = self._group_under(self.pid)
         request = StopRequest(self._kill_signal, grace_s, self._group)
         if self.attempt.launch.checkpoint and (plan := plan_for(request)):
             self._saving = Saving(request, plan, time.monotonic())
@@ -196,7 +192,7 @@ class Process:
         """Send a signal to the process group."""
         if not self.ended:
             with suppress(OSError):
-                os.killpg(self._group_under(self._pid), number)
+                os.killpg(self._group_under(self.pid), number)
 
     def kill_tree(self) -> None:
         """SIGKILL everything that can be seen of it; from now on the rest, too, once it is seen."""
@@ -204,7 +200,7 @@ class Process:
         if self.group is not None:
             self.group.kill()
         if not self.ended:
-            below = descendants_of(self._pid)  # before the leader's death moves them
+            below = descendants_of(self.pid)  # before the leader's death moves them
             self.deliver(signal.SIGKILL)
             kill_all(below)
 
@@ -262,7 +258,7 @@ class Process:
         """Whether it is a shell, holds the job's output or is of its group, unlike a daemon."""
         if self.plan.sandbox is not None:  # bubblewrap holds the pipes too
             return bool(self.shells) or any(sandbox.is_at_work(pid, self.pipes) for pid in rest)
-        return bool(self.pipes or self.shells) or any(group_of(pid) == self._pid for pid in rest)
+        return bool(self.pipes or self.shells) or any(group_of(pid) == self.pid for pid in rest)
 
     def _tell(self, pids: Iterable[int]) -> None:
         """Send the kill signal to each that hasn't had it and isn't waiting for its turn."""

@@ -40,11 +40,18 @@ from actors.backends.job_supervisor.commands.spawn import (
 )
 from actors.backends.job_supervisor.environment import base_environment
 from actors.backends.job_supervisor.poller import Poller
-from actors.backends.job_supervisor.process_tree import ATTEMPT_VARIABLE, read_stat
+from actors.backends.job_supervisor.process_tree import (
+    ATTEMPT_VARIABLE,
+    descendants_of,
+    kill_all,
+    read_stat,
+)
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.shells.port import ShellListener, ShellProcess
 from actors.backends.job_supervisor.spool import PASSABLE, Spawned, directory_name, write_whole
 from actors.backends.memory_controller import MEMORY_NOT_LIMITED
+from actors.backends.proc import mark_of_process
+from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.isolation import isolated_variables
 from actors.core.supervisor.launch import Isolation, Launch, Volume
 from actors.core.supervisor.supervisor_protocol import CgroupMode, Exec, ExitReason
@@ -62,6 +69,7 @@ class Commands:
         self._cgroups = Cgroups()
         self._environment = base_environment(os.environ)
         self._running: dict[str, Process] = {}
+        self._discarded_groups: dict[str, Group] = {}  # by attempt, until they are empty
         self._orphans = Orphans()
         self._sweep_at = NEVER
         self._due_at = NEVER  # no later than any process's due()
@@ -92,6 +100,9 @@ class Commands:
             if group is not None:
                 group.remove()
             attempt.failed(str(error))
+        except Exception:
+            self._discard_group(attempt, group)
+            raise
 
     def _spawn(self, attempt: Attempt, plan: Plan, group: Group | None) -> None:
         """Create an attempt's first process and `_adopt` it. Raises SpawnError."""
@@ -117,9 +128,12 @@ class Commands:
             attempt.log_note(MEMORY_NOT_LIMITED)
         status = read_stat(child.pid)
         process = self._running[attempt.key] = Process(attempt, plan, child, group)
-        self._children.watch(child.pid, partial(self._leader_ended, process))
+        self._children.watch(
+            child.pid,
+            lambda status, usage: attempt.guard(self._leader_ended, process, status, usage),
+        )
         for fd in process.pipes:
-            self._poller.watch(fd, partial(self._read, process, fd))
+            self._poller.watch(fd, partial(attempt.guard, self._read, process, fd))
         self._sweep_at = min(self._sweep_at, time.monotonic() + _WATCH_S)
         start_ticks = status.start_ticks if status is not None else 0
         group_name = None if group is None else group.name
@@ -145,6 +159,38 @@ class Commands:
     def written(self) -> None:
         """Do nothing: no command waits for the journal."""
 
+    # -- crashes
+
+    def discard(self, attempt: Attempt) -> bool:
+        """Kill an attempt's processes, without the `Process` whose code may have failed."""
+        pids = {*self._marked(attempt), *self._orphans.of(attempt.key)}
+        if (process := self._running.pop(attempt.key, None)) is not None:
+            self._discard_group(attempt, process.group)
+            if process.pid in self._children and not process.ended:
+                self._children.watch(process.pid, lambda *_: None)
+                pids.update((process.pid, *descendants_of(process.pid)))
+        living = [pid for pid in pids if (stat := read_stat(pid)) and stat.state not in "ZX"]
+        kill_all(living)
+        self._sweep_at = 0.0
+        if (group := self._discarded_groups.get(attempt.key)) is not None:
+            group.kill()
+            if group.populated():
+                return False
+            self._discarded_groups.pop(attempt.key).remove()
+        return not living
+
+    def _discard_group(self, attempt: Attempt, group: Group | None) -> None:
+        if group is not None:
+            self._discarded_groups[attempt.key] = group
+
+    def _marked(self, attempt: Attempt) -> list[int]:
+        """Find even the processes that weren't adopted, but no worker that has its next call."""
+        pids, mark = set(descendants_of(os.getpid())), mark_of(attempt.key)
+        for other in self._running.values():
+            if other.attempt is not attempt:
+                pids -= {other.pid, *descendants_of(other.pid)}
+        return [pid for pid in pids if mark_of_process(pid) == mark]
+
     # -- shells
 
     def enter(self, attempt: Attempt, request: Exec, listener: ShellListener) -> None:
@@ -164,7 +210,7 @@ class Commands:
 
         process.shells[pid] = request.terminal is not None
         self._orphans.add(pid, attempt.key)
-        self._children.watch(pid, exited)
+        self._children.watch(pid, lambda status, usage: attempt.guard(exited, status, usage))
         hang_up = partial(process.signal_shell, pid, signal.SIGHUP)
         listener.started(ShellProcess(stdin, stdout, stderr, partial(resize, stdin), hang_up))
 
@@ -178,13 +224,13 @@ class Commands:
         """Continue the terminations that are due, and look for leftover processes."""
         if now >= self._due_at:
             for process in self._running.values():
-                process.tick(now)
+                process.attempt.guard(process.tick, now)
             self._due_at = min((each.due() for each in self._running.values()), default=NEVER)
         if now >= self._sweep_at:
             self._sweep()
 
     def _read(self, process: Process, fd: int) -> None:
-        if process.read(fd):
+        if not process.attempt.crash and process.read(fd):
             return
         self._poller.unwatch(fd)
         del process.pipes[fd]
@@ -201,7 +247,7 @@ class Commands:
     def _orphan_ended(self, pid: int, usage: struct_rusage, mark: int | None) -> None:
         for process in self._running.values():
             if process.mark == mark:  # a shell that is stopped doesn't wait for its program
-                process.add_usage(usage)
+                process.attempt.guard(process.add_usage, usage)
         self._orphans.reaped(pid)
         self._sweep_at = 0.0
 
@@ -211,22 +257,25 @@ class Commands:
         attempts = {process.mark: key for key, process in self._running.items()}
         living = [key for key, process in self._running.items() if not process.is_doomed]
         self._orphans.sweep(self._children, attempts, living)
-        look_at = NEVER
+        self._sweep_at = NEVER
         for process in [process for process in self._running.values() if process.ended]:
-            group, rest = process.group, self._orphans.of(process.attempt.key)
-            if group is not None and group.populated():
-                rest += set(group.pids()).difference(rest)
-            elif not rest:
-                self._complete(process)
-                continue
-            look_at = min(look_at, process.end_rest(rest, now))
-        watch_at = now + _WATCH_S if self._running or len(self._orphans) else NEVER
-        self._sweep_at = min(look_at, watch_at)
+            process.attempt.guard(self._end_rest, process, now)
+        if self._running or len(self._orphans):
+            self._sweep_at = min(self._sweep_at, now + _WATCH_S)
+
+    def _end_rest(self, process: Process, now: float) -> None:
+        group, rest = process.group, self._orphans.of(process.attempt.key)
+        if group is not None and group.populated():
+            rest += set(group.pids()).difference(rest)
+        elif not rest:
+            self._complete(process)
+            return
+        self._sweep_at = min(self._sweep_at, process.end_rest(rest, now))
 
     def _complete(self, process: Process) -> None:
-        del self._running[process.attempt.key]
         self._take_results(process)
         process.complete(self._failure_of(process.attempt) if process.has_failed else Failure())
+        del self._running[process.attempt.key]
         for fd in process.pipes:
             self._poller.unwatch(fd)
             os.close(fd)

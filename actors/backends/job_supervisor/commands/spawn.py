@@ -138,7 +138,7 @@ def spawn(plan: Plan) -> Child:
     except OSError as error:
         _close(opened)
         raise SpawnError(f"the node is out of resources: {error.strerror}") from error
-    except SpawnError:
+    except Exception:
         _close(opened)
         raise
     _close((stdin, stdout_write, stderr_write))

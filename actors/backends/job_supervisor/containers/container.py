@@ -28,7 +28,6 @@ from __future__ import annotations
 import tarfile
 import threading
 import time
-import traceback
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -37,7 +36,6 @@ from typing import Any, Final, Literal, NamedTuple, Protocol
 from msgspec.structs import replace
 
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
-from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.advice import (
     Advice,
     advice_on,
@@ -176,6 +174,15 @@ class Container:
 
     def run(self) -> None:
         """Run it to its end, then remove it."""
+        try:
+            self._run_and_remove()
+        except Exception as error:
+            self._on_loop(partial(self.attempt.crashed, error))
+            self._remove()
+        finally:
+            self._tell(self._listener.removed)
+
+    def _run_and_remove(self) -> None:
         listener = self._listener
         try:
             exit_ = self._run()
@@ -185,18 +192,13 @@ class Container:
         except _LostError as error:
             self._remove()
             self._tell(listener.lost, str(error))
-        except Exception as error:  # else its attempt would never end
-            complain(self.attempt.masked(traceback.format_exc()))
-            self._remove()
-            self._tell(listener.lost, f"its job supervisor has failed: {error!r}")
         else:
             if exit_ is not None:
                 self._ask(listener.ended, exit_)
             self._remove()
-        self._tell(listener.removed)
 
     def _tell(self, event: Callable[..., None], *what: Any) -> None:
-        self._on_loop(partial(event, self, *what))
+        self._on_loop(partial(self.attempt.guard, event, self, *what))
 
     def _ask(self, event: Callable[..., None], *what: Any) -> None:
         """Tell the loop, and wait for its answer."""

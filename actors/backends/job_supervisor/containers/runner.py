@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
+from actors.backends.job_supervisor.complaints import complain_of
 from actors.backends.job_supervisor.containers.container import Container, Exit
 from actors.backends.job_supervisor.containers.engine import (
     Engine,
@@ -28,7 +29,7 @@ from actors.backends.job_supervisor.containers.meter import Meter
 from actors.backends.job_supervisor.containers.shell import stop_signal
 from actors.backends.job_supervisor.containers.shell_threads import run_shell
 from actors.backends.job_supervisor.containers.strays import Strays
-from actors.backends.job_supervisor.containers.upkeep import insist, remove_leftovers, tidy
+from actors.backends.job_supervisor.containers.upkeep import insist, remove, remove_leftovers, tidy
 from actors.backends.job_supervisor.loop_calls import LoopCalls
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import Left
@@ -100,8 +101,12 @@ class Containers:
             left,
         )
         self._running[attempt.key] = container
+        try:
+            _in_thread(container.run)
+        except Exception:  # no thread will report its removal
+            del self._running[attempt.key]
+            raise
         self._left.pop(attempt.key, None)
-        _in_thread(container.run)
 
     def terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
         """End it; one that has exited keeps its own end."""
@@ -118,7 +123,7 @@ class Containers:
             attempt.blame(cause, reason)
         if container.stage == "preparing":
             container.is_given_up = True
-            self._on_loop(partial(self.failed, container, "", ""))
+            self._on_loop(partial(attempt.guard, self.failed, container, "", ""))
             return
         container.kill_at = min(container.kill_at, time.monotonic() + grace_s)
         if is_first and grace_s > 0 and container.stage == "running":
@@ -129,12 +134,36 @@ class Containers:
         ask = partial(self._engine.ask_to_stop, container.id, name, max(grace_s, 0))
         _in_thread(container.stop_command or ask)
 
+    def discard(self, attempt: Attempt) -> bool:
+        """Kill its container, and keep the container's thread going until that has removed it."""
+        if self._left.pop(attempt.key, None) is not None:
+            _in_thread(partial(remove, self._engine, attempt.key))
+        if (container := self._running.get(attempt.key)) is None:
+            return True
+        if not container.is_given_up:
+            container.is_given_up, container.kill_at = True, 0.0
+        container.stage = "over"
+        container.output.take()
+        container.answer()
+        if container.id and (now := time.monotonic()) >= container.kill_at:
+            container.kill_at = now + _KILL_AGAIN_S
+            self._send(container, signal.SIGKILL)
+        return False
+
     def signal(self, attempt: Attempt, number: int) -> None:
         """Send a signal to its first process."""
         self._send(self._running[attempt.key], number)
 
     def _send(self, container: Container, number: int) -> None:
-        _in_thread(partial(self._engine.signal, container.id, number))
+        def send() -> None:
+            try:
+                with suppress(EngineAwayError, OSError):
+                    self._engine.signal(container.id, number)
+            except Exception as error:
+                self._on_loop(partial(container.attempt.crashed, error))
+                remove(self._engine, container.attempt.key)  # SIGKILL may fail too
+
+        _in_thread(send)
 
     def enter(self, attempt: Attempt, request: Exec, listener: ShellListener) -> None:
         """Have the engine start a client's command in an attempt's container."""
@@ -157,9 +186,16 @@ class Containers:
                 container.stop_command = partial(execution.signal, stop_signal(name))
             return execution
 
-        run_shell(execute, listener, self._on_loop)
+        def on_loop(event: Callable[[], None]) -> None:
+            self._on_loop(partial(container.attempt.guard, event))
+
+        try:
+            run_shell(execute, listener, on_loop)
+        except Exception as error:  # or the client would wait forever
+            complain_of(f"a shell of {container.attempt.key}", error)
+            on_loop(partial(listener.exited, None))
         if is_own:
-            self._on_loop(partial(self._command_ended, container))
+            on_loop(partial(self._command_ended, container))
 
     def _command_ended(self, container: Container) -> None:
         container.stop_command = None
@@ -186,7 +222,7 @@ class Containers:
         for container in self._running.values():
             if container.stage == "running" and now >= container.kill_at:
                 container.kill_at = now + _KILL_AGAIN_S
-                self._send(container, signal.SIGKILL)
+                container.attempt.guard(self._send, container, signal.SIGKILL)
 
     # -- events from the threads
 
@@ -198,7 +234,8 @@ class Containers:
         container = self._running.get(attempt)
         if container is not None and container.is_paused != is_paused:
             container.is_paused = is_paused
-            self.noted(
+            container.attempt.guard(
+                self.noted,
                 container,
                 (
                     "the container was paused outside JobD; resume it with `docker unpause "

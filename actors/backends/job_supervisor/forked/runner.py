@@ -127,6 +127,17 @@ class Forked(Commands):
             if self._withdraw(waiting):
                 self.refused(waiting, "")
 
+    def discard(self, attempt: Attempt) -> bool:
+        """Kill an attempt. If it is being forked, wait for its process first."""
+        if (waiting := self._waiting.get(attempt.key)) is not None:
+            if any(server.is_forking(waiting) for server in self._servers.values()):
+                return False
+            del self._waiting[attempt.key]
+            self._withdraw(waiting)
+            self._discard_group(attempt, waiting.group)
+        self._stops.pop(attempt.key, None)
+        return super().discard(attempt)
+
     def signal(self, attempt: Attempt, number: int) -> None:
         """Send a signal to its process group, if it has one yet."""
         if attempt.key in self._running:

@@ -3,7 +3,8 @@
 `actors/backends/fork_server/server.py` describes the packets.
 
 Invariants
-1. Each attempt that was added and not withdrawn is reported once, as `started` or as `refused`.
+1. Each attempt that was added and not withdrawn is reported once, as `started` or as `refused`,
+   unless it crashes.
 2. An attempt is sent again only if no child has announced it, so its job can't run twice.
 3. A child doesn't depend on its server. If the server dies, this process inherits the child.
 """
@@ -114,6 +115,10 @@ class ForkServer:
             self._queue.remove(found[0])
         return bool(found)
 
+    def is_forking(self, waiting: Waiting) -> bool:
+        """Return whether an attempt has been sent, and hasn't been reported yet."""
+        return any(sent.request.waiting is waiting for sent in self._sent.values())
+
     def due(self) -> float:
         """Return when it should be killed, for being silent or idle."""
         if self._queue or self._sent:
@@ -130,11 +135,13 @@ class ForkServer:
 
     def _advance(self) -> None:
         """Start the server, or send it as many requests as its socket takes."""
-        if self._process is None and self._queue:
+        while self._process is None and self._queue:
             try:
                 self._process = self._spawn()
             except (OSError, SpawnError) as error:
                 self._refuse_all(f"the job's interpreter can't be started: {error}")
+            except Exception as error:
+                self._queue.popleft().waiting.attempt.crashed(error)
         while self._process is not None and self._is_ready and self._queue:
             request = self._queue.popleft()
             try:
@@ -144,7 +151,9 @@ class ForkServer:
                 self._queue.appendleft(request)
                 return
             except OSError as error:
-                self._listener.refused(request.waiting, f"the job can't be forked: {error}")
+                self._refuse(request.waiting, f"the job can't be forked: {error}")
+            except Exception as error:
+                request.waiting.attempt.crashed(error)
 
     def _spawn(self) -> tuple[Helper, socket.socket]:
         ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
@@ -159,9 +168,12 @@ class ForkServer:
         self._poller.watch(ours.fileno(), self.read)
         return helper, ours
 
+    def _refuse(self, waiting: Waiting, why: str) -> None:
+        waiting.attempt.guard(self._listener.refused, waiting, why)
+
     def _refuse_all(self, why: str) -> None:
         while self._queue:
-            self._listener.refused(self._queue.popleft().waiting, why)
+            self._refuse(self._queue.popleft().waiting, why)
 
     # -- receiving
 
@@ -192,15 +204,16 @@ class ForkServer:
             case ["started", int(number), int(pid)] if number in self._sent:
                 request, stdout, stderr = self._sent.pop(number)
                 self._running[number], self._has_forked = pid, True
-                self._listener.forked(request.waiting, Child(pid, stdout, stderr))
+                child = Child(pid, stdout, stderr)
+                request.waiting.attempt.guard(self._listener.forked, request.waiting, child)
             case ["exited", int(number), int(status), list(usage)] if number in self._running:
                 self._children.ended(self._running.pop(number), status, struct_rusage(usage))
             case ["exited", int(number), *_] if number in self._sent:
                 why = "the job's process died as it was forked; it may need more `resources.memory`"
-                self._listener.refused(self._take_back(number).waiting, why)
+                self._refuse(self._take_back(number).waiting, why)
             case ["refused", int(number), str(step), int(code), str(cause)] if number in self._sent:
                 waiting = self._take_back(number).waiting
-                self._listener.refused(waiting, explain(step, OSError(code, cause), waiting.plan))
+                self._refuse(waiting, explain(step, OSError(code, cause), waiting.plan))
 
     def _take_back(self, number: int) -> Request:
         request, stdout, stderr = self._sent.pop(number)
@@ -249,7 +262,7 @@ def _send(channel: socket.socket, request: Request) -> _Sent:
             os.set_blocking(read_end, False)
         theirs.extend(os.open(path, os.O_WRONLY | os.O_CLOEXEC) for path in plan.join_files)
         socket.send_fds(channel, [msgspec.json.encode(packet)], theirs)
-    except OSError:
+    except Exception:
         theirs += ours
         raise
     finally:

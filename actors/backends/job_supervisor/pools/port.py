@@ -13,7 +13,8 @@ Rules
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager
 from typing import NamedTuple, Protocol
 
 from actors.core.supervisor.launch import Launch
@@ -106,6 +107,18 @@ class Events(Protocol):
 
     def ended(self, key: str, end: End) -> None:
         """An attempt has ended. Its log has been reported, and all of its files written."""
+
+    def crashed(self, key: str, error: BaseException) -> None:
+        """The work for an attempt has raised an unexpected exception."""
+
+
+@contextmanager
+def working_for(key: str, events: Events) -> Iterator[None]:
+    """Report an exception in the block as the crash of one attempt."""
+    try:
+        yield
+    except Exception as error:
+        events.crashed(key, error)
 
 
 class Pool(Protocol):

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Final
 
 from actors.backends.job_supervisor.loop_calls import LoopCalls
-from actors.backends.job_supervisor.pools.port import End, Events
+from actors.backends.job_supervisor.pools.port import End, Events, working_for
 from actors.core.supervisor.supervisor_protocol import PoolProblem
 
 _WAITING_BYTES: Final = 4 * 1024 * 1024  # then the reporting thread waits for the loop
@@ -50,6 +50,10 @@ class Reports:
             if not self._is_closed:
                 report()
 
+    def _guard(self, event: Callable[..., None], key: str, *arguments: object) -> None:
+        with working_for(key, self._target):
+            event(key, *arguments)
+
     def connected(self, version: str, instance: str = "") -> None:
         """Report that the pool can be used."""
         self._put(partial(self._target.connected, version, instance))
@@ -64,28 +68,32 @@ class Reports:
 
     def waiting(self, key: str, text: str) -> None:
         """Report what an attempt waits for."""
-        self._put(partial(self._target.waiting, key, text))
+        self._put(partial(self._guard, self._target.waiting, key, text))
 
     def missing(self, key: str, text: str) -> None:
         """Report that an attempt is about to be given up."""
-        self._put(partial(self._target.missing, key, text))
+        self._put(partial(self._guard, self._target.missing, key, text))
 
     def started(self, key: str, ran_ms: int = 0) -> None:
         """Report that an attempt has started."""
-        self._put(partial(self._target.started, key, ran_ms))
+        self._put(partial(self._guard, self._target.started, key, ran_ms))
 
     def wrote(self, key: str, position: int, stream: int, data: bytes) -> None:
         """Report a piece of an attempt's log."""
-        self._put(partial(self._target.wrote, key, position, stream, data), len(data))
+        self._put(partial(self._guard, self._target.wrote, key, position, stream, data), len(data))
 
     def skipped(self, key: str, position: int, text: str) -> None:
         """Report a gap of unknown size in an attempt's log."""
-        self._put(partial(self._target.skipped, key, position, text))
+        self._put(partial(self._guard, self._target.skipped, key, position, text))
 
     def noted(self, key: str, text: str) -> None:
         """Report a sentence for an attempt's log."""
-        self._put(partial(self._target.noted, key, text))
+        self._put(partial(self._guard, self._target.noted, key, text))
 
     def ended(self, key: str, end: End) -> None:
         """Report that an attempt has ended."""
-        self._put(partial(self._target.ended, key, end))
+        self._put(partial(self._guard, self._target.ended, key, end))
+
+    def crashed(self, key: str, error: BaseException) -> None:
+        """Report an unexpected exception in the work for an attempt."""
+        self._put(partial(self._target.crashed, key, error))

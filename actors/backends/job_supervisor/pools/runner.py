@@ -14,6 +14,7 @@ from typing import Final
 
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.children import Children
+from actors.backends.job_supervisor.complaints import complain_of
 from actors.backends.job_supervisor.loop_calls import LoopCalls
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.pools.pooled import Pooled, Stop
@@ -109,7 +110,8 @@ class Pools:
         assert self._opened is not None, "a closed pool reports nothing"
         self._pool, self._instance = self._opened[0], instance
         for pooled in list(self._held.values()):
-            self._attach(pooled)
+            if not pooled.attempt.crash:
+                pooled.attempt.guard(self._attach, pooled)
         self._set_status(PoolStatus(version=version))
 
     def problem(self, problem: PoolProblem, detail: str) -> None:
@@ -174,6 +176,16 @@ class Pools:
         elif self._pool is not None:
             self._pool.kill(attempt.key, pooled.stop.text, pooled.stop.grace_s)
 
+    def discard(self, attempt: Attempt) -> bool:
+        """Send a kill. No report of the end may follow, but `acknowledged` removes the rest."""
+        pooled = self._held.get(attempt.key)
+        if self._pool is None and pooled is not None and pooled.may_have_run:
+            return False
+        self._held.pop(attempt.key, None)
+        if self._pool is not None:
+            self._pool.kill(attempt.key, Stop("lost", "", 0).text, 0)
+        return True
+
     def signal(self, attempt: Attempt, number: int) -> None:
         """Send a signal to an attempt."""
         if self._pool is not None:
@@ -237,5 +249,13 @@ class Pools:
 
     def ended(self, key: str, end: End) -> None:
         """Report how an attempt has ended."""
-        if (pooled := self._held.pop(key, None)) is not None:
+        if (pooled := self._held.get(key)) is not None:
             pooled.ended(end)
+            del self._held[key]
+
+    def crashed(self, key: str, error: BaseException) -> None:
+        """Fail an attempt after an unexpected exception, unless it has ended."""
+        if (pooled := self._held.get(key)) is not None:
+            pooled.attempt.crashed(error)
+        else:
+            complain_of(key, error)

@@ -43,7 +43,7 @@ class IdleWorkers:
         now = self._since[worker] = time.monotonic()
         self.due_at = min(self.due_at, now + _LOOK_S)
         for fd in worker.child[1:]:
-            self._poller.watch(fd, partial(self._drop_output, worker, fd))
+            self._poller.watch(fd, partial(worker.guard, self._drop_output, worker, fd))
         if worker.is_spoiled or worker.calls >= REUSED_WORKER_CALLS:
             self.dismiss(worker)
         elif len(self._since) > REUSED_WORKERS:

@@ -26,6 +26,7 @@ from actors.backends.job_supervisor.commands.sandbox import Sandbox, has_orphans
 from actors.backends.job_supervisor.commands.spawn import Child, Plan, SpawnError
 from actors.backends.job_supervisor.forked.server import Waiting
 from actors.backends.job_supervisor.poller import Poller
+from actors.backends.job_supervisor.process_tree import kill_all
 from actors.backends.job_supervisor.python.idle_workers import IdleWorkers
 from actors.backends.job_supervisor.python.runner import Pythons, packages_version
 from actors.backends.job_supervisor.python.worker import Worker
@@ -71,13 +72,14 @@ class ReusingPythons(Pythons):
         waiting, (python, reuse) = Waiting(attempt, plan, None), _parts(attempt)
         self._connect(waiting)
         while worker := self._idle.take(self._key(reuse, plan), python):
+            self._busy[attempt.key] = worker
             try:
                 worker.send(attempt, plan)
             except OSError:
+                del self._busy[attempt.key]
                 worker.is_spoiled = True
                 self._idle.add(worker)
             else:
-                self._busy[attempt.key] = worker
                 self._adopt(attempt, worker.placed(plan), worker.child, worker.group)
                 return
         self._idle.make_room(attempt.launch.memory_bytes)
@@ -126,7 +128,7 @@ class ReusingPythons(Pythons):
         if worker := self._busy.get(waiting.attempt.key):
             worker.child = child
             worker.their_end.close()
-            self._poller.watch(worker.channel.fileno(), partial(self._listen, worker))
+            self._poller.watch(worker.channel.fileno(), partial(worker.guard, self._listen, worker))
             waiting = waiting._replace(plan=worker.placed(worker.call[1]))
         super().forked(waiting, child)
 
@@ -147,6 +149,19 @@ class ReusingPythons(Pythons):
         if attempt.key in self._running and (worker := self._busy.get(attempt.key)):
             self._listen(worker)
         super().terminate(attempt, cause, reason, grace_s)
+
+    def discard(self, attempt: Attempt) -> bool:
+        """Kill an attempt and its worker."""
+        self._without_files.discard(attempt.key)
+        is_gone = super().discard(attempt)
+        if (worker := self._busy.get(attempt.key)) is not None:
+            self._poller.forget(worker.channel.fileno())
+            if hasattr(worker, "child") and worker.child.pid in self._children:
+                kill_all([worker.child.pid])  # it may still have the mark of its previous call
+                return False
+            if is_gone:
+                self._clear_away(self._busy.pop(attempt.key))
+        return is_gone
 
     def enter(self, attempt: Attempt, request: Exec, listener: ShellListener) -> None:
         """Start a client's command beside an attempt."""
@@ -184,15 +199,15 @@ class ReusingPythons(Pythons):
 
     def _returned(self, worker: Worker, process: Process, end: CallEnd) -> None:
         attempt = process.attempt
-        del self._busy[attempt.key], self._running[attempt.key]
         process.group = None  # the worker keeps it
         worker.has_own_writers = end.has_own_writers
         process.leader_exited(end.code << 8, worker.usage_of_call(end.cpu_s, end.max_rss_kib))
         self._take_results(process)
         process.complete(self._failure_of(attempt) if end.code else Failure())
+        del self._busy[attempt.key], self._running[attempt.key]
         for fd in process.pipes:
             self._poller.forget(fd)
-        self._children.watch(worker.child.pid, lambda *_: self._idle_ended(worker))
+        self._children.watch(worker.child.pid, lambda *_: worker.guard(self._idle_ended, worker))
         self._idle.add(worker)
 
     def _take_results(self, process: Process) -> None:
@@ -206,7 +221,7 @@ class ReusingPythons(Pythons):
     # -- the end of a worker
 
     def _leader_ended(self, process: Process, status: int, usage: struct_rusage) -> None:
-        if worker := self._busy.get(process.attempt.key):
+        if not process.attempt.crash and (worker := self._busy.get(process.attempt.key)):
             self._listen(worker)
             if process.ended:  # the call had returned before
                 self._children.ended(worker.child.pid, status, usage)

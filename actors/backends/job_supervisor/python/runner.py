@@ -174,12 +174,13 @@ class Pythons(Forked):
 
     def _progress(self, path: Path, data: bytes) -> None:
         for waiting in self._installations[path].waiting:
-            waiting.attempt.wrote(STDERR, data)
+            waiting.attempt.guard(waiting.attempt.wrote, STDERR, data)
 
     def _installed(self, environment: Environment, code: int) -> None:
         installation = self._installations.pop(environment.path)
         is_abandoned = installation.first not in installation.waiting
-        for waiting in installation.waiting:
+
+        def proceed(waiting: Waiting) -> None:
             if code == 0:
                 self._run(waiting, environment.interpreter)
             elif is_abandoned and not installation.why_killed:
@@ -188,6 +189,9 @@ class Pythons(Forked):
                 last_line = installation.helper.last_output.rpartition("\n")[2]
                 why = last_line if code > 0 else f"the installation was killed by signal {-code}"
                 self.refused(waiting, installation.why_killed or why, "install")
+
+        for waiting in installation.waiting:
+            waiting.attempt.guard(proceed, waiting)
 
     def _withdraw(self, waiting: Waiting) -> bool:
         if waiting in self._early:
@@ -211,7 +215,7 @@ class Pythons(Forked):
         if now >= self._retry_at:
             early, self._early, self._retry_at = self._early, [], NEVER
             for waiting in early:
-                self._prepare(waiting)
+                waiting.attempt.guard(self._prepare, waiting)
         for installation in self._installations.values():
             if now >= installation.deadline:
                 limit = f"{PYTHON_INSTALL_S} s (PYTHON_INSTALL_S)"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import socket
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from contextlib import suppress
 from pathlib import Path
 from resource import struct_rusage
@@ -115,6 +115,10 @@ class Worker:
             raise
         self._sources.setdefault(python.module, python.code)
         self.call, self.calls = (attempt, plan), self.calls + 1
+
+    def guard(self, work: Callable[..., None], *arguments: object) -> None:
+        """Do work for its latest call. After an exception, it is killed as that call's process."""
+        self.call[0].guard(work, *arguments)
 
     def take_back(self, attempt: Attempt) -> None:
         """Take the files of a call that it hasn't read."""

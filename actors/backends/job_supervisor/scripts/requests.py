@@ -18,6 +18,7 @@ import msgspec
 
 from actors.backends.javascript.messages import ABORT_HTTP, Call
 from actors.backends.job_supervisor.attempt import Answered
+from actors.backends.job_supervisor.complaints import complain_of
 from actors.backends.job_supervisor.scripts.places import Places, Share
 from actors.core.security.url_policy import parse_networks
 from actors.errors import InvalidInput
@@ -71,8 +72,9 @@ class Requests:
     ) -> None:
         """Perform one of the `OPERATIONS` for a job, whose open requests are in `exchanges`."""
         if self._loop is None:
-            self._loop = asyncio.new_event_loop()
-            threading.Thread(target=self._loop.run_forever, daemon=True).start()
+            loop = asyncio.new_event_loop()
+            threading.Thread(target=loop.run_forever, daemon=True).start()
+            self._loop = loop  # only now, because the thread may fail to start
         if call.operation == ABORT_HTTP:
             if call.call in exchanges:
                 exchanges.pop(call.call).sending.cancel()
@@ -125,6 +127,8 @@ class Requests:
             )
         except (InvalidInput, msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
             self._fail(answered, str(error), getattr(error, "remedy", ""))
+        except Exception as error:  # or the script would wait forever
+            self._fail(answered, complain_of("an HTTP request", error), "")
 
     async def _written(self, bodies: _Bodies) -> AsyncIterator[bytes]:
         """Yield the pieces of a request's body as the script writes them."""

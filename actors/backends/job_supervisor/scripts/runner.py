@@ -11,7 +11,7 @@ from __future__ import annotations
 import os
 import signal
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from functools import partial
 from resource import struct_rusage
@@ -35,6 +35,7 @@ from actors.backends.javascript.messages import (
 )
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.children import Children
+from actors.backends.job_supervisor.complaints import complain_of
 from actors.backends.job_supervisor.loop_calls import LoopCalls
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import Left
@@ -114,6 +115,16 @@ class Scripts:
         self._send(worker, Abort())
         worker.signal(signal.SIGTERM)
 
+    def discard(self, attempt: Attempt) -> bool:
+        """Kill its worker."""
+        if (worker := self._running.get(attempt.key)) is not None:
+            worker.attempt, worker.kill_at = None, NEVER
+            self._give_up(worker)
+            if worker.pid in self._children:
+                return False
+            del self._running[attempt.key]
+        return True
+
     def signal(self, attempt: Attempt, number: int) -> None:
         """Do nothing: a script knows no signals."""
         attempt.log_note("a script gets no signals")
@@ -133,7 +144,7 @@ class Scripts:
         for worker in self._running.values():
             if now >= worker.kill_at:
                 worker.kill_at = NEVER
-                worker.signal(signal.SIGKILL)
+                self._guard(Worker.signal, worker, signal.SIGKILL)
         while self._idle and now >= self._idle[0].idle_since + _IDLE_S:
             worker = self._idle.pop(0)
             worker.is_needed = False
@@ -143,9 +154,31 @@ class Scripts:
 
     def _spawn(self, memory_bytes: int) -> Worker:
         worker = Worker(memory_bytes)
-        self._poller.watch(worker.fileno(), partial(self._talk, worker))
-        self._children.watch(worker.pid, partial(self._exited, worker))
+        self._poller.watch(worker.fileno(), partial(self._guard, self._talk, worker))
+        self._children.watch(worker.pid, partial(self._guard, self._exited, worker))
         return worker
+
+    def _guard(self, work: Callable[..., None], worker: Worker, *arguments: object) -> None:
+        """Do work for a worker's current job, if it has one."""
+        if worker.attempt is not None:
+            worker.attempt.guard(work, worker, *arguments)
+            return
+        try:
+            work(worker, *arguments)
+        except Exception as error:
+            complain_of("a JavaScript worker without a job", error)
+            self._give_up(worker)
+
+    def _give_up(self, worker: Worker) -> None:
+        self._poller.forget(worker.fileno())
+        worker.close()
+        worker.is_needed = False
+        if worker in self._idle:
+            self._idle.remove(worker)
+        if worker.pid in self._children:
+            self._children.watch(worker.pid, lambda *_: None)
+            os.kill(worker.pid, signal.SIGKILL)
+        worker.abort_requests()
 
     def _keep(self, worker: Worker) -> None:
         worker.idle_since = time.monotonic()
@@ -238,7 +271,12 @@ class Scripts:
             self._send(worker, Answer(call.call, is_good, value))
 
         if call.operation in OPERATIONS:
-            self._requests.take(call, worker.requests, script.egress, answer)
+            self._requests.take(
+                call,
+                worker.requests,
+                script.egress,
+                lambda is_good, value: attempt.guard(answer, is_good, value),
+            )
             return
         try:
             attempt.call(call.operation, call.arguments, answer)

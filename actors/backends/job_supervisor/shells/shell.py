@@ -5,6 +5,7 @@ Invariants
 2. At most a window of input and a few frames of output are buffered, whatever the client does.
 3. The exit code follows all that the command wrote. Processes that it leaves behind can delay the
    exit code only by `_LATE_OUTPUT_S`, and by one more window of output.
+4. An unexpected exception closes only this shell.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from typing import Final
 
 from actors import limits
 from actors.backends.job_supervisor.attempt import NEVER
+from actors.backends.job_supervisor.complaints import complain_of
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.shells.port import ShellProcess
 from actors.core.supervisor import shell_frames as frames
@@ -61,7 +63,16 @@ class Shell:
         self._exit_frame = b""  # waits for the end of the output
         self.due = NEVER  # when `on_time` must be called
         self._late_bytes: int | None = None  # that are still read once the time is over
-        poller.want(connection.fileno(), self._talk, writes=True)
+        poller.want(connection.fileno(), partial(self.guard, self._talk), writes=True)
+
+    def guard(self, work: Callable[..., None], *arguments: object) -> None:
+        """Do work for this shell, and close it after an exception."""
+        try:
+            work(*arguments)
+        except Exception as error:
+            complain_of(f"a shell of {self.request.attempt}", error)
+            if not self._is_closed:
+                self.guard(self._close)
 
     # -- events from the runner
 
@@ -134,7 +145,7 @@ class Shell:
 
     def _hang_up(self) -> None:
         if self._process is not None and self.code is None:
-            self._process.hang_up()
+            self.guard(self._process.hang_up)
         self._close_input()
         for fd in list(self._outputs):
             self._close_output(fd)
@@ -218,9 +229,11 @@ class Shell:
         except OSError:
             self._close()
             return
-        self._poller.want(self._connection.fileno(), self._talk, writes=writes)
+        self._poller.want(self._connection.fileno(), partial(self.guard, self._talk), writes=writes)
         for fd in self._outputs:
-            self._poller.want(fd, partial(self._readable, fd), reads=self._has_room)
+            self._poller.want(fd, partial(self.guard, self._readable, fd), reads=self._has_room)
         if self._stdin is not None:
             has_input = self._takes_input and bool(self._input)
-            self._poller.want(self._stdin, self._feed, reads=False, writes=has_input)
+            self._poller.want(
+                self._stdin, partial(self.guard, self._feed), reads=False, writes=has_input
+            )

@@ -59,7 +59,7 @@ class Shells:
         is_own = not shell.request.argv
         if not isinstance(self._runner, ShellRunner):
             shell.refused("jobs of this type can't run other commands")
-        elif attempt.cause is not None:
+        elif attempt.cause is not None or attempt.crash:
             shell.refused("the job is being stopped")
         elif is_own and not attempt.launch.interactive:
             shell.refused("the job is not interactive; name the command to run")
@@ -70,7 +70,7 @@ class Shells:
                 self._own[attempt.key] = shell
             self._end_at.pop(attempt.key, None)
             shell.why_ended = partial(self._why_ended, attempt)
-            self._runner.enter(attempt, shell.request, shell)
+            shell.guard(self._runner.enter, attempt, shell.request, shell)
 
     def _why_ended(self, attempt: Attempt) -> str:
         return _ENDED if attempt.is_ending or attempt.key not in self._running else ""
@@ -93,7 +93,9 @@ class Shells:
             self._end_at.setdefault(key, time.monotonic() + limits.SHELL_WAIT_S)
 
     def _end(self, attempt: Attempt, cause: ExitReason, reason: str = "") -> None:
-        self._runner.terminate(attempt, cause, reason, attempt.launch.kill_grace_ms / 1000)
+        attempt.guard(
+            self._runner.terminate, attempt, cause, reason, attempt.launch.kill_grace_ms / 1000
+        )
 
     # -- attempts
 
@@ -128,7 +130,7 @@ class Shells:
     def on_time(self, now: float) -> None:
         """Finish the shells whose command has exited, and end the abandoned attempts."""
         for shell in [shell for shell in self._shells if now >= shell.due]:
-            shell.on_time()
+            shell.guard(shell.on_time)
         for key in [key for key, at in self._end_at.items() if now >= at]:
             attempt = self._running.get(key)
             if self._end_at.pop(key, None) and attempt is not None and not attempt.is_ending:

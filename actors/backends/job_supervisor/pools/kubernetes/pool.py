@@ -21,7 +21,7 @@ from actors.backends.job_supervisor.pools.kubernetes.outcome import is_overdue
 from actors.backends.job_supervisor.pools.kubernetes.pod import JOB, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
-from actors.backends.job_supervisor.pools.port import End, Events, Handover
+from actors.backends.job_supervisor.pools.port import Events, Handover, working_for
 from actors.core.supervisor.supervisor_protocol import Configure
 
 _TLS_SHUTDOWN_S: Final = 0.25  # for connections that were closing; aiohttp doesn't wait for them
@@ -36,29 +36,37 @@ class KubernetesPool:
     enforces_timeouts = False  # the sidecar enforces `timeout`, but it can't see the log
 
     def __init__(self, frame: Configure, events: Events) -> None:
+        self._events = events
         self._loop = asyncio.new_event_loop()
         self._requests: asyncio.Queue[Callable[[_Holder], None] | None] = asyncio.Queue()
         threading.Thread(target=self._run, args=(frame, events), daemon=True).start()
 
     def attach(self, handover: Handover) -> None:
         """Start or follow an attempt, unless that is under way."""
-        self._send(lambda holder: holder.attach(handover))
+        self._ask(handover.key, lambda holder: holder.attach(handover))
 
     def kill(self, key: str, reason: str, grace_s: float) -> None:
         """End an attempt."""
-        self._send(lambda holder: holder.kill(key, reason, grace_s))
+        self._ask(key, lambda holder: holder.kill(key, reason, grace_s))
 
     def signal(self, key: str, number: int) -> None:
         """Send a signal to a job's first process."""
-        self._send(lambda holder: holder.signal(key, number))
+        self._ask(key, lambda holder: holder.signal(key, number))
 
     def forget(self, key: str) -> None:
         """Delete an attempt's Pod."""
-        self._send(lambda holder: holder.forget(key))
+        self._ask(key, lambda holder: holder.forget(key))
 
     def close(self) -> None:
         """End the thread."""
         self._send(None)
+
+    def _ask(self, key: str, request: Callable[[_Holder], None]) -> None:
+        def ask(holder: _Holder) -> None:
+            with working_for(key, self._events):
+                request(holder)
+
+        self._send(ask)
 
     def _send(self, request: Callable[[_Holder], None] | None) -> None:
         self._loop.call_soon_threadsafe(self._requests.put_nowait, request)
@@ -171,7 +179,8 @@ class _Holder:
 
     def _changed(self, pod: Pod, change: str) -> None:
         if pod.key in self._attempts:
-            self._attempts[pod.key][0].see(pod, change)
+            with working_for(pod.key, self._cluster.events):
+                self._attempts[pod.key][0].see(pod, change)
 
     # -- requests
 
@@ -184,12 +193,8 @@ class _Holder:
             self._attempts[handover.key] = attempt, self._spawn(self._follow(handover.key, attempt))
 
     async def _follow(self, key: str, attempt: PodAttempt) -> None:
-        try:
-            end = await attempt.run()
-        except Exception as error:  # else the attempt would never end
-            complain("".join(traceback.format_tb(error.__traceback__)))
-            end = End("lost", f"its job supervisor has failed: {error!r}")
-        self._cluster.events.ended(key, end)
+        with working_for(key, self._cluster.events):
+            self._cluster.events.ended(key, await attempt.run())
 
     def kill(self, key: str, reason: str, grace_s: float) -> None:
         """End an attempt."""

@@ -1,7 +1,7 @@
 """One connection of a holder to a gateway, with the transfers of files that belong to it.
 
 Large files travel over connections of their own, so they never delay a kill or a log. A download
-that breaks midway is repeated. After any other failure, the whole link is opened again, and the
+that breaks midway is repeated. After another I/O error, the whole link is opened again, and the
 gateway repeats what is still needed.
 """
 
@@ -26,7 +26,7 @@ from actors.backends.job_supervisor.pools.copying import (
     repeated,
 )
 from actors.backends.job_supervisor.pools.held_state import HeldState
-from actors.backends.job_supervisor.pools.port import End, Events, Handover
+from actors.backends.job_supervisor.pools.port import End, Events, Handover, working_for
 from actors.backends.job_supervisor.pools.ray.launches import files_of, launch_for_gateway
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.ray_gateway.wire import (
@@ -122,7 +122,8 @@ class Link:
                 if message["op"] == "listed":
                     self._events.listed(message["keys"])
                 elif (handover := self._attached.get(message.get("key", ""))) is not None:
-                    self._report(handover, message, data)
+                    with working_for(handover.key, self._events):
+                        self._report(handover, message, data)
         except OSError as error:
             raise self._failure or error from None
         finally:
@@ -139,7 +140,7 @@ class Link:
             case "wrote":
                 self._events.wrote(key, message["position"], message["stream"], data)
             case "want" if message["digest"] not in self._transfers:
-                self._transfer(message["digest"], self._upload(handover, message["digest"]))
+                self._transfer(key, self._upload(handover, message["digest"]), message["digest"])
             case "noted":
                 self._note(handover, message["text"])
             case "copied" if not message["is_initial"] or HeldState(handover).is_elsewhere:
@@ -150,14 +151,21 @@ class Link:
                 copying = self._transfers.get(key)
                 self._transfer(key, self._collect(handover, message, data, copying))
 
-    def _transfer(self, name: str, transfer: Coroutine[Any, Any, None]) -> None:
+    def _transfer(self, key: str, transfer: Coroutine[Any, Any, None], digest: str = "") -> None:
+        name = digest or key
+
         def done(task: asyncio.Task[None]) -> None:
             if self._transfers.get(name) is task:
                 del self._transfers[name]
-            if not task.cancelled() and (error := task.exception()) is not None:
+            error = None if task.cancelled() else task.exception()
+            if isinstance(error, OSError):
                 complain(f"a transfer for {name} to or from a Ray pool has failed: {error!r}")
                 self._failure = error
                 self.channel.abort()
+            elif error is not None:
+                self._attached.pop(key, None)
+                self._events.crashed(key, error)
+                self.channel.post("wants")  # another attempt may need the same files
 
         self._transfers[name] = asyncio.create_task(transfer)
         self._transfers[name].add_done_callback(done)

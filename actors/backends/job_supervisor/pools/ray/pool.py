@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from actors.backends.job_supervisor.attempt import NEVER
 from actors.backends.job_supervisor.complaints import complain
-from actors.backends.job_supervisor.pools.port import Events, Handover
+from actors.backends.job_supervisor.pools.port import Events, Handover, working_for
 from actors.backends.job_supervisor.pools.ray.dashboard import Problem
 from actors.backends.job_supervisor.pools.ray.link import Link
 from actors.backends.job_supervisor.pools.ray.locator import Found, Locator
@@ -49,30 +49,37 @@ class RayPool:
     def attach(self, handover: Handover) -> None:
         """Start or follow an attempt."""
         self._keys.add(handover.key)
-        self._ask(lambda link: link.attach(handover))
+        self._ask(handover.key, lambda link: link.attach(handover))
 
     def kill(self, key: str, reason: str, grace_s: float) -> None:
         """End an attempt."""
-        self._ask(lambda link: link.channel.post("kill", key=key, reason=reason, grace_s=grace_s))
+        self._ask(
+            key, lambda link: link.channel.post("kill", key=key, reason=reason, grace_s=grace_s)
+        )
 
     def signal(self, key: str, number: int) -> None:
         """Send a signal to an attempt's process group."""
-        self._ask(lambda link: link.channel.post("signal", key=key, number=number))
+        self._ask(key, lambda link: link.channel.post("signal", key=key, number=number))
 
     def forget(self, key: str) -> None:
         """Remove an attempt from the gateway."""
         self._keys.discard(key)
-        self._ask(lambda link: link.forget(key))
+        self._ask(key, lambda link: link.forget(key))
 
     def close(self) -> None:
         """Disconnect. The gateway and its attempts go on."""
         with suppress(RuntimeError):  # the loop has ended
             self._loop.call_soon_threadsafe(self._holding.cancel)
 
-    def _ask(self, request: Callable[[Link], None]) -> None:
+    def _ask(self, key: str, request: Callable[[Link], None]) -> None:
+        def ask() -> None:
+            if self._link is not None:
+                with working_for(key, self._events):
+                    request(self._link)
+
         self._used_at = time.monotonic()
         with suppress(RuntimeError):
-            self._loop.call_soon_threadsafe(lambda: request(self._link) if self._link else None)
+            self._loop.call_soon_threadsafe(ask)
 
     # -- on its own thread
 
