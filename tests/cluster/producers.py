@@ -57,14 +57,14 @@ class Producers:
         self.is_stopped = False
 
     def produce(self, partition: int) -> None:
-        offsets = self.offsets[partition]
+        offsets, rng = self.offsets[partition], random.Random(partition)
         while not self.is_stopped:
             first = len(offsets)
             records = [{"partition": partition, "data": first + n} for n in range(_BATCH)]
             headers = {"Idempotency-Key": f"{partition}-{first}", "Authorization": self._bearer}
             with suppress(OSError, http.client.HTTPException):
                 try:
-                    answer = random.choice(self._doors()).call(
+                    answer = rng.choice(self._doors()).call(
                         "POST",
                         f"/streams/{self.topic}/records",
                         {"records": records},

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import os
+import random
 import socket
 import subprocess
 import sys
@@ -109,7 +110,7 @@ def test_a_process_calls_an_actor_of_another_by_its_name(node: NodeProcess) -> N
         async with Client(node, "caller") as client:
             echo = await client.find("echo")
             assert (echo.address, echo.class_name) == ("jobd://callee/echo", "Echo")
-            large = os.urandom(3_000_000)
+            large = random.Random(1).randbytes(3_000_000)
             for value in ("hello", [1, {"two": b"3"}], large):
                 assert await client.host.ask(echo.address, Invoke("any", (value,))) == value
             process.kill()
@@ -185,10 +186,10 @@ def test_hostile_peers_break_nothing(node: NodeProcess) -> None:
     host, _, number = endpoint.removeprefix("tcp://").rpartition(":")
     greeting = b"\xff" + bytes(8) + b"\x7f\x03\x00NULL".ljust(54, b"\0")
     for garbage in (
-        os.urandom(4096),
+        random.Random(1).randbytes(4096),
         b"GET / HTTP/1.1\r\nHost: x\r\n\r\n",
         greeting[:30],
-        greeting + os.urandom(999),
+        greeting + random.Random(1).randbytes(999),
         greeting + b"\x02" + (2**62).to_bytes(8, "big"),
     ):
         with socket.create_connection((host, int(number)), timeout=5) as raw:
@@ -203,7 +204,7 @@ def test_hostile_peers_break_nothing(node: NodeProcess) -> None:
         [encode_header(Header(1, "caller", "root", "admin", ("admin",), 1)), b"\x90"],
         [b"\x91\x63", b"\x90"],
         [DIRECT, *([b"x"] * 500)],
-        [DIRECT, os.urandom(1_000_000)],
+        [DIRECT, random.Random(1).randbytes(1_000_000)],
     ):
         peer = context.socket(zmq.DEALER)
         peer.linger = 500

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import os
+import random
 import signal
 import subprocess
 import sys
@@ -190,7 +191,14 @@ def test_hostile_frames_are_counted_and_answered_and_nothing_breaks(tmp_path: Pa
         assert msgspec.msgpack.decode(refusal.body, type=ErrorBody).code == ConfigError.code
         raw.hello()
         await raw.receive(Kind.HELLO)
-        for garbage in (b"", b"\x00", b"\xc1" * 50, deep, b"\xdd\xff\xff\xff\xff", os.urandom(999)):
+        for garbage in (
+            b"",
+            b"\x00",
+            b"\xc1" * 50,
+            deep,
+            b"\xdd\xff\xff\xff\xff",
+            random.Random(1).randbytes(999),
+        ):
             raw.socket.send_multipart([DIRECT, garbage])
             raw.socket.send_multipart([garbage, DIRECT])
         raw.send(ask(4, type="Bang", body=msgspec.Raw(deep)))
