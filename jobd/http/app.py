@@ -7,12 +7,15 @@ import resource
 import socket
 import ssl
 from collections.abc import Callable, Mapping
+from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
+import msgspec
 from aiohttp import web, web_app
 from aiohttp.http_exceptions import HttpProcessingError
 from aiohttp.log import server_logger
+from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry, generate_latest
 
 from actors import limits
@@ -48,11 +51,18 @@ KEEPALIVE_S: Final = 75.0
 _ANY_TEXT: Final = r":[\s\S]+}"  # `.+` wouldn't match a line break, which a file's name may have
 _OTHER_FILES: Final = 500
 _SCOPES: Final = ("public", "read", "run", "write", "admin")
+_DISPATCH: Final = web.AppKey[Handler]("dispatch")
+_DOWNLOADS: Final = web.AppKey("downloads", Downloads)
 
 
 async def get_openapi(call: Call[ReadQuery, None]) -> Reply:
     """Return this API's OpenAPI document."""
-    return Reply(openapi(route_table(), __version__))
+    return Reply(_openapi_json())
+
+
+@cache
+def _openapi_json() -> bytes:
+    return msgspec.json.encode(openapi(route_table(), __version__))
 
 
 _OPENAPI: Final = Route(
@@ -87,30 +97,46 @@ def build_app(
     `trusted_proxies` say who calls through them, `record` takes the spans of requests. `export` has
     the files of the admin UI.
     """
-    matched: dict[web.AbstractRoute, Route] = {}
+    router, matched = _compiled_routes()
     guard = Guard(gateway, clock, matched, auth_enabled=auth_enabled, export=export)
     app = web.Application(
         client_max_size=limits.BODY_BYTES,
         middlewares=[front(allowed_hosts, guard.refuse, trusted_proxies, record), guard.middleware],
     )
     app.on_cleanup.append(_forget_handlers)
-    table, bodies = route_table(), Bodies()
-    last_parts = _last_parts(table)
-    for path, route in table:
-        handler = dispatcher(route, gateway, clock, bodies)
-        if route is INSTALL_ROUTE:
-            handler = Downloads(handler).serve
-        resource = app.router.add_resource(_apart(path, last_parts).replace(":.+}", _ANY_TEXT))
-        added = resource.add_route(route.method, handler, expect_handler=expect_later)
-        matched[added] = route
-        if route.method == "GET" and route.produces not in (SSE, WEBSOCKET):
-            matched[resource.add_route("HEAD", handler)] = route
+    app[_DISPATCH] = dispatcher(matched, gateway, clock, Bodies())
+    app[_DOWNLOADS] = Downloads(app[_DISPATCH])
+    for each in router.resources():
+        app.router.register_resource(each)
     app.on_response_prepare.append(add_security_headers)
     app.on_response_prepare.append(guard.add_headers)
     app.on_startup.append(_only_declared_routes(matched))
     end_streams(app)
     end_tunnels(app)
     return app
+
+
+@cache
+def _compiled_routes() -> tuple[web.UrlDispatcher, dict[web.AbstractRoute, Route]]:
+    """Return aiohttp's form of the table. All apps share it, so its handlers have no state."""
+    router, table = web.UrlDispatcher(), route_table()
+    matched: dict[web.AbstractRoute, Route] = {}
+    last_parts = _last_parts(table)
+    for path, route in table:
+        handler = _download if route is INSTALL_ROUTE else _dispatch
+        resource = router.add_resource(_apart(path, last_parts).replace(":.+}", _ANY_TEXT))
+        matched[resource.add_route(route.method, handler, expect_handler=expect_later)] = route
+        if route.method == "GET" and route.produces not in (SSE, WEBSOCKET):
+            matched[resource.add_route("HEAD", handler)] = route
+    return router, matched
+
+
+async def _dispatch(request: web.Request) -> web.StreamResponse:
+    return await request.app[_DISPATCH](request)
+
+
+async def _download(request: web.Request) -> web.StreamResponse:
+    return await request.app[_DOWNLOADS].serve(request)
 
 
 def _last_parts(table: list[tuple[str, Route]]) -> dict[str, set[str]]:
@@ -151,8 +177,8 @@ def build_metrics_app(
 
 async def _forget_handlers(app: web.Application) -> None:
     """Empty aiohttp's global cache of handlers, which would keep a stopped node in memory."""
-    if cache := getattr(web_app, "_cached_build_middleware", None):
-        cache.cache_clear()
+    if handlers := getattr(web_app, "_cached_build_middleware", None):
+        handlers.cache_clear()
 
 
 async def serve(app: web.Application, host: str, port: int) -> tuple[web.AppRunner, int]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import aclosing, suppress
 from typing import Final
 from urllib.parse import quote
@@ -30,12 +30,12 @@ RETRY_AFTER_S: Final = 1
 
 
 def dispatcher(
-    route: Route, gateway: Gateway, clock: Clock, bodies: Bodies
+    routes: Mapping[web.AbstractRoute, Route], gateway: Gateway, clock: Clock, bodies: Bodies
 ) -> Callable[[web.Request], Awaitable[web.StreamResponse]]:
-    """Return the aiohttp handler of a route."""
+    """Return the aiohttp handler of these routes."""
 
     async def dispatch(request: web.Request) -> web.StreamResponse:
-        exchange = request[EXCHANGE]
+        route, exchange = routes[request.match_info.route], request[EXCHANGE]
         assert exchange.principal is not None, "the guard has admitted it"
         if route.produces == WEBSOCKET:
             check_upgrade(request)
