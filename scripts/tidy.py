@@ -22,7 +22,7 @@ import sys
 import tomllib
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from fnmatch import fnmatch
+from fnmatch import translate
 from functools import cached_property
 from pathlib import Path, PurePosixPath
 
@@ -34,15 +34,22 @@ TOP_LEVEL = frozenset(
     {"CHANGELOG.md", "LICENSE", "README.md", "pyproject.toml", "setup.cfg"}
     | {"actors", "docs", "jobd", "scripts", "tests"}
 )
-# One letter in brackets keeps each pattern from finding itself here.
-PROMISE = re.compile(r"\b(TOD[O]|FIXM[E]|XX[X])\b(?!\(#\d+\))")
-PLACES = re.compile(
-    r"(?<![\w.>})])/(home|root|Users|wor[k]|opt)/\w+"
-    r"|\bwor[k]place\b"
-    r"|\b(pyp[i]|npmj[s]|pythonhoste[d])\.(org|com)\b"
+# One letter in brackets keeps each pattern from finding itself here. A search is many times faster
+# if its pattern begins with fixed text, so the patterns look behind only after that text.
+PROMISES = tuple(
+    re.compile(rf"{word}(?<!\w{word})\b(?!\(#\d+\))") for word in ("TOD[O]", "FIXM[E]", "XX[X]")
+)
+PLACES = (
+    re.compile(r"/(?<![\w.>})]/)(home|root|Users|wor[k]|opt)/\w+"),
+    re.compile(r"wor(?<!\wwor)[k]place\b"),
+    *(
+        re.compile(rf"{host}(?<!\w{host})\.(org|com)\b")
+        for host in ("pypi", "npmjs", "pythonhosted")
+    ),
 )
 TEST_IMPORT = re.compile(r"^ *from (tests[\w.]*\.test_\w+) import ", re.MULTILINE)
-CLIMB = re.compile(r"(?<![\w/.])(?:\.\./)+(?!\.)")
+CLIMB = re.compile(r"\.\./(?<![\w/.]\.\./)(?:\.\./)*(?!\.)")
+BLOCKS = ("body", "handlers", "cases", "orelse", "finalbody")
 
 
 @dataclass(frozen=True)
@@ -57,7 +64,7 @@ class Source:
         """The first part of the path."""
         return self.path.parts[0]
 
-    @property
+    @cached_property
     def module(self) -> str:
         """The dotted name: `jobd/config.py` is `jobd.config`, and a package is its folder."""
         parts = self.path.with_suffix("").parts
@@ -68,6 +75,19 @@ class Source:
         """The parsed module. Raises SyntaxError."""
         return ast.parse(self.text, str(self.path))
 
+    @cached_property
+    def statements(self) -> list[ast.AST]:
+        """The statements at all depths, which are a small part of the tree's nodes."""
+        found: list[ast.AST] = [self.tree]
+        for node in found:  # the list grows
+            for block in BLOCKS:
+                found += getattr(node, block, ())
+        return found
+
+    def matches(self, patterns: Iterable[re.Pattern[str]]) -> list[re.Match[str]]:
+        """Return all matches of these patterns in the text."""
+        return [found for pattern in patterns for found in pattern.finditer(self.text)]
+
     def at(self, position: int) -> str:
         """Return where an offset of the text is, as `path:line`."""
         return f"{self.path}:{self.text.count(chr(10), 0, position) + 1}"
@@ -76,12 +96,13 @@ class Source:
 def sources(root: Path) -> list[Source]:
     """Return every text file that .gitignore lets through; a lock file is hashes, not text."""
     ignored = [".git", *(root / ".gitignore").read_text("utf-8").replace("/\n", "\n").split()]
+    is_ignored = re.compile("|".join(map(translate, ignored))).match
     found = []
     for folder, folders, names in os.walk(root):
-        folders[:] = [name for name in folders if not any(fnmatch(name, pat) for pat in ignored)]
+        folders[:] = [name for name in folders if not is_ignored(name)]
         for name in names:
             path = Path(folder, name)
-            if path.suffix == ".lock" or any(fnmatch(name, pattern) for pattern in ignored):
+            if path.suffix == ".lock" or is_ignored(name):
                 continue
             try:
                 text = path.read_text("utf-8")
@@ -101,7 +122,7 @@ def hints(files: Iterable[Source]) -> Iterator[str]:
 
 def long_functions(source: Source) -> Iterator[str]:
     """T1: yield the functions that are too long."""
-    for node in ast.walk(source.tree):
+    for node in source.statements:
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
             length = (node.end_lineno or node.lineno) - node.lineno + 1
             if length > FUNCTION_LINES:
@@ -120,10 +141,10 @@ def docstring(source: Source) -> Iterator[str]:
 
 
 def imported(source: Source) -> Iterator[str]:
-    """Yield the dotted names that a module may load, by import or by name in a string."""
+    """Yield the dotted names that a module imports."""
     is_package = source.path.name == "__init__.py"
     package = source.module if is_package else source.module.rpartition(".")[0]
-    for node in ast.walk(source.tree):
+    for node in source.statements:
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
@@ -134,33 +155,39 @@ def imported(source: Source) -> Iterator[str]:
                 base = f"{above}.{base}" if base else above
             yield base
             yield from (f"{base}.{alias.name}" for alias in node.names)
-        elif isinstance(node, ast.Constant) and isinstance(node.value, str):
-            yield node.value.partition(":")[0]  # importlib, `python -m`, an entry point
+
+
+def names_in_a_string(source: Source, module: str) -> bool:
+    """Return whether a string names another module, as for importlib or `python -m`."""
+    if module == source.module or module not in source.text:
+        return False
+    constants = (node.value for node in ast.walk(source.tree) if isinstance(node, ast.Constant))
+    return any(isinstance(text, str) and text.partition(":")[0] == module for text in constants)
 
 
 def dead(modules: list[Source], pyproject: str) -> Iterator[str]:
     """T3: yield product modules that nothing but tests can load."""
     loaded = set(re.findall(r'= "([\w.]+)(?::\w+)?"', pyproject))  # entry points, the backend
-    for source in modules:
-        if source.top != "tests" or source.path.parts[1] == "sim":
-            loaded.update(name for name in imported(source) if name != source.module)
+    loaders = [each for each in modules if each.top != "tests" or each.path.parts[1] == "sim"]
+    for source in loaders:
+        loaded.update(name for name in imported(source) if name != source.module)
     entries = {"__init__.py", "__main__.py"}
     for source in modules:
-        if source.top not in PRODUCT or source.path.name in entries:
+        if source.top not in PRODUCT or source.path.name in entries or source.module in loaded:
             continue
-        if source.module not in loaded:
+        if not any(names_in_a_string(loader, source.module) for loader in loaders):
             yield f"{source.path}: no product module imports it"
 
 
 def promises(source: Source) -> Iterator[str]:
     """T4: yield promises that no issue holds."""
-    for found in PROMISE.finditer(source.text):
-        yield f"{source.at(found.start())}: {found[1]} without an issue: write {found[1]}(#N)"
+    for found in source.matches(PROMISES):
+        yield f"{source.at(found.start())}: {found[0]} without an issue: write {found[0]}(#N)"
 
 
 def places(source: Source) -> Iterator[str]:
     """T6: yield what is true on one machine only."""
-    for found in PLACES.finditer(source.text):
+    for found in source.matches(PLACES):
         yield f"{source.at(found.start())}: {found[0]} belongs to a machine, not to the project"
     depth = len(source.path.parts) - 1
     for found in CLIMB.finditer(source.text):
@@ -202,10 +229,8 @@ def breaches(files: list[Source]) -> list[str]:
     return [*found, *changelog(texts), *top_level(files)]
 
 
-def main() -> int:
-    """Print the hints and the breaches of the root given, or of this repository."""
-    gc.disable()  # the syntax trees are kept to the end, and scanning them takes seconds
-    root = Path(sys.argv[1]) if len(sys.argv) > 1 else Path(__file__).resolve().parents[1]
+def main(root: Path) -> int:
+    """Print the hints and the breaches of a repository, and return the exit code."""
     files = sources(root)
     found = breaches(files)
     for line in (*hints(files), *found):
@@ -214,4 +239,5 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    gc.disable()  # the syntax trees are kept to the end, and scanning them takes seconds
+    sys.exit(main(Path(sys.argv[1]) if len(sys.argv) > 1 else Path(__file__).resolve().parents[1]))

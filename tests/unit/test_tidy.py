@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import runpy
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+SCRIPT = Path(__file__).resolve().parents[2] / "scripts" / "tidy.py"
+tidy = runpy.run_path(str(SCRIPT))["main"]
 
 CLEAN = {
     ".gitignore": ".venv/\n*.egg-info/\n.coverage\n",
@@ -20,7 +22,8 @@ CLEAN = {
     "actors/__init__.py": '"""Actors."""\n',
     "actors/due.py": '"""Due."""\n\n\ndef due() -> None:\n    """Be."""\n',
     "jobd/__init__.py": '"""Doors."""\n',
-    "jobd/door.py": '"""A door."""\n\nfrom actors import due\n\nprint(due)\n',
+    "jobd/door.py": '"""A door."""\n\nfrom actors import due\n\nprint(due, "jobd.late:main")\n',
+    "jobd/late.py": '"""Loaded by its name."""\n',
     "docs/start/page.md": "[up](../README.md) and [to the top](../../README.md)\n",
     "tests/__init__.py": "",
 }
@@ -29,6 +32,11 @@ BREACHES = {
     "T1 a long function": (
         "actors/due.py",
         '"""Due."""\n\n\ndef f() -> None:\n' + "    print()\n" * 60,
+        "f has 61 lines",
+    ),
+    "T1 inside other blocks": (
+        "actors/due.py",
+        '"""Due."""\ntry: pass\nexcept OSError:\n class A:\n  def f():\n' + "   print()\n" * 60,
         "f has 61 lines",
     ),
     "T2 no docstring": ("actors/due.py", "x = 1\n", "no module docstring"),
@@ -54,11 +62,6 @@ BREACHES = {
 }
 
 
-def tidy(root: Path) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, str(ROOT / "scripts" / "tidy.py"), str(root)]
-    return subprocess.run(command, capture_output=True, text=True, check=False)
-
-
 def plant(root: Path, files: dict[str, str]) -> None:
     for name, text in files.items():
         path = root / name
@@ -66,24 +69,27 @@ def plant(root: Path, files: dict[str, str]) -> None:
         path.write_text(text, "utf-8")
 
 
-def test_a_clean_tree_has_no_breach(tmp_path: Path) -> None:
+def test_a_clean_tree_has_no_breach(tmp_path: Path, capsys) -> None:
     plant(tmp_path, CLEAN)
-    done = tidy(tmp_path)
-    assert (done.returncode, done.stdout) == (0, ""), done.stderr
+    assert (tidy(tmp_path), capsys.readouterr().out) == (0, "")
 
 
-def test_a_long_file_gets_a_hint_and_fails_nothing(tmp_path: Path) -> None:
+def test_a_long_file_gets_a_hint_and_fails_nothing(tmp_path: Path, capsys) -> None:
     plant(tmp_path, CLEAN | {"tests/test_x.py": '"""X."""\n' + "x = 1\n" * 600})
-    done = tidy(tmp_path)
-    assert done.returncode == 0, done.stderr
-    assert done.stdout.startswith("hint: tests/test_x.py has 601 lines"), done.stdout
+    assert tidy(tmp_path) == 0
+    assert capsys.readouterr().out.startswith("hint: tests/test_x.py has 601 lines")
 
 
 @pytest.mark.parametrize("breach", BREACHES)
-def test_a_breach_is_caught(tmp_path: Path, breach: str) -> None:
+def test_a_breach_is_caught(tmp_path: Path, capsys, breach: str) -> None:
     name, text, told = BREACHES[breach]
     plant(tmp_path, CLEAN | {name: text})
-    done = tidy(tmp_path)
-    assert done.returncode == 1, done.stderr
-    assert done.stdout.count("\n") == 1, done.stdout
-    assert told in done.stdout
+    assert tidy(tmp_path) == 1
+    (line,) = capsys.readouterr().out.splitlines()
+    assert told in line
+
+
+def test_a_breach_fails_the_script(tmp_path: Path) -> None:
+    plant(tmp_path, CLEAN | {"actors/due.py": ""})
+    done = subprocess.run([sys.executable, SCRIPT, tmp_path], capture_output=True, text=True)
+    assert (done.returncode, done.stdout) == (1, "actors/due.py: no module docstring\n")
