@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -15,7 +16,7 @@ import pytest
 pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).parents[2]
-BUILT = shutil.ignore_patterns("node_modules", ".next", "out", "static")
+BUILT = shutil.ignore_patterns("node_modules", ".next", "out", "static", "__pycache__")
 PROGRAM = """
 import actors
 from jobd.client import AsyncClient, Client
@@ -30,6 +31,84 @@ client.get_job(7)
 reveal_type(client.kv.put)
 reveal_type(AsyncClient().kv.list("a"))
 reveal_type(AsyncClient().get_job)
+"""
+FUNCTIONS = """
+from typing import assert_type
+import jobd
+
+@jobd.job(retry={"max_attempts": 3})
+def size(text: str, unit: int = 1) -> int: return 1
+
+@jobd.job
+async def fetch(url: str) -> list[str]: return []
+
+@jobd.server(idle="1m")
+class Model(jobd.Server):
+    def plain(self) -> str: return ""
+    @jobd.method
+    def size(self, text: str, unit: int = 1) -> int: return 1
+    @jobd.method
+    async def fetch(self, url: str) -> bytes: return b""
+
+app = jobd.App("shop")
+
+@app.job(retry_for=OSError)
+def bill(order: int) -> bytes: raise jobd.Retry(after="1s")
+
+@app.job
+async def ping() -> str: raise jobd.Fatal("no")
+
+@app.server(idle="1m")
+class Till(jobd.Server): ...
+
+@jobd.step(retry={"max_attempts": 2})
+def render(order: int) -> jobd.File: return jobd.File("a")
+
+retry = {"max_attempts": 2}
+bill.options(retry=retry, retry_for=(OSError, "KeyError"), timeout=None, project=True)
+bill.options(priority="high")  # wrong
+jobd.job(retries=3)  # wrong
+jobd.App("shop", timeout=30)  # wrong
+app.job(idle="1m")  # wrong
+jobd.server(trigger={})  # wrong
+app.server(threads="2")  # wrong
+Till.deploy(idel="1m")  # wrong
+assert_type(render(1), jobd.File)
+render("1")  # wrong
+assert_type(bill.submit(1).result(logs=True), bytes)
+assert_type(ping.submit().result(), str)
+assert_type(Till.deploy(check=True), Till)
+assert_type(app.deploy()[0].name, str)
+with jobd.testing.inline():
+    bill.submit("1")  # wrong
+
+async def call_a_server() -> None:
+    model = Model.deploy()
+    assert_type(jobd.get_server(Model).plain(), str)
+    assert_type(model.size("a", unit=2), int)
+    assert_type(next(model.size.map(["a"])), int)
+    assert_type(next(model.size.map(["a"], return_exceptions=True)), int | jobd.JobFailed)
+    assert_type(await model.fetch("a"), bytes)
+    assert_type(next(model.fetch.map(["a"])), bytes)
+    model.size(1)  # wrong
+    model.size.map([1])  # wrong
+    model.other()  # wrong
+
+async def main() -> None:
+    assert_type(size("a"), int)
+    assert_type(size.options(priority=1).submit("a", unit=2).result(), int)
+    assert_type(next(size.map(["a"])), int)
+    assert_type(next(size.map(["a"], return_exceptions=True)), int | jobd.JobFailed)
+    assert_type(await fetch("a"), list[str])
+    assert_type(fetch.submit("a").result(), list[str])
+    assert_type(next(fetch.map(["a"])), list[str])
+    assert_type(await size.submit_async("a"), jobd.Call[int])
+    assert_type(await fetch.call("id"), list[str])
+    assert_type(await jobd.Call[int]("id").result_async(1), int)
+    await size.submit_async(1)  # wrong
+    size.submit(1)  # wrong
+    size.submit("a", units=2)  # wrong
+    size.map([1])  # wrong
 """
 
 
@@ -59,10 +138,10 @@ def test_the_wheel_has_no_files_of_an_earlier_build(built_wheel: Path) -> None:
         assert "jobd/removed.py" not in wheel.namelist()
 
 
-def test_a_strict_type_checker_sees_the_types_of_the_wheel(
-    built_wheel: Path, tmp_path: Path
-) -> None:
-    """In an environment of its own: mypy looks for py.typed in installed packages only."""
+@pytest.fixture(scope="module")
+def seen(built_wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> str:
+    """The report of mypy, which looks for py.typed in installed packages only."""
+    tmp_path = tmp_path_factory.mktemp("user")
     environment = tmp_path / "environment"
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", environment], check=True)
     (packages,) = environment.glob("lib/python*/site-packages")
@@ -70,11 +149,15 @@ def test_a_strict_type_checker_sees_the_types_of_the_wheel(
         wheel.extractall(packages)
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
     (tmp_path / "program.py").write_text(PROGRAM)
-    seen = subprocess.run(
-        [sys.executable, "-m", "mypy", "--strict", "--python-executable",
-         environment / "bin" / "python", "program.py"],
+    (tmp_path / "user.py").write_text(FUNCTIONS)
+    return subprocess.run(
+        [sys.executable, "-m", "mypy", "--strict", "--cache-dir", os.devnull, "--python-executable",
+         environment / "bin" / "python", "program.py", "user.py"],
         cwd=tmp_path, capture_output=True, text=True,
     ).stdout  # fmt: skip
+
+
+def test_a_strict_type_checker_sees_the_types_of_the_wheel(seen: str) -> None:
     assert 'program.py:6: note: Revealed type is "jobd.api' in seen
     assert 'program.py:7: note: Revealed type is "def [T] (refs: ' in seen
     assert 'program.py:8: note: Revealed type is "bool"' in seen
@@ -86,4 +169,9 @@ def test_a_strict_type_checker_sees_the_types_of_the_wheel(
     )
     assert '"typing.AsyncGenerator[jobd.api.views.kv_views.KvItem, None]"' in seen
     assert "-> typing.Coroutine[Any, Any, jobd.api.views.job_views.JobDetail]" in seen
-    assert "Found 3 errors" in seen
+    assert len(re.findall(r"^(?!user\.py).*: error: ", seen, re.MULTILINE)) == 3
+
+
+def test_type_checkers_see_the_signature_through_submit_and_map(seen: str) -> None:
+    wrong = {str(n) for n, line in enumerate(FUNCTIONS.splitlines(), 1) if line.endswith("# wrong")}
+    assert set(re.findall(r"user\.py:(\d+): error", seen)) == wrong, seen

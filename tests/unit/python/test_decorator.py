@@ -8,7 +8,6 @@ import re
 import subprocess
 import sys
 from pathlib import Path
-from textwrap import dedent
 from typing import Literal, TypedDict
 
 import pytest
@@ -19,7 +18,6 @@ from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidSpec
 from jobd.functions.app_keys import AppKeys
 from jobd.functions.group_size import GroupSize
-from tests.docs.pages import ROOT
 
 
 class Tree(TypedDict):
@@ -169,95 +167,6 @@ def test_decorating_a_function_loads_no_client_and_no_other_package():
     ours = [name for name in loaded if name.startswith(("jobd", "actors"))]
     assert "jobd.client" not in ours and len(ours) <= 10
     assert not {"msgspec", "zmq", "inspect"} & set(loaded)
-
-
-_TYPED = """
-    from typing import assert_type
-    import jobd
-
-    @jobd.job(retry={"max_attempts": 3})
-    def size(text: str, unit: int = 1) -> int: return 1
-
-    @jobd.job
-    async def fetch(url: str) -> list[str]: return []
-
-    @jobd.server(idle="1m")
-    class Model(jobd.Server):
-        def plain(self) -> str: return ""
-        @jobd.method
-        def size(self, text: str, unit: int = 1) -> int: return 1
-        @jobd.method
-        async def fetch(self, url: str) -> bytes: return b""
-
-    app = jobd.App("shop")
-
-    @app.job(retry_for=OSError)
-    def bill(order: int) -> bytes: raise jobd.Retry(after="1s")
-
-    @app.job
-    async def ping() -> str: raise jobd.Fatal("no")
-
-    @app.server(idle="1m")
-    class Till(jobd.Server): ...
-
-    @jobd.step(retry={"max_attempts": 2})
-    def render(order: int) -> jobd.File: return jobd.File("a")
-
-    retry = {"max_attempts": 2}
-    bill.options(retry=retry, retry_for=(OSError, "KeyError"), timeout=None, project=True)
-    bill.options(priority="high")  # wrong
-    jobd.job(retries=3)  # wrong
-    jobd.App("shop", timeout=30)  # wrong
-    app.job(idle="1m")  # wrong
-    jobd.server(trigger={})  # wrong
-    app.server(threads="2")  # wrong
-    Till.deploy(idel="1m")  # wrong
-    assert_type(render(1), jobd.File)
-    render("1")  # wrong
-    assert_type(bill.submit(1).result(logs=True), bytes)
-    assert_type(ping.submit().result(), str)
-    assert_type(Till.deploy(check=True), Till)
-    assert_type(app.deploy()[0].name, str)
-    with jobd.testing.inline():
-        bill.submit("1")  # wrong
-
-    async def call_a_server() -> None:
-        model = Model.deploy()
-        assert_type(jobd.get_server(Model).plain(), str)
-        assert_type(model.size("a", unit=2), int)
-        assert_type(next(model.size.map(["a"])), int)
-        assert_type(next(model.size.map(["a"], return_exceptions=True)), int | jobd.JobFailed)
-        assert_type(await model.fetch("a"), bytes)
-        assert_type(next(model.fetch.map(["a"])), bytes)
-        model.size(1)  # wrong
-        model.size.map([1])  # wrong
-        model.other()  # wrong
-
-    async def main() -> None:
-        assert_type(size("a"), int)
-        assert_type(size.options(priority=1).submit("a", unit=2).result(), int)
-        assert_type(next(size.map(["a"])), int)
-        assert_type(next(size.map(["a"], return_exceptions=True)), int | jobd.JobFailed)
-        assert_type(await fetch("a"), list[str])
-        assert_type(fetch.submit("a").result(), list[str])
-        assert_type(next(fetch.map(["a"])), list[str])
-        assert_type(await size.submit_async("a"), jobd.Call[int])
-        assert_type(await fetch.call("id"), list[str])
-        assert_type(await jobd.Call[int]("id").result_async(1), int)
-        await size.submit_async(1)  # wrong
-        size.submit(1)  # wrong
-        size.submit("a", units=2)  # wrong
-        size.map([1])  # wrong
-"""
-
-
-@pytest.mark.slow
-def test_type_checkers_see_the_signature_through_submit_and_map(tmp_path):
-    (tmp_path / "user.py").write_text(dedent(_TYPED))
-    command = [sys.executable, "-m", "mypy", str(tmp_path / "user.py")]
-    told = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False).stdout
-    wrong = {str(n) for n, line in enumerate(_TYPED.splitlines(), 1) if line.endswith("# wrong")}
-    assert set(re.findall(r"user\.py:(\d+): error", told)) == wrong, told
 
 
 def test_options_warns_once_about_the_keys_that_it_drops(caplog):
