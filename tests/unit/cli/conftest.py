@@ -6,6 +6,7 @@ import os
 import signal
 from collections.abc import Iterator
 from contextlib import suppress
+from pathlib import Path
 
 import pytest
 
@@ -33,8 +34,10 @@ def jobctl(
 @pytest.fixture(autouse=True)
 def no_process_left() -> Iterator[None]:
     """Kill the jobctl processes that a failed test leaves behind."""
-    before = set(below(os.getpid()))
+    children = Path("/proc/thread-self/children")  # reading those of all threads takes milliseconds
+    before = set(children.read_bytes().split())
     yield
-    for pid in set(below(os.getpid())) - before:
-        with suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGKILL)
+    for child in map(int, set(children.read_bytes().split()) - before):
+        for pid in (child, *below(child)):
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)

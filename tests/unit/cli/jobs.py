@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -9,7 +10,15 @@ from contextlib import contextmanager
 from typing import Any
 
 from jobd.client.endpoints import Ops
+from tests.support.forking.commands import forked
+from tests.support.jobctl import MODULE, Jobctl
 from tests.unit.http.facade import Facade
+
+
+def forked_jobctl(served: Facade) -> Jobctl:
+    """Return a jobctl that is forked even in the background. Signals reach the fork."""
+    environment = os.environ | {"JOBD_URL": served.url, "JOBD_TOKEN": served.token}
+    return Jobctl(environment, program=forked(MODULE, environment))
 
 
 def newest(served: Facade) -> str:
@@ -30,11 +39,13 @@ def worker(served: Facade, work: Callable[[str], None]) -> Iterator[None]:
 
     def play() -> None:
         deadline = time.monotonic() + 60
+        seen = None
         while time.monotonic() < deadline:
-            pending = served.api("GET", "/jobs?state=pending").json["items"]
-            if pending:
-                work(pending[0]["id"])
-                return
+            if seen != (revision := served.node.state.revision):
+                seen = revision
+                if pending := served.api("GET", "/jobs?state=pending").json["items"]:
+                    work(pending[0]["id"])
+                    return
             time.sleep(0.01)
 
     thread = threading.Thread(target=play)

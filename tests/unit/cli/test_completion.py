@@ -16,17 +16,18 @@ from urllib.parse import quote
 
 import pytest
 
+from tests.support.jobctl import InProcess
 from tests.support.parts import need
 from tests.unit.http.facade import Facade
 
 # What a shell of somebody who types needs to have; bash is on every machine that runs JobD.
 BASH = """
-source <(jobctl completion bash)
+source ~/completion.bash
 COMP_LINE="$*"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMPREPLY=()
 _jobctl_completion jobctl 2>&1
 printf '%s\\n' "${COMPREPLY[@]}"
 """
-FISH = "jobctl completion fish | source; complete -C {line}"
+FISH = "source ~/completion.fish; complete -C {line}"
 # A busy machine misses the real deadline for a completion.
 PATIENT = """
 from jobd.cli.__main__ import main
@@ -37,8 +38,10 @@ main()
 
 
 @pytest.fixture
-def shell(served: Facade, tmp_path: Path) -> dict[str, str]:
+def shell(served: Facade, jobctl: InProcess, tmp_path: Path) -> dict[str, str]:
     """The environment of a shell in which `jobctl` is a command."""
+    for name in ("bash", "fish"):
+        (tmp_path / f"completion.{name}").write_bytes(jobctl("completion", name, code=0).out)
     command = tmp_path / "jobctl"
     command.write_text(f'#!/bin/sh\nexec {sys.executable} -c "{PATIENT}" "$@"\n')
     command.chmod(0o755)

@@ -278,8 +278,7 @@ def test_a_long_log_is_whole_and_has_an_end_of_its_own(served: Facade, jobctl: I
     job_id = jobctl("job", "create", "j", *retry, "--", "true").text.strip()
     lines = [b"%d\n" % i for i in range(1_800)]
     attempt = served.do(served.node.start, job_id)
-    for line in lines:
-        served.do(served.node.write_log, attempt, line)
+    served.do(lambda: [served.node.write_log(attempt, line) for line in lines])
     assert jobctl("job", "logs", "j").out == b"".join(lines)  # it still runs
     served.do(served.node.end, attempt, Ending("succeeded", "exit", exit_code=0))
     assert jobctl("job", "logs", "j").out == b"".join(lines)

@@ -19,7 +19,8 @@ from actors.core.job import Ending
 from actors.errors import JobdError, ReadOnly
 from jobd.cli.base.failure import of_error
 from jobd.discovery.choice import DEFAULT_URL, Given, discover
-from tests.support.jobctl import InProcess, Jobctl
+from tests.support.jobctl import InProcess
+from tests.unit.cli.jobs import forked_jobctl
 from tests.unit.http.facade import Facade
 from tests.unit.pipelines.over_http import DEMO, YAML, advance
 
@@ -275,7 +276,7 @@ def _environment(served: Facade) -> dict[str, str]:
 
 def _run_sleep(served: Facade) -> tuple[subprocess.Popen[bytes], str, str]:
     """Start `jobctl run` and the attempt of its job; return it, the job and the attempt."""
-    ctl = Jobctl(_environment(served)).start("run", "--", "sleep", "60")
+    ctl = forked_jobctl(served).start("run", "--", "sleep", "60")
     while not (items := served.api("GET", "/jobs").json["items"]):
         time.sleep(0.01)
     attempt = served.do(served.node.start, items[0]["id"])
@@ -322,7 +323,7 @@ def test_whoever_is_killed_says_that_the_job_goes_on(served: Facade, sent: signa
 @pytest.mark.parametrize("sent", [signal.SIGTERM, signal.SIGINT])
 def test_whoever_leaves_a_run_says_that_it_goes_on(served: Facade, sent: signal.Signals) -> None:
     served.api("PUT", "/pipelines/demo", DEMO, headers=YAML)
-    ctl = Jobctl(_environment(served)).start("pipeline", "trigger", "demo", "--follow", stdout=None)
+    ctl = forked_jobctl(served).start("pipeline", "trigger", "demo", "--follow", stdout=None)
     while not (items := served.api("GET", "/runs").json["items"]):
         time.sleep(0.01)
     served.do(advance, served, items[0]["id"])
@@ -339,7 +340,7 @@ def test_whoever_leaves_a_run_says_that_it_goes_on(served: Facade, sent: signal.
 def test_that_no_node_can_run_a_job_is_said_without_a_terminal(
     served: Facade, command: list[str]
 ) -> None:
-    ctl = Jobctl(_environment(served)).start(*command, "--cpu", "1000", "--", "true", stdout=None)
+    ctl = forked_jobctl(served).start(*command, "--cpu", "1000", "--", "true", stdout=None)
     assert ctl.stderr is not None
     said = [ctl.stderr.readline().decode() for _ in range(3)]
     job_id = served.api("GET", "/jobs").json["items"][0]["id"]
@@ -357,7 +358,7 @@ def test_interrupted_follower_leaves_the_job(served: Facade) -> None:
     job_id = served.api("POST", "/jobs", {"name": "j", "type": "command", "cmd": "x"}).json["id"]
     attempt = served.do(served.node.start, job_id)
     served.do(served.node.write_log, attempt, b"up\n")
-    ctl = Jobctl(_environment(served)).start("job", "logs", "-f", job_id)
+    ctl = forked_jobctl(served).start("job", "logs", "-f", job_id)
     assert ctl.stdout is not None
     assert ctl.stdout.readline() == b"up\n"
     ctl.send_signal(signal.SIGINT)

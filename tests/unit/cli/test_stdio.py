@@ -56,11 +56,15 @@ def test_a_jobs_exit_code_outlives_the_output(
 
 
 def test_stderr_is_still_told_when_stdout_goes_to_nobody(served: Facade) -> None:
+    def write(attempt: str, numbers: range) -> None:
+        for i in numbers:
+            served.node.write_log(attempt, b"out\n")
+            served.node.write_log(attempt, b"%d\n" % i, STDERR)
+
     def work(job_id: str) -> None:
         attempt = served.do(served.node.start, job_id)
-        for i in range(2_000):
-            served.do(served.node.write_log, attempt, b"out\n")
-            served.do(served.node.write_log, attempt, b"%d\n" % i, STDERR)
+        for first in range(0, 2_000, 100):
+            served.do(write, attempt, range(first, first + 100))
         served.do(served.node.end, attempt, Ending("succeeded", "exit", exit_code=0))
 
     with worker(served, work):
