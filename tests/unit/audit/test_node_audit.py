@@ -83,6 +83,8 @@ def test_what_waits_is_written_at_the_end(tmp_path: Path) -> None:
 def test_a_full_disk_refuses_changes_and_resumes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("jobd.node.serving.audit._AGAIN_S", 0.05)
+
     def full(fd: int, data: bytes, offset: int) -> int:
         raise OSError(28, "No space left on device")
 

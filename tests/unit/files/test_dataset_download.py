@@ -19,12 +19,12 @@ SIZES = {**{f"a/{n:02}": 100_000 for n in range(30)}, "large": 6 * MIB + 5, "z/l
 class Dataset:
     """A pushed folder, or the artifacts of a job."""
 
-    def __init__(self, place, is_pushed):
+    def __init__(self, place, contents, is_pushed):
         self.folder, self.to = place / "source", place / "downloads/copy[1]"
-        self.is_pushed, self.chunks, rng = is_pushed, {}, random.Random(1)
-        for name, size in SIZES.items():
+        self.is_pushed, self.chunks = is_pushed, {}
+        for name, content in contents.items():
             (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
-            (self.folder / name).write_bytes(rng.randbytes(size))
+            (self.folder / name).write_bytes(content)
         (self.folder / "a/link").symlink_to("00")
         (self.folder / "empty").mkdir()
         self.store()
@@ -72,10 +72,16 @@ class Dataset:
         return partial
 
 
+@pytest.fixture(scope="module")
+def contents():
+    rng = random.Random(1)
+    return {name: rng.randbytes(size) for name, size in SIZES.items()}
+
+
 @pytest.fixture(params=[True, False], ids=["pushed", "artifacts"])
-def dataset(request, tmp_path, monkeypatch):
+def dataset(request, tmp_path, contents, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
-    return Dataset(tmp_path, request.param)
+    return Dataset(tmp_path, contents, request.param)
 
 
 def test_a_download_resumes_even_within_a_file(dataset):

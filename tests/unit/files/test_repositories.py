@@ -88,7 +88,7 @@ def listed_by_git(folder):
 @pytest.mark.parametrize(
     "seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.slow)], ids=["few", "many"]
 )
-def test_random_repositories_are_sent_as_git_lists_them(tmp_path, home, either_way, seeds):
+def test_random_repositories_are_sent_as_git_lists_them(tmp_path, home, monkeypatch, seeds):
     for seed in seeds:
         chance = random.Random(seed)
         files = list(random_tree(chance))
@@ -103,7 +103,11 @@ def test_random_repositories_are_sent_as_git_lists_them(tmp_path, home, either_w
         git(top, "--literal-pathspecs", "add", "--force", "--", *tracked)
         (top / tracked[0]).unlink()
         for folder in (top, (top / tracked[1]).parent):
-            assert sent(folder) == listed_by_git(folder), f"seed {seed}, in {folder}"
+            listed = listed_by_git(folder)
+            assert sent(folder) == listed, f"seed {seed}, in {folder}"
+            with monkeypatch.context() as patch:
+                patch.setenv("PATH", "")
+                assert sent(folder) == listed, f"seed {seed}, in {folder}, without Git"
 
 
 @pytest.mark.parametrize(

@@ -224,7 +224,8 @@ def test_a_transaction_of_the_largest_fits(world: World) -> None:
 
 def large(seed: int) -> str:
     """Return text that hardly shrinks, near the bound of an event."""
-    return "".join(random.Random(seed).choices(ascii_letters, k=limits.CONTENT_BYTES - 100))
+    letters = (ascii_letters * 5)[:256].encode()
+    return random.Random(seed).randbytes(limits.CONTENT_BYTES - 100).translate(letters).decode()
 
 
 def raise_level(world: World) -> None:

@@ -45,10 +45,12 @@ def test_a_request_has_steps_in_proportion_to_what_it_sends() -> None:
     read(limits.CHECK_STEPS + 2, 2)
 
 
+@pytest.mark.limits(CHECK_STEPS=20_000)
 def test_the_checks_of_a_request_share_its_steps() -> None:
     job: dict[str, Any] = {"name": "a", "type": "command", "cmd": "true"}
     job |= {"input_schema": SLOW, "input": [[i] for i in range(60)]}
     bodies = [json.dumps(job).encode()] * 100
+    asyncio.run(read_text(lambda: parse_job(bodies[0], now_ms=0), 100))
     with pytest.raises(InvalidSpec, match="CHECK_STEPS"):
         asyncio.run(read_text(lambda: [parse_job(body, now_ms=0) for body in bodies], 100))
 

@@ -26,7 +26,9 @@ def test_the_groups_with_the_most_lag_are_reported() -> None:
 
 
 @pytest.mark.limits(SPANS_WAITING=2)
-def test_spans_are_dropped_and_counted_while_the_endpoint_hangs() -> None:
+def test_spans_are_dropped_and_counted_while_the_endpoint_hangs(monkeypatch) -> None:
+    monkeypatch.setattr("jobd.node.telemetry.otlp._GATHER_S", 0.02)
+
     class Endpoint:
         def export(self, spans: list) -> SpanExportResult:
             is_called.set()

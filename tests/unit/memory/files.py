@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import defaultdict
 from pathlib import Path
 
@@ -31,9 +32,11 @@ class MemoryJobLogs:
         if attempt_key not in self.records:
             raise NotFound(f"there is no log of {attempt_key}")
         next_seq = self.next_seq(attempt_key)
-        chunks = map(encode_record, self.records[attempt_key])
+        records, from_seq = self.records[attempt_key], _counted(from_seq, next_seq)
+        first = max(0, bisect_right(records, from_seq, key=lambda record: record.seq) - 1)
+        chunks = map(encode_record, records[first:])
         end_seq = next_seq if attempt_key in self.ended else None
-        return _page(chunks, _counted(from_seq, next_seq), limit, stream, end_seq)
+        return _page(chunks, from_seq, limit, stream, end_seq)
 
     def archive(self, attempt_key: str, now_ms: int, log_seq: int = 0) -> None:
         self.ended.add(attempt_key)

@@ -521,4 +521,9 @@ jobs: {a: {type: command, cmd: x}}
 def test_the_schema_accepts_each_meaning_of_a_key_that_job_types_share(step):
     pipeline = {"name": "p", "jobs": {"a": step}}
     pipeline_from_mapping(pipeline, now_ms=0)
-    jsonschema.validate(pipeline, pipeline_schema())
+    jsonschema.Draft202012Validator(pipeline_schema()).validate(pipeline)
+
+
+@pytest.mark.slow
+def test_the_schema_is_a_valid_json_schema():
+    jsonschema.Draft202012Validator.check_schema(pipeline_schema())

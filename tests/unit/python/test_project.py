@@ -110,7 +110,7 @@ def test_a_job_gets_the_indexes_of_its_lock_file(tmp_path, write, offline, monke
         return with_project({"project": "."}, tmp_path)["environment"]
 
     with HTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=tmp_path)) as web:
-        threading.Thread(target=web.serve_forever).start()
+        threading.Thread(target=web.serve_forever, args=(0.01,)).start()
         url = f"http://127.0.0.1:{web.server_port}"
         monkeypatch.delenv("UV_OFFLINE")
         monkeypatch.delenv("UV_FIND_LINKS")

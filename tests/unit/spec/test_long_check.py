@@ -10,7 +10,7 @@ from actors.core.spec.json_schema import value_problems
 from actors.core.spec.long_check import LongCheckError, in_short
 
 SCHEMA: Final[dict[str, Any]] = {"items": {"anyOf": [{"type": "null"}] * 20 + [{"minItems": 2}]}}
-VALUE: Final = [[i, i] for i in range(500)]
+VALUE: Final = [[i, i] for i in range(150)]
 
 
 @pytest.mark.parametrize("last", [[1, 2], [1]], ids=["good", "bad"])

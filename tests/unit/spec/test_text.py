@@ -10,7 +10,7 @@ import yaml
 from actors.core.spec import yaml_text
 from actors.core.spec.document import Document, read_document
 from actors.errors import InvalidSpec, TooLarge
-from actors.limits import SPEC_DEPTH, SPEC_VALUES
+from actors.limits import SPEC_DEPTH
 
 AS_WRITTEN = frozenset({"environment"})
 
@@ -181,8 +181,9 @@ def test_text_that_is_not_utf_8() -> None:
 
 
 @pytest.mark.parametrize("text", ["- 1\n", "[]"])
+@pytest.mark.limits(SPEC_VALUES=1000)
 def test_more_values_than_a_spec_can_hold(text: str) -> None:
-    many = "[" + "1," * SPEC_VALUES + "1]" if text == "[]" else text * (SPEC_VALUES + 1)
+    many = "[" + "1," * 1000 + "1]" if text == "[]" else text * 1001
     with pytest.raises(TooLarge, match="SPEC_VALUES"):
         read(many)
 

@@ -289,7 +289,8 @@ def test_the_time_of_a_log_line_is_read_in_any_zone(time: str, same: str) -> Non
     assert in_utc(time) == same
 
 
-def test_a_container_is_measured_with_cgroup_v1_alone(tmp_path: Path) -> None:
+def test_a_container_is_measured_with_cgroup_v1_alone(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr(f"{Meter.__module__}._LOOK_S", 0.02)
     for path, text in {
         "proc/7/cgroup": "4:memory:/docker/c0ffee\n3:cpu,cpuacct:/docker/c0ffee\n",
         "sys/fs/cgroup/cpuacct/docker/c0ffee/cpuacct.usage": "5000000\n",
