@@ -17,6 +17,8 @@ from jobd.system.user_folders import cache_folder
 from tests.support.forking import commands
 from tests.unit.limits.lowering import lowered
 
+pytest_plugins = ["tests.support.quick_stage", "tests.support.costliest_files"]
+
 os.environ["DOCKER_HOST"] = "unix:///none"  # a test that wants an engine starts its own
 # These folders keep large installations in your cache from one run to the next.
 _INSTALLING = {"bench", "environments"}
@@ -32,7 +34,6 @@ gc.set_threshold(50_000, 20, 20)  # simulations allocate many objects and keep t
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "slow: runs in `scripts/test slow`, not in the quick stage")
     config.addinivalue_line("markers", "shares_node: its `node` also serves other modules")
     config.addinivalue_line("markers", "real_starts: no forks; see tests/support/forking")
     config.addinivalue_line("markers", "limits: reaches these limits; see tests/unit/limits")

@@ -7,7 +7,7 @@ collects the file and runs its tests.
 
 from __future__ import annotations
 
-import re
+import time
 from itertools import pairwise
 
 import pytest
@@ -28,21 +28,16 @@ _LONGEST_FIRST = (
     "unit/golden",
     "unit",
 )
-_ALL_SLOW = re.compile(rb"^pytestmark = \[?pytest\.mark\.slow\b", re.MULTILINE)
+_PROGRESS_EVERY_S = 10
 
 
 def pytest_configure(config):
     if hasattr(config, "workerinput"):
         config.pluginmanager.register(LazyCollection())
-    elif config.getoption("numprocesses") and config.getoption("lf"):
-        raise pytest.UsageError("--last-failed has to see all tests at once, so add -n 0")
-
-
-def pytest_ignore_collect(collection_path, config):
-    """Don't import a module that has only slow tests if they aren't wanted."""
-    if config.getoption("markexpr") == "not slow" and collection_path.match("test_*.py"):
-        return bool(_ALL_SLOW.search(collection_path.read_bytes())) or None
-    return None
+    elif config.getoption("numprocesses"):
+        if config.getoption("lf"):
+            raise pytest.UsageError("--last-failed has to see all tests at once, so add -n 0")
+        config.pluginmanager.register(Progress(config))
 
 
 def pytest_sessionfinish(session, exitstatus):
@@ -106,4 +101,39 @@ class LazyCollection:
             hook.pytest_runtest_protocol(item=test, nextitem=following)
             if session.shouldfail or session.shouldstop:
                 break
+        hook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
         return True
+
+
+class Progress:
+    """The hooks of the main process. It counts files, because the number of tests is unknown."""
+
+    def __init__(self, config):
+        self._plugins = config.pluginmanager
+        self._files, self._finished = set(), 0
+        self._began_s = self._shown_s = time.monotonic()
+
+    def pytest_xdist_node_collection_finished(self, ids):
+        self._files.update(ids)
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_report_teststatus(self):
+        """Print no letter for each of the thousands of tests."""
+        category, _, word = yield
+        return category, "", word
+
+    def pytest_runtest_logreport(self, report):
+        if report.failed:
+            self._plugins.get_plugin("terminalreporter").line(f"failed: {report.nodeid}", red=True)
+
+    def pytest_runtest_logfinish(self, nodeid):
+        self._finished += nodeid in self._files
+        now_s = time.monotonic()
+        if now_s - self._shown_s >= _PROGRESS_EVERY_S or self._finished == len(self._files):
+            self._shown_s = now_s
+            terminal = self._plugins.get_plugin("terminalreporter")
+            terminal.line(
+                f"{now_s - self._began_s:4.0f} s  {self._finished} of {len(self._files)} files, "
+                f"{len(terminal.stats.get('passed', ())):,} tests passed"
+            )
+            terminal.flush()

@@ -25,11 +25,12 @@ SLOW = "@pytest.mark.slow\ndef test_slow(): assert False\n"
 
 def stage(folder, modules, *options):
     """Run a quick stage. Return its status, its output, and the modules that it imported."""
-    (folder / "pytest.ini").write_text("[pytest]\nmarkers = slow\n")
+    (folder / "pytest.ini").write_text("[pytest]\n")
     for name, code in modules.items():
-        (folder / name).parent.mkdir(exist_ok=True)
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(HEAD + code if "test_" in name else code)
     plugins = ["--disable-plugin-autoload", "-p", "xdist", "-p", "tests.support.lazy_collection"]
+    plugins += ["-p", "tests.support.quick_stage", "-p", "tests.support.costliest_files"]
     command = [
         sys.executable,
         "-m",
@@ -56,6 +57,18 @@ def test_each_wanted_file_is_imported_once_and_reports_its_outcomes(tmp_path):
     assert (status, imported) == (1, ["test_broken", "test_mixed", "test_plain"])
     assert "1 failed, 2 passed, 1 error" in output
     assert "FAILED test_mixed.py::test_fails - assert (1 + 1) == 3" in output
+    assert "3 of 3 files, 2 tests passed" in output
+    assert " s  test_plain.py\n" in output.partition("costliest files")[2]
+
+
+def test_a_test_of_the_whole_system_is_slow_unless_it_has_the_mark_quick(tmp_path):
+    modules = {
+        "tests/integration/test_story.py": PASSES + "@pytest.mark.quick\ndef test_story(): pass\n",
+        "tests/integration/test_rest.py": PASSES,
+    }
+    _, output, imported = stage(tmp_path, modules, "-v")
+    assert imported == ["test_story"] and "test_story PASSED" in output and "1 passed" in output
+    assert stage(tmp_path, modules, "-v", "-m", "slow")[1].count("test_passes PASSED") == 2
 
 
 def test_files_share_a_fixture_which_ends_although_the_last_file_runs_nothing(tmp_path):
