@@ -15,11 +15,12 @@ _CODE: Final = Path(__file__).parent
 
 
 def is_from_elsewhere(pid: int) -> bool:
-    """Return whether a process has another environment's packages or other groups, if that shows.
+    """Return whether a process has another environment's packages or other rights, if that shows.
 
-    Jobs inherit their supervisor's groups, and `jobd install` may have changed those of the node.
+    Jobs inherit their supervisor's groups and AppArmor profile, and `jobd install` may have changed
+    those of the node.
     """
-    pairs = ((read(str(pid)), read("self")) for read in (_packages, _groups))
+    pairs = ((read(str(pid)), read("self")) for read in (_packages, _groups, _profile))
     return any(theirs and ours and theirs != ours for theirs, ours in pairs)
 
 
@@ -34,6 +35,10 @@ def has_older_code(pid: int) -> bool:
 def _groups(process: str) -> bytes:
     lines = read_proc(f"/proc/{process}/status").splitlines()
     return next((line for line in lines if line.startswith(b"Groups:")), b"")
+
+
+def _profile(process: str) -> bytes:
+    return read_proc(f"/proc/{process}/attr/apparmor/current")
 
 
 def _packages(process: str) -> bytes:

@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from actors import addresses
+from actors.backends.job_supervisor import origin
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import VERSION
 from actors.model import keys
@@ -73,3 +74,11 @@ def test_a_supervisor_with_other_groups_counts_as_old():
         with subprocess.Popen(["cat"], stdin=subprocess.PIPE, extra_groups=groups) as supervisor:
             assert module.is_from_elsewhere(supervisor.pid) == is_old
         assert not module.is_from_elsewhere(supervisor.pid)
+
+
+def test_a_supervisor_without_the_node_s_apparmor_profile_counts_as_old(monkeypatch):
+    files = {"/proc/self/attr/apparmor/current": b"jobd-service (unconfined)\n"}
+    monkeypatch.setattr(origin, "read_proc", lambda path: files.get(path, b""))
+    for profile, is_old in ((b"jobd-service (unconfined)\n", False), (b"unconfined\n", True)):
+        files[f"/proc/{os.getpid()}/attr/apparmor/current"] = profile
+        assert origin.is_from_elsewhere(os.getpid()) == is_old
