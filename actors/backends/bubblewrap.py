@@ -131,6 +131,16 @@ class View:
         around = self._around(path)
         return around.source == around.target
 
+    def link(self, path: str, folder: str) -> None:
+        """Replace a second mount of a folder by a link, unless other paths lie in that mount.
+
+        A file can be renamed only within one mount.
+        """
+        targets = (*self._mounts, *(step.target for step in self._way))
+        is_empty = sum(is_below(each, path) for each in targets) == 1
+        if is_empty and path in self._mounts and folder in self._mounts:
+            self._mounts[path] = Mount("--symlink", folder, path)
+
     def shows(self, path: str) -> bool:
         """Return whether a path leads to the same file as on the machine."""
         way: list[Mount] = []

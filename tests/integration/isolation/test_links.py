@@ -6,6 +6,7 @@ import os
 import subprocess
 import sys
 import sysconfig
+import tempfile
 from pathlib import Path
 
 import pytest
@@ -118,3 +119,14 @@ def test_the_probe_notices_a_python_that_cannot_start_and_does_not_blame_namespa
 def test_the_probe_notices_an_error_in_the_code_that_starts_a_job(top, monkeypatch):
     monkeypatch.delattr(os, "pwrite")
     assert "AttributeError" in obstacle().cause
+
+
+def test_var_tmp_is_the_same_mount_as_tmp(top):
+    assert failure_of(sandbox_in(top), ("/bin/sh", "-c", ">/tmp/a; ln /tmp/a /var/tmp/b")) == ""
+
+
+def test_the_data_directory_may_be_in_var_tmp(top):
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
+        lay_out(Path(folder), "data/token", "data/work/file")
+        sandbox = sandbox_in(folder, hidden=["data"], volumes=["data/work"])
+        check(sandbox, folder, ["data/work/file"], ["data/token"])

@@ -42,7 +42,8 @@ _PASSED: Final = {
     RESULTS: "result",
 }
 _GIVEN: Final = ("JOBD_INPUT", ARGUMENTS)
-_TEMPORARY: Final = ("/tmp", "/var/tmp")  # noqa: S108 - the job has its own
+_TMP: Final = "/tmp"  # noqa: S108 - the job has its own
+_VAR_TMP: Final = f"/var{_TMP}"
 _RESULT_FILES: Final = 10_000  # the job supervisor does nothing else while it links them
 _NS_GET_USERNS: Final = 0xB701  # from ioctl_ns(2)
 _FIRST_EXTRA: Final = 3  # descriptor after the standard files
@@ -68,11 +69,12 @@ class Sandbox:
         writable = [home, *(each.source for each in self._volumes if not each.read_only)]
         for each in (self.own, tmp, *writable):
             Path(each).mkdir(0o700, parents=True, exist_ok=True)
-        mounts = [Mount("--bind", tmp, path) for path in _TEMPORARY]
+        mounts = [Mount("--bind", tmp, path) for path in (_TMP, _VAR_TMP)]
         mounts += Mount("--bind", self.own, self.folder), *(Mount("--bind", e, e) for e in writable)
         mounts += (readable(each.source) for each in self._volumes if each.read_only)
         shown = (*bubblewrap.system_paths(), *isolation.shared)
         self._view = View(shown, (*isolation.hidden, *bubblewrap.private_settings()), mounts)
+        self._view.link(_VAR_TMP, _TMP)
         return self._view
 
     def shows(self, path: str) -> bool:
