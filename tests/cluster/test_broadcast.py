@@ -12,8 +12,6 @@ from actors.model import keys
 from tests.cluster.cluster import DEFAULTS, running
 from tests.integration.node_process import until
 
-pytestmark = pytest.mark.slow
-
 _METRICS = {
     "name": "collect-metrics",
     "type": "javascript",
@@ -23,6 +21,7 @@ _METRICS = {
 }
 
 
+@pytest.mark.quick
 def test_every_node_answers_and_a_broadcast_outlives_its_coordinator(tmp_path: Path) -> None:
     places = [tmp_path / f"n{number}" for number in (1, 2, 3)]
     with running(places, environment=DEFAULTS) as cluster:

@@ -9,6 +9,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from tests.docs.pages import ROOT
 from tests.docs.session import environment
 
@@ -20,6 +22,7 @@ ENDED = {
 }
 
 
+@pytest.mark.slow
 def test_the_demo(tmp_path: Path) -> None:
     data = os.path.relpath(tmp_path / "my data", ROOT)
     command = [sys.executable, "scripts/demo.py", "--data", data]

@@ -23,7 +23,7 @@ EXAMPLES = {
     if (found := list(blocks(page.read_text("utf-8"))))
 }
 DEFAULT_URL = "http://127.0.0.1:8080"
-QUICK = ("README.md", "docs/start/first-node.md")
+QUICK = ("README.md",)
 
 
 @pytest.mark.timeout(300)

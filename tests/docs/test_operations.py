@@ -66,6 +66,7 @@ def test_every_exit_code_has_a_row() -> None:
     assert codes == {0, 2, 70, 75} | set(command._EXIT_CODES.values())
 
 
+@pytest.mark.slow
 def test_every_path_of_a_data_directory_has_a_row(node: NodeProcess) -> None:
     listed = {
         name.rstrip("/")

@@ -24,6 +24,7 @@ def generator() -> ModuleType:
     return module
 
 
+@pytest.mark.slow
 def test_pages_are_what_the_code_says() -> None:
     command = [sys.executable, "scripts/docs.py", "--check"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)

@@ -100,6 +100,7 @@ def test_every_benchmark_has_a_tiny_run() -> None:
     assert names == TINY_RUNS.keys()
 
 
+@pytest.mark.slow
 def test_the_release_tests_resume_with_the_stages_that_have_not_passed(tmp_path: Path) -> None:
     shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
     (tmp_path / ".venv/bin").mkdir(parents=True)

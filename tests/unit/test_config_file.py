@@ -21,6 +21,7 @@ def test_labels_stay_as_they_are_written(tmp_path, encoding):
     assert node.slots == 2
 
 
+@pytest.mark.slow
 def test_the_locale_does_not_matter(tmp_path):
     file = tmp_path / "jobd.yaml"
     file.write_text("# Büro\n", "utf-8")

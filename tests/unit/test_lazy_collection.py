@@ -6,6 +6,8 @@ import sys
 
 from tests.docs.pages import ROOT
 
+pytestmark = pytest.mark.slow
+
 HEAD = """
 import pytest
 with open("imported", "a") as log:

@@ -89,6 +89,7 @@ def test_a_breach_is_caught(tmp_path: Path, capsys, breach: str) -> None:
     assert told in line
 
 
+@pytest.mark.slow
 def test_a_breach_fails_the_script(tmp_path: Path) -> None:
     plant(tmp_path, CLEAN | {"actors/due.py": ""})
     done = subprocess.run([sys.executable, SCRIPT, tmp_path], capture_output=True, text=True)

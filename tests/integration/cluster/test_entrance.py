@@ -18,6 +18,8 @@ from jobd.node.wiring.entrance import Entrance
 from jobd.node.wiring.port_keys import open_keys
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.quick
+
 
 def test_it_says_why_a_node_does_not_answer(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture

@@ -71,6 +71,7 @@ def refusal(node: NodeProcess, method: str, path: str, body: Any = None) -> str:
     return json.dumps(refused.value.body)
 
 
+@pytest.mark.quick
 def test_the_order_processor_runs_as_written(node: NodeProcess) -> None:
     produce(node, "orders.created", {"orderId": "before"})
     assert ended(node, ORDER_PROCESSOR)["state"] == "succeeded"
@@ -184,7 +185,6 @@ def test_a_bad_record_is_a_dead_letter_until_it_is_redriven(node: NodeProcess) -
     assert len(processed(node, "other", 5)) == len(records(node, "dead")) == 5
 
 
-@pytest.mark.slow
 def test_a_redrive_exits_with_0_only_if_its_records_succeed(node: NodeProcess) -> None:
     def redrive(flag: str) -> tuple[int, bytes]:
         ran = Jobctl(node.data)("stream", "redrive", "again", "again", flag)
@@ -375,7 +375,6 @@ def test_a_group_has_one_trigger(node: NodeProcess) -> None:
         consume(node, "four", {"topic": "one", "group": "outside"}, cmd="true")
 
 
-@pytest.mark.slow
 def test_the_same_file_again_changes_nothing(node: NodeProcess, tmp_path: Path) -> None:
     file, jobctl = tmp_path / "job.yaml", Jobctl(node.data)
     file.write_text("{name: file, type: command, cmd: x, trigger: {stream: {topic: t}}}")

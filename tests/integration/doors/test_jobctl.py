@@ -25,6 +25,7 @@ def oldest(node: NodeProcess) -> str:
     return "oldest"
 
 
+@pytest.mark.quick
 def test_first_command_of_the_contract(jobctl: Jobctl) -> None:
     ran = jobctl("job", "create", "my-job", "-t", "command", "echo 'Hello, World!'", "--follow")
     assert (ran.code, ran.out, ran.err) == (0, b"Hello, World!\n", "")
@@ -81,13 +82,11 @@ def test_any_bytes_and_long_lines_come_through(jobctl: Jobctl, tmp_path: Path) -
     assert (ran.code, ran.out == wanted) == (0, True)
 
 
-@pytest.mark.slow
 def test_a_fast_writer_loses_nothing(jobctl: Jobctl) -> None:
     ran = jobctl("run", "--", "seq", "200000", code=0)
     assert ran.out == b"".join(b"%d\n" % i for i in range(1, 200_001))
 
 
-@pytest.mark.slow
 def test_all_attempts_are_told(jobctl: Jobctl, tmp_path: Path) -> None:
     script = f"echo try $JOBD_ATTEMPT; [ -e {tmp_path}/f ] || {{ touch {tmp_path}/f; exit 1; }}"
     spec = tmp_path / "job.yaml"
@@ -101,7 +100,6 @@ def test_all_attempts_are_told(jobctl: Jobctl, tmp_path: Path) -> None:
     assert jobctl("job", "logs", "flaky", "--attempt", "1").out == b"try 1\n"
 
 
-@pytest.mark.slow
 def test_tasks_are_told_in_their_order(jobctl: Jobctl) -> None:
     line = "sleep 0.$((9 - JOBD_TASK_INDEX)); echo task $JOBD_TASK_INDEX"
     ran = jobctl("run", "--tasks", "4", line)
@@ -122,7 +120,6 @@ def test_interrupt_cancels(jobctl: Jobctl, node: NodeProcess) -> None:
     assert (job["state"], job["cancel_requested"]) == ("cancelled", True)
 
 
-@pytest.mark.slow
 def test_each_line_is_shown_before_the_job_writes_the_next(jobctl: Jobctl, tmp_path: Path) -> None:
     script = f"for n in 1 2 3; do echo $n; until [ -e {tmp_path}/$n ]; do sleep 0.02; done; done"
     with jobctl.start("run", "--timeout=60s", script) as ctl:
@@ -132,7 +129,6 @@ def test_each_line_is_shown_before_the_job_writes_the_next(jobctl: Jobctl, tmp_p
         assert ctl.wait(60) == 0
 
 
-@pytest.mark.slow
 def test_why_cancel_retry(jobctl: Jobctl) -> None:
     job_id = jobctl("job", "create", "later", "--delay", "1h", "--", "true").text.strip()
     assert "scheduled" in jobctl("job", "why", job_id, "-o", "json").text
@@ -143,7 +139,6 @@ def test_why_cancel_retry(jobctl: Jobctl) -> None:
     jobctl("job", "wait", again, code=0)
 
 
-@pytest.mark.slow
 def test_unbuilt_types_wait_and_say_why(jobctl: Jobctl) -> None:
     job_id = jobctl("job", "create", "c", "-t", "container", "alpine:latest").text.strip()
     explained = jobctl("job", "why", job_id).text
@@ -152,7 +147,6 @@ def test_unbuilt_types_wait_and_say_why(jobctl: Jobctl) -> None:
     jobctl("job", "cancel", job_id, code=0)
 
 
-@pytest.mark.slow
 def test_output_of_a_job(jobctl: Jobctl, node: NodeProcess) -> None:
     line = """echo '{"rows": 7}' > $JOBD_OUTPUT"""
     job_id = jobctl("job", "create", "rows", line).text.strip()
@@ -181,7 +175,6 @@ def test_event_stream_is_complete_and_resumable(jobctl: Jobctl, node: NodeProces
     ]
 
 
-@pytest.mark.slow
 def test_tokens_bound_what_a_client_may(jobctl: Jobctl) -> None:
     reader = jobctl("token", "create", "reader", "--scope", "read").text.strip()
     jobctl("--token", reader, "job", "list", code=0)

@@ -41,7 +41,6 @@ def gauges(node: NodeProcess) -> dict[str, float]:
     return {name.removeprefix("jobd_gpu_"): float(value) for name, value in pairs}
 
 
-@pytest.mark.slow
 def test_a_node_tells_of_its_card_and_of_its_loss(node: NodeProcess, machine: Machine) -> None:
     free = 24 * GIB - GIB // 2 - GIB // 4 - 3 * GIB
     expected = {"reserved_bytes": 0, "used_bytes": 3 * GIB, "free_bytes": free}
@@ -53,6 +52,7 @@ def test_a_node_tells_of_its_card_and_of_its_loss(node: NodeProcess, machine: Ma
     assert event["data"]["reason"] == "GPU is lost"
 
 
+@pytest.mark.quick
 def test_a_job_has_its_memory_and_gives_way_to_a_game(
     node: NodeProcess, machine: Machine, tmp_path: Path
 ) -> None:
@@ -78,7 +78,6 @@ def test_a_job_has_its_memory_and_gives_way_to_a_game(
     assert [process["pid"] for process in card["foreign"]] == [os.getpid()]
 
 
-@pytest.mark.slow
 def test_a_job_goes_on_from_its_checkpoint_when_its_card_is_back(
     node: NodeProcess, machine: Machine
 ) -> None:
@@ -108,7 +107,6 @@ def test_a_job_goes_on_from_its_checkpoint_when_its_card_is_back(
     assert said == ["0: 41\n"]
 
 
-@pytest.mark.slow
 def test_a_pause_frees_the_card_with_a_checkpoint_and_outlasts_a_restart(node: NodeProcess) -> None:
     (card,) = until(lambda: node.call("GET", "/gpus")["items"])
     script = """
@@ -131,7 +129,6 @@ def test_a_pause_frees_the_card_with_a_checkpoint_and_outlasts_a_restart(node: N
     assert node.ended(job_id)["state"] == "succeeded"
 
 
-@pytest.mark.slow
 def test_a_python_job_sees_a_gpu_only_if_it_has_reserved_it(node: NodeProcess) -> None:
     until(lambda: node.call("GET", "/gpus")["items"])
     code = "import os; print(os.environ.get('CUDA_VISIBLE_DEVICES'))"
@@ -140,7 +137,6 @@ def test_a_python_job_sees_a_gpu_only_if_it_has_reserved_it(node: NodeProcess) -
         assert [record["text"] for record in node.logs(job["id"])] == [seen]
 
 
-@pytest.mark.slow
 def test_a_deploy_is_checked_on_this_node_while_a_training_has_its_gpu(node, tmp_path) -> None:
     training = node.submit(shell="sleep 600", resources={"gpu": {"memory": "16GiB"}})
     until(lambda: node.job(training)["state"] == "running")

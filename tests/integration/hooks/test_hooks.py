@@ -59,6 +59,7 @@ def came(receiver: Receiver, name: str, id_: str, times: int = 1) -> list[Came]:
     return found
 
 
+@pytest.mark.quick
 def test_an_event_is_delivered_once_signed_by_both_secrets(
     node: NodeProcess, receiver: Receiver
 ) -> None:
@@ -191,7 +192,6 @@ def test_by_default_nothing_private_is_reached(tmp_path: Path, receiver: Receive
     assert not [each for each in receiver.came if each.path == "/closed"]
 
 
-@pytest.mark.slow
 def test_a_node_killed_between_the_send_and_its_record_sends_the_same_id_again(
     tmp_path: Path, receiver: Receiver
 ) -> None:

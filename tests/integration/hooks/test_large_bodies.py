@@ -44,6 +44,7 @@ def test_a_push_starts_a_job_with_all_of_it(node: NodeProcess) -> None:
     assert answer["output"]["webhook"]["body"] == PUSH
 
 
+@pytest.mark.quick
 def test_an_event_starts_a_job_with_all_of_its_data(node: NodeProcess) -> None:
     node.submit(name="on-invoice", cmd="true", trigger={"event": "stripe:*"})
     node.call("POST", "/events", {"type": "stripe:paid", "data": INVOICE})
@@ -51,6 +52,7 @@ def test_an_event_starts_a_job_with_all_of_its_data(node: NodeProcess) -> None:
     assert node.ended(job["id"])["spec"]["input"]["event"]["data"] == INVOICE
 
 
+@pytest.mark.quick
 def test_a_push_goes_through_a_pipeline(node: NodeProcess) -> None:
     step = {"type": "command", "shell": COPY}
     pipeline = {

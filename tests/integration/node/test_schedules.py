@@ -9,9 +9,8 @@ import pytest
 
 from tests.integration.node_process import running, until
 
-pytestmark = pytest.mark.slow
 
-
+@pytest.mark.quick
 def test_a_schedule_goes_on_where_a_killed_node_left_it(tmp_path: Path) -> None:
     spec = {
         "name": "tick",

@@ -109,6 +109,7 @@ def test_no_slot_in_time(node: NodeProcess) -> None:
     assert events[-1]["type"] == "jobd:job:expired"
 
 
+@pytest.mark.quick
 def test_at_and_delay(node: NodeProcess) -> None:
     at = (datetime.now(UTC) + timedelta(seconds=0.6)).isoformat()
     dated = node.submit(cmd="true", trigger={"at": at})
@@ -127,7 +128,6 @@ def test_at_and_delay(node: NodeProcess) -> None:
     assert moment(second["started_at"]) >= moment(second["submitted_at"]) + 0.299
 
 
-@pytest.mark.slow
 def test_times_to_come_survive_kill_9(tmp_path: Path) -> None:
     with running(tmp_path / "data") as node:
         overdue = node.submit(cmd="true", trigger={"delay_ms": 700})

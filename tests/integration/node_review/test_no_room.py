@@ -13,6 +13,8 @@ from actors.backends.job_logs import JobLogs
 from actors.errors import DataDirectory, ReadOnly, StorageFailed
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 
+pytestmark = pytest.mark.quick
+
 
 @contextmanager
 def room_for(size: int) -> Iterator[None]:

@@ -14,6 +14,8 @@ from tests.integration.runtime.tcp_cluster import Numbers
 from tests.support.waiting import eventually
 from tests.unit.runtime.messages import Count
 
+pytestmark = pytest.mark.quick
+
 MIB = 1024 * 1024
 
 

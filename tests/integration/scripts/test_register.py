@@ -11,8 +11,6 @@ from tests.cluster import cluster
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.scripts.jobs import ended, fires, lines, output, outputs, submit
 
-pytestmark = pytest.mark.slow
-
 ONLY_REGISTERS = """
 jobd.register({
   name: "minute-ticker",
@@ -40,6 +38,7 @@ def names(node: NodeProcess) -> set[str]:
     return {item["name"] for page in pages for item in page["items"]}
 
 
+@pytest.mark.quick
 def test_a_module_that_only_registers(node: NodeProcess) -> None:
     job = ended(node, ONLY_REGISTERS)
     assert job["state"] == "succeeded", job["detail"]

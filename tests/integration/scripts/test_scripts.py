@@ -14,6 +14,7 @@ from tests.integration.scripts.jobs import ended, lines, submit
 from tests.support.jobctl import Jobctl
 
 
+@pytest.mark.quick
 def test_a_module_runs_from_its_file(jobctl: Jobctl, tmp_path: Path) -> None:
     file = tmp_path / "process_data.js"
     file.write_text(
@@ -29,7 +30,6 @@ def test_a_module_runs_from_its_file(jobctl: Jobctl, tmp_path: Path) -> None:
     assert json.loads(output.out) == {"status": "processed", "by": "process-data"}
 
 
-@pytest.mark.slow
 def test_a_spec_takes_its_module_along(jobctl: Jobctl, tmp_path: Path) -> None:
     (tmp_path / "process_data.js").write_text(
         "import { twice } from './twice.ts'; export const run = (ctx) => twice(ctx.input)"
@@ -42,7 +42,6 @@ def test_a_spec_takes_its_module_along(jobctl: Jobctl, tmp_path: Path) -> None:
     assert jobctl("job", "output", "process-data").out.strip() == b"42"
 
 
-@pytest.mark.slow
 def test_a_stored_module(jobctl: Jobctl, tmp_path: Path) -> None:
     file = tmp_path / "stored.ts"
     file.write_text("export const run = (): number => 1\nlet x: = 2\n")

@@ -6,6 +6,8 @@ import pytest
 
 from tests.unit.http.facade import facade
 
+pytestmark = pytest.mark.quick
+
 PATH = "/modules/a.js"
 OLD, NEW = {"code": "export const run = () => 1"}, {"code": "export const run = () => 2"}
 STEP = {"type": "js", "module": "a.js"}

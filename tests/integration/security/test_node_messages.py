@@ -7,6 +7,8 @@ import pytest
 from jobd.node.serving.cluster_port import _vocabulary
 from jobd.node.wiring.links import NODE_TYPES
 
+pytestmark = pytest.mark.quick
+
 # What a client may send, by what its token must hold: "" is any token.
 OPEN = {
     "ApiRequest": "",

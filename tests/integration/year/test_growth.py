@@ -8,6 +8,8 @@ from actors.core.store.view import Change
 from tests.integration.year.census import bytes_by_holder
 from tests.integration.year.growth import compare
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.mark.parametrize(
     ("subject", "unit", "on_day", "is_fault"),

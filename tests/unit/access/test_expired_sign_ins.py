@@ -84,6 +84,7 @@ def test_a_job_outlasts_its_sign_in_but_not_its_rule_or_a_revocation():
         assert access() == {False}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "most"), [(8, 8), (300, 13)])
 def test_a_year_of_sign_ins_keeps_the_recent_ones_and_those_with_work(monkeypatch, limit, most):
     @play

@@ -88,6 +88,7 @@ def test_two_invites_in_one_text_are_rejected():
         parse_person_invite(f"{TEXT}\n{NODE.text()}")
 
 
+@pytest.mark.slow
 def test_a_damaged_text_gives_the_same_invite_or_an_error_with_a_remedy():
     rng, rejected = random.Random(1), 0
     for _ in range(3_000):
@@ -102,6 +103,7 @@ def test_a_damaged_text_gives_the_same_invite_or_an_error_with_a_remedy():
     assert rejected > 2_000
 
 
+@pytest.mark.slow
 def test_any_value_with_a_right_checksum_is_parsed_or_rejected():
     rng, rejected = random.Random(2), 0
     for _ in range(3_000):

@@ -67,6 +67,7 @@ async def ended(reader):
         await reader.read()
 
 
+@pytest.mark.slow
 def test_each_name_gets_its_certificate_and_new_files_need_no_restart(ca, tmp_path, caplog):
     async def scenario():
         own = Ca(tmp_path / "own")

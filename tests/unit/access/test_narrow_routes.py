@@ -138,6 +138,7 @@ def test_only_the_listed_routes_have_a_subject():
     assert {route.operation for _, route in route_table() if route.subject} == OPEN.keys()
 
 
+@pytest.mark.slow
 def test_all_other_routes_are_forbidden_even_for_its_own_objects(ask, subjects):
     own = {"/pipelines": "embed", "/runs": subjects["run"][0], "/jobs": subjects["job"][0]}
     for route in GUARDED:
@@ -146,6 +147,7 @@ def test_all_other_routes_are_forbidden_even_for_its_own_objects(ask, subjects):
             assert (status, "lacks the scope" in text) == (403, True), (route.operation, text)
 
 
+@pytest.mark.slow
 def test_a_listed_route_serves_only_its_own_subject_and_shows_no_spec(ask, subjects):
     for route in GUARDED:
         if kind := OPEN.get(route.operation):

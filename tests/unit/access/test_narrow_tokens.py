@@ -55,6 +55,7 @@ def test_invalid_grants_are_rejected(shop):
             assert (answer.status, bool(answer.json["remedy"])) == (400, True), body
 
 
+@pytest.mark.slow
 @pytest.mark.limits(TOKEN_GRANTS=2)
 def test_too_many_grants(shop):
     full = refused("TOKEN_GRANTS", lambda: shop.mint("pipeline/a", "pipeline/b", "pipeline/c"))
@@ -134,6 +135,7 @@ def test_it_does_not_learn_what_a_step_waits_for(shop):
         assert step["detail"] == f"its job is {text}"
 
 
+@pytest.mark.slow
 def test_it_lists_only_the_jobs_of_one_of_its_runs(shop):
     shop.define("embed", each=STEP | {"map": {"over": [1, 2]}})
     run, other = shop.finished_run(shop.narrow), shop.finished_run(shop.token)
@@ -143,6 +145,7 @@ def test_it_lists_only_the_jobs_of_one_of_its_runs(shop):
         assert shop.api("GET", f"/jobs{query}", token=shop.narrow).status >= 400, query
 
 
+@pytest.mark.slow
 def test_its_runs_stay_its_own_in_the_history(shop):
     run, other = shop.finished_run(shop.narrow), shop.mint("pipeline/embed")
     job, state, past = run["graph"][0]["job"], shop.node.state, shop.node.past
@@ -213,6 +216,7 @@ def test_a_missing_grant_is_audited_as_a_denial(shop):
     assert (last.decision, last.subject) == ("denied", "/pipelines/payroll/trigger")
 
 
+@pytest.mark.slow
 @pytest.mark.limits(RUNS_PER_NARROW_TOKEN=2)
 def test_unfinished_runs_of_one_token(shop):
     shop.define("embed", a={"pipeline": "payroll"})  # sub-runs don't count
@@ -237,6 +241,7 @@ def test_two_nodes_cannot_both_take_the_last_seat(shop):
         shop.do(shop.node.commit, second)
 
 
+@pytest.mark.slow
 def test_a_burst_of_requests_gets_exactly_100_runs(shop):
     def start(_: int) -> int:
         return shop.api("POST", "/pipelines/embed/trigger", token=shop.narrow).status

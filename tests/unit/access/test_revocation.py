@@ -90,6 +90,7 @@ def test_a_recursive_revocation_spares_only_the_caller(is_revoked_already: bool)
     run(scenario)
 
 
+@pytest.mark.slow
 def test_more_tokens_than_a_transaction_can_delete() -> None:
     async def scenario(a: Node, _: Node) -> None:
         laptop = await token(a, "laptop")
@@ -163,6 +164,7 @@ def test_jobctl_lists_the_tokens_that_stay_valid(jobctl, by_itself: bool) -> Non
     assert "(ci: run) revoked\n" in jobctl(*ran.err.split("`")[1].split()[1:]).err
 
 
+@pytest.mark.slow
 @pytest.mark.limits(LIST_ITEMS=10)
 def test_jobctl_lists_the_changes_of_a_token_and_its_deleted_offspring(jobctl, served):  # noqa: F811
     stolen = served.api("POST", "/tokens", {"name": "stolen"} | ADMIN).json

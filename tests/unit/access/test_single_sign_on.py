@@ -124,6 +124,7 @@ def test_the_first_matching_rule_counts_and_no_match_means_no_access(rule, match
         assert node.audit.records[-1].actor == ""
 
 
+@pytest.mark.slow
 def test_claims_that_the_id_token_lacks_come_from_the_userinfo_endpoint():
     @play
     async def _(node, _, idp):

@@ -250,6 +250,7 @@ def test_every_kind_of_record_that_names_a_token_is_listed_and_keeps_the_handove
         assert kept == {old.token_id, middle.token_id}
 
 
+@pytest.mark.slow
 def test_jobctl_names_the_work_and_hands_it_over(jobctl, served):  # noqa: F811
     served.do(served.node.commit, at_level(REVOKED_SCHEMA))
     old, new = (served.api("POST", "/tokens", {"name": n, "scopes": ["admin"]}).json for n in "ab")

@@ -88,12 +88,14 @@ def read_all(host: SimHost) -> list[int]:
         seen += [found.revision for found in page.events]
 
 
+@pytest.mark.slow
 def test_events_that_a_crash_kept_from_the_disk_are_read(events: EventSegments) -> None:
     unwritten = [event(revision) for revision in range(1, MANY + 1)]
     host = started(events, unwritten)
     assert read_all(host) == list(range(1, MANY + 1))
 
 
+@pytest.mark.slow
 def test_events_that_are_slow_to_reach_the_disk_are_read(events: EventSegments) -> None:
     host = started(events, [])
     made = [event(revision) for revision in range(1, MANY + 1)]
@@ -144,6 +146,7 @@ def test_what_leaves_the_memory_while_the_disk_is_asked_is_not_passed_over() -> 
     assert [found.revision for found in page.events] == list(range(1, MANY + 1))
 
 
+@pytest.mark.slow
 def test_large_events_stay_within_the_bounds_of_memory_and_page(events: EventSegments) -> None:
     host, size = started(events, []), 512 * 1024
     most = limits.EVENTS_RECENT_BYTES // size

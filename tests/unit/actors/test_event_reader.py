@@ -214,6 +214,7 @@ def test_a_node_that_can_not_be_asked_now_is_waited_for(world: World) -> None:
     assert world.started() == wanted(world)
 
 
+@pytest.mark.slow
 @pytest.mark.limits("EVENT_GAP_WAIT_S")
 def test_a_node_that_does_not_come_back_is_waited_for_so_long(world: World) -> None:
     world.emit(times=40)
@@ -305,6 +306,7 @@ def test_a_trigger_that_changes_is_looked_at_anew(world: World) -> None:
     assert world.started() == [event.id for event in world.told("y")]
 
 
+@pytest.mark.slow
 def test_a_place_moves_ahead_of_retention_though_nothing_matched(world: World) -> None:
     world.start()
     world.emit("y", times=10_050)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import strategies as st
 
 from actors import limits
@@ -36,6 +37,7 @@ def _contents(view: View) -> list[tuple[str, bytes]]:
     return [(key, entry.noun) for kind in ("kv/", "payload/") for key, entry in view.scan(kind)]
 
 
+@pytest.mark.slow
 @given(_OPS, _OPS)
 def test_the_view_after_is_the_state_after(before: Ops, ops: Ops) -> None:
     after, state = ViewAfter(_state(before), Txn((), tuple(ops.items()))), _state(before, ops)
@@ -47,6 +49,7 @@ def test_the_view_after_is_the_state_after(before: Ops, ops: Ops) -> None:
     assert after.size_bytes("kv") >= state.size_bytes("kv")
 
 
+@pytest.mark.slow
 @given(_OPS, st.tuples(_READS, _OPS), st.tuples(_READS, _OPS), _OPS)
 def test_it_commits_when_both_would_and_leaves_the_same(
     before: Ops, first: tuple[list[str], Ops], second: tuple[list[str], Ops], meanwhile: Ops

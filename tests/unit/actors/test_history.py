@@ -35,6 +35,7 @@ def kept(sim: Simulation, jobs: list[str]) -> list[str]:
     return [job_id for job_id in jobs if sim.node.state.get(keys.job(job_id)) is not None]
 
 
+@pytest.mark.slow
 def test_ended_jobs_wait_until_the_history_has_them(monkeypatch: pytest.MonkeyPatch) -> None:
     sim = started(3)
     monkeypatch.setattr(sim_history, "_DEATHS", 1.0)
@@ -50,6 +51,7 @@ def test_ended_jobs_wait_until_the_history_has_them(monkeypatch: pytest.MonkeyPa
     assert sim.node.actor(addresses.EVICTOR).gates["job"].unrecorded == 0
 
 
+@pytest.mark.slow
 @pytest.mark.limits("HISTORY_WAIT_JOBS")
 def test_a_history_that_is_down_for_long_costs_records_not_the_store(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
@@ -120,6 +122,7 @@ def test_an_evictor_that_restarts_is_told_how_far_history_is(
     assert sim.node.actor(addresses.EVICTOR).gates["job"].recorded == before.gates["job"].recorded
 
 
+@pytest.mark.slow
 def test_an_ended_run_waits_for_the_history_and_its_jobs_for_the_run(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -136,6 +139,7 @@ def test_an_ended_run_waits_for_the_history_and_its_jobs_for_the_run(
     assert sim.node.actor(addresses.EVICTOR).gates["run"].unrecorded == 0
 
 
+@pytest.mark.slow
 def test_while_the_history_is_down_for_long_runs_go_unrecorded_too(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -86,6 +86,7 @@ def put(n: int) -> SubmitTxn:
     return SubmitTxn(Txn((), ((f"kv/test/{n}", b"\1"),)))
 
 
+@pytest.mark.slow
 def test_a_flood_of_submits_does_not_stop_the_log(host: SimHost) -> None:
     answers = []
     for n in range(300):

@@ -74,6 +74,7 @@ def test_the_log_of_an_attempt_is_kept_whenever_its_end_is_disturbed(harm: str) 
         assert not sim.node.slot_attempts
 
 
+@pytest.mark.slow
 def test_no_end_is_lost_in_a_flood_of_output() -> None:
     sim = started(2)
     port = sim.node._port

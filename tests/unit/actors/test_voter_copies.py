@@ -122,6 +122,7 @@ def voter(tmp_path):
     disk.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_copies_equal_their_originals_despite_lost_answers_and_restarts(worker, voter, seed):
     rng = random.Random(seed)
@@ -270,6 +271,7 @@ class Pc:
         self.host.spawn(disk.run_log, f"jobd://{name}{addresses.PEER_DOOR}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["n1", "n2", "n3"])
 def test_a_worker_stays_awake_until_any_voter_has_the_copy(worker, voter, name):
     pc = Pc(worker)
@@ -282,6 +284,7 @@ def test_a_worker_stays_awake_until_any_voter_has_the_copy(worker, voter, name):
     assert not pc.is_awake
 
 
+@pytest.mark.slow
 def test_a_worker_without_voters_may_sleep_after_a_while_and_copies_later(worker, voter):
     pc = Pc(worker)
     pc.finish()
@@ -310,6 +313,7 @@ def test_a_voter_copies_nothing(worker):
     assert not pc.is_awake and not (worker.data / "copies").exists()
 
 
+@pytest.mark.slow
 def test_a_summary_is_copied_with_values_that_its_log_has_dropped(worker, voter):
     directory = worker.logs.spool_directory(ATTEMPT)
     directory.mkdir(parents=True)

@@ -31,6 +31,7 @@ def test_kinds_are_told_apart() -> None:
     assert refusals.end(WINDOW_MS) == []
 
 
+@pytest.mark.slow
 @pytest.mark.limits("AUDIT_REFUSALS")
 def test_what_comes_from_everywhere_is_bounded() -> None:
     refusals = Refusals()

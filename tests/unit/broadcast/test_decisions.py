@@ -316,6 +316,7 @@ def test_too_many_broadcasts_and_too_long_a_query(
         w.begin()
 
 
+@pytest.mark.slow
 @pytest.mark.limits("BROADCAST_NODES")
 def test_the_largest_broadcast_starts_and_is_cancelled_within_the_bounds_of_the_store(
     w: World,

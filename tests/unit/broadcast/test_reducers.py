@@ -99,6 +99,7 @@ def test_sql(sql: HistorySql, expression: str, values: list[Any], result: Any) -
     assert select(sql, f"select {expression} as x from results", *values) == [{"x": result}]
 
 
+@pytest.mark.slow
 def test_sql_sees_only_the_outputs(sql: HistorySql, tmp_path: Path) -> None:
     (file := tmp_path / "own.csv").write_text("a\n1\n")
     for query in ("from jobs", f"from '{file}'", f"from read_csv('{file}')", "drop table results"):
@@ -111,6 +112,7 @@ def test_the_rows_of_sql_are_bounded(sql: HistorySql) -> None:
         select(sql, f"from range({limits.QUERY_ROWS + 1})", 1)
 
 
+@pytest.mark.slow
 @pytest.mark.limits("BROADCAST_QUERY_S")
 def test_the_time_of_sql_is_bounded(sql: HistorySql) -> None:
     endless = "select sum(hash(range)) from range(10000000000)"

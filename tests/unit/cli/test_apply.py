@@ -117,6 +117,7 @@ def test_validate_asks_no_node_and_tells_everything(jobctl: InProcess, tmp_path:
     assert "SPEC_FILE_BYTES" in jobctl(*nowhere, "-f", str(large)).err
 
 
+@pytest.mark.slow
 def test_diff_is_against_the_newest_job_of_the_name(jobctl: InProcess, file: Path) -> None:
     none = jobctl("diff", "-f", str(file), code=1)
     assert "--- no job one\n" in none.text
@@ -271,6 +272,7 @@ trigger: {event: order:made}
 """
 
 
+@pytest.mark.slow
 def test_a_trigger_is_what_its_file_says(jobctl: InProcess, tmp_path: Path) -> None:
     file = tmp_path / "all.yaml"
 

@@ -55,6 +55,7 @@ def test_an_installed_package_is_preferred_to_a_file_of_its_name(tmp_path, packa
         sent(tmp_path, files)
 
 
+@pytest.mark.slow
 def test_a_module_that_was_not_bundled_does_not_import_itself_as_a_package():
     error = ran("import Stripe from 'stripe'", name="stripe.js").end.error
     assert "to use an npm package, submit or store the module's file with jobctl" in error

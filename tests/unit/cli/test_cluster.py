@@ -70,6 +70,7 @@ def test_a_node_is_taken_out_of_work_and_back(jobctl: InProcess) -> None:
     jobctl("node", "drain", "n2", "--deadline", "soon", code=64)
 
 
+@pytest.mark.slow
 def test_a_drain_is_waited_for(served: Facade, jobctl: InProcess) -> None:
     job_id, ending = submit(served), Ending("succeeded", "exit", exit_code=0)
     attempt = served.do(served.node.start, job_id)
@@ -159,6 +160,7 @@ def test_who_makes_two_voters_is_told_what_that_means(served: Facade, jobctl: In
     assert "with two voters, neither may fail: add a third" in added.err
 
 
+@pytest.mark.slow
 def test_top_has_a_line_for_each_node(jobctl: InProcess) -> None:
     page = jobctl("top").text
     lines = [line.split()[:3] for line in page.splitlines()]

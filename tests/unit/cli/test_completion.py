@@ -20,6 +20,8 @@ from tests.support.jobctl import InProcess
 from tests.support.parts import need
 from tests.unit.http.facade import Facade
 
+pytestmark = pytest.mark.slow
+
 # What a shell of somebody who types needs to have; bash is on every machine that runs JobD.
 BASH = """
 source ~/completion.bash
@@ -74,7 +76,6 @@ def test_bash_completes_commands_options_and_choices(shell: dict[str, str]) -> N
     assert bash(shell, "jobctl", "job", "list", "--state", "su") == ["succeeded"]
 
 
-@pytest.mark.slow
 def test_bash_completes_live_names_and_ids(served: Facade, shell: dict[str, str]) -> None:
     pack, _, other = submit(served, "pack"), submit(served, "pack"), submit(served, "sweep")
     assert bash(shell, "jobctl", "job", "get", "") == ["sweep", "pack"]
@@ -97,7 +98,6 @@ def test_what_a_shell_would_run_is_not_proposed(served: Facade, shell: dict[str,
     assert bash(shell, "jobctl", "kv", "get", "app/") == ["app/size:1"]
 
 
-@pytest.mark.slow
 def test_nothing_is_said_into_a_line_that_is_typed(served: Facade, shell: dict[str, str]) -> None:
     submit(served, "pack")
     assert bash(shell | {"JOBD_TOKEN": "jobd_x_y"}, "jobctl", "job", "get", "") == []
@@ -118,7 +118,6 @@ def test_a_node_that_does_not_answer_has_nothing_to_complete(shell: dict[str, st
         assert run([sys.executable, "-m", "jobd.cli"], env) == ([""], "")
 
 
-@pytest.mark.slow
 def test_fish_completes_live_names(served: Facade, shell: dict[str, str]) -> None:
     need("fish", shutil.which("fish") is not None, "fish is not installed")
     submit(served, "pack")

@@ -88,6 +88,7 @@ def test_the_help_of_sso_put_has_every_key(jobctl):
     assert set(words) == {*ProviderBody.__struct_fields__, *RuleBody.__struct_fields__}
 
 
+@pytest.mark.slow
 def test_no_message_names_a_file_of_the_docs():
     """The wheel has no docs. Only docstrings and comments may refer to them."""
     for file in (*ROOT.glob("actors/**/*.py"), *ROOT.glob("jobd/**/*.py")):

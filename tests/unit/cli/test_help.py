@@ -23,6 +23,7 @@ def test_no_line_is_cut_off_in_a_terminal_of_80_columns(program: click.Group) ->
     assert [line for line in commands.splitlines() if line.endswith("...")] == []
 
 
+@pytest.mark.slow
 def test_the_help_starts_with_run_and_imports_no_command() -> None:
     script = (
         "import sys; from jobd.cli.__main__ import cli;"

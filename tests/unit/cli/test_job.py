@@ -153,6 +153,7 @@ def test_exit_codes_of_jobs(served: Facade, jobctl: InProcess, ending: Ending, c
         assert ran.err
 
 
+@pytest.mark.slow
 def test_follow_goes_on_when_the_node_restarts(served: Facade, jobctl: InProcess) -> None:
     def work(job_id: str) -> None:
         attempt = served.do(served.node.start, job_id)
@@ -207,6 +208,7 @@ def test_references_are_ids_prefixes_or_the_newest_of_a_name(
     jobctl("job", "get", "7zzzzzzzzzzzzzzzzzzzzzzzzz", code=66)
 
 
+@pytest.mark.slow
 def test_a_table_has_the_size_of_a_large_input(jobctl: InProcess, tmp_path: Path) -> None:
     file = tmp_path / "push.json"
     file.write_text(json.dumps(github_push()))
@@ -232,6 +234,7 @@ def test_text_that_is_not_json_comes_with_a_way_to_send_it(
     assert (ran.code, "jq -Rs" in ran.err) == (78, True)
 
 
+@pytest.mark.slow
 def test_logs_of_attempts_and_tasks(served: Facade, jobctl: InProcess) -> None:
     job_id = jobctl("job", "create", "j", "--", "true").text.strip()
     assert jobctl("job", "logs", job_id).out == b""
@@ -243,6 +246,7 @@ def test_logs_of_attempts_and_tasks(served: Facade, jobctl: InProcess) -> None:
     jobctl("job", "logs", "j", "--since", "whenever", code=64)
 
 
+@pytest.mark.slow
 def test_an_expired_log_is_explained(served: Facade, jobctl: InProcess) -> None:
     jobctl("cluster", "retention", "--logs", "1h")
     for name, out in ("quiet", b""), ("old", b"1\n"):
@@ -273,6 +277,7 @@ def test_a_tail_counts_a_redrawn_bar_as_one_line(served: Facade, jobctl: InProce
         assert jobctl("logs", "j", "--tail", "2", *follow).out == b"val_loss 0.4\nstep 19"
 
 
+@pytest.mark.slow
 def test_a_long_log_is_whole_and_has_an_end_of_its_own(served: Facade, jobctl: InProcess) -> None:
     retry = ("--retry", "1")
     job_id = jobctl("job", "create", "j", *retry, "--", "true").text.strip()
@@ -298,6 +303,7 @@ def test_wait(served: Facade, jobctl: InProcess) -> None:
     jobctl("job", "wait", job_id, code=9)
 
 
+@pytest.mark.slow
 def test_wait_for_several_takes_the_code_of_the_first_that_failed(
     served: Facade, jobctl: InProcess
 ) -> None:
@@ -336,6 +342,7 @@ def test_cancel_retry_why_delete(served: Facade, jobctl: InProcess) -> None:
     jobctl("job", "get", job_id, code=66)
 
 
+@pytest.mark.slow
 def test_within_a_job_jobctl_says_so(
     served: Facade, jobctl: InProcess, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -350,6 +357,7 @@ def test_within_a_job_jobctl_says_so(
     assert (submitted["trace"][3:35], emitted["cause"]["id"]) == (trace, parent)
 
 
+@pytest.mark.slow
 def test_a_job_is_named_by_its_kind_or_as_a_step_of_a_run(
     served: Facade, jobctl: InProcess
 ) -> None:
@@ -404,6 +412,7 @@ def test_why_is_drawn_as_a_tree(served: Facade, jobctl: InProcess) -> None:
     assert jobctl("why", "run", "demo", "-o", "name").text == f"run/{run_id}\n"
 
 
+@pytest.mark.slow
 def test_whatever_is_listed_by_name_can_be_named_so(served: Facade, jobctl: InProcess) -> None:
     served.api("PUT", "/pipelines/demo", DEMO, headers=YAML)
     jobctl("job", "create", "nightly", "--cron", "30 2 * * *", "--", "true")

@@ -146,6 +146,7 @@ def test_full_disk_is_70_at_once(served: Facade, jobctl: InProcess) -> None:
     assert "the disk is full\n  Make room." in ran.err
 
 
+@pytest.mark.slow
 def test_kv_events_tokens_and_api(served: Facade, jobctl: InProcess, tmp_path: Path) -> None:
     jobctl("kv", "put", "app/a b", "x", code=64)
     revision = jobctl("kv", "put", "app/k", "v1", "--create").text.strip()
@@ -249,6 +250,7 @@ def test_named_directory_without_a_node_is_not_another_node(tmp_path: Path) -> N
         discover(Given(data=str(tmp_path)), {"HOME": "/nowhere"})
 
 
+@pytest.mark.slow
 def test_imports_nothing_heavy() -> None:
     script = (
         "import sys; from jobd.cli.__main__ import cli; commands = list(cli.commands.values());"
@@ -260,6 +262,7 @@ def test_imports_nothing_heavy() -> None:
     assert done.stdout.strip() == b"True []"
 
 
+@pytest.mark.slow
 def test_a_command_is_loaded_when_it_is_asked_for() -> None:
     script = (
         "import sys; from jobd.cli.__main__ import cli; cli.commands['token'];"
@@ -286,6 +289,7 @@ def _run_sleep(served: Facade) -> tuple[subprocess.Popen[bytes], str, str]:
     return ctl, items[0]["id"], attempt
 
 
+@pytest.mark.slow
 def test_interrupt_cancels_the_job_and_keeps_following(served: Facade) -> None:
     ctl, job_id, attempt = _run_sleep(served)
     ctl.send_signal(signal.SIGINT)
@@ -354,6 +358,7 @@ def test_that_no_node_can_run_a_job_is_said_without_a_terminal(
     assert (ctl.returncode, b"no node" in more) == (130, False)
 
 
+@pytest.mark.slow
 def test_interrupted_follower_leaves_the_job(served: Facade) -> None:
     job_id = served.api("POST", "/jobs", {"name": "j", "type": "command", "cmd": "x"}).json["id"]
     attempt = served.do(served.node.start, job_id)
@@ -368,6 +373,7 @@ def test_interrupted_follower_leaves_the_job(served: Facade) -> None:
     assert not served.api("GET", f"/jobs/{job_id}").json["cancel_requested"]
 
 
+@pytest.mark.slow
 def test_closed_pipe_is_quiet(served: Facade) -> None:
     job_id = served.api("POST", "/jobs", {"name": "j", "type": "command", "cmd": "x"}).json["id"]
     served.do(served.node.run, job_id, out=b"line\n" * 100_000)

@@ -25,6 +25,8 @@ from jobd.release import installed
 from jobd.release.installer.installation import SYSTEM, Installation
 from tests.unit.files.nodes import on_loop
 
+pytestmark = pytest.mark.slow
+
 JOB = {"name": "a", "type": "command", "cmd": "true"}
 TEXT = {"type": "string", "pattern": "^(?:[a-z]+)$"}
 

@@ -31,6 +31,7 @@ def test_cancel_takes_the_only_one_that_has_not_ended(served: Facade, jobctl: In
     assert (ran.code, ran.err) == (0, f"job/{ended} had already finished (succeeded)\n")
 
 
+@pytest.mark.slow
 def test_of_several_none_is_cancelled(served: Facade, jobctl: InProcess) -> None:
     other = jobctl("job", "create", "other", "--", "true").text.strip()
     ids = [_make(served, jobctl) for _ in range(2)]
@@ -113,6 +114,7 @@ def test_without_the_history_a_name_is_never_resolved_silently(
     assert list(_states(served)) == [older]
 
 
+@pytest.mark.slow
 def test_the_name_of_a_schedule_does_not_mean_a_step(served: Facade, jobctl: InProcess) -> None:
     served.api("PUT", "/pipelines/demo", DEMO, headers=YAML)
     spec = {"name": "list", "type": "command", "cmd": "ls", "trigger": {"every": "1h"}}

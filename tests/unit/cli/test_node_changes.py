@@ -59,6 +59,7 @@ def references(served: Facade) -> int:
     return served.do(served.node.state.count, "fileref")
 
 
+@pytest.mark.slow
 def test_a_release_is_referenced_until_its_upgrade_ends(
     served: Facade, jobctl: InProcess, machine: MemoryMachine, tmp_path: Path, monkeypatch
 ) -> None:
@@ -83,6 +84,7 @@ def test_a_release_is_referenced_until_its_upgrade_ends(
     assert re.search(rb"was rolled back: it exited with code 3:\n +\| no disk\n", shown)
 
 
+@pytest.mark.slow
 def test_an_upgrade_needs_another_release(
     jobctl: InProcess, machine: MemoryMachine, tmp_path: Path
 ) -> None:

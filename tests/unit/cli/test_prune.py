@@ -39,6 +39,7 @@ def there(jobctl: InProcess) -> set[str]:
     return {id_ for noun in nouns for id_ in jobctl(noun, "list", "-o", "name").text.split()}
 
 
+@pytest.mark.slow
 def test_what_a_set_has_no_more_is_deleted_once_agreed_to(jobctl: InProcess, files: Path) -> None:
     apply = ("apply", "-f", str(files), "-o", "json")
     assert results(jobctl(*apply)) == dict.fromkeys(MADE, "created")
@@ -55,6 +56,7 @@ def test_what_a_set_has_no_more_is_deleted_once_agreed_to(jobctl: InProcess, fil
     assert jobctl("kv", "list", "applied", "-o", "name").out == b""
 
 
+@pytest.mark.slow
 def test_what_others_have_made_stays(served: Facade, jobctl: InProcess, files: Path) -> None:
     """Before an apply, after one, by another set, or again under the same name."""
     jobctl("job", "create", "-f", str(files / "tick.yaml"), code=0)
@@ -70,6 +72,7 @@ def test_what_others_have_made_stays(served: Facade, jobctl: InProcess, files: P
     assert there(jobctl) == MADE - {"hook/tell"}
 
 
+@pytest.mark.slow
 def test_nothing_is_deleted_while_a_file_is_wrong(jobctl: InProcess, files: Path) -> None:
     apply = ("apply", "-f", str(files), "--prune", "--yes")
     jobctl(*apply, code=0)

@@ -16,6 +16,7 @@ def _rows(jobctl):
     return [(place, name, priority) for place, _, name, priority, *_ in rows]
 
 
+@pytest.mark.slow
 def test_the_queue_shows_each_change(served, jobctl):
     for name in ("train", "bulk", "sweep", "eval"):
         jobctl("job", "create", name, "-t", "command", "true")

@@ -28,6 +28,7 @@ def run(served, jobctl, tmp_path, monkeypatch):
     return call
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "then", "meant"),
     [
@@ -57,6 +58,7 @@ def test_a_node_and_a_pool_replace_each_other():
     assert (changed(on_node, in_pool), changed(in_pool, on_node)) == (in_pool, on_node)
 
 
+@pytest.mark.slow
 def test_a_new_project_replaces_only_the_values_of_the_old_project(run):
     whole = "--name j --resumable --project . --set 'dependencies=[own==1]' -e A=1 -t python t.py"
     Path("requirements.txt").write_text("--index-url https://old.example\nidna<2\nown==1\ngone==1")
@@ -69,6 +71,7 @@ def test_a_new_project_replaces_only_the_values_of_the_old_project(run):
     assert spec == run(whole)[0]
 
 
+@pytest.mark.slow
 def test_a_project_without_marks_loses_its_pins_with_a_warning(run, caplog):
     Path("requirements.txt").write_text("idna==2")
     run("--name j --checkpoint -e JOBD_PROJECT=== --set 'dependencies=[idna==1]' -t python t.py")
@@ -77,6 +80,7 @@ def test_a_project_without_marks_loses_its_pins_with_a_warning(run, caplog):
     assert "pins of your own" in caplog.text
 
 
+@pytest.mark.slow
 def test_an_older_copy_of_a_file_never_hides_an_edit(run):
     run("--resumable --send . make train")
     run("--resume train --send t.py")
@@ -84,6 +88,7 @@ def test_an_older_copy_of_a_file_never_hides_an_edit(run):
     assert [each["source"] for each in spec["files"]] == ["t.py", "."]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("source", "target"), [("t.py", "src/main.py"), (".", "src")])
 def test_a_path_keeps_its_target(run, source, target):
     run(first := f"--resumable --set 'files=[{{source: {source}, target: {target}}}]' ls")
@@ -91,6 +96,7 @@ def test_a_path_keeps_its_target(run, source, target):
     assert run(f"--resume ls --send {source}")[0] == run(first)[0]
 
 
+@pytest.mark.slow
 def test_a_script_that_is_too_large_for_a_spec_is_sent_again(run):
     Path("t.py").write_text("#" * 60_000)
     run(first := "--resumable --send . -t python t.py")
@@ -98,6 +104,7 @@ def test_a_script_that_is_too_large_for_a_spec_is_sent_again(run):
     assert run("--resume t.py --send .")[0]["files"][-1] == run(first)[0]["files"][-1]
 
 
+@pytest.mark.slow
 def test_a_resume_has_the_last_timeout(served, jobctl, run):
     jobctl("run", "-d", "--checkpoint", "--timeout", "1s", "ls")
     jobctl("job", "update", old := newest(served), "--timeout", "1m")
@@ -121,6 +128,7 @@ def test_a_file_can_t_make_a_resumable_job_start_from_scratch(run):
     assert (spec["checkpoint"], "resumable too" in said) == ({"folder": True}, True)
 
 
+@pytest.mark.slow
 def test_old_files_never_run_in_silence(run):
     run("--resumable --send . ls")
     assert "runs the old files" in run("ls --resume", "job retry")[1]

@@ -17,6 +17,7 @@ trigger: {cron: "30 2 * * *", timezone: Europe/Berlin}
 """
 
 
+@pytest.mark.slow
 def test_a_schedule_is_made_seen_and_steered(jobctl: InProcess) -> None:
     made = jobctl(
         "job", "create", "nightly", "--cron", "30 2 * * *", "--timezone", "Asia/Tokyo", "--", "true"
@@ -50,6 +51,7 @@ def test_a_schedule_is_no_job_to_wait_for(jobctl: InProcess) -> None:
     assert (wrong.code, "expected 5 fields" in wrong.err) == (78, True)
 
 
+@pytest.mark.slow
 def test_a_file_is_put_whenever_it_is_applied(tmp_path: Path, jobctl: InProcess) -> None:
     file = tmp_path / "nightly.yaml"
     file.write_text(FILE)

@@ -44,6 +44,7 @@ def test_a_value_is_no_argument(jobctl: InProcess) -> None:
     jobctl("secret", "put", "db", "hunter2", code=64)
 
 
+@pytest.mark.slow
 def test_a_terminal_prompts_twice_and_shows_nothing(served: Facade) -> None:
     own, other = pty.openpty()
     jobctl = Jobctl(os.environ | {"JOBD_URL": served.url, "JOBD_TOKEN": served.token})

@@ -58,6 +58,7 @@ def test_a_run_and_its_steps(jobctl, run):
     assert step == named(jobctl, "job", "list", "--run", run[-6:])
 
 
+@pytest.mark.slow
 def test_a_broadcast_a_node_and_a_token(served, jobctl):
     broadcast, _ = (created(jobctl, "broadcast", "run") for _ in range(2))
     assert named(jobctl, "broadcast", "get", broadcast[-6:]) == broadcast

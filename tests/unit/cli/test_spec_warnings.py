@@ -106,6 +106,7 @@ def test_a_correct_spec_gets_no_warning(spec: str, capfd: pytest.CaptureFixture[
     assert warnings_of(spec, capfd) == []
 
 
+@pytest.mark.slow
 def test_apply_and_the_api_repeat_the_warnings(
     served: Facade, jobctl: InProcess, tmp_path: Path
 ) -> None:

@@ -54,6 +54,7 @@ def test_a_topic_is_changed_shown_and_deleted(jobctl: InProcess, topic: str) -> 
         jobctl("stream", *verb, code=NOT_FOUND)
 
 
+@pytest.mark.slow
 def test_lines_become_records_and_these_can_be_produced_again(
     jobctl: InProcess, topic: str, tmp_path: Path
 ) -> None:
@@ -70,6 +71,7 @@ def test_lines_become_records_and_these_can_be_produced_again(
     assert jobctl("stream", "tail", "copy", "-n", "4", "--limit=4").out == out
 
 
+@pytest.mark.slow
 def test_consume_goes_through_pages(jobctl: InProcess, topic: str, tmp_path: Path) -> None:
     lines = file_of(tmp_path, b"".join(b"%d\n" % number for number in range(4_100)))
     jobctl("stream", "produce", topic, lines, "--partition=1")

@@ -143,6 +143,7 @@ def test_an_option_of_another_kind_is_refused(served, jobctl):
     assert "--latest doesn't apply to jobs" in jobctl("retry", job, "--latest").err
 
 
+@pytest.mark.slow
 def test_a_path_reaches_into_a_sub_run(served, jobctl):
     put(served, DEMO)
     put(served, PARENT, "parent")
@@ -171,6 +172,7 @@ def test_a_path_reaches_into_the_run_of_an_item(served, jobctl):
     assert made(jobctl("get", "parent/sub/1/one", "-o", "name")) == f"job/{newest(served)}"
 
 
+@pytest.mark.slow
 def test_a_name_repeats_the_newest_finished_work(served, jobctl):
     put(served, DEMO)
     served.api("POST", "/jobs", JOB | {"trigger": CRON})
@@ -358,6 +360,7 @@ def test_a_backfill_refuses_an_input_that_no_day_could_take(served, backfill):
     assert served.api("GET", "/schedules/demo").json["backfills"] == []
 
 
+@pytest.mark.slow
 def test_following_the_logs_of_a_run_includes_the_steps_that_start_later(
     served, jobctl, monkeypatch
 ):

@@ -16,6 +16,8 @@ from tests.support.jobctl import Jobctl
 from tests.unit.http.facade import Facade
 from tests.unit.http.jobs import forget
 
+pytestmark = pytest.mark.slow
+
 
 @contextmanager
 def watching(served: Facade, *args: str) -> Iterator[subprocess.Popen[bytes]]:
@@ -55,7 +57,6 @@ def test_a_list_tells_what_is_new_or_has_changed(served: Facade) -> None:
         assert (watcher.returncode, err.strip()) == (130, b"")
 
 
-@pytest.mark.slow
 def test_a_list_warns_that_it_lacks_the_history_and_catches_up(served: Facade) -> None:
     kept, evicted = submit(served, "kept"), submit(served, "evicted")
     served.do(served.node.run, evicted)

@@ -45,6 +45,7 @@ def test_the_flag_starts_in_the_callers_directory(
     assert _is_placed(spec_of(served, newest(served)), here / below, node)
 
 
+@pytest.mark.slow
 def test_a_file_starts_in_its_own_directory(
     served: Facade, jobctl: InProcess, here: Path, node: str
 ) -> None:

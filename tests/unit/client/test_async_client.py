@@ -47,6 +47,7 @@ def client_of(door: Door, **options: Any) -> AsyncClient:
     return AsyncClient(door.address, token=door.token, timeout_s=60, **options)
 
 
+@pytest.mark.slow
 @only_zeromq
 def test_who_waits_hears_that_the_link_broke(door: Door, monkeypatch: pytest.MonkeyPatch) -> None:
     def broken(*_: object) -> None:
@@ -71,6 +72,7 @@ def test_a_client_goes_on_in_the_next_loop(door: Door, run: Callable[[Any], Any]
     run(client.close())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("run", [asyncio.run, uvloop.run])
 def test_every_kind_of_call(door: Door, run: Callable[[Any], Any]) -> None:
     async def calls() -> None:
@@ -126,6 +128,7 @@ def test_streams_go_on_over_a_restart(door: Door) -> None:
     asyncio.run(follow())
 
 
+@pytest.mark.slow
 def test_events_come_as_they_happen(door: Door) -> None:
     async def follow() -> None:
         async with client_of(door) as client, client_of(door) as other:
@@ -184,6 +187,7 @@ def test_a_large_output_is_fetched(door: Door) -> None:
     asyncio.run(fetch(b"x" * 1_000_000))
 
 
+@pytest.mark.slow
 def test_transfers_leave_the_threads_of_the_loop_to_others(door: Door, tmp_path) -> None:
     """A transfer waits for the connection, which needs one of those threads."""
     (tmp_path / "a").write_text("text")

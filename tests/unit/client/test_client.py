@@ -74,6 +74,7 @@ def test_the_same_key_makes_one_job(client: Client) -> None:
     assert len(list(client.list_jobs())) == 1
 
 
+@pytest.mark.slow
 def test_many_are_submitted_at_once(client: Client) -> None:
     items = client.submit_many([{**SPEC, "name": f"n{i}"} for i in range(250)])
     assert len({item.id for item in items}) == 250
@@ -174,6 +175,7 @@ def test_following_goes_on_behind_the_last_line(door: Door, client: Client) -> N
     assert data_of([*seen, *lines]) == b"a\nb\nc\n"
 
 
+@pytest.mark.slow
 def test_a_large_log_arrives_whole(door: Door, client: Client) -> None:
     job = client.submit(SPEC)
     attempt = door.do(door.node.start, job.id)
@@ -185,6 +187,7 @@ def test_a_large_log_arrives_whole(door: Door, client: Client) -> None:
     assert followed == data_of(client.logs(job))
 
 
+@pytest.mark.slow
 def test_outputs_and_artifacts(door: Door, client: Client, tmp_path: Path) -> None:
     job = client.submit(SPEC)
     with pytest.raises(NotFound):
@@ -214,6 +217,7 @@ def test_outputs_and_artifacts(door: Door, client: Client, tmp_path: Path) -> No
     assert sorted(each.name for each in tmp_path.iterdir()) == ["got", "got.part", "kept"]
 
 
+@pytest.mark.slow
 def test_events_are_followed_without_loss(door: Door, client: Client) -> None:
     events = client.events("order:*")
     got: list[Any] = []
@@ -352,6 +356,7 @@ def test_the_next_address_is_used_and_kept(door: Door) -> None:
         assert client.address == door.address
 
 
+@pytest.mark.slow
 def test_threads_share_a_client(client: Client) -> None:
     seen: list[int] = []
 

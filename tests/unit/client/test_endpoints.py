@@ -87,6 +87,7 @@ def test_a_read_of_the_store_sees_the_earlier_writes_of_its_client() -> None:
     }
 
 
+@pytest.mark.slow
 def test_each_call_has_the_parameters_of_its_route(calls) -> None:
     found = [(m[1], c) for c in calls if (m := re.fullmatch(r"Ops\.(\w+)", ast.unparse(c.func)))]
     assert len(found) > 100
@@ -108,6 +109,7 @@ def test_both_clients_offer_each_operation_or_have_a_reason(folder, lacks) -> No
     assert ENDPOINTS.keys() - set(re.findall(r"\bOps\.(\w+)", text)) == set(excused)
 
 
+@pytest.mark.slow
 def test_each_response_is_decoded_as_the_type_that_its_route_returns(calls) -> None:
     forms = r"Ops\.(\w+)\(.*\.into(?:_items)?\((\w+)\)", r"pages\(Ops\.(\w+)\(.*\), (\w+).*"
     texts = map(ast.unparse, calls)

@@ -99,6 +99,7 @@ def test_a_login_whose_cluster_port_is_closed_uses_its_url(door, tmp_path, monke
             assert {each.node for each in (client.status(), *asyncio.run(ask()))} == {"n1"}
 
 
+@pytest.mark.slow
 @pytest.mark.limits("CLIENT_HTTP_CALLS", "CLIENT_HTTP_POLLS")
 def test_many_waits_take_few_threads_and_delay_no_other_call(door, monkeypatch):
     monkeypatch.setattr(limits, "CLIENT_HTTP_CALLS", 1)
@@ -120,6 +121,7 @@ def test_many_waits_take_few_threads_and_delay_no_other_call(door, monkeypatch):
     asyncio.run(wait())
 
 
+@pytest.mark.slow
 def test_cancelled_calls_leave_no_threads(door):
     async def cancel():
         async with AsyncClient(door.url, token=door.token) as client:

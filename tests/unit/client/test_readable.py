@@ -4,8 +4,12 @@ import asyncio
 import socket
 import threading
 
+import pytest
+
 from jobd.transport.readable import when_readable
 from tests.integration.node_process import until
+
+pytestmark = pytest.mark.slow
 
 
 class WithoutReaders(asyncio.SelectorEventLoop):

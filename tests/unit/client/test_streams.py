@@ -113,6 +113,7 @@ def test_a_tail_outlives_its_link_but_not_its_topic(door: Door, client: Client, 
             next(tail)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("compression", [None, "gzip"])
 def test_threads_keep_their_order_and_get_their_offsets(
     client: Client, topic: str, compression: Any
@@ -227,6 +228,7 @@ def test_nothing_overtakes_a_failed_batch(client: Client, topic: str, gate: Gate
     assert values(client, topic) == [b"a", b"c"]
 
 
+@pytest.mark.slow
 def test_the_asyncio_producer(door: Door, topic: str, gate: Gate) -> None:
     async def scenario() -> None:
         async with AsyncClient(door.address, token=door.token) as client:

@@ -3,6 +3,10 @@
 import subprocess
 import sys
 
+import pytest
+
+pytestmark = pytest.mark.slow
+
 # An annotation is evaluated when its type is first decoded, so the second thread starts right then.
 PROGRAM = """
 import threading

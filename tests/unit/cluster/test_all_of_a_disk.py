@@ -53,6 +53,7 @@ def value_in(data: Path) -> bytes | None:
         return {key: value for key, _, value in store.load().rows}.get("kv/t/k")
 
 
+@pytest.mark.slow
 def test_a_node_goes_on_alone_with_it(killed: NodeDirectory) -> None:
     force_epoch(killed, 0)
     assert value_in(killed.path) == encode(b"later")

@@ -34,6 +34,7 @@ def told(caplog: pytest.LogCaptureFixture, directory: NodeDirectory, *join: str)
     return caplog.text
 
 
+@pytest.mark.slow
 def test_a_node_of_a_cluster_says_that_join_changes_nothing(
     directory: NodeDirectory, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -3,6 +3,8 @@
 import asyncio
 from contextlib import closing
 
+import pytest
+
 from actors import addresses
 from actors.backends.history.file import HistoryFile
 from actors.backends.history.store import HistoryStore
@@ -10,6 +12,8 @@ from actors.core.history.history import Batch, Position
 from actors.core.history.history_port import Stored, Where
 from actors.history.recorder import CatchUp, History
 from tests.unit.cluster.doors import run
+
+pytestmark = pytest.mark.slow
 
 
 class Port:

@@ -16,6 +16,8 @@ from actors.store.image_writer import ReadEvents
 from tests.unit.jobs.given import Given
 from tests.unit.pools.holder import Replica
 
+pytestmark = pytest.mark.slow
+
 
 class NoEvents(LoopActor):
     @handles(ReadEvents)

@@ -12,6 +12,8 @@ from actors.core.consensus.messages import Accepted, Commit, Fetched, Message, P
 from actors.core.consensus.packing import parts
 from actors.runtime.codec.vocabulary import Vocabulary
 
+pytestmark = pytest.mark.slow
+
 _LARGEST = limits.BATCH_BYTES + 1_024  # of a command, with what frames its transactions
 
 

@@ -339,6 +339,7 @@ class Relinking(LoopActor):
         return [Reply(context.reply, value)]
 
 
+@pytest.mark.slow
 def test_what_only_looks_is_asked_again_over_the_next_link() -> None:
     async def scenario(host: LoopHost, reader: PeerReader) -> None:
         host.spawn(Relinking, f"jobd://n4{addresses.PEER_DOOR}")

@@ -83,6 +83,7 @@ def test_the_port_is_on_loopback_without_keys() -> None:
         endpoint(("example.invalid", 7800), has_keys=True)
 
 
+@pytest.mark.slow
 def test_a_connection_of_this_user_is_vouched_for(monkeypatch: pytest.MonkeyPatch) -> None:
     clock, asked = Clock(), []
     vouching = SameUserCheck(clock)

@@ -111,6 +111,7 @@ def content(data: Path) -> tuple[str, Any]:
         store.close()
 
 
+@pytest.mark.slow
 @pytest.mark.limits("SNAPSHOT_KEEP_S")
 def test_it_arrives_whole_and_takes_the_place_of_the_image(
     host: SimHost, receiver: Receiver, tmp_path: Path
@@ -147,6 +148,7 @@ class Consensus(LoopActor):
         return None
 
 
+@pytest.mark.slow
 def test_a_donor_keeps_the_commands_behind_its_snapshot(
     host: SimHost, receiver: Receiver, tmp_path: Path
 ) -> None:
@@ -176,6 +178,7 @@ class Breaking(Snapshots):
             yield from super().next_rows(message, context)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lost", "others", "asked", "within_s"),
     [
@@ -214,6 +217,7 @@ class Gone(LoopActor):
         return [Fail(context.reply, Unavailable("no"))]
 
 
+@pytest.mark.slow
 def test_a_donor_that_has_none_is_left_for_another(
     host: SimHost, receiver: Receiver, tmp_path: Path
 ) -> None:
@@ -296,6 +300,7 @@ def crashed_at(
     return False
 
 
+@pytest.mark.slow
 def test_a_crash_at_any_step_leaves_the_new_image_after_the_next_start(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -113,12 +113,14 @@ def test_a_client_continues_at_the_next_node(doors):
     assert asyncio.run(follow()) == "late"
 
 
+@pytest.mark.slow
 def test_a_client_without_another_node_raises_the_reason(doors):
     client = Client(doors[0].address, token=doors[0].token, timeout_s=0.3)
     with client, pytest.raises(NoQuorum):
         next(client.events("late", after="0"))
 
 
+@pytest.mark.slow
 def test_a_stream_that_was_quiet_for_longer_than_the_timeout_survives_a_restart():
     async def follow(door):
         async with AsyncClient(door.address, token=door.token, timeout_s=1) as client:

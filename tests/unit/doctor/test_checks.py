@@ -285,6 +285,7 @@ def test_a_gpu_without_a_driver_is_noticed(subject, tmp_path, monkeypatch):
     assert "Install the NVIDIA driver" in only(gpus.gpus(subject()))
 
 
+@pytest.mark.slow
 def test_the_driver_is_asked_for_its_gpus(subject, machine):  # noqa: F811
     with_driver = subject(environment=machine.environment)
     machine.set(RTX_4090)
@@ -346,6 +347,7 @@ def test_a_listed_device_is_missing_or_closed_to_commands(subject, monkeypatch):
     assert "commands can't" in next(containers.devices(listing)).message
 
 
+@pytest.mark.slow
 def test_duckdb_is_tried_on_a_processor_without_avx2(subject, tmp_path, monkeypatch):
     """The stage `systemd` has such a processor."""
     monkeypatch.setattr(history, "_CPU_INFO", os.devnull)

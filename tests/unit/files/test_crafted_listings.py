@@ -154,6 +154,7 @@ def test_a_set_that_an_older_node_has_stored_opens_but_is_no_valid_upload(path):
     asyncio.run(check())
 
 
+@pytest.mark.slow
 def test_a_slice_of_the_fuzzer_finds_nothing():
     outcomes = fuzz(seed=0, executions=250)
     assert len(outcomes) == 4

@@ -12,6 +12,8 @@ from actors.folders.packing import pack, walk
 from jobd.files.dataset_download import download_dataset
 from jobd.files.dataset_push import push
 
+pytestmark = pytest.mark.slow
+
 MIB = limits.FILE_CHUNK_BYTES
 SIZES = {**{f"a/{n:02}": 100_000 for n in range(30)}, "large": 6 * MIB + 5, "z/last": 7}
 

@@ -63,12 +63,14 @@ def test_only_the_requested_paths_are_written(holder, to):
     assert (done.files, done.unmatched) == (1, ("nothing",))
 
 
+@pytest.mark.slow
 def test_a_second_download_transfers_nothing(holder, to):
     assert holder.download(to).received_bytes == 12 * MIB + 7
     assert holder.download(to).received_bytes == 0
     assert contents(to) == FILES
 
 
+@pytest.mark.slow
 def test_an_interrupted_download_resumes_within_a_file(holder, to):
     with pytest.raises(KeyboardInterrupt):
         holder.download(to, progress=interrupt)
@@ -77,6 +79,7 @@ def test_an_interrupted_download_resumes_within_a_file(holder, to):
     assert contents(to) == FILES
 
 
+@pytest.mark.slow
 def test_a_damaged_partial_file_is_kept_only_up_to_the_damage(holder, to):
     with pytest.raises(KeyboardInterrupt):
         holder.download(to, progress=interrupt)
@@ -88,6 +91,7 @@ def test_a_damaged_partial_file_is_kept_only_up_to_the_damage(holder, to):
     assert contents(to) == FILES
 
 
+@pytest.mark.slow
 def test_a_link_in_place_of_a_partial_file_is_not_written_through(holder, to, tmp_path):
     with pytest.raises(KeyboardInterrupt):
         holder.download(to, progress=interrupt)
@@ -99,6 +103,7 @@ def test_a_link_in_place_of_a_partial_file_is_not_written_through(holder, to, tm
     assert contents(to) == FILES
 
 
+@pytest.mark.slow
 def test_a_different_file_in_the_way_stops_everything_unless_it_may_be_replaced(holder, to):
     (to / "model").mkdir(parents=True)
     (to / "model/weights").write_bytes(b"mine")
@@ -109,6 +114,7 @@ def test_a_different_file_in_the_way_stops_everything_unless_it_may_be_replaced(
     assert contents(to) == FILES
 
 
+@pytest.mark.slow
 def test_a_file_with_the_name_of_a_partial_file_is_kept(holder, to, tmp_path):
     with pytest.raises(KeyboardInterrupt):
         holder.download(to, progress=interrupt)
@@ -120,6 +126,7 @@ def test_a_file_with_the_name_of_a_partial_file_is_kept(holder, to, tmp_path):
     assert contents(to) == FILES | {f"model/{partial.name}": b"a result"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("overwrite", [False, True])
 def test_a_file_that_is_written_during_the_download_is_not_replaced(holder, to, overwrite):
     def edit(_phase, done, _total):
@@ -131,6 +138,7 @@ def test_a_file_that_is_written_during_the_download_is_not_replaced(holder, to, 
     assert (to / "model/weights").read_bytes() == b"mine"
 
 
+@pytest.mark.slow
 def test_a_file_that_is_deleted_during_the_download_does_not_come_back_empty(holder, to):
     holder.download(to, "model/a")
     holder.download(to, progress=lambda *_: (to / "model/a").unlink(missing_ok=True))
@@ -165,6 +173,7 @@ def test_a_chunk_that_is_damaged_on_the_way_replaces_no_file(holder, to):
     assert contents(to) == {"log": b"mine"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [errno.EINVAL, errno.EPERM], ids=["Windows", "FAT"])
 def test_links_that_cannot_be_created_are_left_out_and_named(holder, to, monkeypatch, number):
     fail_links(monkeypatch, number)
@@ -185,6 +194,7 @@ def test_a_link_is_not_left_out_for_a_full_disk(holder, to, monkeypatch):
         holder.download(to)
 
 
+@pytest.mark.slow
 def test_windows_is_told_which_links_lead_to_folders(tmp_path, to, monkeypatch):
     (tmp_path / "node").mkdir()
     (tmp_path / "node/best").symlink_to("model")

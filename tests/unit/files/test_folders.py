@@ -209,6 +209,7 @@ def test_huge_headers_and_sizes_are_rejected_before_they_are_read():
         from_tar(member.tobuf())
 
 
+@pytest.mark.slow
 def test_damaged_archives_never_crash_the_reader():
     rng = random.Random(2)
     whole = archive_of(("é" * 90, tarfile.REGTYPE, ""), ("l", tarfile.SYMTYPE, "é" * 90))[:5120]

@@ -53,6 +53,7 @@ def test_a_file_with_more_chunks_than_fit_into_a_page_is_kept():
     assert round_trip([file("a"), large, file("c")]) == [file("a"), large, file("c")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", ["edit", "add", "remove"])
 def test_one_change_among_many_files_touches_little_of_the_listing(change):
     before = {n: file(f"src/{n % 50}/module_{n}.py") for n in range(10_000)}

@@ -3,6 +3,8 @@
 import asyncio
 import random
 
+import pytest
+
 from actors import limits
 from actors.core.files import listing
 from actors.core.files.listing import FileEntry, build_listing, select
@@ -43,6 +45,7 @@ def test_pages_give_the_same_entries_as_the_whole_listing(monkeypatch):
     asyncio.run(check())
 
 
+@pytest.mark.slow
 def test_a_page_of_files_costs_few_reads_however_large_the_set_is():
     packed = Packed([FileEntry(f"{number:05}") for number in range(20_000)], [], {})
 

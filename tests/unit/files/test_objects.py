@@ -17,6 +17,8 @@ from actors.errors import Cancelled, ConfigError, InvalidInput
 from actors.model.job_files import Upload
 from jobd.config import load
 
+pytestmark = pytest.mark.slow
+
 FILES = ("a.csv", "model/config.json", "model/sub/w.bin", "model2/x")
 ENTRIES = [FileEntry("model", "directory"), *(FileEntry(path, "file") for path in FILES)]
 URL = ObjectUrl("models", "a")

@@ -35,6 +35,7 @@ def test_a_new_file_changes_only_its_own_pack():
     assert len(set(after) - set(before)) <= 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mib", [2, 4, 16])
 def test_the_largest_dataset_fits_into_a_file_set(mib):
     """Large files between small ones make the most packs."""

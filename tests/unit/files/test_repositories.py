@@ -85,6 +85,7 @@ def listed_by_git(folder):
     return sorted(path for path in listed.split("\0") if (folder / path).is_file())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.slow)], ids=["few", "many"]
 )

@@ -16,6 +16,8 @@ from actors.core.text.object_url import ObjectUrl
 from actors.errors import Cancelled, InvalidInput
 from tests.support.own_certificate import server_context
 
+pytestmark = pytest.mark.slow
+
 URL = ObjectUrl("models", "a")
 CUT = limits.FILE_CHUNK_BYTES
 DATA = random.Random(1).randbytes(CUT + 100)

@@ -97,6 +97,7 @@ SECOND = {"same": b"1"} | dict.fromkeys(("code", "best", "new/a", "was", "was_fi
 WRITTEN = dict.fromkeys(("best", "notes", "ckpt/1"), b"job")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["kill", "full disk"])
 @pytest.mark.parametrize("then", [SECOND, FIRST], ids=["repeated", "reverted"])
 def test_a_resume_survives_a_fault_at_each_step(tmp_path, fault, then):
@@ -113,6 +114,7 @@ def test_a_resume_survives_a_fault_at_each_step(tmp_path, fault, then):
     assert steps > 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["kill", "full disk"])
 def test_keeping_survives_a_fault_at_each_step(tmp_path, fault):
     new = {"m/best": b"new", "m/sub/last": b"new"}

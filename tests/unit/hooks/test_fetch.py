@@ -8,6 +8,8 @@ import re
 from contextlib import closing
 from ipaddress import ip_network
 
+import pytest
+
 from actors.backends.fetch.posts import HttpFetch
 from actors.core.security.fetch_port import Received
 from actors.core.trigger.outgoing import outgoing
@@ -63,6 +65,7 @@ def answered(
     return asyncio.run(ask())
 
 
+@pytest.mark.slow
 def test_a_status_stands_though_the_rest_does_not_come() -> None:
     head = b"HTTP/1.1 %d X\r\nContent-Length: 5\r\n\r\n"
     assert answered(head % 410, hangs_up=True)[0].status == 410

@@ -96,6 +96,7 @@ def test_the_job_gets_the_event_beside_its_own_input(world: World) -> None:
     assert spec.noun.input["event"]["data"] == {"n": 2}
 
 
+@pytest.mark.slow
 def test_the_data_of_a_large_event_is_whole(world: World) -> None:
     """Several that are large are several transactions."""
     events = [world.emit(data=github_push(n, 1_000)) for n in range(8)]
@@ -260,6 +261,7 @@ def test_what_would_not_fit_into_a_job_is_refused_and_passed(world: World) -> No
     assert world.record.refused == 1
 
 
+@pytest.mark.slow
 def test_what_takes_long_to_check_is_a_transaction_by_itself_or_refused(world: World) -> None:
     each: dict[str, Any] = {"allOf": [{}] * 12_000}
     data = {"properties": {"data": {"additionalProperties": each}}}

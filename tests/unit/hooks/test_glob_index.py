@@ -15,6 +15,7 @@ NAMES = st.text("ab:", max_size=5)
 GLOBS = st.lists(st.text("ab:*?[]!", max_size=4), max_size=3).map(tuple)
 
 
+@pytest.mark.slow
 @given(st.lists(GLOBS, max_size=8), st.sets(st.integers(0, 7)), NAMES)
 def test_it_finds_what_matches_each_once(
     waiting: list[tuple[str, ...]], gone: set[int], name: str

@@ -179,6 +179,7 @@ def test_health_needs_no_token_and_status_does(served: Facade) -> None:
     assert served.api("GET", "/status").json["slots_total"] == 2
 
 
+@pytest.mark.slow
 def test_openapi_names_every_route_and_its_references_resolve(served: Facade) -> None:
     document = served.api("GET", "/openapi.json").json
     assert document["openapi"] == "3.1.0"

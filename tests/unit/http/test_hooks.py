@@ -104,6 +104,7 @@ def test_what_changes_while_a_request_is_proven_is_not_done(
     assert not events(proven)
 
 
+@pytest.mark.slow
 def test_a_forger_has_to_wait(proven: Facade) -> None:
     with ThreadPoolExecutor(20) as forger:
         statuses = set(forger.map(lambda _: post(proven, at=900).status, range(60)))

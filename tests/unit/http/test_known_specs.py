@@ -35,6 +35,7 @@ def stored(served: Facade, answer: Answer) -> Any:
     return served.api("GET", f"/jobs/{answer.json['id']}").json["spec"]
 
 
+@pytest.mark.slow
 def test_a_known_base_changes_no_verdict(served):
     inputs = ["[2]", "null", '["a"]', '{"a":1,"a":2}', "1e999", "9" * 30, "[" * 40 + "]" * 40]
     for i, text in enumerate([*inputs, '"\\ud800"', '1, "input": 2', '1, "priority": 2']):

@@ -85,6 +85,7 @@ def records(request, served):
     return request.param(served)
 
 
+@pytest.mark.slow
 def test_the_newest_record_comes_first_although_it_was_evicted_first(records):
     for id_ in records.ids[::2]:
         records.evict(id_)
@@ -104,6 +105,7 @@ def test_evictions_between_pages_neither_drop_nor_repeat_a_record(records, sort)
     )
 
 
+@pytest.mark.slow
 def test_cursors_of_version_0_2_0_continue_their_list(records):
     """That version listed all of the store, and then all of the history."""
     ids = records.ids
@@ -118,6 +120,7 @@ def test_cursors_of_version_0_2_0_continue_their_list(records):
     assert after(f"past:{ids[2]}") == [ids[4], ids[6]]
 
 
+@pytest.mark.slow
 def test_without_the_history_the_store_is_listed_and_the_rest_follows_later(records):
     ids, past = records.ids, records.served.node.past
     for id_ in ids[::2]:
@@ -131,6 +134,7 @@ def test_without_the_history_the_store_is_listed_and_the_rest_follows_later(reco
     assert records.rest("limit=2", cursor) == ids[2::2]
 
 
+@pytest.mark.slow
 def test_a_full_page_that_is_newer_than_every_eviction_does_not_ask_the_history(records):
     ids, past = records.ids, records.served.node.past
     records.evict(ids[4])

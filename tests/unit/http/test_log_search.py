@@ -62,6 +62,7 @@ def test_a_search_ignores_escape_sequences(line, text, is_found):
 LINES = st.tuples(st.sampled_from([0, 0, 0, 1, 10**9]), st.sampled_from([b"a\n", b"b\n", b"a" * 9]))
 
 
+@pytest.mark.slow
 @given(st.lists(LINES, min_size=1, max_size=30), st.integers(1, 8), st.sampled_from(["", "a", "z"]))
 def test_pages_give_each_match_and_gap_once(
     lines: list[tuple[int, bytes]], count: int, text: str
@@ -145,6 +146,7 @@ def test_the_summary_bridges_more_redraws_than_a_request_reads(monkeypatch):
     assert tail_of([b"a\n", *bar, b"\n", *bar], 9) == ([b"a\n", b"499\n", b"499"], 0)
 
 
+@pytest.mark.slow
 @given(st.lists(st.sampled_from([b"a", b"b\n", b"\n", b"\rc"]), min_size=1), st.integers(1, 4))
 def test_paging_backwards_gives_each_shown_line_once(pieces, count):
     lines, before = [], None

@@ -20,6 +20,7 @@ def changed(operation, **fields):
     return path, replace(route, **fields)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "noun", "source"),
     [("JobdJobSpec", "Job", job_schema), ("JobdBroadcast", "Broadcast", broadcast_schema)],

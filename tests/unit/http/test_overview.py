@@ -15,6 +15,7 @@ from tests.unit.http.facade import Facade, facade
 from tests.unit.http.jobs import submit
 
 
+@pytest.mark.slow
 def test_jobs_are_counted_by_group_and_by_time(served: Facade) -> None:
     for seconds in range(1, 31):
         attempt = served.do(served.node.start, submit(served, name="a"))
@@ -57,6 +58,7 @@ def test_a_day_of_samples_keeps_its_peaks() -> None:
     assert (gpu.reserved_bytes[:2], gpu.foreign_bytes[:2]) == ([5, None], [1, None])
 
 
+@pytest.mark.slow
 def test_the_load_is_sampled(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(load_series, "SAMPLE_S", 1)
     with facade() as one:

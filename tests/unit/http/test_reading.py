@@ -45,6 +45,7 @@ def test_a_request_has_steps_in_proportion_to_what_it_sends() -> None:
     read(limits.CHECK_STEPS + 2, 2)
 
 
+@pytest.mark.slow
 @pytest.mark.limits(CHECK_STEPS=20_000)
 def test_the_checks_of_a_request_share_its_steps() -> None:
     job: dict[str, Any] = {"name": "a", "type": "command", "cmd": "true"}

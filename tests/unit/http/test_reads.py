@@ -105,6 +105,7 @@ def test_choice_of_a_coding(accept: str, coding: str | None) -> None:
     assert choose_coding(accept) == coding
 
 
+@pytest.mark.slow
 def test_large_answers_are_compressed_when_asked_for(served: Facade) -> None:
     plain = served.api("GET", "/openapi.json")
     for coding, unpack in (("gzip", gzip.decompress), ("deflate", zlib.decompress)):
@@ -137,6 +138,7 @@ def test_a_bucket_empties_and_fills() -> None:
     assert rates.headers(1) == {"RateLimit-Policy": '"r";q=4;w=2', "RateLimit": '"r";r=1;t=2'}
 
 
+@pytest.mark.slow
 def test_buckets_are_bounded_and_the_empty_ones_last_longest() -> None:
     now = 0.0
     rates = Rates("r", per_s=1, burst=1, clock=lambda: now)
@@ -175,6 +177,7 @@ def test_wrong_credentials_are_limited_and_shut_out_nobody_else(strict: Facade) 
     assert strict.api("GET", "/status").status == 200
 
 
+@pytest.mark.slow
 @pytest.mark.limits(HEAD_TIMEOUT_S=0.2)
 def test_slow_heads_are_cut_off(served: Facade) -> None:
     with socket.create_connection(("127.0.0.1", served.port), timeout=60) as link:
@@ -182,6 +185,7 @@ def test_slow_heads_are_cut_off(served: Facade) -> None:
         assert link.recv(100) == b""
 
 
+@pytest.mark.slow
 def test_a_head_in_time_is_no_longer_awaited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "HEAD_TIMEOUT_S", 0.3)
     with facade() as one, one.stream("/events/stream") as frames:

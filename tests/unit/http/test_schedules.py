@@ -135,6 +135,7 @@ def test_backfill_says_how_far_it_is(served: Facade) -> None:
     assert (under_way["done_until"], under_way["fires"]) == ("2027-01-10T01:30:00.000Z", 1)
 
 
+@pytest.mark.slow
 def test_times_at_the_edges_of_calendars_break_nothing(served: Facade) -> None:
     far = {"cron": "* * * * *", "not_before": "9999-12-31T00:00:00Z"}
     assert put(served, far).json["state"] == "finished"

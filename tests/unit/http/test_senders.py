@@ -161,6 +161,7 @@ def test_slacks_check_of_the_certificate_starts_nothing(served: Facade) -> None:
     assert not served.api("GET", "/jobs").json["items"]
 
 
+@pytest.mark.slow
 def test_slack_is_answered_while_it_waits(served: Facade) -> None:
     starts_a_job(served, "slack", wait_ms=20_000)
     body, began_s = b'{"event_id": "Ev1"}', time.monotonic()
@@ -210,6 +211,7 @@ def test_a_body_is_read_as_it_is_meant(
     assert told(served, send(served, body, headers))["body"] == read
 
 
+@pytest.mark.slow
 def test_an_inflated_body_is_bounded(served: Facade) -> None:
     starts_a_job(served, "none")
     packed = gzip.compress(bytes(50_000_000))
@@ -237,6 +239,7 @@ def test_the_url_and_the_headers_are_the_senders_affair(served: Facade) -> None:
     assert request["headers"]["linear-event"] == "Issue"
 
 
+@pytest.mark.slow
 def test_what_is_refused_is_shown_to_the_owner(served: Facade) -> None:
     starts_a_job(served, "github")
     body = b"{}"

@@ -199,6 +199,7 @@ def test_one_wrong_record_refuses_all(topic: Topic, record: Any, status: int, to
     assert topic.shown["records"] == 0
 
 
+@pytest.mark.slow
 def test_damaged_bodies_are_refused_or_stored_readably(served: Facade, topic: Topic) -> None:
     dice = random.Random(1)
     sound = json.dumps({"records": [{"key": "k", "data": {"a": "b"}, "headers": {"h": ["v"]}}]})
@@ -222,6 +223,7 @@ def test_produces_are_counted_in_the_audit_trail(
     assert found == [("produce_records", "ok"), ("produce_batch", "invalid_input")]
 
 
+@pytest.mark.slow
 def test_many_records_in_one_request(topic: Topic) -> None:
     sent = [{"partition": 0, "data": at} for at in range(limits.TOPIC_BATCH_RECORDS)]
     assert topic.post(*sent).json["items"][-1]["offset"] == len(sent) - 1
@@ -365,6 +367,7 @@ def test_a_tail_filters(served: Facade, topic: Topic, query: str) -> None:
         assert data_of(frames, 1) == [wanted]
 
 
+@pytest.mark.slow
 def test_a_tail_comes_between_the_changes(served: Facade, topic: Topic) -> None:
     path = f"/changes?topic={topic.path.rpartition('/')[2]}&key=k&last=9"
     topic.put(0, "seen", "missed", key="k")

@@ -39,6 +39,7 @@ def test_wrong_compressed_data_is_a_type_error(packed):
     assert output(code, input=list(packed)) == "TypeError"
 
 
+@pytest.mark.slow
 def test_decompression_needs_little_memory():
     code = """const packed = new Blob([new Uint8Array(input)]).stream();
         let size = 0;
@@ -48,6 +49,7 @@ def test_decompression_needs_little_memory():
     assert output(code, input=list(gzip.compress(bytes(2**24))), memory_bytes=2**23) == 2**24
 
 
+@pytest.mark.slow
 @pytest.mark.limits("SCRIPT_COMPRESSIONS")
 def test_only_open_compression_streams_count_against_the_limit():
     code = f"""const open = async () => {{

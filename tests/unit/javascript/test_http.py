@@ -89,6 +89,7 @@ def test_a_redirect_is_not_followed_if_the_caller_says_so(server, fetch):
     assert ('`redirect` is "error"' in failed, status) == (True, 302)
 
 
+@pytest.mark.slow
 @pytest.mark.limits("SCRIPT_REDIRECTS")
 def test_twenty_redirects_are_followed(server):
     server.answers.update({f"/{n}": redirect(302, f"/{n + 1}") for n in range(21)})

@@ -14,6 +14,7 @@ def checked(code=SOUND):
     return asyncio.run(module_check.check_module("a.js", code))
 
 
+@pytest.mark.slow
 def test_a_sound_module_and_one_with_a_syntax_error():
     assert checked() == ""
     assert "a.js:1:9" in checked({"code": "let x = ;"})
@@ -31,6 +32,7 @@ def test_a_check_that_the_kernel_kills_can_be_retried(monkeypatch):
         checked()
 
 
+@pytest.mark.slow
 def test_a_module_that_takes_too_much_cpu_time_is_rejected(monkeypatch):
     spin = "import resource as r; r.setrlimit(r.RLIMIT_CORE, (0, 0))\nwhile True: pass"
     monkeypatch.setattr(module_check, "_PROGRAM", ("-c", spin))

@@ -4,6 +4,8 @@ import base64
 import json
 import random
 
+import pytest
+
 from tests.unit.javascript.scripts import ran
 
 CODE = "const f = () => {\nthrow new Error('a') }; try { f() } catch (e) { console.log(e) }\nf()"
@@ -27,6 +29,7 @@ def test_a_place_without_an_origin_stays():
     assert "at f (main.js:2:" in ran(bundle("AAAA;;AAAA")).end.error
 
 
+@pytest.mark.slow
 def test_a_damaged_map_never_hides_the_error():
     rng = random.Random(1)
     for _ in range(200):

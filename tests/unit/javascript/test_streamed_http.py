@@ -82,6 +82,7 @@ def test_stopping_a_body_closes_the_connection(server, stop, result):
     assert output(server, code) == result
 
 
+@pytest.mark.slow
 def test_responses_that_nobody_reads_hold_up_neither_other_requests_nor_the_job(server):
     server.answers.update({"/small": response(200, b"a"), "/large": endless})
     code = f"""await fetch(url + '/large');
@@ -90,6 +91,7 @@ def test_responses_that_nobody_reads_hold_up_neither_other_requests_nor_the_job(
     assert server.events["/left"].wait(WAIT_S)
 
 
+@pytest.mark.slow
 @pytest.mark.limits(SCRIPT_LARGE_ANSWERS=1, SCRIPT_ANSWER_BYTES=1000)
 def test_the_number_of_large_responses_is_limited(server):
     server.answers["/"] = endless
@@ -144,6 +146,7 @@ def test_a_request_is_sent_while_its_body_is_still_being_written(server):
     assert server.seen[-1].body == b"ab"
 
 
+@pytest.mark.slow
 def test_a_large_body_is_sent_with_its_length(server):
     output(server, f"await fetch(url, {{ method: 'PUT', body: new Uint8Array({5 * MIB}) }})")
     (seen,) = server.seen

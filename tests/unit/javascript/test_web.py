@@ -19,6 +19,7 @@ from tests.unit.javascript.scripts import ran, value
 FILES = Path(javascript.__file__).parent
 
 
+@pytest.mark.slow
 def test_names_and_files() -> None:
     """Each file makes what `host/web.js` says, and no name is without its file."""
     table = (FILES / "host/web.js").read_text()

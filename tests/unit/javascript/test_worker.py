@@ -6,8 +6,12 @@ import socket
 import subprocess
 import sys
 
+import pytest
+
 from actors.backends.javascript.messages import Ended, FromWorker, Output, Run
 from actors.core.supervisor.supervisor_protocol import FrameReader, encode_frame
+
+pytestmark = pytest.mark.slow
 
 
 def test_local_time_is_utc() -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from actors import addresses
 from actors.core.cluster.peers import Peers
 from actors.core.job import task_set
@@ -13,6 +15,8 @@ from actors.runtime import LoopActor, SimHost, handles
 from actors.store.replica import Nudge
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.gpu_node import CommittingReplica
+
+pytestmark = pytest.mark.slow
 
 ATTEMPTS = 400
 

@@ -185,6 +185,7 @@ def test_only_work_that_the_interrupter_awaits_may_borrow_too(node):
     assert node.pending() == {train, other}
 
 
+@pytest.mark.slow
 def test_a_chat_keeps_the_gpu_until_it_has_been_quiet_for_five_minutes(node):
     train, llm = _interrupted_training(node)
     for pause_s in (30, 298):
@@ -212,6 +213,7 @@ def test_games_new_specs_and_other_servers_do_not_wait_that_long(node, rival):
     assert _leaving(node) == [llm]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("more", [{}, {"preempt": True}])
 @pytest.mark.parametrize("occupy", [_interrupted_training, lambda n: n.submit(gpu=WHOLE, **SAVES)])
 def test_a_plain_job_does_not_visit_the_queue_of_a_busy_gpu(node, occupy, more, monkeypatch):
@@ -236,6 +238,7 @@ def test_a_key_goes_to_its_first_job_if_only_an_idle_server_is_in_the_way(node):
     assert list(node.running()) == [urgent]
 
 
+@pytest.mark.slow
 def test_the_rest_of_a_sweep_does_not_end_a_chat(node):
     fields = {"gpu": _part(10), "concurrency": (Concurrency("card", 1),), **SAVES}
     sweep = [node.submit(**fields) for _ in range(3)]

@@ -107,6 +107,7 @@ def test_a_small_batch_that_unpacks_to_too_much_is_rejected(codec):
         storable(sent, None, 0)
 
 
+@pytest.mark.slow
 def test_damaged_input_is_accepted_or_rejected():
     outcomes = fuzz(seed=1, executions=4_000)
     assert len(outcomes) == 4 and min(outcomes.values()) > 20, outcomes

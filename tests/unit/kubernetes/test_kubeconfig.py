@@ -20,6 +20,7 @@ def read(tmp_path, monkeypatch):
     )
 
 
+@pytest.mark.slow
 def test_a_list_of_files_is_merged_and_each_has_its_own_relative_paths(read, tmp_path):
     user = {"client-certificate": "me.crt", "client-key-data": base64.b64encode(b"KEY").decode()}
     cluster = {"server": f"{SERVER}/prefix/", "certificate-authority": "ca.crt"}

@@ -15,6 +15,8 @@ import pytest
 
 from tests.unit.limits.reaching import documented
 
+pytestmark = pytest.mark.slow
+
 TESTS = Path(__file__).resolve().parents[2]
 # The other limits are periods, sizes of batches, and queues at which work only waits.
 COSTS_SOMETHING = re.compile(

@@ -56,6 +56,7 @@ def parent(node) -> Parent:
     return Parent(node)
 
 
+@pytest.mark.slow
 @pytest.mark.limits(DURABLE_CALLS=12)
 def test_a_job_may_be_lost_and_suspended_for_every_call_up_to_the_limit(node, parent) -> None:
     for number in range(1, 13):

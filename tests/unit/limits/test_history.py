@@ -20,6 +20,8 @@ from tests.integration.conformance.histories import TODAY_MS, History, ended
 from tests.unit.limits.lowering import lowered
 from tests.unit.limits.reaching import refused
 
+pytestmark = pytest.mark.slow
+
 PER_DAY = 30
 
 
@@ -83,7 +85,6 @@ def test_waiting_queries(node, history, monkeypatch) -> None:
     query()
 
 
-@pytest.mark.slow
 @pytest.mark.limits(HISTORY_SPILL_BYTES=2**20)
 def test_the_temporary_files_of_a_query(history) -> None:
     sql = "select count(*) from (select distinct hash(range) from range({}))"

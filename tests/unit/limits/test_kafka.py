@@ -164,6 +164,7 @@ def test_a_request_with_many_items_lets_other_work_go_on(connect, monkeypatch) -
         assert max(turns) < 100 < sum(turns) - before, type(request)
 
 
+@pytest.mark.slow
 def test_long_messages_are_decoded_and_encoded_beside_the_loop(node, connect, monkeypatch) -> None:
     def counted(real):
         return lambda *arguments: lengths.update([threading.get_ident()]) or real(*arguments)
@@ -233,6 +234,7 @@ def test_a_request_with_many_batches_ends_with_its_token(node, connect, monkeypa
     assert len(checked) == 1
 
 
+@pytest.mark.slow
 def test_a_change_in_many_topics_takes_several_turns(node, connect, monkeypatch) -> None:
     wire, names, in_turn, counts, put = connect(), [f"t{n}" for n in range(20)], [], [], members.put
 

@@ -34,6 +34,7 @@ def test_a_failed_rerun_holds_the_run_whose_steps_it_reused(node) -> None:
     assert (node.stored("run"), len(node.stored("job"))) == ([third], 1)
 
 
+@pytest.mark.slow
 @pytest.mark.limits(KEPT_BYTES=40_000, TERMINAL_KEEP_JOBS=1)
 def test_a_job_that_fails_every_minute_displaces_only_itself(node) -> None:
     nightly = {ran(node, code, name="nightly") for code in (0, 1)}
@@ -44,6 +45,7 @@ def test_a_job_that_fails_every_minute_displaces_only_itself(node) -> None:
     assert kept == nightly | set(noisy[2 - len(kept) :])
 
 
+@pytest.mark.slow
 @pytest.mark.limits(KEPT_BYTES=20_000)
 def test_successes_go_before_failures(node) -> None:
     failures = {ran(node, 1) for _ in range(3)}
@@ -52,6 +54,7 @@ def test_successes_go_before_failures(node) -> None:
     assert failures | {successes[-1]} < set(node.stored("job")) < failures | set(successes[1:])
 
 
+@pytest.mark.slow
 @pytest.mark.limits(KEPT_RUNS=3)
 def test_the_number_of_kept_runs_is_bounded(node) -> None:
     put(node, "p", a=STEP)
@@ -63,6 +66,7 @@ def test_the_number_of_kept_runs_is_bounded(node) -> None:
     assert len(node.stored("job")) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.limits(KEPT_BYTES=30_000)
 def test_a_run_counts_with_its_jobs_and_displaces_nothing_if_it_is_too_large(node) -> None:
     small = half_failed(node)

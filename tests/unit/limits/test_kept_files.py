@@ -21,6 +21,7 @@ def settings(node, **changes: str) -> dict:
     return node.call("GET", "/cluster/retention")
 
 
+@pytest.mark.slow
 def test_a_kept_job_makes_room_but_a_recent_job_does_not(small) -> None:
     large, tiny = (ran(small, files=[{"set": send(small, size)}]) for size in (600_000, 10))
     small.pass_time(HOUR_S / 2)
@@ -32,6 +33,7 @@ def test_a_kept_job_makes_room_but_a_recent_job_does_not(small) -> None:
     assert small.stored("job") == [tiny]
 
 
+@pytest.mark.slow
 def test_kept_jobs_stay_if_even_deleting_all_files_would_not_make_room(node) -> None:
     shared = os.urandom(200_000)
     jobs = [ran(node, files=[{"set": send_file(node, name, shared)}]) for name in "abcde"]
@@ -42,6 +44,7 @@ def test_kept_jobs_stay_if_even_deleting_all_files_would_not_make_room(node) -> 
     assert node.stored("job") == jobs
 
 
+@pytest.mark.slow
 def test_a_kept_run_makes_room_once_its_pipeline_has_other_files(small) -> None:
     put(small, "p", a=STEP | {"files": [{"set": send(small)}]})
     run_id = finish(small, trigger(small, "p"))["id"]
@@ -54,6 +57,7 @@ def test_a_kept_run_makes_room_once_its_pipeline_has_other_files(small) -> None:
     assert small.stored("run") == []
 
 
+@pytest.mark.slow
 def test_a_failed_run_holds_old_artifacts_until_the_room_is_needed(small) -> None:
     steps = {"a": STEP | {"artifacts": ["out"]}, "b": STEP | {"needs": ["a"]}}
     put(small, "p", **steps, c=STEP | {"needs": ["b"], "files": [{"step": "a"}]})
@@ -104,6 +108,7 @@ def test_bad_settings_change_nothing(node) -> None:
     assert settings(node) == before
 
 
+@pytest.mark.slow
 def test_a_run_cannot_be_deleted_while_it_is_needed(node) -> None:
     first = half_failed(node)
     second = rerun(node, first)

@@ -44,6 +44,7 @@ def test_requests_with_generated_keys_still_succeed(node) -> None:
     node.call("POST", "/events", {"type": "a:b"}, headers={"Idempotency-Key": "k"}, token=other)
 
 
+@pytest.mark.slow
 def test_a_client_that_emits_all_day_is_never_refused(node) -> None:
     first = as_clients_generate(node)
     emit(node, first)
@@ -110,6 +111,7 @@ def test_a_key_that_is_made_from_a_job_s_id_is_kept_for_a_day(node, suffix) -> N
     assert emit(node, key)
 
 
+@pytest.mark.slow
 @pytest.mark.limits(TRIGGERED_IDEMPOTENCY_KEYS=2)
 def test_a_trigger_waits_for_older_keys_to_expire(node) -> None:
     def jobs_after(seconds: float) -> int:

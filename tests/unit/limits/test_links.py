@@ -117,6 +117,7 @@ def test_the_depth_of_a_call(inner) -> None:
     run(scenario)
 
 
+@pytest.mark.slow
 @pytest.mark.limits("DEDUP_ANSWER_BYTES", "DEDUP_IDS_PER_PEER")
 @pytest.mark.parametrize("window", [{"answer_bytes": 1}, {"size": 1}], ids=str)
 def test_a_repeat_whose_response_is_forgotten(monkeypatch, window) -> None:

@@ -82,6 +82,7 @@ def test_unfinished_calls(site) -> None:
         site.cancel(full.made[0])
 
 
+@pytest.mark.slow
 def test_a_digest_gives_no_access_to_the_files_of_others(site) -> None:
     digest, asked = site.upload(b"payroll", token=site.token)
     unknown = (404, f"there is no file set {digest}")
@@ -108,6 +109,7 @@ def test_only_the_chunks_that_were_asked_for_are_stored(site) -> None:
         )
 
 
+@pytest.mark.slow
 @pytest.mark.limits(NARROW_UPLOAD_BYTES=25_000)
 def test_the_bytes_of_unfinished_calls(site) -> None:
     assert refusal(site.send, bytes(25_000))[0] == 413
@@ -118,6 +120,7 @@ def test_the_bytes_of_unfinished_calls(site) -> None:
         site.run(full.made[0])
 
 
+@pytest.mark.slow
 @pytest.mark.limits(NARROW_UPLOAD_FILES=3)
 def test_the_files_of_finished_calls_do_not_count(site) -> None:
     for n in range(5):
@@ -128,6 +131,7 @@ def test_the_files_of_finished_calls_do_not_count(site) -> None:
         site.cancel(full.made[0])
 
 
+@pytest.mark.slow
 @pytest.mark.limits("NARROW_UPLOAD_S", NARROW_UPLOAD_FILES=2)
 def test_uploads_without_a_call(site) -> None:
     site.run(site.call_with(site.upload(b"a")[0], idempotency_key="k"))
@@ -139,6 +143,7 @@ def test_uploads_without_a_call(site) -> None:
     assert refusal(site.call_with, unused)[0] == 404
 
 
+@pytest.mark.slow
 def test_the_library_uploads_again_if_the_node_has_forgotten(site) -> None:
     uploads = site.node.files.narrow
 

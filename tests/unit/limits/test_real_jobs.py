@@ -10,6 +10,8 @@ from actors import limits
 from tests.integration.node_process import NodeProcess, running
 from tests.unit.limits.reaching import states
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory) -> Iterator[NodeProcess]:

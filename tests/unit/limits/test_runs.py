@@ -24,6 +24,7 @@ def test_unfinished_runs(node) -> None:
     assert node.stored("run")[0] == full.made[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.limits(RUNS=12, TERMINAL_KEEP_RUNS=6, KEPT_BYTES=0)
 def test_finished_sub_runs_make_room(node) -> None:
     put(node, "part", a=STEP)
@@ -35,6 +36,7 @@ def test_finished_sub_runs_make_room(node) -> None:
         assert run["id"] in node.stored("run")
 
 
+@pytest.mark.slow
 @pytest.mark.limits(RUNS=12, TERMINAL_KEEP_RUNS=2, HISTORY_WAIT_RUNS=6, KEPT_BYTES=0)
 def test_finished_sub_runs_make_room_while_the_history_is_down(node) -> None:
     node.history_is_down = True

@@ -75,6 +75,7 @@ def test_an_idle_group_makes_room(node) -> None:
         node.pass_time(1)
 
 
+@pytest.mark.slow
 @pytest.mark.limits(GROUP_MEMBERS=2)
 def test_members(node) -> None:
     full = reach("GROUP_MEMBERS", lambda n: join(node, f"m{n}"))

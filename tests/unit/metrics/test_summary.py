@@ -103,6 +103,7 @@ def test_a_malformed_report_is_an_ordinary_line(text):
     assert values(summarized(f"::report {text}\nloss=1\n")) == {"loss": [1]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_thinning_keeps_the_extremes_and_covers_the_whole_curve(seed):
     rng = random.Random(seed)
@@ -116,6 +117,7 @@ def test_thinning_keeps_the_extremes_and_covers_the_whole_curve(seed):
     assert {point.number // 100 for point in found.curves["loss"]} == set(range(31))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_mutated_output_gives_findings_that_survive_json(seed):
     rng = random.Random(seed)

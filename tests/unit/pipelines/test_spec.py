@@ -355,6 +355,7 @@ def test_a_cycle_is_shown_as_a_path() -> None:
     assert problems(text) == [(4, 3, "$.jobs.one", "a cycle: one → two → three → one")]
 
 
+@pytest.mark.slow
 def test_a_large_one_is_refused_in_one_sentence() -> None:
     text = "name: x\njobs:\n" + "".join(
         f"  s{i}: {{type: command, cmd: echo}}\n" for i in range(10_000)

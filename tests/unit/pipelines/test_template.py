@@ -89,6 +89,7 @@ def test_paths_follow_mappings_and_lists() -> None:
         assert follow(value, path) is MISSING
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("template", ["${steps.a.output}", "x${steps.a.output}"])
 def test_what_is_put_in_has_a_bound(template: str) -> None:
     """Each of a map's items is filled by itself, by the node that decides for the run."""

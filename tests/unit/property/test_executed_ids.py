@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import itertools
 
+import pytest
 from hypothesis import strategies as st
 
 from actors.core.consensus.executed_ids import ExecutedIds
 from tests.support.properties import given
+
+pytestmark = pytest.mark.slow
 
 _IDS = st.tuples(st.integers(1, 2), st.integers(1, 2), st.integers(0, 12))
 

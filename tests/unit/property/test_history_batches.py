@@ -74,6 +74,7 @@ COMMITS = st.lists(
 )
 
 
+@pytest.mark.slow
 @given(COMMITS, st.integers(1, 7), st.integers(1, 13))
 @examples(150)
 def test_all_goes_in_once_and_in_order(commits: list[Commit], rows: int, step: int) -> None:
@@ -98,6 +99,7 @@ def test_all_goes_in_once_and_in_order(commits: list[Commit], rows: int, step: i
     assert told == sorted(told)
 
 
+@pytest.mark.slow
 @given(COMMITS, st.integers(1, 7))
 @examples(50)
 def test_pauses_do_not_change_a_batch(commits: list[Commit], turn_rows: int) -> None:
@@ -114,6 +116,7 @@ def test_pauses_do_not_change_a_batch(commits: list[Commit], turn_rows: int) -> 
     assert filling.items == whole.items
 
 
+@pytest.mark.slow
 @given(COMMITS, st.data())
 @examples(50)
 def test_a_job_that_was_deleted_meanwhile_hides_no_other(commits: list[Commit], data: Any) -> None:

@@ -100,6 +100,7 @@ def test_invalid_keys_are_refused(keys, message):
         _spec(**keys)
 
 
+@pytest.mark.slow
 def test_a_damaged_script_block_is_read_or_refused():
     rng = random.Random(1)
     for _ in range(1000):

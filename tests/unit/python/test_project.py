@@ -57,6 +57,7 @@ def test_a_folder_without_a_list_of_packages_is_told_to_create_it(tmp_path):
         project.nearest_project(tmp_path / "manage.py")
 
 
+@pytest.mark.slow
 def test_a_workspace_member_brings_its_siblings_but_neither_jobd_nor_tools(
     tmp_path, write, offline
 ):
@@ -82,6 +83,7 @@ def test_a_workspace_member_brings_its_siblings_but_neither_jobd_nor_tools(
         with_project({"project": "app"}, tmp_path)
 
 
+@pytest.mark.slow
 def test_a_script_gets_the_pins_of_its_lock_file_while_that_matches(
     tmp_path, write, offline, caplog
 ):
@@ -99,6 +101,7 @@ def test_a_script_gets_the_pins_of_its_lock_file_while_that_matches(
     assert "doesn't match a.py" in caplog.text and "uv lock --script=a.py" in caplog.text
 
 
+@pytest.mark.slow
 def test_a_job_gets_the_indexes_of_its_lock_file(tmp_path, write, offline, monkeypatch):
     for index, name in ("private", "one"), ("public", "two"):
         (tmp_path / index / name).mkdir(parents=True)
@@ -181,6 +184,7 @@ def test_a_local_folder_brings_what_it_and_its_extras_require(tmp_path, write, c
     assert "extra gpu" in caplog.text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "cause"),
     [
@@ -198,6 +202,7 @@ def test_a_project_that_cannot_travel_is_refused(tmp_path, write, offline, files
         with_project({"project": "."}, tmp_path)
 
 
+@pytest.mark.slow
 def test_settings_that_a_job_does_not_get_are_named(tmp_path, write, offline, caplog):
     tables = """optional-dependencies = {old = ['one'], new = ['two']}
 [tool.uv]

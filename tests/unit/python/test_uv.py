@@ -8,6 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from actors.backends.python import install
 from tests.docs.pages import ROOT
 
@@ -21,6 +23,7 @@ def test_a_service_finds_uv_without_a_path(monkeypatch):
     assert Path(install._find_uv()) == Path(sys.prefix, "bin", "uv")
 
 
+@pytest.mark.slow
 def test_an_environment_keeps_its_python_when_the_system_gets_another(tmp_path, monkeypatch):
     (default := tmp_path / "python3").symlink_to(Path(sys.executable).resolve())
     monkeypatch.chdir(tmp_path)

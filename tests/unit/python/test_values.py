@@ -26,6 +26,8 @@ from actors.values.tagging import to_tagged_json, untagged
 from actors.values.value_files import ValueFiles
 from tests.integration.python import values
 
+pytestmark = pytest.mark.slow
+
 DAYS = pd.date_range("2026-01-01", periods=2, tz="Europe/Berlin")
 
 

@@ -65,6 +65,7 @@ def test_the_installer_needs_only_the_standard_library_of_python_3_8():
             assert tops <= sys.stdlib_module_names - {"tomllib", "zoneinfo", "graphlib"}, path
 
 
+@pytest.mark.slow
 def test_each_extra_has_a_lock_file_with_the_tested_versions():
     project = tomllib.loads((CHECKOUT / "pyproject.toml").read_text())["project"]
     tested = (SCRIPTS / "requirements-test.lock").read_text()

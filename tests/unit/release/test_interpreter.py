@@ -17,6 +17,7 @@ def test_a_python_is_named_with_its_version(tmp_path, monkeypatch, target, chose
     assert find_python(is_shared=False) == tmp_path / chosen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("platform", "fits"), [("win-arm64", False), ("win-amd64", True)])
 def test_windows_needs_a_python_for_x86_64(monkeypatch, platform, fits):
     monkeypatch.setenv("_PYTHON_HOST_PLATFORM", platform)

@@ -6,6 +6,8 @@ import ssl
 import zipfile
 from pathlib import Path
 
+import pytest
+
 from actors.backends.python import READY, install
 from actors.folders.uv_program import find_uv
 from jobd.release.installer import uv
@@ -15,6 +17,7 @@ from tests.environments.install.mirror import python_list
 from tests.integration.hooks.receiver import receiving
 
 
+@pytest.mark.slow
 def test_the_optional_download_is_tried_once(tmp_path, monkeypatch, capsys):
     with zipfile.ZipFile(tmp_path / "uv.whl", "w") as wheel:
         wheel.writestr("uv/scripts/uv", f'#!/bin/sh\nexec "{find_uv()}" "$@"')

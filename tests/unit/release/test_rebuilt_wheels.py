@@ -15,6 +15,8 @@ from jobd.release.installer.uv import Uv
 from tests.integration.python.conftest import write_wheel
 from tests.support.package_indexes import serving_indexes, sha256_of
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def url(tmp_path):

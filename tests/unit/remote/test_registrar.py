@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from actors.cluster.directory import Directory
 from actors.runtime import LoopActor, LoopHost
 from actors.runtime.messages.registry import ListActors, Register
 from actors.runtime.remote.registrar import REGISTRAR, RegisterAll, Registrar
+
+pytestmark = pytest.mark.slow
 
 NAMES = 3_000  # more than a mailbox takes, or a peer may be asked at once
 

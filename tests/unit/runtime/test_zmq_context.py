@@ -5,6 +5,10 @@ from __future__ import annotations
 import subprocess
 import sys
 
+import pytest
+
+pytestmark = pytest.mark.slow
+
 FORGETS = """
 import zmq
 from actors.runtime.transport.zmq_context import ZmqContext

@@ -117,6 +117,7 @@ def test_what_was_overdue_is_made_up_for_as_asked(catchup: Any, said: list[str])
     assert schedule.due_at(given.state, KEY) == at("2026-06-01T17:00:00Z")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cron", ["0 * * * *", "*/7 * * * *", "0-30 3 * * *"])
 def test_after_a_long_time_as_many_are_made_up_for_as_were_asked(cron: str) -> None:
     given = Scheduled(cron=(cron,), catchup=("all", 30 * 86_400_000, 100), overlap="allow")

@@ -151,6 +151,7 @@ def test_every_text_of_a_record_is_masked_except_for_codes_that_no_job_chooses(r
     assert {text for text in texts if repr(text) in shown} == codes
 
 
+@pytest.mark.slow
 def test_only_the_slot_and_the_agent_record_what_an_attempt_has_reported():
     """Another caller would have to pass its ending through `AttemptSecrets`, too."""
     calls = re.compile(r"\bjob\.(finish|superseded)\(")

@@ -6,8 +6,12 @@ import os
 import pwd
 from types import SimpleNamespace
 
+import pytest
+
 from jobd.service.layout import user_layout
 from jobd.service.uninstall import uninstall
+
+pytestmark = pytest.mark.slow
 
 
 def test_lingering_the_firewall_and_windows_are_named_where_they_apply(tmp_path, monkeypatch):

@@ -128,6 +128,7 @@ def test_only_an_option_that_works_is_suggested(home, name, has_option):
     assert (" -v " in "".join(said)) == has_option
 
 
+@pytest.mark.slow
 def test_without_acls_a_folder_must_be_readable_already(home, data, monkeypatch):
     def write_list(fd, entries):
         if os.path.samestat(os.fstat(fd), folder.stat()):

@@ -420,6 +420,7 @@ def test_what_is_no_mapping() -> None:
         parse_job(b"- 1", now_ms=NOW_MS)
 
 
+@pytest.mark.slow
 def test_the_schema_is_a_schema() -> None:
     from jsonschema import Draft202012Validator
 

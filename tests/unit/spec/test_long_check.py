@@ -13,6 +13,7 @@ SCHEMA: Final[dict[str, Any]] = {"items": {"anyOf": [{"type": "null"}] * 20 + [{
 VALUE: Final = [[i, i] for i in range(150)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("last", [[1, 2], [1]], ids=["good", "bad"])
 def test_a_long_check_is_made_elsewhere_once(last: list[int]) -> None:
     value = [*VALUE, last]

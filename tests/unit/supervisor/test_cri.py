@@ -124,6 +124,7 @@ def test_a_relative_target_needs_only_one_mount():
     assert mounts("jobd/work") == ["jobd/work"]
 
 
+@pytest.mark.slow
 @pytest.mark.limits("CRI_PULL_S")
 def test_a_pull_that_never_finishes_fails_and_the_next_pull_succeeds(tmp_path):
     def pull_image(request, context):

@@ -102,6 +102,7 @@ def test_a_successor_goes_on_with_a_log_within_the_same_bound(tmp_path: Path, be
 LARGE = b"line of a large log\n" * 40_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("index", ["kept", "missing", "garbage"])
 def test_a_restart_finds_everything(tmp_path: Path, index: str) -> None:
     logs = JobLogs(tmp_path)
@@ -286,6 +287,7 @@ def test_a_trickle_of_logs_expires_although_it_fills_no_segment(tmp_path: Path) 
     logs.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("epochs", "keeps_all"), [(10, True), (100, False)])
 @pytest.mark.parametrize(
     "drawing",

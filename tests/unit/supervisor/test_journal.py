@@ -29,6 +29,7 @@ def no_room(fd: int, data: bytes) -> None:
     raise OSError(errno.ENOSPC, "full")
 
 
+@pytest.mark.slow
 def test_torn_anywhere_it_tells_the_last_whole_state(tmp_path: Path) -> None:
     journal = Journal(tmp_path)
     states: list[dict[str, Entry]] = [{}]

@@ -5,8 +5,12 @@ from __future__ import annotations
 import socket
 from threading import Thread
 
+import pytest
+
 from actors.backends.job_supervisor.peer import Peer
 from actors.core.supervisor.supervisor_protocol import Call, FrameReader, Listing, SupervisorFrame
+
+pytestmark = pytest.mark.slow
 
 
 def test_calls_of_many_scripts_do_not_count_as_unread() -> None:

@@ -75,6 +75,7 @@ def rows(pid):
     )
 
 
+@pytest.mark.slow
 @given(
     st.tuples(*map(rows, range(2, 8))),
     st.sampled_from([COMMAND, CONTAINER, CONTAINER._replace(has_trap=True)]),

@@ -70,6 +70,7 @@ def test_binary_keys_and_repeated_headers_come_through() -> None:
 BYTES = st.none() | st.binary(max_size=8) | st.text(max_size=8).map(str.encode)
 
 
+@pytest.mark.slow
 @given(BYTES, BYTES, st.lists(st.tuples(st.sampled_from("abc"), BYTES), max_size=4))
 def test_what_is_read_can_be_produced_again(
     key: bytes | None, value: bytes | None, headers: list[tuple[str, bytes | None]]

@@ -24,6 +24,8 @@ from jobd.upgrade.state import (
 )
 from jobd.upgrade.supervision import Ending, supervise
 
+pytestmark = pytest.mark.slow
+
 OWN = Installation("original", 6)
 OLD, NEW = Setup("", "old.json", 6), Setup("new", "new.json", 7)
 FAULTS = 3

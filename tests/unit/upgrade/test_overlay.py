@@ -50,6 +50,7 @@ def test_somebody_has_decided_about_every_key():
     )
 
 
+@pytest.mark.slow
 def test_the_owners_keys_are_rejected_in_a_request_and_in_the_file(tmp_path):
     file = tmp_path / "settings.json"
     for key in (*LOCAL_KEYS, "execution.pools.a.ray.address", "execution.container", "node"):

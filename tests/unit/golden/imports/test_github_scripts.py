@@ -72,6 +72,7 @@ def ran(shell: list[str], script: str, place: Path) -> subprocess.CompletedProce
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shell", [["sh"], ["bash"], ["busybox", "sh"]], ids=" ".join)
 def test_steps_share_what_github_lets_them_share(shell: list[str], tmp_path: Path) -> None:
     if shutil.which(shell[0]) is None:
@@ -308,6 +309,7 @@ def test_a_checkout_uses_the_origins_protocol_and_port(origin: str, tmp_path: Pa
     assert f" {origin} .\n" in spec["jobs"]["j"]["shell"]
 
 
+@pytest.mark.slow
 def test_later_steps_get_the_python_that_was_set_up(tmp_path: Path) -> None:
     steps = """
     - {uses: actions/setup-python@v5, with: {python-version: 3.x, cache: pip}}
@@ -318,6 +320,7 @@ def test_later_steps_get_the_python_that_was_set_up(tmp_path: Path) -> None:
     assert len(script.splitlines()) < 25
 
 
+@pytest.mark.slow
 def test_changes_are_committed_and_pushed(tmp_path: Path) -> None:
     steps = """
     - run: git init -q --bare ../origin && git clone -q ../origin . && touch a.csv b.txt

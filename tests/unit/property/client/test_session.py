@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import msgspec
+import pytest
 from hypothesis import strategies as st
 
 from actors.runtime.codec.envelope import VERSION, Envelope, Kind, decode_frame, frame_of
@@ -13,6 +14,8 @@ from actors.runtime.codec.hello import Hello, encode_hello
 from jobd.api.base.message import ApiRequest
 from jobd.transport.session import Session, message_of
 from tests.support.properties import given
+
+pytestmark = pytest.mark.slow
 
 PACK = msgspec.msgpack.encode
 

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import strategies as st
 
 from actors.core.timing.cluster_clock import SKEW_MS, ClusterClock
 from tests.support.properties import given
+
+pytestmark = pytest.mark.slow
 
 TRUE_MS = 1_790_000_000_000
 VOTERS = ("a", "b", "c", "d", "e")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import strategies as st
 
 from actors.core import job
@@ -14,6 +15,8 @@ from actors.model import keys
 from actors.model.spec import Concurrency, Retry, Trigger
 from tests.support.properties import examples, given
 from tests.unit.jobs.given import Given
+
+pytestmark = pytest.mark.slow
 
 _KEYS = st.sampled_from("abcdef")
 _STEPS = st.lists(

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from functools import partial
 
+import pytest
 from hypothesis import strategies as st
 
 from actors.core.scheduling.pending import GPU_PACE, Pending, PendingQueue, order_at
 from tests.support.properties import examples, given
+
+pytestmark = pytest.mark.slow
 
 _MINUTE = 60_000
 _ENTRIES = st.builds(

@@ -5,11 +5,14 @@ from __future__ import annotations
 from collections import Counter
 from itertools import product
 
+import pytest
 from hypothesis import strategies as st
 
 from actors.core.placement import Candidate, NodeCapacity, NodeRoom, feasible, fits, place
 from actors.model.spec import JobSpec, Resources
 from tests.support.properties import given
+
+pytestmark = pytest.mark.slow
 
 _RESOURCES = st.builds(Resources, st.sampled_from([0, 500, 1000, 3000]), st.integers(0, 8))
 _NODES = st.lists(

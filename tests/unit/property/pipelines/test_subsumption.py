@@ -82,6 +82,7 @@ def test_yes_has_no_counterexample(narrow: Any, wide: Any, data: st.DataObject) 
         assert Draft202012Validator(wide).is_valid(value), (narrow, wide, value)
 
 
+@pytest.mark.slow
 @examples(200)
 @given(schema=_SCHEMAS)
 def test_a_schema_takes_itself_and_true_takes_all(schema: Any) -> None:

@@ -34,6 +34,7 @@ PLAIN = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(st.lists(st.sampled_from(["user", "own", "urgent", "get", "back"])), st.integers(0, 4))
 def test_a_mailbox_is_two_queues_and_a_bound(steps: list[str], limit: int) -> None:
     mailbox = Mailbox(limit)
@@ -90,6 +91,7 @@ class All(LoopActor):
         self.seen.setdefault(message.sender, []).append(message.value)
 
 
+@pytest.mark.slow
 @examples(50)
 @given(
     st.integers(0, 2**32),
@@ -113,6 +115,7 @@ def test_each_pair_of_actors_keeps_its_order(
             assert seen == list(range(sum(sizes)))
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(1, 30), max_size=80), st.integers(1, 8))
 def test_a_question_is_new_at_most_once(numbers: list[int], size: int) -> None:
     window = DedupWindow(size)
@@ -133,6 +136,7 @@ def test_a_question_is_new_at_most_once(numbers: list[int], size: int) -> None:
             assert number in asked[-size:]
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=200))
 def test_any_bytes_are_a_frame_or_a_bad_frame(junk: bytes) -> None:
     for frame in (junk, b"\x91" + junk, frame_of([junk])):
@@ -161,6 +165,7 @@ def test_what_is_sent_arrives(messages: list[tuple[int, str, object]]) -> None:
     assert [each.corr for each in arrived] == [corr for corr, _, _ in messages for _ in "ab"]
 
 
+@pytest.mark.slow
 @given(st.text(), st.booleans())
 def test_an_error_arrives_as_what_it_was(text: str, maybe: bool) -> None:
     error = ActorUnavailable(text, maybe_executed=maybe, remedy=text)

@@ -40,6 +40,7 @@ def large_bytes(value: Any) -> list[bytes]:
     return [found for each in inner for found in large_bytes(each)]
 
 
+@pytest.mark.slow
 @given(PLAIN)
 def test_a_value_arrives_and_its_large_bytes_beside_it(value: object) -> None:
     lifted = large_bytes(value)
@@ -53,6 +54,7 @@ def test_a_value_arrives_and_its_large_bytes_beside_it(value: object) -> None:
     assert decode_value(body, blobs) == value
 
 
+@pytest.mark.slow
 @given(st.text(max_size=9), st.lists(PLAIN, max_size=3), st.dictionaries(NAMES, PLAIN, max_size=3))
 def test_a_call_arrives(method: str, args: list[object], kwargs: dict[str, object]) -> None:
     if len(large_bytes([args, kwargs])) > limits.BLOBS_PER_MESSAGE:
@@ -62,6 +64,7 @@ def test_a_call_arrives(method: str, args: list[object], kwargs: dict[str, objec
     assert words.decode(*words.encode(call)) == call
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=300), st.lists(st.binary(max_size=9), max_size=2))
 def test_any_bytes_are_a_value_or_are_refused(body: bytes, blobs: list[bytes]) -> None:
     words = Vocabulary([])
@@ -72,6 +75,7 @@ def test_any_bytes_are_a_value_or_are_refused(body: bytes, blobs: list[bytes]) -
             continue
 
 
+@pytest.mark.slow
 @given(st.builds(Header, st.just(1), NAMES, NAMES, NAMES, st.lists(NAMES).map(tuple), st.just(3)))
 def test_a_header_arrives(header: Header) -> None:
     assert decode_header(encode_header(header)) == header
@@ -86,6 +90,7 @@ def test_any_bytes_are_a_header_and_a_hello_or_are_refused(junk: bytes) -> None:
             continue
 
 
+@pytest.mark.slow
 @given(st.builds(Hello, NAMES, st.integers(0, 9), token=NAMES, key=st.binary(max_size=16)))
 def test_a_hello_arrives(hello: Hello) -> None:
     assert decode_hello(encode_hello(hello)) == hello
@@ -98,6 +103,7 @@ def test_a_frame_of_too_many_envelopes_is_refused_unread() -> None:
         decode_frame(frame_of([part] * (limits.ENVELOPES_PER_FRAME + 1)))
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.tuples(st.integers(1, 20), st.integers(0, 9), st.booleans()), max_size=60),
     st.integers(1, 6),
@@ -148,6 +154,7 @@ class Producer(LoopActor):
     _host: LoopHost
 
 
+@pytest.mark.slow
 @examples(60)
 @given(
     st.integers(0, 60),

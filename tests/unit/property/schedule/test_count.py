@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from itertools import takewhile
 
+import pytest
 from hypothesis import example
 from hypothesis import strategies as st
 
@@ -12,6 +13,8 @@ from actors.core.recurrence.times import nominal_times
 from actors.core.recurrence.zone import stretch_at
 from actors.model.recurrence import Dst, Recurrence
 from tests.support.properties import examples, given
+
+pytestmark = pytest.mark.slow
 
 DAY_MS = 86_400_000
 ZONES = ["UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Asia/Kolkata"]

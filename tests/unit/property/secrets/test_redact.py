@@ -42,6 +42,7 @@ def brute_force(patterns: list[bytes], stream: bytes) -> bytes:
     return bytes(out)
 
 
+@pytest.mark.slow
 @given(_PATTERNS, _PIECES)
 @example([b"abab", b"ababab"], [b"abab"])  # ends with a secret that a longer one begins with
 def test_the_pieces_say_what_a_search_of_the_whole_says(
@@ -52,6 +53,7 @@ def test_the_pieces_say_what_a_search_of_the_whole_says(
     assert out == brute_force(patterns, b"".join(pieces))
 
 
+@pytest.mark.slow
 @given(_PATTERNS, _PIECES)
 def test_no_more_is_held_back_than_a_pattern_begins_with(
     patterns: list[bytes], pieces: list[bytes]
@@ -96,6 +98,7 @@ def test_what_a_flush_showed_is_all_that_is_ever_seen(
     assert len(seen.removesuffix(MASK)) < SHORTEST
 
 
+@pytest.mark.slow
 @given(_SECRETS, st.binary(max_size=5), st.binary(max_size=5))
 def test_every_encoding_of_a_secret_is_masked(secret: str, before: bytes, after: bytes) -> None:
     core = secret.strip()
@@ -119,6 +122,7 @@ def test_every_encoding_of_a_secret_is_masked(secret: str, before: bytes, after:
         assert len(back) <= -(-len(after) * 8 // 6) + 3
 
 
+@pytest.mark.slow
 @given(st.binary(min_size=WINDOW + 1, max_size=700))
 def test_a_long_secret_is_masked_in_the_lines_that_base64_writes(raw: bytes) -> None:
     secret = raw.hex()
@@ -128,6 +132,7 @@ def test_a_long_secret_is_masked_in_the_lines_that_base64_writes(raw: bytes) -> 
     assert set(out.split()[:-1]) == {MASK}
 
 
+@pytest.mark.slow
 @given(st.text("\\'\"\n\t $aä€\x7f\u200b", max_size=8), st.sampled_from(["", "'", '"', "'\""]))
 def test_a_quoted_secret_is_masked(middle: str, neighbour: str) -> None:
     secret = f"AAAA{middle}ZZZZ"
@@ -151,6 +156,7 @@ def shows_little(text: str) -> bool:
     return len([char for char in masked(text, [LONG]) if char in LONG]) < SHORTEST
 
 
+@pytest.mark.slow
 @given(st.integers(SHORTEST, len(LONG)), st.sampled_from(["…", "'…", "...", " ... "]))
 def test_a_secret_is_masked_in_a_text_that_was_cut(kept: int, ellipsis: str) -> None:
     assert shows_little(f"in {LONG[:kept]}{ellipsis}and")
@@ -175,6 +181,7 @@ def test_the_beginning_of_a_secret_is_masked_only_next_to_the_cut() -> None:
     assert masked("https or https...", ["https://example.org/hunter2"]) == "https or ***..."
 
 
+@pytest.mark.slow
 @given(st.integers(PART, len(LONG)), st.integers(1, 300))
 def test_a_log_shows_little_of_a_secret_that_an_error_has_cut(kept: int, piece: int) -> None:
     line = f"cannot read property '{LONG[:kept]}' of undefined".encode()
@@ -196,6 +203,7 @@ def test_each_line_of_a_secret_is_masked_whatever_ends_it(end: str) -> None:
     assert masked("Error: AAAA-AAAA at run", [f"AAAA-AAAA{end}ZZZZ"]) == "Error: *** at run"
 
 
+@pytest.mark.slow
 @given(_PATTERNS, _PIECES)
 def test_many_patterns_are_found_like_a_few(patterns: list[bytes], pieces: list[bytes]) -> None:
     redactor = Redactor([*patterns, *(b"%04d" % number for number in range(900))])
@@ -212,6 +220,7 @@ def in_pieces(secret: bytes, stream: bytes, size: int) -> bytes:
     return b"".join(map(redactor.feed, pieces)) + redactor.close()
 
 
+@pytest.mark.slow
 @given(
     st.sampled_from([b"m0m[31m", b"http://me:hunter2@db", LONG.encode()]),
     st.dictionaries(st.integers(0, 80), st.sampled_from(_CODES)),

@@ -11,6 +11,8 @@ from jsonschema import Draft202012Validator
 
 from actors.core.spec.json_schema import value_problems
 
+pytestmark = pytest.mark.slow
+
 PARTS: Final = 4  # each refers to later ones only
 TYPES: Final = ("integer", "string", "object", "array", "null", ["boolean", "string"])
 CONSTANTS: Final = (1, "a", True, None, {"a": 1}, [1, 1])

@@ -64,6 +64,7 @@ def _check(state: State) -> None:
     assert there == referred | {keys.chunk(key, 0) for key in referred}
 
 
+@pytest.mark.slow
 @examples(300)
 @given(_STEPS)
 def test_content_is_there_as_long_as_its_references(

@@ -10,6 +10,8 @@ from actors.core.storage.log_recovery import recover
 from tests.support.properties import examples, given
 from tests.unit.storage.segments import Image
 
+pytestmark = pytest.mark.slow
+
 SECTOR = 512
 
 
@@ -53,7 +55,6 @@ def test_acknowledged_groups_stand_and_the_last_one_is_whole_or_cut(
     assert [r.payload for r in read] == [b"payload %d" % r.number for r in read]
 
 
-@pytest.mark.slow
 @examples(300)
 @given(
     groups=st.lists(st.integers(1, 40), min_size=1, max_size=5),

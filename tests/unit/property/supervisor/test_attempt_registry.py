@@ -5,6 +5,7 @@ A model shell carries out the effects; spawns may be left under way for as long 
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
@@ -31,6 +32,8 @@ from actors.core.supervisor.supervisor_protocol import (
     Welcome,
 )
 from tests.support.properties import state_machine
+
+pytestmark = pytest.mark.slow
 
 ATTEMPTS = st.sampled_from([f"attempt/{name}/00000/0001" for name in "abc"])
 LAUNCH = Launch(argv=("true",))

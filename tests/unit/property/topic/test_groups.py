@@ -197,6 +197,7 @@ class World(RuleBasedStateMachine):
         assert all(self.offset(n) == END and not self.due[n] for n in self.numbers), "it is stuck"
 
 
+@pytest.mark.slow
 @state_machine(runs=50, steps=50)
 def test_a_group_keeps_its_invariants():
     return World
@@ -226,6 +227,7 @@ def wander(seeds: int) -> None:
         world.teardown()
 
 
+@pytest.mark.slow
 def test_it_keeps_them_on_the_walks_that_catch_planted_bugs() -> None:
     wander(seeds=100)
 
@@ -263,6 +265,7 @@ def test_a_planted_bug_is_caught(
         wander(seeds=100)
 
 
+@pytest.mark.slow
 @given(st.integers(1, 256), st.integers(1, 40), st.integers(1, 40))
 def test_few_partitions_move_when_several_members_come_or_go(
     partitions: int, before: int, after: int

@@ -86,6 +86,7 @@ class World:
                     assert id_ in unsettled, "joining again wouldn't help"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["range", "roundrobin", "cooperative-sticky"])
 def test_a_group_settles_as_its_strategy_promises(strategy, seeds=30):
     for seed in range(seeds):

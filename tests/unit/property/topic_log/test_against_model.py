@@ -31,6 +31,8 @@ from tests.unit.property.topic_log.model import (
     written,
 )
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def small_bounds(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -169,7 +171,6 @@ def test_every_read_answers_as_the_model_does(folder: Path, seed: int) -> None:
     run.log.close()
 
 
-@pytest.mark.slow
 def test_a_kill_at_every_operation_loses_nothing_that_was_durable(folder: Path) -> None:
     for at in itertools.count():
         run = Run(folder / str(at), seed=3)
@@ -189,7 +190,6 @@ def test_a_kill_at_every_operation_loses_nothing_that_was_durable(folder: Path) 
     run.log._store.close()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_faults_one_after_the_other_also_during_recovery(folder: Path, seed: int) -> None:
     run = Run(folder, seed)
@@ -216,7 +216,6 @@ def test_faults_one_after_the_other_also_during_recovery(folder: Path, seed: int
     run.log.close()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 def test_a_full_disk_refuses_whole_writes_and_they_resume(folder: Path, seed: int) -> None:
     run, refused = Run(folder, seed), 0
