@@ -4,6 +4,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from tests.docs.pages import ROOT
 
 pytestmark = pytest.mark.slow

@@ -24,6 +24,8 @@ from actors.runtime import (
 from actors.runtime.hosts import watchdog
 from tests.unit.runtime.messages import Bang, Count, Counter, Finish, Urgent
 
+pytestmark = pytest.mark.quick
+
 
 def run(scenario: Callable[[LoopHost], Awaitable[None]]) -> None:
     async def main() -> None:

@@ -21,6 +21,8 @@ from jobd.http.app import route_table
 from tests.unit.http.facade import Facade, facade
 from tests.unit.memory.node import NOW_MS
 
+pytestmark = pytest.mark.quick
+
 METHODS: Final = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE")
 SCOPE_OF: Final = {
     "public": {

@@ -14,6 +14,8 @@ from actors.errors import Corrupt, DataDirectory, ReadOnly, StorageFailed
 from actors.model.event import Event, matches
 from tests.integration.storage.faults import FaultyDisk
 
+pytestmark = pytest.mark.quick
+
 SMALL = 256 * 1024
 
 

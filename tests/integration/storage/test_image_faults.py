@@ -16,6 +16,8 @@ from actors.backends.state_sqlite import SqliteStateStore
 from actors.core.storage.ports import Row, StateStore
 from actors.errors import Corrupt, DataDirectory, JobdError, ReadOnly
 
+pytestmark = pytest.mark.quick
+
 FLIPS = int(os.environ.get("JOBD_FLIPS", "500"))  # the campaign of a release: 10,000
 ENGINES: dict[str, type[SqliteStateStore] | type[RocksdbStateStore]] = {
     "sqlite": SqliteStateStore,
