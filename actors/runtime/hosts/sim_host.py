@@ -6,7 +6,7 @@ sender to one receiver keep their order. Between nodes, they are delayed, lost, 
 reordered and partitioned as `Faults` specifies. Virtual time passes before and after the work of a
 thread actor, so a crash can occur after the work is done but before other actors hear of it.
 
-Every event is added to `trace_hash`, so the same seed gives the same hash.
+While `is_traced` is set, every event is added to `trace_hash`. The same seed gives the same hash.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import hashlib
 import heapq
 import random
 from collections.abc import Awaitable, Callable
+from functools import lru_cache
 from typing import Any, Final
 
 import msgspec
@@ -54,21 +55,13 @@ class SimClock:
         return self.elapsed_s
 
 
-class _Event:
+class _Event(msgspec.Struct, order=True):
     """A call at a virtual time; also the handle that cancels it."""
 
-    __slots__ = ("arguments", "function", "number", "time_s")
-
-    def __init__(
-        self, time_s: float, number: int, function: Callable[..., object], arguments: Any
-    ) -> None:
-        self.time_s = time_s
-        self.number = number
-        self.function: Callable[..., object] | None = function
-        self.arguments = arguments
-
-    def __lt__(self, other: _Event) -> bool:
-        return (self.time_s, self.number) < (other.time_s, other.number)
+    time_s: float
+    number: int  # unique, so comparisons end here
+    function: Callable[..., object] | None
+    arguments: tuple[Any, ...]
 
     def cancel(self) -> None:
         """Have nothing happen."""
@@ -79,6 +72,7 @@ class SimHost(Engine):
     """All nodes of a simulated cluster in one object."""
 
     clock: SimClock
+    is_traced = False  # tracing encodes every message, which is slow
 
     def __init__(
         self, seed: int, *, faults: Faults | None = None, on_fatal: OnFatal | None = None
@@ -88,6 +82,7 @@ class SimHost(Engine):
         self._chance = _seeded(seed, "world")
         self._events: list[_Event] = []
         self._count = 0
+        self._node_of = lru_cache(_LANES_KEPT)(node_of)
         self._last_s: dict[tuple[str, str], float] = {}
         self._cuts: set[frozenset[str]] = set()
         self._trace = hashlib.blake2b(digest_size=16)
@@ -96,8 +91,8 @@ class SimHost(Engine):
 
     @property
     def trace_hash(self) -> str:
-        """Digest of everything that has happened so far, in order."""
-        return self._trace.hexdigest()
+        """Digest of everything that has happened so far, in order. Empty without `is_traced`."""
+        return self._trace.hexdigest() if self.is_traced else ""
 
     def step(self) -> bool:
         """Run the next event; False when there is none."""
@@ -173,9 +168,11 @@ class SimHost(Engine):
         self, delay_s: float, function: Callable[..., object], *args: Any
     ) -> TimerHandle:
         """Call a function after a virtual delay."""
-        return self._push(self.clock.elapsed_s + max(0.0, delay_s), function, *args)
+        return self._push(self.clock.elapsed_s + max(0.0, delay_s), function, args)
 
-    def _push(self, time_s: float, function: Callable[..., object], *args: Any) -> _Event:
+    def _push(
+        self, time_s: float, function: Callable[..., object], args: tuple[Any, ...]
+    ) -> _Event:
         self._count += 1
         event = _Event(time_s, self._count, function, args)
         heapq.heappush(self._events, event)
@@ -183,7 +180,8 @@ class SimHost(Engine):
 
     def schedule(self, cell: Cell) -> None:
         """Have one message of a cell handled after a short while, so that cells interleave."""
-        self.call_later(self._chance.uniform(0, self.faults.turn_s), self._turn, cell)
+        delay_s = self._chance.random() * self.faults.turn_s
+        self._push(self.clock.elapsed_s + delay_s, self._turn, (cell,))
 
     def _turn(self, cell: Cell) -> None:
         self._note("turn", "", cell.address, None)
@@ -209,9 +207,9 @@ class SimHost(Engine):
                 failure = error
             self._note("work", cell.address, "", failure)
             done_s = self._in_order(lane, self._chance.uniform(0, self.faults.work_s))
-            self._push(done_s, done, result, failure)
+            self._push(done_s, done, (result, failure))
 
-        self._push(self._in_order(lane, self._chance.uniform(0, self.faults.work_s)), run)
+        self._push(self._in_order(lane, self._chance.uniform(0, self.faults.work_s)), run, ())
 
     def await_effects(
         self,
@@ -223,41 +221,41 @@ class SimHost(Engine):
 
     def transmit(self, source: str, target: str, letter: Letter) -> None:
         """Carry a letter, as the network of the moment lets it."""
-        for delay_s in self._journeys(source, target):
-            self._at_arrival(source, target, delay_s, self.deliver, target, letter)
+        self._carry(source, target, self.deliver, (target, letter))
 
     def carry_answer(
         self, ask: ActorAsk, source: str, target: str, value: Any, error: BaseException | None
     ) -> None:
         """Carry an answer likewise."""
-        for delay_s in self._journeys(source, target):
-            self._at_arrival(source, target, delay_s, ask.settle, value, error)
+        self._carry(source, target, ask.settle, (value, error))
 
     def deliver(self, address: str, letter: Letter) -> None:
         """Put a letter into a mailbox."""
         self._note("deliver", letter.sender or "", address, letter.message)
         super().deliver(address, letter)
 
-    def _journeys(self, source: str, target: str) -> list[float]:
-        """Return the delay of each copy that arrives."""
-        faults, chance = self.faults, self._chance
-        here, there = node_of(source), node_of(target)
-        if here == there:
-            return [chance.uniform(0, faults.local_s)]
-        if frozenset((here, there)) in self._cuts or chance.random() < faults.drop:
-            self._note("lost", source, target, None)
-            return []
-        copies = 2 if chance.random() < faults.duplicate else 1
-        return [chance.uniform(faults.min_delay_s, faults.max_delay_s) for _ in range(copies)]
+    def reaches(self, source: str, target: str) -> bool:
+        """Return whether the network would carry a message from one node to another now."""
+        return not self._cuts or frozenset((source, target)) not in self._cuts
 
-    def _at_arrival(
-        self, source: str, target: str, delay_s: float, function: Callable[..., object], *args: Any
+    def _carry(
+        self, source: str, target: str, arrive: Callable[..., object], args: tuple[Any, ...]
     ) -> None:
-        """Call a function when a message arrives; in order, unless the network reorders."""
-        if node_of(source) != node_of(target) and self._chance.random() < self.faults.reorder:
-            self._push(self.clock.elapsed_s + delay_s, function, *args)
-        else:
-            self._push(self._in_order((source, target), delay_s), function, *args)
+        """Call `arrive` for each copy of a message that arrives."""
+        faults, chance, lane = self.faults, self._chance, (source, target)
+        here, there = self._node_of(source), self._node_of(target)
+        if here == there:
+            self._push(self._in_order(lane, chance.random() * faults.local_s), arrive, args)
+            return
+        if not self.reaches(here, there) or chance.random() < faults.drop:
+            self._note("lost", source, target, None)
+            return
+        copies = range(2 if chance.random() < faults.duplicate else 1)
+        for delay_s in [chance.uniform(faults.min_delay_s, faults.max_delay_s) for _ in copies]:
+            if chance.random() < faults.reorder:
+                self._push(self.clock.elapsed_s + delay_s, arrive, args)
+            else:
+                self._push(self._in_order(lane, delay_s), arrive, args)
 
     def _in_order(self, lane: tuple[str, str], delay_s: float) -> float:
         """Return a time after the delay that is not before the lane's last one."""
@@ -274,6 +272,8 @@ class SimHost(Engine):
 
     def _note(self, what: str, source: str, target: str, message: Any) -> None:
         """Add to the trace: time, what, who, and the contents as far as they can be encoded."""
+        if not self.is_traced:
+            return
         try:
             body = _ENCODER.encode(message)
         except (TypeError, ValueError, OverflowError):

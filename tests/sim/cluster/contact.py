@@ -22,8 +22,8 @@ LOSSY = Faults(drop=0.05, duplicate=0.05, reorder=0.2, min_delay_s=0.001, max_de
 _FAULTS_S = 60
 
 
-def run_seed(seed: int) -> str:
-    """Run one seed and return the digest of all that happened. Raises AssertionError."""
+def run_seed(seed: int) -> None:
+    """Run one seed. Raises AssertionError."""
     rng = random.Random(seed)
     voters = rng.choice((("a", "b", "c"), FIVE))
     cluster = Cluster(seed, voters=voters, workers=("w",), faults=LOSSY)
@@ -44,7 +44,6 @@ def run_seed(seed: int) -> str:
     leaders = cluster.told("jobd:leader:changed")
     assert leaders[-1] == "a", "the first voter leads again"
     assert all(before != after for before, after in itertools.pairwise(leaders))
-    return cluster.host.trace_hash
 
 
 def _check(cluster: Cluster, well: list[str]) -> None:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import heapq
 from collections.abc import Callable
+from functools import lru_cache
 from typing import Any
 
 from actors.runtime import Faults, SimHost
@@ -37,7 +38,7 @@ class _Clocks(SimClock):
         self.slept: dict[str, tuple[float, float]] = {}  # node -> seconds in all, when it wakes
 
     def monotonic_s(self) -> float:
-        return self.monotonic_of(self.running)
+        return self.monotonic_of(self.running) if self.slept else self.elapsed_s
 
     def monotonic_of(self, node: str) -> float:
         if node not in self.slept:
@@ -49,8 +50,7 @@ class _Clocks(SimClock):
         clock = self.of_node.get(self.running)
         return clock.now_ms() if clock is not None else self.true_ms()
 
-    def true_ms(self) -> int:
-        return super().now_ms()
+    true_ms = SimClock.now_ms
 
 
 class NodeClock:
@@ -125,7 +125,13 @@ class ClusterHost(SimHost):
 
     def _is_offline(self, source: str, target: str) -> bool:
         online_s = max(self._online_s.get(source, 0.0), self._online_s.get(target, 0.0))
-        return source != target and online_s > self.clock.elapsed_s
+        return online_s > self.clock.elapsed_s
+
+    @property
+    def is_connected(self) -> bool:
+        """Whether every node reaches every other node now."""
+        is_online = not self._online_s or max(self._online_s.values()) <= self.clock.elapsed_s
+        return is_online and not self._cuts and not self._one_way
 
     def is_paused(self, node: str) -> bool:
         """Say whether a node is stopped now."""
@@ -133,8 +139,13 @@ class ClusterHost(SimHost):
 
     def reaches(self, source: str, target: str) -> bool:
         """Say whether the network would carry a message now."""
-        cut = frozenset((source, target)) in self._cuts or (source, target) in self._one_way
-        return source == target or not (cut or self._is_offline(source, target))
+        if source == target:
+            return True
+        if (source, target) in self._one_way or (
+            self._online_s and self._is_offline(source, target)
+        ):
+            return False
+        return super().reaches(source, target)
 
     # -- addresses of the same node
 
@@ -156,7 +167,8 @@ class ClusterHost(SimHost):
 
     def transmit(self, source: str, target: str, letter: Letter) -> None:
         """Carry a letter."""
-        super().transmit(source, _of(source, target), letter)
+        target = _of(source, target)
+        self._carry(source, target, self.deliver, (target, letter))
 
     def carry_answer(
         self, ask: ActorAsk, source: str, target: str, value: Any, error: BaseException | None
@@ -179,27 +191,21 @@ class ClusterHost(SimHost):
             else:
                 function(*args)
 
-        event = self._push(self.clock.elapsed_s + max(0.0, delay_s), run)
+        event = self._push(self.clock.elapsed_s + max(0.0, delay_s), run, ())
         return event
 
     def _turn(self, cell: Cell) -> None:
-        node = node_of(cell.address)
+        node = self._node_of(cell.address)
         resume_s = self._resume_s.get(node, 0.0)
         if resume_s > self.clock.elapsed_s:
             delay_s = self._chance.uniform(0, self.faults.turn_s)
-            self._push(resume_s + delay_s, self._turn, cell)
+            self._push(resume_s + delay_s, self._turn, (cell,))
             return
         self._clocks.running = node
         super()._turn(cell)
 
-    def _journeys(self, source: str, target: str) -> list[float]:
-        ends = node_of(source), node_of(target)
-        if ends in self._one_way or self._is_offline(*ends):
-            self._note("lost", source, target, None)
-            return []
-        return super()._journeys(source, target)
 
-
+@lru_cache(10_000)
 def _of(who: str, address: str) -> str:
     """Return an address as `who` means it."""
     return at(node_of(who), address) if address.startswith("/") else address

@@ -32,6 +32,7 @@ def test_clusters_with_workers_survive_their_faults() -> None:
         assert not outcome.letter, f"seed {outcome.seed}: {outcome.text}"
 
 
+@pytest.mark.usefixtures("traced")
 def test_the_same_seed_is_the_same_run() -> None:
     traces = [run_seed(7, 3, TempoOrder).trace_hash for _ in range(2)]
-    assert traces[0] == traces[1]
+    assert traces[0] == traces[1] != ""

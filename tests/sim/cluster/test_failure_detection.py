@@ -49,6 +49,7 @@ def test_a_cluster_forms_at_once_and_says_once_who_leads() -> None:
         assert record.noun.address == f"{name}:7800"
 
 
+@pytest.mark.usefixtures("traced")
 def test_the_same_seed_gives_the_same_run() -> None:
     def trace(seed: int) -> str:
         cluster = booted(seed, faults=LOSSY)

@@ -35,6 +35,7 @@ def test_the_invariants_hold_whatever_fails() -> None:
     assert not [what for what in SEEN if not coverage[what]]
 
 
+@pytest.mark.usefixtures("traced")
 def test_a_seed_repeats() -> None:
     first, again, other = (run_seed(seed).trace_hash for seed in (11, 11, 12))
     assert first == again

@@ -108,6 +108,7 @@ def chat(seed: int, faults: Faults) -> tuple[SimHost, Collector, list[Chatter]]:
     return host, collector, chatters
 
 
+@pytest.mark.usefixtures("traced")
 def test_the_same_seed_gives_the_same_trace() -> None:
     first, second, other = (chat(seed, WILD)[0].trace_hash for seed in (7, 7, 8))
     assert first == second

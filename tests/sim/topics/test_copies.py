@@ -26,12 +26,17 @@ def test_a_planted_bug_breaks_an_invariant(name: str) -> None:
         SCENARIOS[bug.scenario]()
 
 
+@pytest.mark.usefixtures("traced")
+def test_a_seed_holds_and_repeats() -> None:
+    first, again = run_seed(0), run_seed(0)
+    assert not first.letter, first.text
+    assert first.trace_hash == again.trace_hash != ""
+
+
 @pytest.mark.slow
 def test_partitions_survive_random_faults() -> None:
     coverage: Counter[str] = Counter()
-    first, *outcomes = map(run_seed, (0, *range(7)))
-    assert first.trace_hash == outcomes[0].trace_hash, "the same seed is another run"
-    for outcome in outcomes:
+    for outcome in map(run_seed, range(1, 7)):
         assert not outcome.letter, f"seed {outcome.seed}: {outcome.text}"
         coverage.update(outcome.coverage)
     assert coverage["repeat"] and coverage["files removed"]
