@@ -13,6 +13,7 @@ from __future__ import annotations
 import random
 from collections import Counter
 from collections.abc import Callable
+from functools import cache
 from typing import Any
 
 import msgspec
@@ -119,11 +120,12 @@ class EventCluster(Simulation):
         need(len(events) == wanted, "E-a", f"{wanted} requests became {events}")
         need(self.monitor.coverage["order:made"] == wanted, "E-a", "a replay became an event")
 
-        def is_done() -> bool:
+        @cache
+        def is_stored(_revision: int) -> bool:
             sent = {entry.noun.event.id for _, entry in truth.scan("delivery/") if _is_sent(entry)}
-            return sent >= events and not self._missing(events) and not self.monitor.leftover()
+            return sent >= events and not self._missing(events)
 
-        done = self.run_until(is_done, 90)
+        done = self.run_until(lambda: is_stored(truth.revision) and not self.monitor.leftover(), 90)
         need(done, "E-b", f"missing: {self._missing(events)}, {self.monitor.leftover()}")
         for key, _ in truth.scan("delivery/"):
             id_ = webhook_id(key)

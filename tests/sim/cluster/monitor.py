@@ -41,7 +41,7 @@ from actors.model.job import TERMINAL
 from tests.sim.cluster.machine import SLOTS, TIMEOUT_MS, Machine, Process
 from tests.sim.cluster.run_monitor import RunMonitor
 from tests.sim.cluster.shared_order import SharedOrder
-from tests.sim.violation import need
+from tests.sim.violation import ViolationError, need
 
 _CLOCKS_MS = 300  # by which the nodes' clocks may differ
 _NOTE_S = 0.02  # contact is looked at so often
@@ -66,6 +66,8 @@ class Monitor:
         self._well_ms: dict[str, int] = {}  # since when a node runs, in contact with a majority
         self._noted_s = 0.0
         self._cordoned_ms: dict[str, int] = {}  # since when a node has seen that
+        self._ever_cordoned: set[str] = set()
+        self._stored_leftover: str | None = None  # known until the next commit
         self.accepted: dict[str, int] = {}
         self.coverage: Counter[str] = Counter()
         self.runs = RunMonitor(self.truth, self.coverage)
@@ -97,11 +99,12 @@ class Monitor:
         if self._judged < len(entries):
             for node, _, _, txn in entries[self._judged :]:
                 self._commit(node, txn)
-            self._judged = len(entries)
+            self._judged, self._stored_leftover = len(entries), None
             self._accepted()
         if self._order.host.clock.elapsed_s >= self._noted_s + _NOTE_S:
             self._note_contact()
-        self._note_cordons()
+        if self._ever_cordoned:
+            self._note_cordons()
 
     def _note_contact(self) -> None:
         host = self._order.host
@@ -119,10 +122,10 @@ class Monitor:
                 self._well_ms.pop(name, None)
 
     def _note_cordons(self) -> None:
-        now_ms = self._order.host.true_ms
-        for name, machine in self._machines.items():
-            if machine.process is not None and cordoned(machine.process.state, name):
-                self._cordoned_ms.setdefault(name, now_ms)
+        for name in self._ever_cordoned:
+            process = self._machines[name].process
+            if process is not None and cordoned(process.state, name):
+                self._cordoned_ms.setdefault(name, self._order.host.true_ms)
             else:
                 self._cordoned_ms.pop(name, None)
 
@@ -166,6 +169,8 @@ class Monitor:
                 self._record(key, gone)
             case "attempt" if not gone:
                 self._claim(node, key, now_ms)
+            case "node" if cordoned(self.truth, keys.last(key)):
+                self._ever_cordoned.add(keys.last(key))
         parts = key.split("/")
         if parts[0] in ("job", "task", "attempt"):
             self._running(parts[1])
@@ -269,8 +274,8 @@ class Monitor:
     def derived(self) -> None:
         """Compare what actors keep, where they have caught up, with their node's state."""
         for cell in self._order.host.cells.values():
-            is_sound = cell.incarnation <= 1 and not cell.last_error
-            need(is_sound, "C-k", f"{cell.address} failed: {cell.last_error}")
+            if cell.incarnation > 1 or cell.last_error:
+                raise ViolationError("C-k", f"{cell.address} failed: {cell.last_error}")
         for machine in self._machines.values():
             process = machine.process
             if process is None:
@@ -287,9 +292,9 @@ class Monitor:
         state, wanted = process.state, set()
         for kind in ("job/", "task/"):
             for key, entry in state.scan(kind):
-                work = load(state, *_work_of(key))
+                work = is_queued(entry.noun) and load(state, *_work_of(key))
                 fanned = kind == "job/" and entry.noun.tasks > 1
-                if is_queued(entry.noun) and not fanned and work and not work.stopping:
+                if not fanned and work and not work.stopping:
                     wanted.add(_work_of(key))
         queued = set(scheduler._waiting.backlog) | set(scheduler._waiting.blocked)
         queued -= {each for each in queued if (work := load(state, *each)) and work.stopping}
@@ -308,6 +313,11 @@ class Monitor:
 
     def leftover(self) -> str:
         """Return what still keeps the cluster from being at rest."""
+        if self._stored_leftover is None:
+            self._stored_leftover = self._leftover_in_store()
+        return self._stored_leftover or self._leftover_on_nodes()
+
+    def _leftover_in_store(self) -> str:
         truth = self.truth
         if open_run := self.runs.leftover():
             return open_run
@@ -317,6 +327,9 @@ class Monitor:
         for kind in ("attempt/", "permit/"):
             if truth.count(kind[:-1]):
                 return f"{kind}: {list(truth.scan(kind))}"
+        return ""
+
+    def _leftover_on_nodes(self) -> str:
         for machine in self._machines.values():
             process = machine.process
             if process is None or not process.is_ready:

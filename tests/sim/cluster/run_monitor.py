@@ -15,7 +15,7 @@ from actors.core.store.state import State
 from actors.model import keys
 from actors.model.job import TERMINAL
 from actors.model.run import RUN_TERMINAL, STEP_TERMINAL
-from tests.sim.violation import need
+from tests.sim.violation import ViolationError, need
 
 
 class RunMonitor:
@@ -38,7 +38,8 @@ class RunMonitor:
             self._job(key, entry.noun)
             return
         known = self._ended.get(key, entry.noun)
-        need(known == entry.noun, "C-t", f"{key} had ended: {known}, now {entry.noun}")
+        if known != entry.noun:
+            raise ViolationError("C-t", f"{key} had ended: {known}, now {entry.noun}")
         if kind == "run" and known.state not in RUN_TERMINAL:
             self._open.add(key)
         if entry.noun.state in (RUN_TERMINAL if kind == "run" else STEP_TERMINAL):

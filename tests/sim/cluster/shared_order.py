@@ -54,8 +54,9 @@ class SharedOrder:
 
     def has_quorum(self, node: str) -> bool:
         """Say whether a node is in contact, both ways, with a majority of voters that run."""
-        reaches = self.host.reaches
-        there = [v for v in self.voters if v in self.up and reaches(node, v) and reaches(v, node)]
+        there, reaches = self.up.intersection(self.voters), self.host.reaches
+        if not self.host.is_connected:
+            there = {voter for voter in there if reaches(node, voter) and reaches(voter, node)}
         return len(there) > len(self.voters) // 2
 
 

@@ -57,6 +57,7 @@ class World:
         self.removed = 0
         self.accepted = 0
         self.expired_early = 0
+        self._checked = None
         for node in self.nodes:
             self.open_session(node)
 
@@ -223,6 +224,10 @@ class World:
 
     def check(self):
         truth = self.store.truth
+        # The removal of a voter is a commit too.
+        if self._checked == (truth.revision, [node.chunks for node in self.nodes]):
+            return
+        self._checked = truth.revision, [set(node.chunks) for node in self.nodes]
         for digest in SETS:
             if references.is_referenced(truth, digest) and not truth.get(keys.file_set(digest)):
                 raise ViolationError("F1", "a reference has lost its set")

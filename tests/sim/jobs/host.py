@@ -84,7 +84,7 @@ class Host:
             self.spool.pop(key, None)
 
     def spawn(self, y: int) -> None:
-        if not self.alive:
+        if not self.alive or not (self.pend or self.regs):
             return
         if self.pend:
             self.regs.setdefault(self.pend.pop(0), "run")
@@ -96,6 +96,8 @@ class Host:
             self._spawned(key)
 
     def exit(self, y: int, z: int) -> None:
+        if not self.regs:
+            return
         running = sorted(key for key, phase in self.regs.items() if phase == "run")
         if running and self.alive:
             key = running[y % len(running)]

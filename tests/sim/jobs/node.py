@@ -267,16 +267,14 @@ class Node:
     # -- scheduler (R3)
 
     def schedule(self, y: int) -> None:
-        view, host, used = self.view, self.host, self._used()
-        behind = used & self.ending
-        if self.number <= 0 or not host.alive or len(used - behind) >= SLOTS:
-            return
-        if cordoned(view, self.name):
-            return
-        of = view.of
+        view, host, of = self.view, self.host, self.view.of
         ready = [k for k, e in of["task"].items() if e.noun.state == "pending"]
         ready += [k for k, e in of["job"].items() if is_queued(e.noun) and e.noun.tasks == 1]
-        if ready:
+        if not ready or self.number <= 0 or not host.alive or cordoned(view, self.name):
+            return
+        used = self._used()
+        behind = used & self.ending
+        if len(used - behind) < SLOTS:
             key = sorted(ready)[y % len(ready)]
             parts = key.split("/")
             job_id, index = parts[1], int(parts[2]) if len(parts) > 2 else 0

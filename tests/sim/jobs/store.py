@@ -44,7 +44,7 @@ class AppliedView:
                 yield key, entries[key]
 
     def count(self, prefix: str) -> int:
-        return sum(key.startswith(prefix) for key in self.entries)
+        return len([key for key in self.entries if key.startswith(prefix)])
 
     def size_bytes(self, kind: str) -> int:
         return 0  # no decision of the model comes near the bound

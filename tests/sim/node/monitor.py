@@ -20,12 +20,14 @@ N-o  what has ended, and each event, goes to the history once, and no record is 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from functools import lru_cache
 from typing import Any
 
 from actors import addresses
 from actors.core import job as jobs
 from actors.core.job.permits import key_hash
 from actors.core.job.work import is_queued, load
+from actors.core.store.state import State
 from actors.core.store.view import Entry
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.execution.scheduler import Scheduler
@@ -34,7 +36,7 @@ from actors.model import keys
 from actors.model.event import Event
 from actors.model.job import TERMINAL
 from tests.sim.node.machine import SLOTS, Machine, NodeSim
-from tests.sim.violation import need
+from tests.sim.violation import ViolationError, need
 
 _ENDED = ("jobd:job:completed", "jobd:job:failed", "jobd:job:cancelled", "jobd:job:expired")
 LETTERS = tuple(line[:3] for line in (__doc__ or "").splitlines() if line.startswith("N-"))
@@ -95,7 +97,8 @@ class Monitor:
         for key, (revision, value) in self._shadow.items():
             now = state.raw(key)
             newer = state.revision > before if now is None else now[0] > before
-            need(now == (revision, value) or newer, "N-a", f"{key} of r{revision} is {now}")
+            if now != (revision, value) and not newer:
+                raise ViolationError("N-a", f"{key} of r{revision} is {now}")
         changed = [key for key in self._shadow if state.raw(key) is None]
         changed += [key for kind in _kinds(node) for key, _ in state.scan(f"{kind}/")]
         self._take(node, changed)
@@ -158,7 +161,8 @@ class Monitor:
             if keys.attempt_parts(attempt)[1] == index
         ]
         wanted = [entry.noun.n] if entry is not None and entry.noun.state == "running" else []
-        need(held == wanted, "N-c", f"{key} is {entry}, attempts {held}")
+        if held != wanted:
+            raise ViolationError("N-c", f"{key} is {entry}, attempts {held}")
         if keys.kind(key) == "task":
             self._fan_out(node, job_id)
 
@@ -228,8 +232,8 @@ class Monitor:
         if node is None:
             return
         for cell in self._machine.host.cells.values():
-            need(cell.incarnation <= 1, "N-k", f"{cell.address} crashed")
-            need(not cell.last_error, "N-k", f"{cell.address} failed: {cell.last_error}")
+            if cell.incarnation > 1 or cell.last_error:
+                raise ViolationError("N-k", f"{cell.address} failed: {cell.last_error}")
         scheduler, home = node.actor(addresses.SCHEDULER), node.actor(addresses.HOME)
         if scheduler._cursor == node.state.revision:
             self._scheduler(node, scheduler)
@@ -237,14 +241,7 @@ class Monitor:
             self._home(node, home)
 
     def _scheduler(self, node: NodeSim, scheduler: Scheduler) -> None:
-        wanted = set()
-        for kind in ("job/", "task/"):
-            for key, entry in node.state.scan(kind):
-                fanned = kind == "job/" and entry.noun.tasks > 1
-                work = load(node.state, *_work_of(key))
-                may_start = work and not (work.stopping or work.job.is_held)
-                if is_queued(entry.noun) and not fanned and may_start:
-                    wanted.add(_work_of(key))
+        wanted = _startable(node.state, node.state.revision)
         queued = set(scheduler._waiting.backlog) | set(scheduler._waiting.blocked)
         queued -= {each for each in queued if (work := load(node.state, *each)) and work.stopping}
         claiming = {
@@ -256,15 +253,10 @@ class Monitor:
         need(there <= held, "N-j", f"attempts {there - held} have no slot")
 
     def _home(self, node: NodeSim, home: JobHome) -> None:
-        counted = Counter(entry.noun.state for _, entry in node.state.scan("job/"))
-        indexed = node.state.jobs.counts()
-        need(indexed == counted, "N-j", f"{indexed}, not {counted}")
-        for kind in ("job/", "task/", "attempt/", "idempotency/", "closed/"):
-            for key, _ in node.state.scan(kind):
-                due_ms = jobs.due_at(node.state, key)
-                known = key in home._turns or home.undecided(key)
-                known = known or home._line_moves(key)
-                need(due_ms is None or known, "N-j", f"{key} is due at {due_ms}, unknown at home")
+        _check_job_counts(node.state, node.state.revision)
+        for key, due_ms in _due_times(node.state, node.state.revision).items():
+            if not (key in home._turns or home.undecided(key) or home._line_moves(key)):
+                raise ViolationError("N-j", f"{key} is due at {due_ms}, unknown at home")
         need(home.repairs == 0, "N-j", f"reconcile repaired {home.repairs}")
 
     # -- events
@@ -295,16 +287,51 @@ class Monitor:
         machine, node = self._machine, self._machine.node
         if node is None or not node.is_ready:
             return "the node is not ready"
-        live = [key for key, e in node.state.scan("job/") if e.noun.state not in TERMINAL]
-        if live:
-            return f"open jobs {live}"
-        for kind in ("attempt/", "permit/"):
-            if node.state.count(kind[:-1]):
-                return f"{kind}: {list(node.state.scan(kind))}"
+        if stored := _leftover_in_store(node.state, node.state.revision):
+            return stored
         scheduler: Any = node.actor(addresses.SCHEDULER)
         if scheduler.queue_depth or scheduler._held:
             return f"held slots {scheduler._held}"
         return f"{len(machine.supervisor)} attempts in the spool" if machine.supervisor else ""
+
+
+# Most steps leave the state alone, so these scans run once for each of its revisions.
+
+
+@lru_cache(1)
+def _leftover_in_store(state: State, _revision: int) -> str:
+    if live := [key for key, entry in state.scan("job/") if entry.noun.state not in TERMINAL]:
+        return f"open jobs {live}"
+    for kind in ("attempt/", "permit/"):
+        if state.count(kind[:-1]):
+            return f"{kind}: {list(state.scan(kind))}"
+    return ""
+
+
+@lru_cache(1)
+def _startable(state: State, _revision: int) -> set[tuple[str, int]]:
+    found = set()
+    for kind in ("job/", "task/"):
+        for key, entry in state.scan(kind):
+            if is_queued(entry.noun) and not (kind == "job/" and entry.noun.tasks > 1):
+                work = load(state, *_work_of(key))
+                if work and not (work.stopping or work.job.is_held):
+                    found.add(_work_of(key))
+    return found
+
+
+@lru_cache(1)
+def _check_job_counts(state: State, _revision: int) -> None:
+    counted = Counter(entry.noun.state for _, entry in state.scan("job/"))
+    if (indexed := state.jobs.counts()) != counted:
+        raise ViolationError("N-j", f"{indexed}, not {counted}")
+
+
+@lru_cache(1)
+def _due_times(state: State, _revision: int) -> dict[str, int]:
+    kinds = ("job/", "task/", "attempt/", "idempotency/", "closed/")
+    stored = (key for kind in kinds for key, _ in state.scan(kind))
+    return {key: due_ms for key in stored if (due_ms := jobs.due_at(state, key)) is not None}
 
 
 def _work_of(key: str) -> tuple[str, int]:

@@ -17,7 +17,7 @@ from itertools import combinations
 from actors.core.topic import batch
 from actors.core.topic.requests import Fetched
 from tests.sim.topics.cluster import Cluster
-from tests.sim.violation import need
+from tests.sim.violation import ViolationError, need
 
 
 class Monitor:
@@ -59,14 +59,15 @@ class Monitor:
         need(bool(grant.copies), "T2", "a record is known before the first copies are named")
         disks = [self.cluster.disks[node] for node in grant.copies]
         whole = [disk for disk in disks if disk.state(partition).is_whole]
-        for sealed in combinations(whole, (len(disks) + 1) // 2):
-            states = [disk.state(partition) for disk in sealed]
-            best = max(states, key=lambda log: (log.epochs[-1][0], log.end))
-            has = {h.base: h.id for h, _ in sealed[states.index(best)].batches[partition]}
-            lost = [
-                base for base, id_ in known.items() if base >= best.start and has.get(base) != id_
-            ]
-            need(not lost, "T2", f"a takeover of {grant} could lose the offsets {lost[:3]}")
+        ends = {disk: ((log := disk.state(partition)).epochs[-1][0], log.end) for disk in whole}
+        takeovers = combinations(whole, (len(disks) + 1) // 2)
+        for best in dict.fromkeys(max(sealed, key=ends.__getitem__) for sealed in takeovers):
+            has = {header.base: header.id for header, _ in best.batches[partition]}
+            start = best.state(partition).start
+            if lost := [b for b, id_ in known.items() if b >= start and has.get(b) != id_]:
+                raise ViolationError(
+                    "T2", f"a takeover of {grant} could lose the offsets {lost[:3]}"
+                )
 
     def is_settled(self, partition: str) -> bool:
         """Return whether the copies are as T4 wants them."""

@@ -22,7 +22,7 @@ from tests.sim.cluster.host import at
 from tests.sim.outcome import Outcome, broken_by
 from tests.sim.topics.cluster import Cluster
 from tests.sim.topics.monitor import Monitor
-from tests.sim.violation import need
+from tests.sim.violation import ViolationError, need
 
 _FAULTS_S = 15.0
 _LOSSY = Faults(drop=0.002, duplicate=0.02, reorder=0.2, max_delay_s=0.03, work_s=0.02)
@@ -57,7 +57,8 @@ class Simulation:
                 return False
             self.steps += 1
             self.monitor.check()
-            need(not self._crashes, "T5", repr(self._crashes))
+            if self._crashes:
+                raise ViolationError("T5", repr(self._crashes))
         return True
 
     def run_for(self, seconds: float) -> None:
