@@ -149,7 +149,7 @@ def _tried(run: Callable[[], None]) -> str:
     return ""
 
 
-def hunt(name: str, seeds: int) -> Seen | None:
+def hunt(name: str, seeds: int, first: int = 0) -> Seen | None:
     """Return what sees a mutant first."""
     mutant = MUTANTS[name]
     with planted(name):
@@ -160,10 +160,10 @@ def hunt(name: str, seeds: int) -> Seen | None:
             found = explorations.explore(mutant.scope)
             where = f"scope {mutant.scope}, {found.states} states"
             return Seen(found.invariant, where) if found.invariant else None
-        for seed in range(seeds):
+        for seed in range(first, first + seeds):
             outcome = Simulation(seed, mutant.profile).run()
             if outcome.invariant:
-                return Seen(outcome.invariant, f"{seed + 1} seeds" if seed else "1 seed")
+                return Seen(outcome.invariant, f"seed {seed}")
     return None
 
 
