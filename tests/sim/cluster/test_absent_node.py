@@ -7,12 +7,11 @@ from actors.model.gpu import Card, GpuRequest
 from actors.model.spec import Checkpoint, NodeLost
 from tests.sim.cluster.home import PC, Home
 
-pytestmark = pytest.mark.slow
-
 AGAIN = NodeLost.default(idempotent=True)
 AWAY_S = 135  # longer than the default `node_lost.wait`
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("how", "duration_s"), [("sleeps", 20), ("is cut off", 20), ("is cut off", 150)]
 )
@@ -36,6 +35,7 @@ def test_a_pc_that_woke_has_the_time_of_the_cluster_and_takes_the_waiting_job():
     assert abs(ended.since_ms - home.host.true_ms) < 1_000
 
 
+@pytest.mark.slow
 def test_the_cluster_wants_the_pc_once_even_if_its_voters_restart():
     home = Home()
     home.leave("sleeps", 100)
@@ -50,6 +50,7 @@ def test_the_cluster_wants_the_pc_once_even_if_its_voters_restart():
     assert [event.data["job"] for event in home.told("jobd:node:wanted")] == [job_id]
 
 
+@pytest.mark.slow
 def test_the_attempt_is_given_up_when_the_wait_is_over_and_killed_when_the_pc_wakes():
     home = Home(wait_ms=125_000)
     job_id = home.train(600)
@@ -60,6 +61,7 @@ def test_the_attempt_is_given_up_when_the_wait_is_over_and_killed_when_the_pc_wa
     home.wait(lambda: not home.pc.supervisor.spool.intents, 30)
 
 
+@pytest.mark.slow
 def test_a_training_waits_out_a_power_cut_beside_an_idle_gpu():
     home = Home()
     job_id = home.running(argv=("600000:0", "50:0"), gpu=GpuRequest(), checkpoint=Checkpoint())
@@ -73,6 +75,7 @@ def test_a_training_waits_out_a_power_cut_beside_an_idle_gpu():
     assert [each.node for each in ended.last] == [PC, PC]
 
 
+@pytest.mark.slow
 def test_the_wait_ends_when_another_node_can_run_the_job():
     home = Home()
     job_id = home.running(
@@ -86,6 +89,7 @@ def test_the_wait_ends_when_another_node_can_run_the_job():
     assert (ended.state, ended.last[-1].node) == ("succeeded", "a")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["sleeps", "restarts"])
 def test_the_gpu_stays_booked_during_the_grace_of_an_attempt_that_was_given_up(how, monkeypatch):
     home = Home()

@@ -21,6 +21,7 @@ from tests.sim.cluster.machine import Machine
 from tests.sim.cluster.scenarios import _Cluster
 from tests.sim.cluster.simulation import Campaign, Simulation, run_seed
 from tests.sim.cluster.tempo_order import TempoOrder
+from tests.sim.marks import slow_except
 
 
 @pytest.fixture(autouse=True)
@@ -40,8 +41,8 @@ def _start(sim: Simulation, cmd: str, begun: Callable[[str], None], **policy: An
     )
 
 
-@pytest.mark.parametrize("fault", ["kill", "cut"])
-@pytest.mark.parametrize("jobs_before", [1, 3])
+@pytest.mark.parametrize("fault", slow_except(["kill", "cut"], "kill"))
+@pytest.mark.parametrize("jobs_before", slow_except([1, 3], 1))
 def test_it_ends_elsewhere_when_its_home_is_gone(fault: str, jobs_before: int) -> None:
     sim, begun = _Cluster(), list[str]()
     truth = sim.monitor.truth
@@ -113,8 +114,7 @@ class Broadcasts(Campaign):
             assert machine.process and not machine.process.actor(addresses.BROADCASTS).repairs
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", slow_except(range(4), 0))
 def test_drawn_broadcasts_under_faults(seed: int) -> None:
     outcome = run_seed(seed, order=TempoOrder, kind=Broadcasts)
     assert not outcome.text

@@ -24,6 +24,11 @@ class CachedRuns(RunCampaign):
         return pipeline
 
 
+def test_one_seed_breaks_no_invariant(monkeypatch) -> None:
+    monkeypatch.setattr(Machine, "level", SCHEMA)
+    assert not run_seed(21, 3, SharedOrder, CachedRuns).text
+
+
 @pytest.mark.slow
 def test_cached_runs_survive_the_faults_of_their_cluster(monkeypatch) -> None:
     monkeypatch.setattr(Machine, "level", SCHEMA)

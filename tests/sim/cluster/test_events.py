@@ -15,11 +15,10 @@ from actors.core.trigger import firing
 from actors.core.trigger.outgoing import outgoing
 from jobd.api.gateway import repeats
 from tests.sim.cluster.events import FAULTS, run_events
+from tests.sim.marks import slow_except
 
-pytestmark = pytest.mark.slow
 
-
-@pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.parametrize("fault", slow_except(FAULTS, "kill"))
 def test_each_event_starts_one_job_and_is_delivered(fault: str) -> None:
     outcome = run_events(1, fault)
     assert not outcome.letter, outcome.text
@@ -60,6 +59,7 @@ def _new_id(patch: pytest.MonkeyPatch) -> None:
     patch.setattr("actors.homes.hooks.outgoing", renamed)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("plant", "fault", "letter"),
     [

@@ -19,8 +19,7 @@ from actors.store.replica import SubmitTxn
 from tests.sim.cluster.contact import FIVE, LOSSY, run_seed
 from tests.sim.cluster.host import at
 from tests.sim.cluster.nodes import TIMEOUT_MS, Cluster
-
-pytestmark = pytest.mark.slow
+from tests.sim.marks import slow_except
 
 TIMEOUT_S = TIMEOUT_MS / 1000
 
@@ -49,6 +48,7 @@ def test_a_cluster_forms_at_once_and_says_once_who_leads() -> None:
         assert record.noun.address == f"{name}:7800"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("traced")
 def test_the_same_seed_gives_the_same_run() -> None:
     def trace(seed: int) -> str:
@@ -61,7 +61,7 @@ def test_the_same_seed_gives_the_same_run() -> None:
     assert trace(5) != trace(6)
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", slow_except(range(6), 2))
 def test_a_dead_node_is_lost_within_the_timeout_and_a_second(seed: int) -> None:
     rng = random.Random(seed)
     voters = rng.choice((("a", "b", "c"), FIVE))
@@ -85,12 +85,12 @@ def test_a_dead_node_is_lost_within_the_timeout_and_a_second(seed: int) -> None:
     assert cluster.told("jobd:leader:changed") == ["a", leader, "a"][: 1 + 2 * (leader != "a")]
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", slow_except(range(6), 1))
 def test_who_is_in_contact_with_a_majority_is_never_lost(seed: int) -> None:
     run_seed(seed)
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", slow_except(range(3), 0))
 def test_a_node_that_stood_still_accuses_nobody_and_takes_a_new_session(seed: int) -> None:
     rng = random.Random(seed)
     cluster = booted(seed)
@@ -119,7 +119,7 @@ def test_when_all_stand_still_nobody_is_lost(still_s: float) -> None:
     assert cluster.told("jobd:leader:changed") == ["a"]
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", slow_except(range(6), 1))
 def test_when_all_were_cut_off_from_all_nobody_is_lost(seed: int) -> None:
     """A switch that was started again: the first heartbeat behind it accuses nobody."""
     rng = random.Random(seed)

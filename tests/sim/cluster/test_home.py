@@ -134,6 +134,7 @@ class _WithSchedules(_Cluster):
         super().boot(*names)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("home", [addresses.RUNS, addresses.SCHEDULES, addresses.BROADCASTS])
 def test_jobs_do_not_wake_a_home_that_waits_for_none(home: str) -> None:
     sim = _WithSchedules()

@@ -14,9 +14,8 @@ from jobd.node.wiring.local_stops import read_stops
 from tests.sim.cluster import outage
 from tests.sim.cluster.home import PC
 from tests.sim.cluster.machine import Machine
+from tests.sim.marks import slow_except
 from tests.sim.violation import ViolationError
-
-pytestmark = pytest.mark.slow
 
 _KEEPER = "actors.execution.local_stop_keeper"
 
@@ -66,12 +65,13 @@ BUGS = {
 }
 
 
-@pytest.mark.parametrize("restarts", [False, True])
-@pytest.mark.parametrize("story", outage.STORIES)
+@pytest.mark.parametrize("restarts", slow_except([False, True], True))
+@pytest.mark.parametrize("story", slow_except(outage.STORIES, outage.cancel_after_game))
 def test_the_rules_hold(story, restarts):
     story(restarts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BUGS)
 def test_a_planted_bug_is_seen(name, monkeypatch):
     story, restarts, target, planted = BUGS[name]
@@ -80,6 +80,7 @@ def test_a_planted_bug_is_seen(name, monkeypatch):
         story(restarts)
 
 
+@pytest.mark.slow
 def test_everything_else_still_needs_a_quorum():
     home = outage.Outage(restarts=False)
     home.reconnect("X1", "running", 1)
@@ -92,6 +93,7 @@ def test_everything_else_still_needs_a_quorum():
             home.request(*request)
 
 
+@pytest.mark.slow
 def test_a_cancel_in_the_first_second_of_an_outage_stops_the_job():
     home = outage.Outage(restarts=False)
     home.reconnect("X1", "running", 1)
@@ -117,6 +119,7 @@ def test_a_pause_on_a_full_disk_frees_the_gpu_and_is_saved_later(monkeypatch):
     home.wait(lambda: home.pc.stops.paused_until_ms, 5)
 
 
+@pytest.mark.slow
 def test_a_skipped_run_names_the_node_for_which_the_earlier_run_waits():
     home = outage.Outage(restarts=False)
     jobs = home.id, home.submit(gpu=GpuRequest())

@@ -17,22 +17,28 @@ from tests.sim.cluster.run_bugs import BUGS, planted
 from tests.sim.cluster.runs import live
 from tests.sim.cluster.shared_order import SharedOrder
 from tests.sim.cluster.tempo_order import TempoOrder
+from tests.sim.marks import slow_except
 from tests.sim.violation import ViolationError
 
 _SEEDS = range(20, 23)
 
 
-@pytest.mark.parametrize("power", [False, True], ids=["kill", "power"])
+@pytest.mark.parametrize("power", slow_except([False, True], False), ids=["kill", "power"])
 def test_the_others_go_on_with_a_run_whose_home_is_gone(power: bool) -> None:
     sim = ChainRun()
     sim.crash(sim.home, back_s=10_000, power=power)
     sim.require_end()
 
 
+@pytest.mark.slow
 def test_a_home_that_is_cut_off_starts_nothing_twice() -> None:
     sim = ChainRun()
     sim.isolate(sim.home)
     sim.require_end()
+
+
+def test_one_seed_breaks_no_invariant() -> None:
+    assert not live(21).text
 
 
 @pytest.mark.slow
@@ -80,6 +86,7 @@ _SHOWN_BY = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BUGS)
 def test_a_scenario_passes_until_its_bug_is_planted(name: str) -> None:
     scenario, invariant = _SHOWN_BY[name]

@@ -9,8 +9,7 @@ from actors.model.gpu import GpuRequest
 from actors.model.spec import Checkpoint, JobSpec
 from tests.sim.cluster.servers import CARD, GIB, QUICK, ServerCluster
 from tests.sim.cluster.shared_order import SharedOrder
-
-pytestmark = pytest.mark.slow
+from tests.sim.marks import slow_except
 
 
 def _submit(cluster, name, takes_ms, **more):
@@ -19,7 +18,7 @@ def _submit(cluster, name, takes_ms, **more):
     cluster.run_for(1)
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", slow_except(range(3), 2))
 def test_only_one_node_makes_room_for_a_request(seed):
     cluster = ServerCluster(seed, SharedOrder)
     cluster.machines["b"].cards = (CARD,)
@@ -34,6 +33,7 @@ def test_only_one_node_makes_room_for_a_request(seed):
     ]
 
 
+@pytest.mark.slow
 def test_a_displaced_job_waits_for_its_busy_node_although_another_is_free():
     cluster = ServerCluster(1, SharedOrder)
     _submit(cluster, "t", 600_000, checkpoint=Checkpoint(wait_ms=6_000), kill_grace_ms=100)
@@ -45,6 +45,7 @@ def test_a_displaced_job_waits_for_its_busy_node_although_another_is_free():
     assert [(job.state, job.n) for job in cluster.jobs("t")] == [("pending", 1)]
 
 
+@pytest.mark.slow
 def test_a_server_lends_its_room_to_a_task_of_a_fan_out():
     cluster = ServerCluster(1, SharedOrder)
     cluster.define("s", QUICK, gpu=GpuRequest(), priority=95, preempt=True)
@@ -55,6 +56,7 @@ def test_a_server_lends_its_room_to_a_task_of_a_fan_out():
     assert cluster.monitor.truth.count(keys.attempts_of(cluster.id_of("sweep"))) == 1
 
 
+@pytest.mark.slow
 def test_a_training_goes_on_if_an_idle_server_can_make_room():
     cluster, half = ServerCluster(1, SharedOrder), GpuRequest(1, 12 * GIB, "shared")
     cluster.define("s", gpu=half)
@@ -68,6 +70,7 @@ def test_a_training_goes_on_if_an_idle_server_can_make_room():
     ]
 
 
+@pytest.mark.slow
 def test_a_busy_server_and_a_training_make_room_together():
     cluster, half = ServerCluster(1, SharedOrder), GpuRequest(1, 12 * GIB, "shared")
     cluster.define("s", gpu=half)
@@ -81,6 +84,7 @@ def test_a_busy_server_and_a_training_make_room_together():
     assert [cluster.jobs(name)[0].n for name in ("t", "next")] == [1, 0]
 
 
+@pytest.mark.slow
 def test_a_server_and_trainings_take_turns_between_games(monkeypatch):
     """The requests fall around the moments at which the server gives way."""
     monkeypatch.setattr("tests.sim.node.supervisor._STALL_S", 0)

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 
+import pytest
+
 from actors.model import keys
 from jobd.api.gateway import RequestKey
 from tests.sim.cluster.chain import STEP_JOB, ChainRun
 
 
+@pytest.mark.slow
 def test_a_rerun_at_each_node_repeats_only_the_failed_step() -> None:
     sim = ChainRun(
         {"name": "p", "jobs": {"a": STEP_JOB, "b": STEP_JOB | {"cmd": "400:1", "needs": ["a"]}}}

@@ -75,6 +75,7 @@ def test_a_restart_during_the_grace_neither_shortens_it_nor_loses_the_log(monkey
     assert case.attempt in case.machine.job_logs.archived
 
 
+@pytest.mark.slow
 def test_the_log_is_kept_when_the_job_has_moved_to_the_history_meanwhile(monkeypatch):
     case = Abandoned(monkeypatch)
     case.leave("killed", 10_000)

@@ -30,8 +30,6 @@ from tests.sim.cluster.simulation import Simulation
 from tests.sim.cluster.tempo_order import TempoOrder
 from tests.sim.violation import ViolationError
 
-pytestmark = pytest.mark.slow
-
 NAMES = ("a", "b", "c")
 SPEC = JobSpec(name="s", type="command", argv=("5:0",))
 EVERY_SECOND = Recurrence(cron=("* * * * * *",), overlap="allow")
@@ -115,6 +113,7 @@ def _set_clock(cluster: Cluster) -> None:
     cluster.machines[cluster.home("s0")].clock.off_ms += 3_600_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "after_s"),
     [
@@ -144,6 +143,7 @@ def test_a_fault_in_the_second_of_a_fire_loses_and_doubles_none(
         assert (record.missed, record.skipped) == (0, 0), "it was on time"
 
 
+@pytest.mark.slow
 def test_all_fires_are_on_time_while_nothing_fails() -> None:
     cluster = Cluster(7)
     for i in range(6):
@@ -170,6 +170,7 @@ def test_a_cluster_that_slept_makes_up_for_the_last_fire() -> None:
     assert (none.fires, none.missed) == (0, 5)
 
 
+@pytest.mark.slow
 def test_without_the_check_of_its_record_a_fire_is_doubled(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -25,6 +25,7 @@ from tests.sim.cluster.servers import (
     run_servers,
 )
 from tests.sim.cluster.shared_order import SharedOrder
+from tests.sim.marks import slow_except
 from tests.sim.outcome import broken_by
 
 
@@ -33,7 +34,17 @@ def _run(scenario, order=SharedOrder):
     return broken_by(lambda: SCENARIOS[scenario](cluster))
 
 
-@pytest.mark.parametrize("scenario", SCENARIOS)
+@pytest.mark.parametrize(
+    "scenario",
+    slow_except(
+        SCENARIOS,
+        "a_slow_answer",
+        "a_game",
+        "a_render_in_the_background",
+        "an_urgent_server",
+        "a_server_that_crashes",
+    ),
+)
 def test_a_scenario_holds(scenario):
     letter, text = _run(scenario)
     assert not letter, text
@@ -45,8 +56,7 @@ def test_no_request_fails_whichever_way_it_races_with_an_idle_stop():
     assert min(firsts["request"], firsts["stop"], firsts["stop, at the node"]) > 2, firsts
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.parametrize("fault", slow_except(FAULTS, "kill"))
 def test_requests_end_and_servers_recover_after_a_fault(fault):
     outcome = run_servers(1, fault)
     assert not outcome.letter, outcome.text
@@ -109,7 +119,6 @@ def test_a_request_behind_a_training_job_gets_the_reason_and_its_job_expires():
     assert [job.state for job in cluster.jobs("s")] == ["expired"]
 
 
-@pytest.mark.slow
 def test_a_request_gives_a_node_some_time_to_reach_its_container_engine():
     cluster = ServerCluster(1, SharedOrder)
     cluster.define("s", type="container")
@@ -136,7 +145,6 @@ def test_the_idle_clock_starts_at_readiness_and_again_after_a_restart_of_the_nod
     assert [(job.state, job.reason) for job in cluster.jobs("s")] == [("succeeded", "idle")]
 
 
-@pytest.mark.slow
 def test_a_job_that_is_lost_with_its_machine_is_not_started_again():
     cluster = ServerCluster(1, SharedOrder)
     cluster.define("s", gpu=GpuRequest())
@@ -148,12 +156,12 @@ def test_a_job_that_is_lost_with_its_machine_is_not_started_again():
     assert cluster.warm("s") != job_id
 
 
-@pytest.mark.slow
 def test_a_server_can_not_be_defined_while_an_older_node_is_up():
     with pytest.raises(AssertionError, match="run an older version"):
         ServerCluster(1, level=5).define("s")
 
 
+@pytest.mark.slow
 @pytest.mark.limits(SERVER_DRAIN_S=3)
 def test_a_drain_ends_with_its_cause_or_at_its_limit():
     cluster = ServerCluster(1, SharedOrder)

@@ -5,8 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.sim.consensus.explorations import SCOPES, explore
-
-pytestmark = pytest.mark.slow
+from tests.sim.marks import slow_except
 
 WHOLE = {  # scope: how many states it has
     "3: 1 command, 1 recovery": 1_500,
@@ -15,7 +14,7 @@ WHOLE = {  # scope: how many states it has
 }
 
 
-@pytest.mark.parametrize("name", SCOPES)
+@pytest.mark.parametrize("name", slow_except(SCOPES, "3: 2 commands"))
 def test_no_order_of_messages_breaks_an_invariant(name: str) -> None:
     found = explore(name)
     assert not found.invariant, found.text

@@ -12,6 +12,7 @@ from actors.core.consensus.group import Alive, Input, Receive, Submit, Synced, T
 from actors.core.consensus.recovery_of_log import Recovery, found
 from actors.core.store.txn import Txn
 from actors.model.epoch import Epoch, Member
+from tests.sim.marks import slow_except
 
 NAMES = ("n1", "n2", "n3")
 HANGS_MS = 300
@@ -58,7 +59,7 @@ class _Three:
         self.now = until_ms
 
 
-@pytest.mark.parametrize("leader", NAMES)
+@pytest.mark.parametrize("leader", slow_except(NAMES, "n1"))
 def test_the_others_go_on(leader: str) -> None:
     three = _Three(leader)
     for ms in range(0, 2 * PAUSE_MS, 50):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 
+import pytest
 from hypothesis import strategies as st
 
 from tests.sim.consensus.linearizable import Operation, check
@@ -102,11 +103,13 @@ def generated(seed: int, operations: int, clients: int) -> list[Operation]:
     return history
 
 
+@pytest.mark.slow
 @given(st.integers(0, 10_000))
 def test_what_an_order_explains_is_accepted(seed: int) -> None:
     assert check(generated(seed, 60, 5)).ok
 
 
+@pytest.mark.slow
 @given(st.integers(0, 10_000))
 def test_one_wrong_read_is_seen(seed: int) -> None:
     history = generated(seed, 60, 5)

@@ -57,12 +57,15 @@ def test_the_invariants_hold_whatever_fails() -> None:
     assert coverage["transactions ordered"] > 100 * SEEDS
 
 
-def test_a_seed_repeats() -> None:
-    first, again, other = (run_seed(seed).digest for seed in (11, 11, 12))
+def test_a_seed_holds_and_repeats() -> None:
+    outcomes = [run_seed(seed) for seed in (11, 11, 12)]
+    assert not [outcome.text for outcome in outcomes if outcome.invariant]
+    first, again, other = (outcome.digest for outcome in outcomes)
     assert first == again
     assert first != other
 
 
+@pytest.mark.slow
 def test_a_seed_repeats_in_another_process() -> None:
     program = "from tests.sim.consensus.world import run_seed; print(run_seed(28).digest)"
     digests = set()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import strategies as st
 
 from actors.core.consensus.group import Submit
@@ -53,6 +54,7 @@ def _state_after(
     return state.revision, state.sessions.dump(), rows
 
 
+@pytest.mark.slow
 @examples(60)
 @given(_TXNS, st.integers(0, 1_000))
 def test_they_come_to_equal_states(

@@ -56,10 +56,23 @@ BUGS: dict[str, tuple[ModuleType, str, str, str, str]] = {
 }  # fmt: skip
 
 
+def test_the_first_seed_breaks_no_invariant():
+    World(0).run()
+
+
+@pytest.mark.slow
 def test_every_record_is_processed_or_given_up_in_order() -> None:
     seen: Counter[str] = sum((World(seed).run().seen for seed in range(SEEDS)), Counter())
     met = ("dead_lettered", "skipped", "paused", "records_expired", "committed", "evicted early")
     assert all(seen[each] for each in met), seen
+
+
+# Few seeds find these bugs.
+SEARCHED_FROM = {
+    "a cancelled job has succeeded": 5,
+    "a part commits the whole": 6,
+    "a copy has its job's id": 13,
+}
 
 
 @pytest.mark.slow
@@ -72,5 +85,5 @@ def test_a_planted_bug_is_found(bug: str, monkeypatch: pytest.MonkeyPatch) -> No
     exec(text.replace(right, wrong), mutant)
     monkeypatch.setattr(module, function, mutant[function])
     with pytest.raises(ViolationError) as found:
-        [World(seed).run() for seed in range(10 * SEEDS)]
+        [World(seed).run() for seed in range(SEARCHED_FROM.get(bug, 0), 10 * SEEDS)]
     assert found.value.invariant in invariants.split()

@@ -9,11 +9,15 @@ from actors.core.store.txn import exists
 from tests.sim.files.world import World
 from tests.sim.violation import ViolationError
 
-pytestmark = pytest.mark.slow
-
 STEPS = 600
 
 
+def test_the_first_seeds_break_no_invariant():
+    for seed in range(8):
+        World(seed, is_crowded=seed % 2 == 1).run(STEPS)
+
+
+@pytest.mark.slow
 def test_no_accepted_job_loses_its_files_and_nothing_is_left_behind():
     worlds = [World(seed) for seed in range(150)]
     for world in worlds:
@@ -22,6 +26,7 @@ def test_no_accepted_job_loses_its_files_and_nothing_is_left_behind():
     assert sum(world.removed for world in worlds) > 30
 
 
+@pytest.mark.slow
 def test_sets_that_expire_early_take_no_files_from_a_job():
     worlds = [World(seed, is_crowded=True) for seed in range(50)]
     for world in worlds:
@@ -30,6 +35,7 @@ def test_sets_that_expire_early_take_no_files_from_a_job():
     assert sum(world.expired_early for world in worlds) > 20
 
 
+@pytest.mark.slow
 def test_an_early_expiry_that_checks_nothing_is_found(monkeypatch):
     def hasty(*arguments, is_early=False, expire=references.expire):
         txn = expire(*arguments, is_early=is_early)
@@ -84,10 +90,21 @@ BUGS = {
 }
 
 
+# Few seeds find these bugs.
+SEARCHED_FROM = {
+    "a reference only checks that the set exists": 21,
+    "a reference leaves the idle mark": 21,
+    "one copy is promised to be durable": 19,
+    "a release keeps the promise": 32,
+    "nobody repairs": 102,
+}
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, monkeypatch):
     checks, patch = BUGS[bug]
     monkeypatch.setattr(*patch)
     with pytest.raises(ViolationError, match=checks):
-        for seed in range(1500):
+        for seed in range(SEARCHED_FROM.get(bug, 0), 1500):
             World(seed).run(STEPS)

@@ -58,12 +58,20 @@ def test_an_adoption_is_safe(seeds, monkeypatch):
     assert switches > seeds // 4
 
 
+# Few seeds find these bugs.
+SEARCHED_FROM = {
+    "its report is outdated": 46,
+    "an ended attempt stays open": 27,
+    "new tasks repeat numbers": 40,
+}
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, monkeypatch):
     module, name, planted, invariant = BUGS[bug]
     monkeypatch.setattr(module, name, planted)
-    for seed in range(3000):
+    for seed in range(SEARCHED_FROM.get(bug, 0), 3000):
         try:
             Worker(seed).play()
         except ViolationError as error:

@@ -10,6 +10,10 @@ from tests.sim.jobs.search import sweep
 SEEN = {"hit_unchecked": 56, "store_unchecked": 6}
 
 
+def test_the_first_seeds_break_no_invariant():
+    assert sweep(0, 3, model=CACHED_JOBS).found == []
+
+
 @pytest.mark.slow
 def test_no_schedule_breaks_an_invariant() -> None:
     swept = sweep(0, 40, model=CACHED_JOBS)

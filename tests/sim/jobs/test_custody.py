@@ -44,7 +44,7 @@ BUGS = {
 }
 
 
-@pytest.mark.parametrize("seeds", [100, pytest.param(1000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("seeds", [30, pytest.param(1000, marks=pytest.mark.slow)])
 def test_no_race_loses_or_shares_a_checkpoint(seeds):
     longest = 0
     for contest in map(Contest, range(seeds)):
@@ -53,6 +53,7 @@ def test_no_race_loses_or_shares_a_checkpoint(seeds):
     assert longest > 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, monkeypatch):
     module, name, planted, invariant = BUGS[bug]

@@ -17,6 +17,10 @@ SEEN = {
 }
 
 
+def test_the_first_seeds_break_no_invariant():
+    assert sweep(0, 3, model=DURABLE_JOBS).found == []
+
+
 @pytest.mark.slow
 def test_no_schedule_breaks_an_invariant() -> None:
     swept = sweep(0, 42, model=DURABLE_JOBS)

@@ -75,6 +75,10 @@ _COVERED = (
 )
 
 
+def test_the_first_seeds_break_no_invariant():
+    assert sweep(0, 10).found == []
+
+
 @pytest.mark.slow
 def test_no_schedule_breaks_an_invariant() -> None:
     swept = sweep(0, SWEPT)

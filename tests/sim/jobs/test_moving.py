@@ -38,6 +38,12 @@ BUGS = {
 }
 
 
+def test_the_first_seeds_break_no_invariant():
+    for seed in range(10):
+        Journey(seed).play()
+
+
+@pytest.mark.slow
 def test_no_move_loses_a_saved_step():
     journeys = list(map(Journey, range(100)))
     for journey in journeys:
@@ -45,6 +51,7 @@ def test_no_move_loses_a_saved_step():
     assert sum(each.arrivals for each in journeys) > 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, monkeypatch):
     monkeypatch.setattr(*BUGS[bug])

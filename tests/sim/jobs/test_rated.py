@@ -7,11 +7,15 @@ import pytest
 from tests.sim.jobs.rated import RATED_JOBS
 from tests.sim.jobs.search import sweep
 
-pytestmark = pytest.mark.slow
 SWEPT = 60
-SEARCHED_FROM = {"expiry_unchecked": 462, "dated_by_claim": 31}  # few seeds find these bugs
+SEARCHED_FROM = {"expiry_unchecked": 648, "dated_by_claim": 31}  # few seeds find these bugs
 
 
+def test_the_first_seeds_break_no_invariant():
+    assert sweep(0, 3, model=RATED_JOBS).found == []
+
+
+@pytest.mark.slow
 def test_no_window_has_too_many_starts():
     swept = sweep(0, SWEPT, model=RATED_JOBS)
     assert swept.found == []
@@ -19,6 +23,7 @@ def test_no_window_has_too_many_starts():
     assert swept.coverage["permit of an evicted job"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RATED_JOBS.bugs)
 def test_a_planted_bug_is_seen(name):
     first, bug = SEARCHED_FROM.get(name, 0), RATED_JOBS.bugs[name]

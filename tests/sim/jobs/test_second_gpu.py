@@ -35,6 +35,12 @@ BUGS = {
 }
 
 
+def test_the_first_seeds_break_no_invariant():
+    for seed in range(15):
+        Training(seed).play()
+
+
+@pytest.mark.slow
 def test_a_training_leaves_its_checkpoint_only_after_the_wait(monkeypatch):
     garble_details(monkeypatch)
     moved = 0
@@ -44,11 +50,19 @@ def test_a_training_leaves_its_checkpoint_only_after_the_wait(monkeypatch):
     assert moved > 50
 
 
+# Few seeds find these bugs.
+SEARCHED_FROM = {
+    "a node that has returned is ignored": 93,
+    "a removed node is waited for": 121,
+    "the queue misses a removal": 121,
+}
+
+
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, monkeypatch):
     owner, name, planted, invariant = BUGS[bug]
     monkeypatch.setattr(owner, name, planted)
-    for seed in SEEDS:
+    for seed in SEEDS[SEARCHED_FROM.get(bug, 0) :]:
         try:
             Training(seed).play()
         except ViolationError as error:

@@ -7,12 +7,17 @@ from actors.core.scheduling.tenancy import Tenancy
 from actors.execution import room_keeper
 from actors.model.trigger import ServeSource
 from tests.sim.jobs.shared_card import SharedCard
+from tests.sim.marks import slow_except
 from tests.sim.outcome import broken_by
 
 
-@pytest.mark.parametrize("seed", [0, 158, 208, 376, 696, 968])
+@pytest.mark.parametrize("seed", slow_except([0, 158, 208, 376, 696, 968], 0))
 def test_jobs_and_servers_share_a_gpu(seed):
     SharedCard(seed).run()
+
+
+# Few seeds find these bugs.
+SEARCHED_FROM = {"S-c": 1, "S-d": 2, "S-e": 1}
 
 
 @pytest.mark.slow
@@ -29,4 +34,5 @@ def test_jobs_and_servers_share_a_gpu(seed):
 )
 def test_a_planted_bug_is_detected(where, name, bug, letter, monkeypatch):
     monkeypatch.setattr(where, name, bug)
-    assert any(broken_by(SharedCard(seed).run)[0] == letter for seed in range(60))
+    seeds = range(SEARCHED_FROM.get(letter, 0), 60)
+    assert any(broken_by(SharedCard(seed).run)[0] == letter for seed in seeds)

@@ -98,6 +98,12 @@ def _play():
         SpotTraining(seed).play()
 
 
+def test_the_first_seeds_break_no_invariant():
+    for seed in range(5):
+        SpotTraining(seed).play()
+
+
+@pytest.mark.slow
 def test_a_job_continues_from_its_last_copy():
     _play()
 

@@ -10,9 +10,14 @@ from actors.execution.scheduler import Scheduler
 from tests.sim.jobs.week import Week
 from tests.sim.outcome import broken_by
 
-pytestmark = pytest.mark.slow
+
+def test_one_day_breaks_no_invariant():
+    week = Week(0)
+    week.run(days=1)
+    assert week.finished == 4 and week.interruptions
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_requests_are_served_and_trainings_finish_in_order(seed):
     week = Week(seed)
@@ -21,6 +26,7 @@ def test_requests_are_served_and_trainings_finish_in_order(seed):
     assert week.requests > 80 and week.interruptions > 60
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("where", "name", "bug", "letter"),
     [

@@ -38,9 +38,9 @@ class Week:
         self.finished = self.interruptions = self.requests = 0
         self._left_s: dict[str, float] = {}
 
-    def run(self) -> None:
+    def run(self, days: int = 7) -> None:
         rng, plan = self.rng, []
-        for day_s in range(0, 7 * _DAY_S, _DAY_S):
+        for day_s in range(0, days * _DAY_S, _DAY_S):
             plan += [(day_s + rng.uniform(0, _DAY_S), self._train) for _ in range(4)]
             plan += [(day_s + rng.uniform(0, _DAY_S), self._request) for _ in range(20)]
             plan += [(day_s + hour * _HOUR_S, self._toggle_game) for hour in (19, 22)]

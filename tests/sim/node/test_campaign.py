@@ -36,7 +36,9 @@ def test_the_invariants_hold_whatever_fails() -> None:
 
 
 @pytest.mark.usefixtures("traced")
-def test_a_seed_repeats() -> None:
-    first, again, other = (run_seed(seed).trace_hash for seed in (11, 11, 12))
+def test_a_seed_holds_and_repeats() -> None:
+    outcomes = [run_seed(seed) for seed in (11, 11, 12)]
+    assert not [outcome.text for outcome in outcomes if outcome.letter]
+    first, again, other = (outcome.trace_hash for outcome in outcomes)
     assert first == again
     assert first != other

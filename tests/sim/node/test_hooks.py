@@ -25,8 +25,6 @@ from tests.sim.node.receiver import SimReceiver
 from tests.sim.node.simulation import Simulation
 from tests.sim.violation import need
 
-pytestmark = pytest.mark.slow
-
 EVENTS = 2
 STRIDE = 13  # every boundary was tried, 1 here is that again
 SPEC = JobSpec(name="t", type="command", argv=("20:0",), node_lost=NodeLost(0, "requeue"))
@@ -87,6 +85,13 @@ def live(
     return sim, sim.rested_at - begun
 
 
+def test_a_power_loss_halfway_loses_no_event() -> None:
+    _, boundaries = live(1)
+    sim, _ = live(1, kill_at=boundaries // 2, power=True)
+    assert sim.crashes == 1
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("power", [False, True], ids=["kill", "power"])
 def test_whatever_the_moment_an_event_starts_one_job_and_is_delivered(power: bool) -> None:
     _, boundaries = live(1)
@@ -95,6 +100,7 @@ def test_whatever_the_moment_an_event_starts_one_job_and_is_delivered(power: boo
         assert sim.crashes == 1, f"nothing died at boundary {boundary}"
 
 
+@pytest.mark.slow
 def test_a_receiver_that_fails_gets_it_later_though_the_node_dies_between() -> None:
     _, boundaries = live(2, fails=2)
     for boundary in range(1, boundaries, 5 * STRIDE):
@@ -133,6 +139,7 @@ def test_a_delivery_is_sent_as_soon_as_the_node_is_in_contact() -> None:
     assert sim.run_until(is_sent, 3.0)
 
 
+@pytest.mark.slow
 def test_a_receiver_that_hangs_holds_up_no_other() -> None:
     sim = prepared(6)
     receiver = sim.machine.receiver

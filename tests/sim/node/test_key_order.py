@@ -16,6 +16,7 @@ from actors.model.codec import SCHEMA
 from actors.model.level import Level
 from actors.model.spec import Concurrency, Placement
 from actors.store.replica_messages import SubmitTxn
+from tests.sim.marks import slow_except
 from tests.sim.node.driving import ask, started, state_of, submit, with_
 
 KEY, OTHER = Concurrency("card", 1), Concurrency("other", 1)
@@ -56,7 +57,7 @@ def _steer(sim, job_id, change):
     ask(sim, sim.node.gateway.jobs.steer(job_id, change, None))
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", slow_except(range(6), 0))
 def test_priorities_and_next_decide(seed):
     sim, r = _started(seed), random.Random(seed)
     priorities = dict.fromkeys(_sweep(sim), 50)

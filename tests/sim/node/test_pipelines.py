@@ -18,6 +18,10 @@ from tests.sim.node.pipeline_boundaries import Life, broken_at, live
 _EVERY = 23
 
 
+def test_a_power_loss_halfway_starts_no_step_twice() -> None:
+    assert not broken_at(live(None).rested_at // 2, power=True)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("power", [False, True], ids=["kill", "power"])
 def test_whatever_the_moment_each_step_is_started_once(power: bool) -> None:

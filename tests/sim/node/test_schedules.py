@@ -77,6 +77,15 @@ def check(sim: Simulation) -> None:
     assert schedule.fires == len(wanted)
 
 
+def test_a_power_loss_right_after_a_fire_loses_and_doubles_none() -> None:
+    sim = started(_spec())
+    assert sim.run_until(lambda: fires_so_far(sim) == 1, 20.0)
+    sim.crash(power=True)
+    assert until_fired(sim)
+    check(sim)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("power", [False, True], ids=["kill", "power"])
 def test_whatever_the_moment_of_a_kill_each_fire_is_one_job(power: bool) -> None:
     sim = started(_spec())

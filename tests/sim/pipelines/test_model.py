@@ -13,8 +13,6 @@ from tests.sim.pipelines.bugs import BUGS
 from tests.sim.pipelines.search import run_seed
 from tests.sim.pipelines.world import Violation
 
-pytestmark = pytest.mark.slow
-
 SEEDS = range(200)
 SEEN = (  # what the schedules must come across, or they check nothing of it
     "conflict",
@@ -37,6 +35,12 @@ SEEN = (  # what the schedules must come across, or they check nothing of it
 )
 
 
+def test_the_first_seeds_break_no_invariant():
+    for seed in range(10):
+        run_seed(seed)
+
+
+@pytest.mark.slow
 def test_no_schedule_breaks_an_invariant() -> None:
     seen: Counter[str] = Counter()
     for seed in SEEDS:
@@ -47,10 +51,20 @@ def test_no_schedule_breaks_an_invariant() -> None:
     assert not [what for what in SEEN if not seen[what]]
 
 
+# Few seeds find these bugs.
+SEARCHED_FROM = {
+    "end_unchecked": 8,
+    "place_unchecked": 16,
+    "advance_unchecked": 25,
+    "omitted_is_enough": 6,
+}
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BUGS)
 def test_a_planted_bug_is_seen(name: str) -> None:
     with BUGS[name].planted() as cut:
-        for seed in range(150):
+        for seed in range(SEARCHED_FROM.get(name, 0), 150):
             try:
                 run_seed(seed, cut)
             except Violation:

@@ -55,6 +55,10 @@ _COVERED = (
 )
 
 
+def test_the_first_seeds_break_no_invariant():
+    assert sweep(0, 5, model=POOLS).found == []
+
+
 @pytest.mark.slow
 def test_no_schedule_breaks_an_invariant():
     swept = sweep(0, SWEPT, model=POOLS)

@@ -19,6 +19,7 @@ def test_scenario(name: str) -> None:
         SCENARIOS[name]()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BUGS)
 def test_a_planted_bug_breaks_an_invariant(name: str) -> None:
     bug = BUGS[name]
@@ -26,11 +27,14 @@ def test_a_planted_bug_breaks_an_invariant(name: str) -> None:
         SCENARIOS[bug.scenario]()
 
 
+def test_the_first_seed_breaks_no_invariant() -> None:
+    assert not run_seed(0).text
+
+
+@pytest.mark.slow
 @pytest.mark.usefixtures("traced")
-def test_a_seed_holds_and_repeats() -> None:
-    first, again = run_seed(0), run_seed(0)
-    assert not first.letter, first.text
-    assert first.trace_hash == again.trace_hash != ""
+def test_a_seed_repeats() -> None:
+    assert run_seed(0).trace_hash == run_seed(0).trace_hash != ""
 
 
 @pytest.mark.slow
