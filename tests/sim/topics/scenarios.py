@@ -210,6 +210,18 @@ def a_new_copy_is_cut_off_when_it_is_full() -> None:
     s.end()
 
 
+def a_new_copy_is_cut_off_before_it_has_caught_up() -> None:
+    s = _Scene(size=4)
+    [new] = set(s.cluster.nodes) - set(s.grant.copies)
+    s.doors = (s.a,)
+    s.acknowledge(5)
+    s.cut(s.a, new)
+    s.cluster.voters = (s.a, s.c, new)
+    s.run_for(2)
+    assert new in s.grant.next_copies and not s.grant.is_switching, "the owner did not wait"
+    s.end()
+
+
 def the_owner_finds_damage() -> None:
     s = _Scene()
     s.acknowledge(5)
@@ -347,6 +359,7 @@ SCENARIOS: dict[str, Callable[[], None]] = {
         one_copy_loses_its_files_and_the_owner_dies,
         one_copy_loses_its_files_and_is_filled_again,
         a_new_copy_is_cut_off_when_it_is_full,
+        a_new_copy_is_cut_off_before_it_has_caught_up,
         the_owner_finds_damage,
         each_copy_has_another_damaged_batch,
         a_batch_is_damaged_at_every_copy_and_its_neighbours_at_two,

@@ -83,7 +83,6 @@ def test_a_machine_that_never_had_an_engine_reports_no_trouble():
     assert node.scheduler.conditions == ()
 
 
-@pytest.mark.slow
 def test_a_job_that_arrives_at_any_step_of_the_exit_runs_once():
     undisturbed, exits = Holder(may_exit=True), set()
     undisturbed.host.run_until(lambda: undisturbed.local.exits)

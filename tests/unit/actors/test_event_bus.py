@@ -88,7 +88,6 @@ def read_all(host: SimHost) -> list[int]:
         seen += [found.revision for found in page.events]
 
 
-@pytest.mark.slow
 def test_events_that_a_crash_kept_from_the_disk_are_read(events: EventSegments) -> None:
     unwritten = [event(revision) for revision in range(1, MANY + 1)]
     host = started(events, unwritten)

@@ -131,6 +131,7 @@ def test_what_does_something_does_it() -> None:
     [
         ("a;\n  namespace N { let a = 1 }", 2, 3, "namespaces that contain values", "Use a separ"),
         ("\r\n@dec class A {}", 2, 1, "decorators are not supported", "Call the decorator func"),
+        ("x = @dec class {}", 1, 5, "decorators are not supported", "Call the decorator func"),
         ("class A { @dec b }", 1, 11, "decorators are not supported", "Call the decorator func"),
         ("import a = require('b')", 1, 1, "`import x =` is not supported", "Write `import x from"),
         ("export = a", 1, 1, "`export =` is not supported", "Write `export default`"),

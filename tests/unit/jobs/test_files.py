@@ -9,6 +9,7 @@ from actors import limits
 from actors.core import job
 from actors.core.cluster import session
 from actors.core.dag.reuses import Reuses
+from actors.core.files import holders
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
@@ -20,6 +21,7 @@ from actors.core.job.stop_reasons import DRAINED
 from actors.core.placement import Candidate, NodeCapacity, NodeRoom, place
 from actors.core.retention.artifacts import expiry_of
 from actors.core.scheduling.explain import explain
+from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import InvalidInput, InvalidSpec, NotFound
@@ -234,3 +236,8 @@ def test_a_container_gets_its_folders_but_not_those_above_an_absolute_target():
         "usr/src/",
         "usr/src/a",
     ]
+
+
+def test_a_set_that_has_been_deleted_can_not_be_promised():
+    with pytest.raises(NotFound):
+        holders.promise(State(), "0" * 64, ["a"], 0)

@@ -4,7 +4,7 @@ import pytest
 
 from actors.core import job
 from actors.core.files.kept import KeptFolder, job_folder
-from actors.core.job.artifacts import work_of
+from actors.core.job.artifacts import is_uncollected, work_of
 from actors.core.job.checkpoint import give_up, is_promised
 from actors.core.job.folders import is_needed, kept_until, surplus
 from actors.core.storage.cleaning import in_cleaning_order
@@ -17,6 +17,7 @@ from actors.model.leftovers import Leftovers
 from actors.model.spec import Checkpoint, JobSpec
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST, failed, resume
+from tests.unit.spec import parsing
 
 DAY_MS = 86_400_000
 
@@ -98,3 +99,12 @@ def test_a_gpu_or_a_minute_makes_work_costly(gpu, ran_ms, work_ms):
     exit_ = ExitRecord(reason="exit", code=0, started_ms=1, ended_ms=1 + ran_ms)
     spec = JobSpec(name="j", type="command", gpu=gpu)
     assert work_of(spec, exit_, job.Ending("succeeded", "exit")) == work_ms
+
+
+@pytest.mark.parametrize(
+    ("place", "is_at_risk"),
+    [({}, True), ({"placement": {"pool": "ray"}}, True), ({"cwd": "/srv"}, False)],
+)
+def test_unrecorded_artifacts_are_at_risk_unless_they_are_in_a_cwd(given, place, is_at_risk):
+    spec, attempt = parsing.job(artifacts=["model"], **place), keys.attempt(given.accept(), 0, 1)
+    assert is_uncollected(given.state, attempt, spec, None) == is_at_risk

@@ -7,7 +7,8 @@ import json
 import pytest
 
 from actors.core.python.tags import FROM_ANNOTATION
-from actors.core.spec import json_schema, read_output
+from actors.core.spec import job_from_mapping, json_schema, read_output
+from actors.errors import InvalidSpec
 from actors.limits import OUTPUT_DEPTH
 
 DEEP = "$JOBD_OUTPUT is nested deeper than 512 levels (OUTPUT_DEPTH)"
@@ -114,3 +115,10 @@ def test_a_large_result_that_could_not_move_to_a_file_skips_only_its_annotation(
     text, schema = b'"%s"' % (b"x" * 2**21), {"type": "string"}
     assert read_output(text, schema | FROM_ANNOTATION)[1] == ""
     assert read_output(text, schema)[1] == "output_schema"
+
+
+def test_a_python_script_may_have_text_as_its_output_but_a_function_may_not():
+    script = {"name": "x", "type": "python", "code": "def f(): pass", "output_format": "text"}
+    assert job_from_mapping(script, now_ms=0).output_format == "text"
+    with pytest.raises(InvalidSpec, match="a function's output is its result"):
+        job_from_mapping(script | {"function": "f"}, now_ms=0)

@@ -82,7 +82,6 @@ def test_kafkas_client_and_jobd_read_each_others_batches(seed: int, is_compresse
         assert placed(ours, 0, 0) == placed(theirs, 0, 0)
 
 
-@pytest.mark.slow
 def test_the_most_records_that_a_batch_may_have() -> None:
     records = [Record(n, n, None, b"") for n in range(limits.TOPIC_BATCH_RECORDS)]
     batch = encode(records)
@@ -164,7 +163,6 @@ def test_a_bad_batch_is_refused_with_cause_and_remedy(cause: str) -> None:
         assert refused.value.remedy
 
 
-@pytest.mark.slow
 def test_a_batch_beyond_a_limit_is_too_large() -> None:
     half = (("", None),) * (limits.TOPIC_BATCH_HEADERS // 2 + 1)
     too_large = {
