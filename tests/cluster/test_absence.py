@@ -1,11 +1,12 @@
 """With real nodes: a PC loses its network, stays awake, and finishes its job after it returns."""
 
 import os
+from contextlib import suppress
 
 import pytest
 
 from tests.cluster.cluster import TIMEOUT_S, Cluster
-from tests.integration.node_process import until
+from tests.integration.node_process import Refused, until
 
 pytestmark = pytest.mark.slow
 
@@ -28,6 +29,10 @@ def test_a_job_that_only_the_absent_node_can_run_waits_for_it(tmp_path):
             r["message"] for r in cloud.call("GET", f"/jobs/{job_id}/explain")["reasons"]
         )
 
+    def log(job_id):
+        with suppress(Refused):  # the job's end can arrive through n2, before the link is back
+            return [record["text"] for record in cloud.logs(job_id)]
+
     def submit(shell):  # without the setting, an idempotent job is given up at once
         return cloud.submit(shell=shell, idempotent=True, placement={"labels": {"room": "attic"}})
 
@@ -46,7 +51,7 @@ def test_a_job_that_only_the_absent_node_can_run_waits_for_it(tmp_path):
         cluster.heal()
         ended = cloud.ended(training)
         assert (ended["state"], ended["attempt"]) == ("succeeded", 1)
-        assert [record["text"] for record in cloud.logs(training)] == ["trained\n"]
+        assert until(lambda: log(training)) == ["trained\n"]
         assert cloud.ended(queued)["state"] == "succeeded"
     finally:
         cluster.end()
