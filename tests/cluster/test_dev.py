@@ -114,6 +114,7 @@ def test_a_cluster_from_one_command_goes_on_without_a_node_and_leaves_nothing(de
 
     dev.jobctl("dev", "kill", "node1", "--with-jobs", code=0)
     assert "node1  stopped" in dev.jobctl("dev", "status", code=0).both
+    check_mistakes(dev)
     assert "still here" in dev.jobctl("run", "--", "echo", "still here", code=0).both
     dev.jobctl("dev", "restart", "node1", code=0)
     dev.jobctl("dev", "cut", "node2", code=0)
@@ -155,15 +156,11 @@ def test_what_is_no_development_cluster_is_not_broken(tmp_path: Path) -> None:
     assert "has no `jobd dev` cluster; faults can only be injected" in done.err
 
 
-def test_mistakes_are_told(dev: Dev) -> None:
-    assert (
-        "the nodes are node1, node2, node3"
-        in dev.jobctl("dev", "kill", "node9", code=66).both.lower()
-    )
-    assert "is not running" in (
-        dev.jobctl("dev", "kill", "node2", code=0).both
-        and dev.jobctl("dev", "kill", "node2", code=76).both
-    )
+def check_mistakes(dev: Dev) -> None:
+    """Each mistake gets its message. Call this while node1 is stopped."""
+    unknown = dev.jobctl("dev", "kill", "node9", code=66)
+    assert "the nodes are node1, node2, node3" in unknown.both.lower()
+    assert "is not running" in dev.jobctl("dev", "kill", "node1", code=76).both
     second = subprocess.run(
         [sys.executable, "-m", "jobd", "dev", "--http", "127.0.0.1:0"],
         cwd=dev.directory,
