@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import random
 import threading
 import time
@@ -42,6 +43,7 @@ class Clients:
         self._began = time.monotonic()
         self._seed = seed
         self._pace = pace
+        self._keys = math.ceil(_KEYS * pace)  # so each key is as contended at any pace
         self.failures: list[BaseException] = []
         token = cluster.token
         self._threads: list[threading.Thread] = []
@@ -93,7 +95,7 @@ class Clients:
             if self._stopping.wait(rng.uniform(*_PAUSE_S) / self._pace):
                 return
             turn = int((time.monotonic() - self._began) / _ROUND_S)
-            key = f"{self._seed}.{turn}.{rng.randrange(_KEYS)}"
+            key = f"{self._seed}.{turn}.{rng.randrange(self._keys)}"
             kind = rng.choices(("read", "write", "cas"), (4, 3, 3))[0]
             if kind == "cas" and key not in known:
                 kind = "read"

@@ -38,7 +38,7 @@ class Network(Protocol):
 
 
 class Direct:
-    """Loopback as it is: for measuring, for it can't be cut."""
+    """Loopback as it is: it costs no CPU time, but can't be cut."""
 
     needs_keys: ClassVar[bool] = False
 

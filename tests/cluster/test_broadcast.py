@@ -10,6 +10,7 @@ import pytest
 from actors.core.ownership.homes import ranked
 from actors.model import keys
 from tests.cluster.cluster import DEFAULTS, running
+from tests.cluster.network import Direct
 from tests.integration.node_process import until
 
 _METRICS = {
@@ -24,7 +25,7 @@ _METRICS = {
 @pytest.mark.quick
 def test_every_node_answers_and_a_broadcast_outlives_its_coordinator(tmp_path: Path) -> None:
     places = [tmp_path / f"n{number}" for number in (1, 2, 3)]
-    with running(places, environment=DEFAULTS) as cluster:
+    with running(places, environment=DEFAULTS, network=Direct()) as cluster:
         nodes = {node.call("GET", "/status")["node"]: node for node in cluster.nodes}
         door = cluster.nodes[0]
 

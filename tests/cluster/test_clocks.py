@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.cluster.cluster import TIMEOUT_S, Cluster, ClusterNode
+from tests.cluster.network import Direct
 from tests.integration.node_process import until
 
 pytestmark = pytest.mark.slow
@@ -33,7 +34,7 @@ def set_clock(node: ClusterNode, off_ms: int) -> None:
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[Cluster]:
     """Three nodes that are not started yet, of which the first is in 2099."""
-    made = Cluster(tmp_path / f"n{number}" for number in (1, 2, 3))
+    made = Cluster([tmp_path / f"n{number}" for number in (1, 2, 3)], network=Direct())
     for node in made.nodes:
         set_clock(node, _TO_2099_MS if node is made.nodes[0] else 0)
         offset = str(node.data.with_suffix(".offset"))

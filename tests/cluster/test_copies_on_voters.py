@@ -8,6 +8,7 @@ import pytest
 
 from tests.cluster.cluster import running
 from tests.cluster.files import hidden_worker
+from tests.cluster.network import Direct
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
 
@@ -26,7 +27,7 @@ ON_PC = {"placement": {"node": "pc"}}
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     parent = tmp_path_factory.mktemp("results")
-    with running([parent / f"n{number}" for number in (1, 2, 3)]) as three:
+    with running([parent / f"n{number}" for number in (1, 2, 3)], network=Direct()) as three:
         yield three
 
 

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from tests.cluster.cluster import TIMEOUT_S, Cluster, ClusterNode, running
+from tests.cluster.network import Direct
 from tests.integration.node_process import until
 
 pytestmark = pytest.mark.slow
@@ -39,7 +40,7 @@ def the_others(cluster: Cluster, but: ClusterNode) -> list[ClusterNode]:
 
 
 def test_losses_leaves_and_leaders_are_told_once_and_soon(tmp_path: Path) -> None:
-    with running([tmp_path / f"n{number}" for number in (1, 2, 3)]) as cluster:
+    with running([tmp_path / f"n{number}" for number in (1, 2, 3)], network=Direct()) as cluster:
         ids = {id_of(node): node for node in cluster.nodes}
         until(lambda: names(cluster.nodes[0], "jobd:leader:changed"))
         (first,) = names(cluster.nodes[0], "jobd:leader:changed")

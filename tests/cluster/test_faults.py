@@ -12,6 +12,7 @@ from tests.cluster.clients import Clients
 from tests.cluster.cluster import TIMEOUT_S, running
 from tests.cluster.faults import FAULTS, Faults
 from tests.cluster.namespaces import namespaces
+from tests.cluster.network import Direct
 from tests.cluster.trace import Trace
 from tests.integration.node_process import until
 
@@ -27,7 +28,7 @@ def test_three_nodes_go_on_while_one_is_broken_in_any_way(tmp_path: Path) -> Non
     """In network namespaces: `jobd dev`'s proxy stands in for them in test_dev.py and the soak."""
     trace, ledger, names = Trace(), tmp_path / "ledger", ["n1", "n2", "n3"]
     with namespaces(names) as network, running(places(tmp_path, 3), network=network) as cluster:
-        clients = Clients(cluster, trace, ledger).start()
+        clients = Clients(cluster, trace, ledger, pace=0.5).start()
         faults = Faults(cluster, trace)
         for number, kind in enumerate(FAULTS):
             time.sleep(_QUIET_S)
@@ -41,8 +42,8 @@ def test_three_nodes_go_on_while_one_is_broken_in_any_way(tmp_path: Path) -> Non
 
 def test_five_nodes_go_on_without_two(tmp_path: Path) -> None:
     trace, ledger = Trace(), tmp_path / "ledger"
-    with running(places(tmp_path, 5), "--slots", "1") as cluster:
-        clients = Clients(cluster, trace, ledger).start()
+    with running(places(tmp_path, 5), "--slots", "1", network=Direct()) as cluster:
+        clients = Clients(cluster, trace, ledger, pace=0.3).start()
         time.sleep(_QUIET_S)
         for node in cluster.nodes[:2]:
             node.lose_power()

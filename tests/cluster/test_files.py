@@ -9,6 +9,7 @@ import pytest
 from actors.folders.archives import pack_tar
 from tests.cluster.cluster import running
 from tests.cluster.files import VERIFY, download, hidden_worker, make_files, upload
+from tests.cluster.network import Direct
 from tests.integration.job_files.unpacking import stalled_unpacking, waits_of
 from tests.integration.node_process import Refused, until
 from tests.support.jobctl import Laptop
@@ -21,7 +22,7 @@ MIB = 1 << 20
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     parent = tmp_path_factory.mktemp("files")
-    with running([parent / f"n{number}" for number in (1, 2, 3)]) as three:
+    with running([parent / f"n{number}" for number in (1, 2, 3)], network=Direct()) as three:
         yield three
 
 

@@ -12,6 +12,7 @@ from tests.cluster.checks import check_all
 from tests.cluster.clients import Clients
 from tests.cluster.cluster import running
 from tests.cluster.disk import small_disk, unmount
+from tests.cluster.network import Direct
 from tests.cluster.trace import Trace
 from tests.integration.faults.full_disk import fill
 from tests.integration.node_process import until
@@ -30,8 +31,8 @@ def small(tmp_path: Path) -> Iterator[Path]:
 
 def test_a_full_disk_of_one_node_stops_nobody_else(tmp_path: Path, small: Path) -> None:
     trace, ledger = Trace(), tmp_path / "ledger"
-    with running([small / "n1", tmp_path / "n2", tmp_path / "n3"]) as cluster:
-        clients = Clients(cluster, trace, ledger).start()
+    with running([small / "n1", tmp_path / "n2", tmp_path / "n3"], network=Direct()) as cluster:
+        clients = Clients(cluster, trace, ledger, pace=0.5).start()
         time.sleep(1)
         filler = fill(small)
         full, *others = cluster.nodes

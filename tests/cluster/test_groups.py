@@ -9,6 +9,7 @@ import pytest
 
 from jobd.client import Client, Consumer
 from tests.cluster.cluster import running
+from tests.cluster.network import Direct
 from tests.integration.node_process import until
 
 pytestmark = pytest.mark.slow
@@ -17,7 +18,7 @@ pytestmark = pytest.mark.slow
 def test_a_member_continues_at_another_node_without_a_rebalance(tmp_path: Path) -> None:
     places = [tmp_path / f"n{number}" for number in (1, 2, 3)]
     with (
-        running(places) as cluster,
+        running(places, network=Direct()) as cluster,
         Client([node.at["cluster"] for node in cluster.nodes], token=cluster.token) as client,
     ):
         client.streams.create("t", partitions=6)

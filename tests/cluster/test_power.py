@@ -14,6 +14,7 @@ from tests.cluster.clients import Clients
 from tests.cluster.cluster import running
 from tests.cluster.disk import Forgetful, need_fuse
 from tests.cluster.faults import Faults
+from tests.cluster.network import Direct
 from tests.cluster.producers import producing
 from tests.cluster.trace import Trace
 from tests.integration.node_process import until
@@ -38,8 +39,8 @@ def test_power_loss_of_all_nodes_loses_nothing_that_was_acknowledged(
     tmp_path: Path, disks: list[Forgetful]
 ) -> None:
     trace, ledger = Trace(), tmp_path / "ledger"
-    with running([disk.mount for disk in disks]) as cluster:
-        clients = Clients(cluster, trace, ledger).start()
+    with running([disk.mount for disk in disks], network=Direct()) as cluster:
+        clients = Clients(cluster, trace, ledger, pace=0.5).start()
         faults = Faults(cluster, trace, disks=disks)
         with producing(lambda: cluster.nodes, "orders", 3) as producers:
             for _ in range(_ROUNDS):
@@ -56,8 +57,8 @@ def test_a_node_whose_disk_fails_stops_itself_and_the_others_go_on(
     tmp_path: Path, disks: list[Forgetful]
 ) -> None:
     trace, ledger = Trace(), tmp_path / "ledger"
-    with running([disk.mount for disk in disks]) as cluster:
-        clients = Clients(cluster, trace, ledger).start()
+    with running([disk.mount for disk in disks], network=Direct()) as cluster:
+        clients = Clients(cluster, trace, ledger, pace=0.5).start()
         time.sleep(1)
         disks[0].say("fail")
         failed = cluster.nodes[0]

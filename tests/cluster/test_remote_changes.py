@@ -15,11 +15,12 @@ from tests.cluster.next_version import NAME, next_version
 from tests.integration.node_process import Refused, until
 from tests.support.jobctl import Jobctl
 
-pytestmark = [pytest.mark.slow, pytest.mark.real_starts]
+pytestmark = pytest.mark.slow
 
 
 def restart_under_launcher(node: ClusterNode, **environment: str) -> None:
     node.stop()
+    node.prefix = ("env",)  # the launcher needs a real start
     node.program = ("-m", "jobd.upgrade.launcher", str(node.data), sys.executable, "-m", "jobd")
     node.environment |= {"JOBD_CFG_NODE__REMOTE_UPGRADES": "true", **environment}
     node.launch()

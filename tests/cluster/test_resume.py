@@ -6,13 +6,14 @@ from contextlib import suppress
 import pytest
 
 from tests.cluster.cluster import running
+from tests.cluster.network import Direct
 from tests.integration.node_process import Refused, until
 
 pytestmark = pytest.mark.slow
 
 
 def test_one_of_two_resumes_wins_and_waits_for_the_node_of_the_checkpoint(tmp_path):
-    with running([tmp_path / f"n{number}" for number in (1, 2, 3)]) as cluster:
+    with running([tmp_path / f"n{number}" for number in (1, 2, 3)], network=Direct()) as cluster:
         first = cluster.nodes[0]
         script = "cd $JOBD_CHECKPOINT; test -e epoch9 && exit; touch epoch9; false"
         old = first.ended(first.submit(shell=script, checkpoint={"wait": "1s"}))

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from tests.cluster.cluster import ClusterNode, running
+from tests.cluster.network import Direct
 from tests.integration.node_process import until
 
 pytestmark = pytest.mark.slow
@@ -39,7 +40,7 @@ def _fired(node: ClusterNode) -> dict[str, list[int]]:
 
 
 def test_a_node_of_three_is_killed_while_schedules_fire(tmp_path: Path) -> None:
-    with running([tmp_path / f"n{number}" for number in (1, 2, 3)]) as cluster:
+    with running([tmp_path / f"n{number}" for number in (1, 2, 3)], network=Direct()) as cluster:
         first, second, third = cluster.nodes
         for name in _NAMES:
             spec = {

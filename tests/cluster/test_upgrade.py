@@ -10,6 +10,7 @@ from actors.model.codec import SCHEMA
 from tests.cluster.checks import check_all
 from tests.cluster.clients import Clients
 from tests.cluster.cluster import Cluster, ClusterNode, running
+from tests.cluster.network import Direct
 from tests.cluster.next_version import NAME, next_version
 from tests.cluster.trace import Trace
 from tests.integration.node_process import Refused, until
@@ -32,9 +33,9 @@ def versions(node: ClusterNode) -> list[str]:
 def test_one_node_after_the_other(tmp_path: Path) -> None:
     trace, ledger, go = Trace(), tmp_path / "ledger", tmp_path / "go"
     newer = next_version(tmp_path / "next")
-    with running(tmp_path / f"n{number}" for number in (1, 2, 3)) as cluster:
+    with running([tmp_path / f"n{number}" for number in (1, 2, 3)], network=Direct()) as cluster:
         first = cluster.nodes[0]
-        clients = Clients(cluster, trace, ledger, pace=0.5).start()
+        clients = Clients(cluster, trace, ledger, pace=0.3).start()
         long = first.submit(
             shell=f"until test -e {go}; do sleep 0.1; done", placement={"node": "n1"}
         )

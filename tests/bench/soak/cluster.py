@@ -33,7 +33,7 @@ _ROUND_S = 60.0
 _BETWEEN_S = (2.0, 8.0)
 _FAULT_S = 12.0  # at most
 _SETTLE_S = 2.0
-_PACE = 0.4  # of the load of tests/cluster: it is to run beside other work
+_PACE = 0.4  # of the clients' full load: it is to run beside other work
 
 
 def soak_cluster(
