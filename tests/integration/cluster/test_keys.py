@@ -27,7 +27,7 @@ from jobd.node.wiring import entrance
 from jobd.node.wiring.port_keys import open_keys
 from jobd.node.wiring.snapshots import IncomingFolder
 from jobd.transport.keys import curve_for
-from tests.integration.cluster.three import SLOW_S, Three, put, read
+from tests.integration.cluster.three import SLOW_S, Three, offline, put, read
 from tests.integration.node_process import NodeProcess, until
 
 pytestmark = pytest.mark.slow
@@ -35,8 +35,9 @@ pytestmark = pytest.mark.slow
 
 def keys(*args: str) -> str:
     """Run `jobd keys`."""
-    command = [sys.executable, "-m", "jobd", "keys", *args]
-    return subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
+    done = offline("keys", *args)
+    assert done.returncode == 0, done.stderr
+    return done.stdout.strip()
 
 
 def address_of(node: NodeProcess) -> str:

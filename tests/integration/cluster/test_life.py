@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import shutil
 import time
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from actors import limits
 from actors.core.consensus.catch_up import SILENT_MS
 from tests.integration.backup.records import produce, records
+from tests.integration.cluster import forgetful_node
 from tests.integration.cluster.three import SLOW_S, Three, offline, put, read, three
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.support.jobctl import Jobctl
@@ -75,8 +76,28 @@ def lose_disk(cluster: Three, n: int) -> None:
     shutil.rmtree(wiped.data)
 
 
-def test_what_any_node_takes_all_have(tmp_path: Path) -> None:
-    with three(tmp_path) as cluster:
+class TestOneCluster:
+    """Each of these tests leaves all three nodes running."""
+
+    @pytest.fixture(scope="class")
+    @staticmethod
+    def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Three]:
+        with three(tmp_path_factory.mktemp("three")) as started:
+            yield started
+
+    def test_nodes_that_were_killed_all_at_once_go_on_by_commands(self, cluster: Three) -> None:
+        nodes, ids = cluster.nodes, [cluster.id_of(n) for n in (1, 2, 3)]
+        for n in (1, 2, 3):
+            put(nodes[n], f"last{n}", b'"one"')
+        for n in (1, 2, 3):
+            nodes[n].kill()
+        cluster.launch(1, 2, 3)
+        for n in (1, 2, 3):
+            everywhere(cluster, (1, 2, 3), f"last{n}", "one")
+        assert [cluster.id_of(n) for n in (1, 2, 3)] == ids
+        assert not any(arrived(node) for node in nodes.values()), "who lagged needed no snapshot"
+
+    def test_what_any_node_takes_all_have(self, cluster: Three) -> None:
         ids = {cluster.id_of(n) for n in (1, 2, 3)}
         views = [cluster.nodes[n].call("GET", "/cluster") for n in (1, 2, 3)]
         assert len({view["cluster"] for view in views}) == 1
@@ -87,19 +108,16 @@ def test_what_any_node_takes_all_have(tmp_path: Path) -> None:
         for n in (1, 2, 3):
             everywhere(cluster, (1, 2, 3), f"by{n}", "one")
 
-
-def test_nodes_that_were_killed_all_at_once_go_on_by_commands(tmp_path: Path) -> None:
-    with three(tmp_path) as cluster:
-        nodes, ids = cluster.nodes, [cluster.id_of(n) for n in (1, 2, 3)]
+    def test_a_cluster_finds_itself_where_all_of_it_has_moved(self, cluster: Three) -> None:
+        put(cluster.nodes[1], "kept", b'"1"')
+        for node in cluster.nodes.values():
+            node.end()
+        cluster.ports.clear()  # so each node gets a new port
         for n in (1, 2, 3):
-            put(nodes[n], f"by{n}", b'"one"')
-        for n in (1, 2, 3):
-            nodes[n].kill()
+            cluster.make(n)
         cluster.launch(1, 2, 3)
-        for n in (1, 2, 3):
-            everywhere(cluster, (1, 2, 3), f"by{n}", "one")
-        assert [cluster.id_of(n) for n in (1, 2, 3)] == ids
-        assert not any(arrived(node) for node in nodes.values()), "who lagged needed no snapshot"
+        everywhere(cluster, (1, 2, 3), "kept", "1")
+        put(cluster.nodes[2], "kept", b'"2"')
 
 
 def test_a_node_that_joins_has_what_was_before_it_and_gets_a_vote(tmp_path: Path) -> None:
@@ -155,14 +173,14 @@ def test_a_node_that_lost_its_disk_is_replaced_by_a_new_one(tmp_path: Path) -> N
 
 
 def test_a_node_that_lags_too_far_goes_on_from_a_snapshot_in_place(tmp_path: Path) -> None:
-    with three(tmp_path) as cluster:
+    with three(tmp_path, forgetful_node.__name__) as cluster:
         nodes = cluster.nodes
         put(nodes[3], "before", b'"1"')
         everywhere(cluster, (1, 2), "before", "1")
         nodes[3].kill()
         silent_at = time.monotonic() + SILENT_MS / 1000 + 1
         put(nodes[1], "missed", b'"2"')
-        write(nodes[1], limits.RETAINED_BYTES * 5 // 4)  # more than is kept for it as commands
+        write(nodes[1], 2 * forgetful_node.RETAINED_BYTES)
         time.sleep(max(0.0, silent_at - time.monotonic()))
         put(nodes[2], "later", b'"3"')
         for tenths in (0, 3, 6, 7, 8):  # killed somewhere on its way to the new image
@@ -182,19 +200,6 @@ def test_a_node_that_lags_too_far_goes_on_from_a_snapshot_in_place(tmp_path: Pat
         assert arrived(nodes[3])
         put(nodes[3], "after", b'"4"')
         everywhere(cluster, (1, 2, 3), "after", "4")
-
-
-def test_a_cluster_finds_itself_where_all_of_it_has_moved(tmp_path: Path) -> None:
-    with three(tmp_path) as cluster:
-        put(cluster.nodes[1], "kept", b'"1"')
-        for node in cluster.nodes.values():
-            node.end()
-        cluster.ports.clear()  # so each node gets a new port
-        for n in (1, 2, 3):
-            cluster.make(n)
-        cluster.launch(1, 2, 3)
-        everywhere(cluster, (1, 2, 3), "kept", "1")
-        put(cluster.nodes[2], "kept", b'"2"')
 
 
 def test_a_node_with_data_joins_nothing(tmp_path: Path) -> None:

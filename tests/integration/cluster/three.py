@@ -13,6 +13,7 @@ from typing import Any
 
 from jobd.dev.free_port import free_port
 from tests.integration.node_process import NodeProcess, Refused, until
+from tests.support.forking.commands import forked
 
 SLOW_S = 60.0
 
@@ -93,7 +94,7 @@ def read(node: NodeProcess, key: str) -> Any:
 def offline(*args: str) -> subprocess.CompletedProcess[str]:
     """Run a command line to its end."""
     return subprocess.run(
-        [sys.executable, "-m", "jobd", *args],
+        forked([sys.executable, "-m", "jobd", *args], os.environ),
         capture_output=True,
         text=True,
         env=os.environ,
@@ -103,9 +104,11 @@ def offline(*args: str) -> subprocess.CompletedProcess[str]:
 
 
 @contextlib.contextmanager
-def three(directory: Path) -> Iterator[Three]:
+def three(directory: Path, program: str = "jobd") -> Iterator[Three]:
     """Run three nodes for a test."""
     made = Three(directory)
+    for n in (1, 2, 3):
+        made.make(n).program = ("-m", program)
     try:
         made.launch(1, 2, 3)
         yield made
