@@ -205,7 +205,7 @@ def test_an_evacuated_machine_can_be_returned(home):
 
     assert "Only node" not in home.remove(home.rented)
     for asked in (job, f"{job} --folder notes", f"{held} --folder"):
-        home.jobctl("job", "download", asked, "--to", "got", code=0)
+        home.jobctl("job", "download", *asked.split(), "--to", "got", code=0)
     assert {each.name for each in (home.folder / "got").iterdir()} == {"model", "notes", "step"}
     assert "saved\n" not in home.jobctl("run", "--resume", job, code=0).both
 
