@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from itertools import takewhile
 from pathlib import Path
@@ -10,9 +11,16 @@ from actors.core.topic import batch
 from actors.core.topic.damage import Damaged
 from actors.core.topic.port import Backlog, LogState, Slice, Write
 from actors.errors import NotFound, ReadOnly
-from tests.sim.violation import need
+from tests.sim.violation import ViolationError, need
 
 Stored = tuple[batch.Header, bytes]
+
+
+def _count_below(stored: list[Stored], offset: int) -> int:
+    """Return how many batches begin below an offset, which must not be inside a batch."""
+    count = bisect_left(stored, offset, key=lambda each: each[0].base)
+    need(not count or stored[count - 1][0].end <= offset, "port", "a cut batch")
+    return count
 
 
 class MemoryLog:
@@ -21,6 +29,7 @@ class MemoryLog:
     def __init__(self, changed: Callable[[str], None]) -> None:
         self.states: dict[str, LogState] = {}
         self.batches: dict[str, list[Stored]] = {}
+        self.ids: dict[str, dict[int, int]] = {}  # partition, base: the id of the batch
         self.damaged: set[tuple[str, int]] = set()  # partition, base
         self.is_full = False  # writes of batches fail
         self.is_over_share = False
@@ -43,22 +52,27 @@ class MemoryLog:
     def _write(self, write: Write) -> None:
         old, new = self.state(write.partition), write.state
         stored = self.batches.get(write.partition, [])
-        cuts = {write.base, new.start}
-        need(all(not h.base < at < h.end for h, _ in stored for at in cuts), "port", "a cut batch")
-        need(old.start <= new.start <= new.end, "port", f"{old} became {new}")
+        first, last = _count_below(stored, new.start), _count_below(stored, write.base)
+        if not old.start <= new.start <= new.end:
+            raise ViolationError("port", f"{old} became {new}")
         need(old.promised <= new.promised, "port", "a promise was taken back")
-        stored = [each for each in stored if each[0].base < write.base]
-        at = 0
+        ids = self.ids.setdefault(write.partition, {})
+        for header, _ in stored[:first] + stored[last:]:
+            ids.pop(header.base, None)
+        stored, at, end = stored[first:last], 0, write.base
         for header in batch.headers(write.batches):
-            need(write.base <= header.base < header.end <= new.end, "port", "a misplaced batch")
-            stored.append((header, write.batches[at : at + header.size]))
-            at += header.size
-        self.batches[write.partition] = [each for each in stored if each[0].base >= new.start]
+            need(end <= header.base < header.end <= new.end, "port", "a misplaced batch")
+            if header.base >= new.start:
+                stored.append((header, write.batches[at : at + header.size]))
+                ids[header.base] = header.id
+            at, end = at + header.size, header.end
+        self.batches[write.partition] = stored
         self.states[write.partition] = new
 
     def remove(self, partition: str) -> None:
         self.states.pop(partition, None)
         self.batches.pop(partition, None)
+        self.ids.pop(partition, None)
         self.damaged = {each for each in self.damaged if each[0] != partition}
         self._changed(partition)
 

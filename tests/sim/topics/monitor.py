@@ -62,8 +62,7 @@ class Monitor:
         ends = {disk: ((log := disk.state(partition)).epochs[-1][0], log.end) for disk in whole}
         takeovers = combinations(whole, (len(disks) + 1) // 2)
         for best in dict.fromkeys(max(sealed, key=ends.__getitem__) for sealed in takeovers):
-            has = {header.base: header.id for header, _ in best.batches[partition]}
-            start = best.state(partition).start
+            has, start = best.ids[partition], best.state(partition).start
             if lost := [b for b, id_ in known.items() if b >= start and has.get(b) != id_]:
                 raise ViolationError(
                     "T2", f"a takeover of {grant} could lose the offsets {lost[:3]}"
