@@ -341,7 +341,7 @@ def jobs_go_where_they_may_and_are_spread() -> None:
 
 @_scenario
 def nodes_share_a_queue_and_seldom_claim_the_same() -> None:
-    sim = _Cluster(SharedOrder, seed=2)
+    sim = _Cluster(SharedOrder, seed=1)
     quick = msgspec.structs.replace(COMMAND, argv=("5:0",))
     jobs = [sim.clients.submit(quick) for _ in range(150)]
     sim.wait(lambda: not sim.clients.waiting and not sim.monitor.leftover(), 60)

@@ -29,7 +29,7 @@ from actors.runtime import (
 )
 from actors.store.replica import Nudge, Published, SubmitTxn, Subscribe
 from actors.store.replica_messages import Barrier
-from tests.sim.cluster.host import ClusterHost
+from tests.sim.cluster.host import ClusterHost, at
 
 _PULL_S = 0.02
 _COMMIT_S = (0.004, 0.03)
@@ -51,6 +51,32 @@ class SharedOrder:
         self.voters = voters
         self.up: set[str] = set()
         self.entries: list[tuple[str, int, int, Txn]] = []
+        self._idle: set[str] = set()  # nodes that have applied everything, and don't pull
+        self._is_ticking = False
+
+    def join(self, node: str) -> None:
+        """Note that a node's replica has started."""
+        self.up.add(node)
+        self._idle.discard(node)
+        if not self._is_ticking:
+            self._is_ticking = True
+            self._tick()
+
+    def _tick(self) -> None:
+        """Keep the steps short, because a wait in virtual time ends only with a step."""
+        self.host.call_later(_PULL_S, self._tick)
+
+    def rest(self, node: str) -> None:
+        """Note that a node won't pull again until `wake`."""
+        self._idle.add(node)
+
+    def wake(self) -> None:
+        """Have the idle nodes pull, each after a delay of its own."""
+        host = self.host
+        for node in sorted(self._idle & self.up):
+            delay_s = host.rng.uniform(0, _PULL_S)
+            host.call_later(delay_s, host.tell, at(node, addresses.REPLICA), _Pull())
+        self._idle.clear()
 
     def has_quorum(self, node: str) -> bool:
         """Say whether a node is in contact, both ways, with a majority of voters that run."""
@@ -85,7 +111,7 @@ class SharedReplica(LoopActor):
 
     def on_start(self) -> Effects:
         """Follow the order from its beginning."""
-        self._order.up.add(self._node)
+        self._order.join(self._node)
         return [After(_PULL_S, _Pull(), key="pull")]
 
     @handles(SubmitTxn)
@@ -119,12 +145,14 @@ class SharedReplica(LoopActor):
         ref = SessionRef(self._node, number, ticket, min(self._waiting))
         txn = msgspec.structs.replace(submitted.txn, session=ref)
         self._order.entries.append((self._node, self._life, ticket, txn))
+        self._order.wake()
         return None
 
     @handles(Barrier)
     def barrier(self, message: Barrier, context: Context) -> Effects:
         """Answer once what is ordered by now is applied."""
         self._barriers.append((len(self._order.entries), context.reply))
+        self._order.wake()
         return None
 
     @handles(Subscribe)
@@ -144,6 +172,9 @@ class SharedReplica(LoopActor):
     @handles(_Pull)
     def pull(self, message: _Pull, context: Context) -> Iterator[Effect]:
         """Apply what was ordered since, unless a majority is out of reach."""
+        if self._applied == len(self._order.entries) and not self._barriers:
+            self._order.rest(self._node)
+            return
         yield After(self.rng.uniform(0.5, 1.5) * _PULL_S, message, key="pull")
         if not self._order.has_quorum(self._node):
             return
