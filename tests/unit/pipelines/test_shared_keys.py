@@ -52,6 +52,14 @@ def test_nested_runs_take_turns_within_the_run_that_holds_their_key(served):
     assert states(served, *nested) == ["running", "pending"]
 
 
+def test_a_nested_run_waits_for_a_key_that_its_parent_does_not_hold(served):
+    put(served, "child", shared=True)
+    put(served, "parent", shared=True, key="gpu", jobs={"x": {"pipeline": "child"}})
+    holder, parent = start(served, "child"), start(served, "parent")
+    assert states(served, holder, parent) == ["running", "running"]
+    assert states(served, served.node.state.get(keys.step(parent, "x")).noun.run) == ["pending"]
+
+
 @pytest.mark.parametrize(
     ("first", "second", "expected"),
     [

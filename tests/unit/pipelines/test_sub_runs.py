@@ -114,6 +114,7 @@ def test_the_shorter_timeout_ends_a_sub_run(own: str | None, of_step: str) -> No
     child = inside(world)
     child.now += 60_000
     assert dag.run_due_at(world.state, child.run_id) == child.now
+    assert dag.run_due_at(world.state, "deleted") is None
     child.go_on()
     world.go_on()
     assert (world.run.state, world.step("sub").reason) == ("failed", "timeout")

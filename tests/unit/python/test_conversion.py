@@ -370,3 +370,7 @@ def test_an_argument_still_fits_your_own_input_schema():
     schema = {"properties": {"cat": Cat.model_json_schema() | {"additionalProperties": False}}}
     spec = job_from_mapping(jobd.job(input_schema=schema)(feed).spec(Cat()), now_ms=0)
     assert spec.input == {"cat": {}}
+
+
+def test_a_value_without_a_form_in_json_is_converted_too():
+    assert conversion_of(Box).decode({"note": b"\xff"}, "box") == Box(note=b"\xff")

@@ -179,6 +179,7 @@ def test_a_job_knows_the_time_that_it_is_for_also_when_it_runs_again() -> None:
     assert nominal_time(given.state, told) == "2026-06-01T02:00:00Z"
     assert nominal_time(given.state, retried(job_id, told)) == "2026-06-01T02:00:00Z"
     assert nominal_time(given.state, None) == ""
+    assert nominal_time(given.state, Cause("job", job_id)) == ""  # its child
     assert nominal_time(given.state, Cause("retry", "gone")) == ""
 
 
