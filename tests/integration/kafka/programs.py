@@ -20,6 +20,7 @@ LOGIN = {
     "sasl.username": "jobd",
     "sasl.password": TOKEN,
 }
+IN_FLIGHT = 5  # for each partition; librdkafka spins while further records wait for a stalled node
 CODECS = ("gzip", "snappy", "lz4", "zstd")
 VALUE = b"compressible " * 50
 
@@ -85,13 +86,18 @@ def produce(topic, name):
     from confluent_kafka import Producer
 
     def report(error, record):
+        unreported[record.partition()] -= 1
         say(str(error or ""), int(record.value()), record.partition(), record.offset())
 
     producer = Producer(LOGIN | {"enable.idempotence": True, "on_delivery": report})
+    unreported = dict.fromkeys(producer.list_topics(topic).topics[topic].partitions, 0)
     for number in count():
-        producer.produce(topic, str(number), f"{name}{number % 16}")
+        partition = number % 16 % len(unreported)
+        if unreported[partition] < IN_FLIGHT:
+            unreported[partition] += 1
+            producer.produce(topic, str(number), f"{name}{number % 16}", partition)
         producer.poll(0)
-        time.sleep(0.005)
+        time.sleep(0.01)
         if is_told_to_stop():
             break
     producer.flush()
