@@ -127,12 +127,12 @@ class Campaign:
     def _count(self, _refusal: object) -> None:
         self._refused += 1
 
-    async def run(self, executions: int, seconds: float = float("inf")) -> Report:
-        """Throw so many messages, or as many as the time allows; return what came of it."""
+    async def run(self, executions: int) -> Report:
+        """Throw so many messages, and return what came of it."""
         done = 0
         began = time.perf_counter()
         warm_kib = 0
-        while done < executions and time.perf_counter() - began < seconds:
+        while done < executions:
             for _ in range(min(_SETTLE_EVERY, executions - done)):
                 self._throw()
                 done += 1
