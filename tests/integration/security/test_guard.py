@@ -34,20 +34,20 @@ def shared() -> Iterator[Facade]:
 
 
 @pytest.mark.parametrize(("method", "path", "scope"), ROUTES)
-def test_scope_matrix(shared: Facade, method: str, path: str, scope: str) -> None:
+def test_scope_matrix(shared: Facade, client, method: str, path: str, scope: str) -> None:
     """Without a token 401; with every scope but the route's 403; with it anything else."""
     if scope == "public":
         # A webhook is proven by its own scheme, and of a path that is nobody's there is none.
-        assert shared.ask(method, path, token=None).status in (200, 400, 404, 503)
+        assert client.status(method, path, token=None) in (200, 400, 404, 503)
         return
-    assert shared.ask(method, path, token=None).status == 401
-    assert shared.ask(method, path, token="jobd_nobody_00").status == 401
+    assert client.status(method, path, token=None) == 401
+    assert client.status(method, path, token="jobd_nobody_00") == 401
     others = [s for s in SCOPES if s not in (scope, "admin")]
     lacking = shared.do(shared.node.mint, *others)
-    assert shared.ask(method, path, token=lacking).status == 403
+    assert client.status(method, path, token=lacking) == 403
     if not path.endswith(("/stream", "/changes")):
         having = shared.do(shared.node.mint, scope)
-        assert shared.ask(method, path, token=having).status not in (401, 403)
+        assert client.status(method, path, token=having) not in (401, 403)
 
 
 @pytest.mark.parametrize(

@@ -256,6 +256,11 @@ ROLES: Final = [
 
 
 @cache
+def _routes_at(concrete: str) -> list[Route]:
+    return [route for path, route in route_table() if _some(path) == concrete]
+
+
+@cache
 def _some(path: str) -> str:
     return re.sub(r"{\w+(:[^}]*)?}", "x1", path)
 
@@ -265,9 +270,8 @@ def _route_of(method: str, concrete: str) -> Route | None:
 
     HEAD is a GET, but of a stream; /jobs/plan is not a job with the id `plan`.
     """
-    for path, route in route_table():
-        asked = {route.method, "HEAD"} if route.method == "GET" else {route.method}
-        if method in asked and _some(path) == concrete:
+    for route in _routes_at(concrete):
+        if method == route.method or (method, route.method) == ("HEAD", "GET"):
             return None if method == "HEAD" and route.produces in (SSE, WEBSOCKET) else route
     return None
 
@@ -356,27 +360,29 @@ def test_who_only_writes_defines_nothing_that_runs_or_tells_secrets(
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("path", "method"), CASES)
-def test_who_may(shared, tokens, invalid, path: str, method: str) -> None:
+def test_who_may(client, tokens, invalid, path: str, method: str) -> None:
     """401 without a valid token, and 403 without the scope."""
     concrete = _some(path)
     route = _route_of(method, concrete)
     is_public = route.scope == "public"
     for token in invalid:
-        status = shared.ask(method, concrete, token=token).status
+        status = client.status(method, concrete, token)
         assert status in (200, 400, 404, 503) if is_public else status == 401
     for role, token in tokens:
         if is_public or route.scope in role or "admin" in role:
             if route.produces != SSE:  # of no job: an open stream has no status to wait for
-                assert shared.ask(method, concrete, token=token).status not in (401, 403, 405)
+                assert client.status(method, concrete, token) not in (401, 403, 405)
         else:
-            assert shared.ask(method, concrete, token=token).status == 403, role
+            assert client.status(method, concrete, token) == 403, role
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", PATHS)
-def test_only_a_valid_token_learns_that_a_path_lacks_a_method(shared, invalid, path: str) -> None:
+def test_only_a_valid_token_learns_that_a_path_lacks_a_method(
+    shared, client, invalid, path: str
+) -> None:
     concrete = _some(path)
     for method, token in zip(METHODS, cycle(invalid)):
         if _route_of(method, concrete) is None:
-            assert shared.ask(method, concrete, token=token).status == 401, method
-            assert shared.ask(method, concrete).status == 405, method
+            assert client.status(method, concrete, token) == 401, method
+            assert client.status(method, concrete, shared.token) == 405, method

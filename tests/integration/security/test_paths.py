@@ -8,8 +8,8 @@ matched says: authorization and dispatch have one matcher.
 from __future__ import annotations
 
 import re
-import socket
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from typing import Final
 
 import pytest
@@ -18,6 +18,7 @@ from prometheus_client import CollectorRegistry
 from actors import limits
 from jobd.api.routing.route import SSE
 from jobd.http.app import build_metrics_app, route_table
+from tests.integration.security.raw_client import RawClient
 from tests.unit.http.facade import Facade, facade
 
 PATHS: Final = sorted(
@@ -71,28 +72,30 @@ def shared() -> Iterator[Facade]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("family", FAMILIES)
-def test_no_spelling_gets_past_the_credential(shared: Facade, family: str) -> None:
+def test_no_spelling_gets_past_the_credential(client: RawClient, family: str) -> None:
     for path in PATHS:
         for method in ("GET", "POST", "DELETE"):
-            status = _ask(shared, method, FAMILIES[family](path))
+            status = client.status(method, FAMILIES[family](path))
             assert status in (400, 401), (method, FAMILIES[family](path), status)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("family", FAMILIES)
-def test_a_token_without_the_scope_gets_nowhere_by_a_spelling(shared: Facade, family: str) -> None:
+def test_a_token_without_the_scope_gets_nowhere_by_a_spelling(
+    shared: Facade, client: RawClient, family: str
+) -> None:
     reader = shared.do(shared.node.mint, "read")
     for path, route in route_table():
         if route.scope in ("public", "read"):
             continue
         spelled = FAMILIES[family](re.sub(r"{\w+(:[^}]*)?}", "x1", path))
-        status = _ask(shared, route.method, spelled, token=reader)
+        status = client.status(route.method, spelled, token=reader)
         assert status >= 400, (route.method, spelled, status)
 
 
 @pytest.mark.parametrize("target", TARGETS.values(), ids=TARGETS)
-def test_other_forms_of_a_target(shared: Facade, target: str) -> None:
-    assert _ask(shared, "GET", target) in (400, 401, 403)
+def test_other_forms_of_a_target(client: RawClient, target: str) -> None:
+    assert client.status("GET", target) in (400, 401, 403)
 
 
 @pytest.mark.parametrize("method", ["GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "HEAD"])
@@ -115,12 +118,12 @@ def test_other_forms_of_a_target(shared: Facade, target: str) -> None:
     ids=str,
 )
 def test_foreign_pages_are_refused_on_every_route(
-    shared: Facade, method: str, headers: dict[str, str]
+    shared: Facade, client: RawClient, method: str, headers: dict[str, str]
 ) -> None:
     """Whatever the route, a stream too, and whatever the method; the token is a valid one."""
     streams = [path for path, route in route_table() if route.produces == SSE]
     for path in ["/healthz", "/api/v1/jobs", "/api/v1/nothing", *streams]:
-        status = _ask(shared, method, path.replace("{id}", "x1"), shared.token, headers)
+        status = client.status(method, path.replace("{id}", "x1"), shared.token, headers)
         assert status in (400, 403), (path, status)
 
 
@@ -128,25 +131,8 @@ def test_the_metrics_port_has_the_same_guard() -> None:
     with facade() as one:
         one.stop_serving()
         one.serve_app(build_metrics_app(CollectorRegistry()))
-        assert _ask(one, "GET", "/metrics") == 200
-        assert _ask(one, "GET", "/metrics", None, {"Host": "evil.example"}) == 403
-        assert _ask(one, "GET", "/metrics", None, {"Origin": "http://evil.example"}) == 403
-        assert _ask(one, "POST", "/metrics", None, {"Sec-Fetch-Site": "cross-site"}) == 403
-
-
-def _ask(
-    shared: Facade,
-    method: str,
-    target: str,
-    token: str | None = None,
-    headers: dict[str, str] | None = None,
-) -> int:
-    """Send a target as it is, which no library does; return the status."""
-    sent = {"Host": f"127.0.0.1:{shared.port}", "Connection": "close"} | (headers or {})
-    if token:
-        sent["Authorization"] = f"Bearer {token}"
-    lines = [f"{method} {target} HTTP/1.1", *(f"{name}: {text}" for name, text in sent.items())]
-    with socket.create_connection(("127.0.0.1", shared.port), timeout=5) as link:
-        link.sendall("\r\n".join([*lines, "", ""]).encode())
-        status = link.makefile("rb").readline()
-    return int(status.split()[1])
+        with closing(RawClient(one.port)) as client:
+            assert client.status("GET", "/metrics") == 200
+            assert client.status("GET", "/metrics", None, {"Host": "evil.example"}) == 403
+            assert client.status("GET", "/metrics", None, {"Origin": "http://evil.example"}) == 403
+            assert client.status("POST", "/metrics", None, {"Sec-Fetch-Site": "cross-site"}) == 403
