@@ -151,11 +151,10 @@ def test_it_agrees_with_a_dict(engine: Engine, tmp_path: Path) -> type:
 # -- (b) a batch under SIGKILL
 
 _CHILD = """
-import sys
+import pkgutil, sys
 from pathlib import Path
 from actors.core.storage.ports import Row
-from tests.integration.conformance.test_statestore import ENGINES
-store = ENGINES[sys.argv[1]].open(Path(sys.argv[2]))
+store = pkgutil.resolve_name(sys.argv[1]).open(Path(sys.argv[2]))
 at = store.load().applied_index
 while True:
     at += 1
@@ -174,9 +173,10 @@ def test_a_killed_writer_leaves_whole_batches_and_all_flushed_ones(
 ) -> None:
     _need(name)
     path = tmp_path / "state"
+    engine = f"{ENGINES[name].__module__}:{ENGINES[name].__name__}"
     for round_ in range(6):
         child = subprocess.Popen(
-            [sys.executable, "-c", _CHILD, name, str(path)], stdout=subprocess.PIPE
+            [sys.executable, "-c", _CHILD, engine, str(path)], stdout=subprocess.PIPE
         )
         assert child.stdout is not None
         acked = int(child.stdout.readline())

@@ -40,9 +40,10 @@ def test_a_generated_client_runs_a_job(tmp_path: Path) -> None:
     try:
         document = tmp_path / "openapi.json"
         document.write_text(json.dumps(node.call("GET", "/openapi.json")))
+        (tmp_path / "unformatted.json").write_text('{"post_hooks": []}')
         told = run(
             tmp_path, generator, "generate", "--path", document, "--output-path", "made",
-            "--meta", "none",
+            "--meta", "none", "--config", "unformatted.json",
         )  # fmt: skip
         # It leaves out the routes that take bytes of any type.
         left_out = re.findall(r"(\S+) within \w+\. Endpoint will not be generated", told)

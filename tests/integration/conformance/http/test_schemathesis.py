@@ -26,6 +26,11 @@ pytestmark = pytest.mark.slow
 ROOT = Path(__file__).resolve().parents[4]
 TOOL = ROOT / ".venv" / "schemathesis" / "bin" / "schemathesis"
 CONFIG = Path(__file__).with_name("schemathesis.toml")
+# The tool keeps all of its cases, which the garbage collector would visit again and again.
+PROGRAM = """
+import gc; gc.set_threshold(200_000, 50, 50)
+from schemathesis.cli import schemathesis; schemathesis()
+"""
 EXAMPLES = 3  # of each operation, beside those that cover each bound of its document
 
 
@@ -47,7 +52,8 @@ def test_answers_are_what_the_document_says(tmp_path: Path) -> None:
         node.call("PUT", "/streams/subject/groups/subject/members/subject", {})
         done = subprocess.run(
             [
-                *(TOOL, "--config-file", CONFIG, "run", f"{node.url}/api/v1/openapi.json"),
+                *(TOOL.with_name("python"), "-c", PROGRAM),
+                *("--config-file", CONFIG, "run", f"{node.url}/api/v1/openapi.json"),
                 *("--header", f"Authorization: Bearer {node.token}"),
                 *("--generation-deterministic", "--max-examples", str(EXAMPLES)),
                 *("--continue-on-failure", "--request-timeout", "20", "--no-color"),
@@ -57,7 +63,8 @@ def test_answers_are_what_the_document_says(tmp_path: Path) -> None:
             stderr=subprocess.STDOUT,
             text=True,
             check=False,
-            env={**os.environ, "PYTHONUTF8": "1", "JOBD_TEST_JOB": job_id},
+            # Each request searches all variables for a proxy, several times.
+            env={"PYTHONUTF8": "1", "JOBD_TEST_JOB": job_id},
         )
         sys.stdout.write(done.stdout)
         assert done.returncode == 0
