@@ -29,7 +29,7 @@ INTERPRETERS = {
 HIDDEN_STEPS = {
     "run": '{ %s\n} &> ~/.step.log || echo "exit status $?" $(< ~/.step.log)',
     "until": "SECONDS=0; until { %s; } &> /dev/null; do\n"
-    "((SECONDS < 120)) || { echo timed out; break; }; sleep 0.2; done",
+    "((SECONDS < 120)) || { echo timed out; break; }; sleep 0.$((SECONDS < 2 ? 2 : 7)); done",
 }
 BETWEEN = "\x1e"  # printed behind each command of a session
 VARYING = (
@@ -61,11 +61,12 @@ def environment(directory: Path) -> dict[str, str]:
     return {"PATH": path, "HOME": str(directory), "LC_ALL": "C.UTF-8", "TZ": "UTC", **node}
 
 
-def with_forked_jobctl(variables: Mapping[str, str], folder: Path) -> dict[str, str]:
-    """Put a `jobctl` that skips its imports into the folder, and the folder first on PATH."""
-    script = folder / "jobctl"
-    script.write_text(f'#!/bin/sh\nexec {shlex.join(forked(MODULE, variables))} "$@"\n')
-    script.chmod(0o755)
+def with_forks(variables: Mapping[str, str], folder: Path) -> dict[str, str]:
+    """Put a `jobctl` and a `jobd` that skip their imports into a folder that leads PATH."""
+    for name, command in {"jobctl": MODULE, "jobd": (sys.executable, "-m", "jobd")}.items():
+        script = folder / name
+        script.write_text(f'#!/bin/sh\nexec {shlex.join(forked(command, variables))} "$@"\n')
+        script.chmod(0o755)
     return {**variables, "PATH": f"{folder}{os.pathsep}{variables['PATH']}"}
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from tests.docs.pages import ROOT, Block, blocks, pages
-from tests.docs.session import agrees, commands, environment, run, sessions, with_forked_jobctl
+from tests.docs.session import agrees, commands, environment, run, sessions, with_forks
 from tests.integration.node_process import NodeProcess
 from tests.support.parts import need
 
@@ -40,7 +40,7 @@ def test_examples_run(page: str, node: NodeProcess, tmp_path: Path, tmp_path_fac
         (tmp_path / name).symlink_to(ROOT / name)
     variables = environment(tmp_path)
     if page not in QUICK:
-        variables = with_forked_jobctl(variables, tmp_path_factory.mktemp("bin"))
+        variables = with_forks(variables, tmp_path_factory.mktemp("bin"))
     for block in sessions(EXAMPLES[page]):
         code = block.code.replace(DEFAULT_URL, url)
         wrong = run(block._replace(code=code), tmp_path, variables)
