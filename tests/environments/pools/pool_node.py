@@ -65,7 +65,8 @@ class PoolNode(NodeProcess):
         )
 
     def await_line(self, job_id: str, line: bytes) -> None:
-        until(lambda: self.job(job_id)["attempt"] and line in self.written(job_id), 180)
+        until(lambda: self.job(job_id)["attempt"], 180)
+        until(lambda: line in self.written(job_id), 180)
 
     def starts(self) -> list[tuple[str, int]]:
         """Return (job, attempt) for every start of a script."""

@@ -27,6 +27,12 @@ def numbers(first, last):
     return "".join(f"{number}\n" for number in range(first, last + 1)).encode()
 
 
+def last_number(node, job):
+    """Return how far a job has counted, without reading its whole log."""
+    lines = node.call("GET", f"/jobs/{job}/logs?stream=stdout&tail=2")["items"]
+    return max(map(int, "".join(each["text"] for each in lines).split()), default=0)
+
+
 def is_copied(node, job, save):
     """Return whether a job's last copy is that of its folder, whose model is `save`."""
     model = next(node.data.glob(f"work/{job}*/files/model"), None)
@@ -153,8 +159,8 @@ class Faults:
         node.await_line(job, b"1\n")
         for fault in (node.kill_supervisor, lambda: until(node.cut_link), restart_all):
             fault()
-            seen = len(node.written(job))
-            until(lambda seen=seen: len(node.written(job)) > seen + 2000, 120)
+            seen = last_number(node, job)
+            until(lambda seen=seen: last_number(node, job) > seen + 500, 120)
         gate.touch()
         succeeded(node, job)
         assert node.written(job) == numbers(1, node.call("GET", f"/jobs/{job}/output"))
