@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import socket
 import subprocess
 import tempfile
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from functools import cached_property
+from http.client import HTTPConnection
 from pathlib import Path
 
 from actors.backends.cri import messages as cri
@@ -24,6 +26,8 @@ from tests.support.parts import need
 SCRIPT = ROOT / "scripts" / "engine"
 IMAGE = "busybox:test"
 PROGRAMS = ("docker", "iptables", "ip", "docker-registry", "htpasswd", "busybox")
+# An engine starts several short Go programs for each container. These settings save CPU time.
+_FRUGAL_GO = {"GOGC": "400", "GOMAXPROCS": "1"}
 
 
 class Engine(ABC):
@@ -35,6 +39,7 @@ class Engine(ABC):
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
+        self.variables: dict[str, str] = {}  # of its own processes
         self._given_gpus = directory / "gpus"
 
     @property
@@ -52,7 +57,7 @@ class Engine(ABC):
             "NVIDIA_HOOK_LOG": str(self._given_gpus),
         }
         command = [SCRIPT, self.command, self.directory, *options]
-        subprocess.run(command, env=os.environ | gives_gpus, check=True)
+        subprocess.run(command, env=os.environ | gives_gpus | self.variables, check=True)
 
     def halt(self, number: int) -> None:
         """End the engine alone by a signal."""
@@ -147,6 +152,16 @@ class Docker(Engine):
         """Call Docker's own command line; return what it prints."""
         return _output(["docker", *arguments], self.client_environment)
 
+    def _get(self, path: str):
+        """Query the engine's API. The command line is too costly for polling."""
+        with closing(HTTPConnection("engine")) as connection:
+            connection.sock = socket.socket(socket.AF_UNIX)
+            connection.sock.connect(self.host.removeprefix("unix://"))
+            connection.request("GET", path)
+            response = connection.getresponse()
+            assert response.status == 200, f"{path}: {response.read()}"
+            return json.load(response)
+
     def build(self, image, directory, *options):
         self.docker("build", *options, "--tag", image, str(directory))
 
@@ -168,11 +183,12 @@ class Docker(Engine):
         return self.docker("images", "--format", "{{.Repository}}:{{.Tag}}").split()
 
     def containers(self):
-        return self.docker("ps", "--all", "--format", "{{.Names}}").split()
+        listed = self._get("/containers/json?all=true")
+        return [name.lstrip("/") for each in listed for name in each["Names"] or ()]
 
     def things(self):
-        lists = (self.docker(kind, "ls", "--format", "{{.Name}}") for kind in ("volume", "network"))
-        return {*self.containers(), *" ".join(lists).split()}
+        others = (*(self._get("/volumes")["Volumes"] or ()), *self._get("/networks"))
+        return {*self.containers(), *(each["Name"] for each in others)}
 
     def run(self, name):
         self.docker("run", "--detach", "--name", name, IMAGE, "sleep", "600")
@@ -181,10 +197,10 @@ class Docker(Engine):
         self.docker("rm", "--force", "--volumes", name)
 
     def process(self, name):
-        return int(self.docker("inspect", "--format", "{{.State.Pid}}", name))
+        return self._get(f"/containers/{name}/json")["State"]["Pid"]
 
     def exit_code(self, name):
-        state = json.loads(self.docker("inspect", "--format", "{{json .State}}", name))
+        state = self._get(f"/containers/{name}/json")["State"]
         return state["ExitCode"] if state["Status"] == "exited" else None
 
 
@@ -320,6 +336,7 @@ def running_engine(name: str, disk_mib: int = 0) -> Iterator[Engine]:
     )
     # Podman refuses a directory as long as pytest's.
     engine = kind(Path(tempfile.mkdtemp(prefix="engine-")))
+    engine.variables = _FRUGAL_GO
     try:
         if disk_mib:
             small_disk(engine.directory / "data", disk_mib)
