@@ -39,7 +39,7 @@ def capturing(inside, file):
 
     def is_captured(sender, text):
         subprocess.run(
-            [*inside[sender], sys.executable, "-c", SEND.format(text, CLOUD)], check=True
+            [*inside[sender], sys.executable, "-ISc", SEND.format(text, CLOUD)], check=True
         )
         return text.encode() in file.read_bytes()
 
