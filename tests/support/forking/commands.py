@@ -31,6 +31,8 @@ IMPORTS = {
     ),
     "actors.backends.job_supervisor": (
         "actors.backends.job_supervisor.__main__",
+        "actors.backends.job_supervisor.containers.runner",
+        "actors.backends.job_supervisor.containers.docker.engine",
         "actors.backends.job_supervisor.python.runner",
         "actors.backends.job_supervisor.scripts.runner",
     ),
