@@ -50,11 +50,13 @@ SCREENS = {
 
 SERIOUS_FINDINGS = """async (exclude) => {
   const found = [];
-  for (const [theme, rules] of [["light", {}], ["dark", {runOnly: ["color-contrast"]}]]) {
+  const lesser = axe._audit.rules.filter(({impact}) => ["minor", "moderate"].includes(impact));
+  const rules = Object.fromEntries(lesser.map(({id}) => [id, {enabled: false}]));
+  for (const [theme, chosen] of [["light", {rules}], ["dark", {runOnly: ["color-contrast"]}]]) {
     document.documentElement.dataset.theme = theme;
-    const {violations} = await axe.run({exclude}, {resultTypes: ["violations"], ...rules});
-    for (const {id, impact, nodes} of violations)
-      if (["serious", "critical"].includes(impact)) found.push([theme, id, nodes[0].html]);
+    const options = {resultTypes: ["violations"], selectors: false, ...chosen};
+    const {violations} = await axe.run({exclude}, options);
+    for (const {id, nodes} of violations) found.push([theme, id, nodes[0].html]);
   }
   return found;
 }"""
@@ -183,6 +185,16 @@ def test_every_screen_opens_by_link_and_by_reload(tab: Tab) -> None:
         page.goto(url)
         tab.sees(text)
         check_loaded(tab)
+
+
+def test_the_check_finds_a_nameless_button_and_faint_text(tab: Tab) -> None:
+    need("browser", AXE.exists(), "axe-core, which `scripts/ui check` installs")
+    tab.page.set_content(
+        '<html lang=en><title>t</title><button></button><p style="color:#eee">faint'
+    )
+    tab.page.evaluate(AXE.read_text())
+    found = [rule for _, rule, _ in tab.page.evaluate(SERIOUS_FINDINGS, [])]
+    assert found == ["button-name", "color-contrast", "color-contrast"]
 
 
 def test_the_first_load_is_small(tab: Tab) -> None:
