@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import compileall
 import fcntl
 import shutil
 import subprocess
@@ -10,6 +11,7 @@ import sysconfig
 import tarfile
 import venv
 import zlib
+from contextlib import suppress
 from pathlib import Path
 
 import uv
@@ -25,6 +27,7 @@ COMMITS = {
     "0.4.0": "684d5a60",
     "0.5.0": "6a7673b1",
 }
+_PACKAGES = Path(sysconfig.get_path("purelib", "venv", {"base": "."}))
 
 
 def checkout_of(version):
@@ -53,8 +56,24 @@ def _install(checkout):
     environment, lock = checkout / ".venv", checkout / "scripts/requirements.lock"
     venv.create(environment, clear=True, symlinks=True)
     subprocess.run([ROOT / "scripts/install-lock", environment, lock], check=True)
+    _copy_bytecode(sys.prefix / _PACKAGES, environment / _PACKAGES)
+    for package in ("actors", "jobd"):
+        _copy_bytecode(ROOT / package, checkout / package)
+        compileall.compile_dir(checkout / package, quiet=1)  # or each node of a cluster does it
     install = [uv.find_uv_bin(), "pip", "install", "--quiet", "--python", environment, "--no-deps"]
     subprocess.run([*install, "--no-build-isolation", "--editable", checkout], check=True)
+
+
+def _copy_bytecode(ours, theirs):
+    """Spare a release from compiling the modules that are the same in this checkout."""
+    for compiled in ours.rglob(f"__pycache__/*.{sys.implementation.cache_tag}.pyc"):
+        source = compiled.parents[1] / f"{compiled.name.partition('.')[0]}.py"
+        twin = theirs / source.relative_to(ours)
+        with suppress(FileNotFoundError):
+            if twin.read_bytes() == source.read_bytes():
+                shutil.copystat(source, twin)  # bytecode is valid for one modification time
+                twin.with_name("__pycache__").mkdir(exist_ok=True)
+                shutil.copy(compiled, twin.with_name("__pycache__"))
 
 
 class Installation:
@@ -68,9 +87,8 @@ class Installation:
         venv.create(place, symlinks=True)
         self.python = place / "bin" / "python"
         self._link = place / "checkout"
-        packages = Path(sysconfig.get_path("purelib", "venv", {"base": "."}))
-        paths = (self._link, self._link / ".venv" / packages)
-        (place / packages / "jobd.pth").write_text("".join(f"{path}\n" for path in paths))
+        paths = (self._link, self._link / ".venv" / _PACKAGES)
+        (place / _PACKAGES / "jobd.pth").write_text("".join(f"{path}\n" for path in paths))
         self.install(checkout)
 
     def install(self, checkout):
