@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import subprocess
+from contextlib import contextmanager
 
 import pytest
 
@@ -65,6 +66,13 @@ class PatientClients(Clients):
         spec = super().spec(rng, idempotent=idempotent)
         spec["node_lost"]["wait"] = "2m"
         return spec
+
+    @contextmanager
+    def busy(self):
+        """Triple the load while a node leaves and returns."""
+        self._pace *= 3
+        yield
+        self._pace /= 3
 
 
 class Upgrade:
@@ -169,12 +177,13 @@ def test_a_cluster_keeps_working_and_loses_nothing(upgrade, tmp_path):
     step = {"type": "command", "cmd": "true"}
     first.call("PUT", "/pipelines/p", {"name": "p", "jobs": {"a": step}})
     trace, ledger = Trace(), tmp_path / "ledger"
-    clients = PatientClients(cluster, trace, ledger, pace=0.3).start()
+    clients = PatientClients(cluster, trace, ledger, pace=0.1).start()
     waiting = upgrade.start_jobs(first, waiting=True)
     held = supervisors(first)
 
     for count, node in enumerate(nodes, 1):
-        upgrade.replace(node)
+        with clients.busy():
+            upgrade.replace(node)
         expected = [jobd.__version__] * count + [old] * (3 - count)
         until(lambda expected=expected: upgrade.versions() == expected)
         upgrade.check_jobs(node, upgrade.start_jobs(node, waiting=False))
