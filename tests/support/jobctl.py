@@ -72,7 +72,7 @@ class Jobctl:
     @classmethod
     def on(cls, machine: Any) -> Jobctl:
         """Return the jobctl of a machine that has its own user, home and network."""
-        return cls(machine.environment, machine.home, (*machine._prefix, "jobctl"))
+        return cls(machine.environment, machine.home, (*machine.prefix, "jobctl"))
 
     def __call__(self, *words: object, code: int | None = None, stdin: bytes | None = None) -> Ran:
         """Run jobctl to its end. Unless you have named a program, the process is a fork."""

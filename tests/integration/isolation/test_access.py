@@ -6,11 +6,11 @@ import socket
 
 import pytest
 
-from tests.integration.doors.conftest import Laptop
 from tests.integration.isolation import packages
 from tests.integration.isolation.conftest import new_node
 from tests.integration.node_process import Refused
 from tests.integration.python.jobs import log_of, output_of, run_code
+from tests.support.jobctl import Laptop
 
 
 def run(node, shell, **keys):

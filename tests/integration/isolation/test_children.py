@@ -10,9 +10,9 @@ import pytest
 from jobd.api.routing.own_work import OWN_WORK
 from jobd.api.table import operations
 from jobd.client import Client
-from tests.integration.doors.conftest import Laptop
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.python.jobs import log_of, submit_code
+from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.slow
 

@@ -14,11 +14,11 @@ from actors.backends.connection_user import may_be_isolated
 from actors.backends.job_supervisor.commands.cgroup import Cgroups
 from actors.backends.job_supervisor.process_tree import descendants_of, kill_all
 from actors.backends.proc import name_of
-from tests.integration.doors.conftest import Laptop
 from tests.integration.isolation.conftest import need_isolation, new_node
 from tests.integration.node_process import until
 from tests.integration.python.jobs import log_of, output_of, run_code, submit_code
 from tests.integration.tunnels import shells
+from tests.support.jobctl import Laptop
 from tests.support.parts import need
 
 pytestmark = pytest.mark.slow
@@ -80,13 +80,13 @@ def test_exec_sees_the_jobs_processes_and_files_and_nothing_else(node, tmp_path)
     line = "echo mine >/tmp/note; echo ready; exec sleep 600"
     job_id, jobctl = started(node, node.submit(shell=line, isolated=True)), Laptop(node, tmp_path)
     inside = f"cat /tmp/note /proc/2/comm; ! cat {node.data}/admin.token 2>/dev/null"
-    assert shells.piped(jobctl, "job", "exec", job_id, inside) == (0, b"mine\nsleep\n", "")
+    assert jobctl("job", "exec", job_id, inside, stdin=b"") == (0, b"mine\nsleep\n", "")
     shells.check_pipes(jobctl, "job", "exec", job_id)
     shells.check_terminal(jobctl, "job", "exec", job_id)
     waits = "trap 'rm /tmp/note; exit' HUP; echo on; sleep 600 & wait"
     with shells.started(jobctl, "job", "exec", job_id, waits):
         gone = "while [ -e /tmp/note ]; do sleep 0.05; done"
-    assert shells.piped(jobctl, "job", "exec", job_id, gone).code == 0
+    assert jobctl("job", "exec", job_id, gone, stdin=b"").code == 0
     cancelled(node, job_id)
 
 
@@ -192,7 +192,7 @@ def test_limits_apply_to_the_job_and_its_shells(tmp_path):
     keys = {"isolated": True, "resources": {"memory": "64MiB"}, "limits": {"nofile": 64}}
     try:
         job_id = started(node, node.start().submit(shell="echo ready; exec sleep 600", **keys))
-        ran = shells.piped(Laptop(node, tmp_path), "job", "exec", job_id, "ulimit -Hn")
+        ran = Laptop(node, tmp_path)("job", "exec", job_id, "ulimit -Hn", stdin=b"")
         assert ran.out == b"64\n", ran
         cancelled(node, job_id)
         assert run_code(node, "b'x' * 2**28", **keys)["reason"] == "oom"

@@ -38,7 +38,7 @@ class Machine:
         self.home = home
         self.data = home / ".local/state/jobd"
         self.config = home / ".config/jobd/node.yaml"
-        self._prefix = (*prefix, *_as_a_user())
+        self.prefix = (*prefix, *_as_a_user())
         self.environment = {
             "HOME": str(home),
             "PATH": str(PROGRAMS),
@@ -49,7 +49,7 @@ class Machine:
 
     def start(self, *command, **options):
         options |= {"env": self.environment, "cwd": self.home, "text": True}
-        return subprocess.Popen([*self._prefix, *command], **options)
+        return subprocess.Popen([*self.prefix, *command], **options)
 
     def run(self, *command, code=0, given=""):
         """Return a command's stdout, or its stderr if it is expected to fail."""

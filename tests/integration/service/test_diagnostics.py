@@ -13,8 +13,8 @@ import pytest
 from jobd.client import Client
 from jobd.dev.free_port import free_port
 from jobd.service.local_node import why_not_ready
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import running, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 

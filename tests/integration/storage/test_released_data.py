@@ -16,12 +16,12 @@ from jobd.dev.free_port import free_port
 from tests.environments.upgrade.releases import COMMITS, unpack
 from tests.integration.access.conftest import public_url
 from tests.integration.access.https import fetch
-from tests.integration.doors.conftest import Jobctl
 from tests.integration.hooks.receiver import receiving
 from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
 from tests.integration.storage.released_data import ALLOWED, CACHED, RELEASED, WEIGHTS
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
 

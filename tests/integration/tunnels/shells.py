@@ -10,14 +10,10 @@ from contextlib import contextmanager
 from functools import partial
 from subprocess import PIPE
 
-from tests.support.jobctl import Jobctl, Ran
+from tests.support.jobctl import Jobctl
 
 DATA = bytes(range(256)) * 12_289  # three windows, and a little more
 WAIT_S = 60
-
-
-def piped(jobctl: Jobctl, *args: str, data: bytes = b"") -> Ran:
-    return jobctl(*args, stdin=data)
 
 
 @contextmanager

@@ -1,3 +1,0 @@
-from tests.support.jobctl import Jobctl, Laptop
-
-__all__ = ["Jobctl", "Laptop"]
