@@ -5,7 +5,9 @@ from __future__ import annotations
 import os
 import subprocess
 from collections.abc import Mapping, Sequence
+from functools import cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Final
 
 GIB: Final = 1 << 30
@@ -27,10 +29,8 @@ class Machine:
     def __init__(self, directory: Path) -> None:
         self._state = directory / "state"
         self.environment = {"LD_LIBRARY_PATH": str(directory), "NVML_STATE": str(self._state)}
-        command = ["cc", "-O1", "-shared", "-fPIC", "-Wl,-soname,libnvidia-ml.so.1"]
         self.library = directory / "libnvidia-ml.so.1"
-        source = Path(__file__).with_name("driver.c")
-        subprocess.run([*command, "-o", self.library, source], check=True)
+        self.library.write_bytes(_compiled())
 
     def set(self, *cards: Mapping[str, object], driver: str = "580.95.05", **also: object) -> None:
         """Have these cards; a list has a line for each item, a mapping names an instance."""
@@ -45,6 +45,15 @@ class Machine:
         new = self._state.with_suffix(".new")
         new.write_text("\n".join(lines) + "\n")
         new.rename(self._state)
+
+
+@cache
+def _compiled() -> bytes:
+    command = ["cc", "-O1", "-shared", "-fPIC", "-Wl,-soname,libnvidia-ml.so.1"]
+    with TemporaryDirectory() as folder:
+        library = Path(folder, "driver.so")
+        subprocess.run([*command, "-o", library, Path(__file__).with_name("driver.c")], check=True)
+        return library.read_bytes()
 
 
 def _lines(prefix: str, values: Mapping[str, object]) -> list[str]:
