@@ -57,7 +57,7 @@ def listening(url: str) -> Iterator[list[str]]:
             pass
 
     with HTTPServer(("127.0.0.1", int(url.rpartition(":")[2])), Impostor) as server:
-        thread = threading.Thread(target=server.serve_forever)
+        thread = threading.Thread(target=server.serve_forever, args=(0.05,))
         thread.start()
         try:
             yield came
