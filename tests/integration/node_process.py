@@ -15,7 +15,9 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+from actors import limits
 from actors.backends.job_supervisor.endpoint import socket_path, used_seats
+from actors.backends.proc import name_of
 from actors.core.spec.job_types import JOB_TYPES
 from jobd.system.process_tree import below
 from tests.support.forking.commands import NODE, forked, pid_of_fork
@@ -45,6 +47,13 @@ def until(condition: Callable[[], Any], timeout_s: float = 60.0) -> Any:
         time.sleep(min(0.01 + waited_s / 20, 0.1))  # polling competes with the nodes for CPU
 
 
+def _open_files(pid: int) -> Iterator[str]:
+    with contextlib.suppress(OSError):  # the process has exited
+        for fd in Path(f"/proc/{pid}/fd").iterdir():
+            with contextlib.suppress(OSError):  # it has closed this file
+                yield str(fd.readlink())
+
+
 class NodeProcess:
     """`jobd start` on a data directory."""
 
@@ -54,6 +63,7 @@ class NodeProcess:
         self.prefix: tuple[str, ...] = ()  # what becomes the node by exec
         self.environment: dict[str, str] = {}
         self._args = args
+        self._patches = ""
         self._process: subprocess.Popen[bytes] | None = None
         self._pid = 0
         self.url = ""
@@ -63,6 +73,17 @@ class NodeProcess:
         """Run the JobD of another environment. Its child processes would ignore PYTHONPATH."""
         self.prefix = ("sh", "-c", 'shift; exec "$0" "$@"', str(python))
         self.environment["PYTHONSAFEPATH"] = "1"  # or the working directory's JobD comes first
+
+    def patch(self, code: str) -> NodeProcess:
+        """Run this code in the node before it starts. A fork has already imported its modules."""
+        self._patches += f"{code}\n"
+        self.program = ("-c", f"{self._patches}from jobd.__main__ import main; main()")
+        return self
+
+    def lower(self, **values: float) -> NodeProcess:
+        """Change limits in the node's own process, which must read them as `limits.NAME`."""
+        assert values.keys() <= vars(limits).keys(), values
+        return self.patch(f"from actors import limits; vars(limits).update({values})")
 
     def start(self) -> NodeProcess:
         """Start it and wait until it takes work."""
@@ -156,13 +177,9 @@ class NodeProcess:
         lock = str(socket_path(data or self.data, seat).with_suffix(".lock"))
         if not Path(lock).exists():
             return None
-        for entry in Path("/proc").iterdir():
-            with contextlib.suppress(OSError):
-                if entry.name.isdigit() and int(entry.name) != self.pid:
-                    for fd in (entry / "fd").iterdir():
-                        if str(fd.readlink()) == lock:
-                            return int(entry.name)
-        return None
+        pids = map(int, filter(str.isdigit, os.listdir("/proc")))  # noqa: PTH208 - the numbers
+        helpers = (pid for pid in pids if name_of(pid).startswith("jobd: "))
+        return next((pid for pid in helpers if lock in _open_files(pid)), None)
 
     # -- HTTP
 

@@ -19,9 +19,10 @@ sys.exit(3)
 WAIT = "print(flush=True); input()"
 
 
-def start(folder, code, *, is_real=False):
+def start(folder, code, flag="-m", *, is_real=False):
     (folder / "program.py").write_text(code)
-    real, variables = [sys.executable, "-m", "program", "a b", ""], {"WORD": "é="}
+    program = "program" if flag == "-m" else code
+    real, variables = [sys.executable, flag, program, "a b", ""], {"WORD": "é="}
     command = real if is_real else forked(real, variables, "actors.backends.job_supervisor")
     assert (command == real) == is_real
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
@@ -29,12 +30,15 @@ def start(folder, code, *, is_real=False):
 
 
 @pytest.mark.parametrize("code", [REPORT, "", "1 / 0", "raise SystemExit('why')"])
-def test_a_fork_has_the_outcome_of_a_real_start(tmp_path, code):
+@pytest.mark.parametrize("flag", ["-m", "-c"])
+def test_a_fork_has_the_outcome_of_a_real_start(tmp_path, code, flag):
     def outcome(process):
         out, err = process.communicate(b"typed\n")
         return process.returncode, out, err.splitlines()[-1:]
 
-    assert outcome(start(tmp_path, code)) == outcome(start(tmp_path, code, is_real=True))
+    assert outcome(start(tmp_path, code, flag)) == outcome(
+        start(tmp_path, code, flag, is_real=True)
+    )
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])

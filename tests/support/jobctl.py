@@ -15,11 +15,12 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from tests.support.forking.commands import forked
+from tests.support.forking.commands import NODE, forked
 
 MODULE = (sys.executable, "-m", "jobd.cli")
 SCRIPT = (Path(sys.executable).with_name("jobctl"),)
 _TIMEOUT_S = 120
+_LOADING_A_NODE = ("backup", "store")  # these commands import most of its modules
 
 
 class Ran(NamedTuple):
@@ -76,7 +77,8 @@ class Jobctl:
 
     def __call__(self, *words: object, code: int | None = None, stdin: bytes | None = None) -> Ran:
         """Run jobctl to its end. Unless you have named a program, the process is a fork."""
-        program = self._program or forked(MODULE, self._environment)
+        server = NODE if words and words[0] in _LOADING_A_NODE else ""
+        program = self._program or forked(MODULE, self._environment, server)
         with self._start([*program, *words], stdin=DEVNULL if stdin is None else PIPE) as process:
             try:
                 out, err = process.communicate(stdin, _TIMEOUT_S)

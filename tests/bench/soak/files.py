@@ -43,10 +43,7 @@ print("sending", flush=True)
 upload(node, packed)
 """
 # A node for which the hour of an interrupted upload and the day of an idle set are over.
-_LATER = (
-    "from actors import limits; limits.FILE_SET_KEEP_S = limits.FILE_UPLOAD_KEEP_S = 1; "
-    "import runpy; runpy.run_module('jobd', run_name='__main__')"
-)
+_LATER = {"FILE_SET_KEEP_S": 1, "FILE_UPLOAD_KEEP_S": 1}
 
 
 class _Campaign:
@@ -145,7 +142,7 @@ class _Campaign:
             self.anywhere(lambda node, id_=job_id: node.call("DELETE", f"/jobs/{id_}"))
         for node in self.nodes:
             node.stop()
-            node.program = ("-c", _LATER)
+            node.lower(**_LATER)
             node.launch()
             until(node.ready, 120)
         with suppress(AssertionError, TimeoutError):

@@ -9,7 +9,7 @@ from tests.integration.node_process import NodeProcess, until
 
 def test_run_again_is_disabled_after_the_eviction(new_tab, tmp_path) -> None:
     node = NodeProcess(tmp_path / "data")
-    node.program = ("-m", "tests.integration.history.impatient")
+    node.lower(TERMINAL_KEEP_S=1, FINISHED_KEEP_S=1)
     try:
         job = node.start().submit(shell="exit 1")
         steps = {"a": {"type": "command", "cmd": "false"}}

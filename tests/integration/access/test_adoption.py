@@ -12,13 +12,7 @@ from tests.integration.node_process import NodeProcess, Refused, until
 
 pytestmark = pytest.mark.slow
 
-IMPATIENT = """
-import runpy
-from actors import limits
-from jobd.node.wiring import link_trouble
-limits.ADOPTION_SILENCE_S = link_trouble.TELL_EVERY_S = 1
-runpy.run_module("jobd", run_name="__main__")
-"""
+TALKATIVE = "from jobd.node.wiring import link_trouble; link_trouble.TELL_EVERY_S = 1"
 
 
 def fetch_unknown_files(jobctl, voter, job, told):
@@ -47,7 +41,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         cloud.call("PUT", "/secrets/db", b"fish", {"Content-Type": "application/octet-stream"})
         invite = jobctl("invite", "--node").text.strip()
         pc = NodeProcess(tmp_path / "pc", "--name=pc", "--slots=3", f"--join={invite}")
-        pc.program = ("-c", IMPATIENT)
+        pc.lower(ADOPTION_SILENCE_S=1).patch(TALKATIVE)
         stack.callback(pc.end)
         on_pc = {"placement": {"node": "pc"}, "environment": {"DB": {"secret": "db"}}}
         waits = f"echo up; until [ -e {tmp_path}/go ]; do sleep 0.1; done"
@@ -103,7 +97,7 @@ def test_a_hold_repeats_nothing_and_refuses_a_worker_that_is_ahead(jobctl, tmp_p
         jobctl("login", invite_of(cloud.start()), "--name", "owner")
         invite = jobctl("invite", "--node").text.strip()
         pc = NodeProcess(tmp_path / "pc", "--name=pc", f"--join={invite}")
-        pc.program = ("-c", IMPATIENT)
+        pc.lower(ADOPTION_SILENCE_S=1).patch(TALKATIVE)
         stack.callback(pc.end)
         pc.start()
         jobctl("node", "cordon", "pc")

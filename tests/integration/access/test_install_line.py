@@ -37,12 +37,10 @@ print(json.dumps([sys.argv[1:], os.stat(os.path.dirname(sys.argv[0])).st_mode & 
 sys.exit(3)
 """
 AS_INSTALLED = """\
-import sys, jobd.node.wiring.gateway as gateway
+import jobd.node.wiring.gateway as gateway
 from pathlib import Path
-from jobd.__main__ import main
 from jobd.release.installed import release_in
 gateway.own_release = lambda: release_in(Path({!r}))
-main()
 """
 
 
@@ -71,7 +69,7 @@ def cloud(tmp_path_factory, archive):
     folder = tmp_path_factory.mktemp("cloud")
     node, own = public_node(folder / "cloud"), Ca(folder)
     own.issue("jobs.example.org")
-    node.program = ("-c", AS_INSTALLED.format(str(archive.parent)))
+    node.patch(AS_INSTALLED.format(str(archive.parent)))
     node.environment |= {
         PUBLIC: f"{loopback()}:{free_port()}",
         "JOBD_CFG_HTTP__TLS__CERT": str(own.files.chain),

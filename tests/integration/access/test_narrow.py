@@ -33,7 +33,7 @@ PIPELINES = {
 @pytest.fixture(scope="module")
 def cloud(tmp_path_factory):
     node = public_node(tmp_path_factory.mktemp("narrow") / "cloud")
-    node.program = ("-m", "tests.integration.history.impatient")
+    node.lower(TERMINAL_KEEP_S=1, FINISHED_KEEP_S=1)
     yield from serving(node, PIPELINES)
 
 

@@ -12,7 +12,7 @@ import pytest
 from actors.core.cluster.restore import LEAP
 from tests.integration.backup.conftest import Source, fill, lag_of, made
 from tests.integration.node_process import NodeProcess, Refused, running, until
-from tests.support.jobctl import Jobctl
+from tests.support.jobctl import MODULE, Jobctl
 
 
 def revision_of(event_id: str) -> int:
@@ -151,7 +151,8 @@ def test_a_node_that_was_killed(tmp_path: Path, engine: str) -> None:
         last = node.submit(cmd="sleep", args=["60"])
         node.kill()
         (node.data / "history").mkdir(exist_ok=True)  # so that jobctl loads DuckDB
-        created = Jobctl(node.data)("backup", "create", tmp_path / "backups")
+        unforked = Jobctl(node.data, program=MODULE)  # a fork hides what DuckDB prints at the exit
+        created = unforked("backup", "create", tmp_path / "backups")
     assert (created.code, len(created.err.splitlines())) == (0, 1), created.err
     path = Path(created.text.strip())
     assert not (tmp_path / "data" / "backups").exists() or not any(

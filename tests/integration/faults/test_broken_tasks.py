@@ -9,15 +9,12 @@ import pytest
 from tests.integration.node_process import NodeProcess
 
 BREAK = """
-import sys
-from jobd.__main__ import main
 {}
 
 async def broken(*_):
     raise NotImplementedError("not on this machine")
 
 {} = broken
-main()
 """
 
 
@@ -34,7 +31,7 @@ main()
 @pytest.mark.slow
 def test_a_node_ends_when_its_work_breaks(tmp_path: Path, imported: str, broken: str) -> None:
     node = NodeProcess(tmp_path / "data")
-    node.program = ("-c", BREAK.format(imported, broken))
+    node.patch(BREAK.format(imported, broken))
     node.launch()
     assert node.exit_code() == 70, node.log()
     assert "not on this machine" in node.log().splitlines()[-2]

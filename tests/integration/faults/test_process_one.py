@@ -18,12 +18,6 @@ from tests.support.parts import need
 
 pytestmark = pytest.mark.slow
 
-UNSHARED = """
-import os, sys
-own = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
-os.execvp("unshare", [*own, sys.executable, "-m", "jobd", *sys.argv[1:]])
-"""
-
 
 def has_recorded(node: NodeProcess) -> bool:
     address = json.loads((node.data / "run" / "node.json").read_text())["metrics"]
@@ -37,7 +31,7 @@ def node(tmp_path: Path) -> Iterator[NodeProcess]:
     unshare = shutil.which("unshare")
     need("root", os.geteuid() == 0 and unshare is not None, "only root makes a pid namespace")
     node = NodeProcess(tmp_path / "data")
-    node.program = ("-c", UNSHARED)
+    node.prefix = ("unshare", "--pid", "--fork", "--kill-child", "--mount-proc")
     try:
         yield node.start()
     finally:

@@ -20,7 +20,7 @@ class Past:
 
     def __init__(self, data: Path) -> None:
         self.node = NodeProcess(data)
-        self.node.program = ("-m", "tests.integration.history.impatient")
+        self.node.lower(TERMINAL_KEEP_S=1, FINISHED_KEEP_S=1)
         self.node.start()
         submit = self.node.submit
         self.plain = submit(

@@ -20,7 +20,7 @@ LATER = {"trigger": {"delay": "1h"}}
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     made = NodeProcess(tmp_path_factory.mktemp("maps") / "data")
-    made.program = ("-m", "tests.integration.history.impatient")
+    made.lower(TERMINAL_KEEP_S=1, FINISHED_KEEP_S=1)
     try:
         yield made.start()
     finally:

@@ -13,7 +13,6 @@ from tests.integration.access.conftest import public_node
 from tests.integration.hooks.receiver import receiving
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
-from tests.integration.tunnels.forwards import patch
 
 pytestmark = pytest.mark.slow
 ON_PC = {"placement": {"node": "pc"}}
@@ -24,7 +23,7 @@ def test_the_hook_of_the_guide_wakes_the_pc(tmp_path):
     with ExitStack() as stack:
         home = stack.enter_context(receiving())
         cloud = public_node(tmp_path / "cloud")
-        patch(cloud, "limits.NODE_WANTED_AFTER_S, limits.NODE_WANTED_EVERY_S = 0, 1")
+        cloud.lower(NODE_WANTED_AFTER_S=0, NODE_WANTED_EVERY_S=1)
         cloud.environment["JOBD_CFG_HOOKS__ALLOWED_NETWORKS"] = "127.0.0.0/8"
         stack.callback(cloud.end)
         invite = cloud.start().call("POST", "/invites/nodes", {})["invite"]

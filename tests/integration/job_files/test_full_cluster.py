@@ -9,13 +9,11 @@ from tests.integration.node_process import NodeProcess, until
 
 pytestmark = pytest.mark.slow
 
-LOWERED = "import actors.limits as l; l.FILE_SETS = 1; from jobd.__main__ import main; main()"
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     node = NodeProcess(tmp_path_factory.mktemp("node") / "data", "--slots=1")
-    node.program = ("-c", LOWERED)
+    node.lower(FILE_SETS=1)
     try:
         upload(node.start(), {"only": b""})
         yield node

@@ -9,9 +9,11 @@ import pytest
 
 from tests.integration.node_process import NodeProcess, until
 
+pytestmark = pytest.mark.real_starts
+
 # Each day leaves 50 MiB in a cycle of the oldest generation, between blocks that stay in use.
 _PROGRAM = """
-import asyncio, gc, os, runpy, sys, time
+import asyncio, gc, os, sys, time
 from jobd.node import boot
 from tests.bench.processes import rss_mib
 
@@ -30,13 +32,12 @@ async def live(*arguments):
         print(f"day {day} freed {before - rss_mib(os.getpid())[0]:.0f} MiB", file=sys.stderr)
 
 boot._announce = live
-runpy.run_module("jobd", run_name="__main__")
 """
 
 
 def test_garbage_is_freed_every_day(tmp_path):
     node = NodeProcess(tmp_path / "data")
-    node.program = ("-c", _PROGRAM)
+    node.patch(_PROGRAM)
     try:
         node.launch()
         until(lambda: "day 2 freed" in node.log())

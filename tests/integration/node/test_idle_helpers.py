@@ -21,13 +21,7 @@ from jobd.node.processes.history_process import HistoryProcess
 from jobd.system.process_tree import below
 from tests.integration.node_process import NodeProcess, until
 
-pytestmark = pytest.mark.slow
-HASTY_NODE = """
-import runpy
-from actors import limits
-limits.SUPERVISOR_IDLE_S = limits.HISTORY_IDLE_S = 0.3
-runpy.run_module("jobd", run_name="__main__")
-"""
+pytestmark = [pytest.mark.slow, pytest.mark.real_starts]
 
 
 @asynccontextmanager
@@ -81,7 +75,7 @@ def sockets_of(supervisor):
 
 def test_a_node_whose_helpers_keep_leaving_runs_and_records_every_job(tmp_path):
     node = NodeProcess(tmp_path / "data")
-    node.program = ("-c", HASTY_NODE)
+    node.lower(SUPERVISOR_IDLE_S=0.3, HISTORY_IDLE_S=0.3)
     try:
         node.start()
         for _ in range(2):

@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.real_starts]
 # The first node acts as if a snapshot had arrived. The second skips ahead in small steps, so that
 # each expired deadline has been handled before the collection.
 _PROGRAM = """
-import asyncio, runpy, sys, time, urllib.request, weakref
+import asyncio, sys, time, urllib.request, weakref
 from jobd.node import boot
 
 sys.modules["uvloop"] = None  # its timers don't use `time.monotonic`
@@ -31,13 +31,12 @@ async def skip(*arguments):
         await asyncio.sleep(0.05)
 
 boot._announce = restart
-runpy.run_module("jobd", run_name="__main__")
 """
 
 
 def test_a_stopped_node_that_is_still_in_use_is_freed_later(tmp_path):
     node = NodeProcess(tmp_path / "data")
-    node.program = ("-c", _PROGRAM)
+    node.patch(_PROGRAM)
     try:
         node.launch()
         until(lambda: "the first node is freed" in node.log())

@@ -20,7 +20,7 @@ from jobd.dev.free_port import free_port
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.integration.servers import web as web_program
 from tests.integration.servers.servers import Server
-from tests.integration.tunnels.forwards import client_of, patch
+from tests.integration.tunnels.forwards import client_of
 from tests.support.jobctl import Jobctl
 
 slow = pytest.mark.slow
@@ -29,8 +29,8 @@ slow = pytest.mark.slow
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     made = NodeProcess(tmp_path_factory.mktemp("servers") / "node", "--name=pc", "--slots=4")
-    lowered = "SERVER_REQUESTS_WAITING=4, SERVER_BODY_BYTES=2**25, SERVER_PROBE_S=1"
-    patch(made, f"vars(limits).update({lowered}, HEAD_TIMEOUT_S=1, STALLED_S=2, TUNNELS=16)")
+    made.lower(SERVER_REQUESTS_WAITING=4, SERVER_BODY_BYTES=2**25, SERVER_PROBE_S=1)
+    made.lower(HEAD_TIMEOUT_S=1, STALLED_S=2, TUNNELS=16)
     try:
         yield made.start()
         assert "Traceback" not in made.log()

@@ -22,13 +22,6 @@ class Listening(NamedTuple):
     port: int
 
 
-def patch(node: NodeProcess, code: str) -> NodeProcess:
-    """Make a node run some code before it starts. `limits` is imported."""
-    start = "from jobd.__main__ import main; main()"
-    node.program = ("-c", f"from actors import limits; {code}; {start}")
-    return node
-
-
 def start_server(node: NodeProcess, host: str = "127.0.0.1", **spec: object) -> Listening:
     job = node.submit(cmd=sys.executable, args=["-IS", server.__file__, "0", host], **spec)
     return Listening(job, int(until(lambda: node.logs(job))[0]["text"]))
@@ -93,8 +86,6 @@ def complaint(capfd, local: Forwarded) -> str:
 
 def on_machine(node, machine):
     lowered = {"cloud": {"TUNNEL_TICKET_S": 4}, "twin": {"TUNNELS": 8}}.get(node.data.name, {})
-    return patch(
-        node,
-        f"import actors.backends.listeners as found; vars(limits).update({lowered}); "
-        f"found.network_id = lambda: {machine!r}",
+    return node.lower(**lowered).patch(
+        f"from jobd.node.wiring import tunnels; tunnels.network_id = lambda: {machine!r}"
     )

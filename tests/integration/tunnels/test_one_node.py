@@ -24,7 +24,6 @@ from tests.integration.tunnels.forwards import (
     complaint,
     echoes,
     forwarded,
-    patch,
     read_all,
     start_server,
 )
@@ -37,8 +36,8 @@ pytestmark = pytest.mark.limits(TUNNEL_PING_S=0.1)
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     made = NodeProcess(tmp_path_factory.mktemp("tunnels") / "node", "--name=pc", "--slots=8")
-    lowered = f"TUNNELS=8, TUNNEL_PING_S=0.1, TUNNEL_SILENCE_S={SILENCE_S}, STALLED_S=0.5"
-    patch(made, f"vars(limits).update({lowered}, HEAD_TIMEOUT_S=1, LIVE_READ_S=0.3)")
+    made.lower(TUNNELS=8, TUNNEL_PING_S=0.1, TUNNEL_SILENCE_S=SILENCE_S)
+    made.lower(STALLED_S=0.5, HEAD_TIMEOUT_S=1, LIVE_READ_S=0.3)
     try:
         yield made.start()
         assert "Traceback" not in made.log()

@@ -55,19 +55,20 @@ def test_the_client_library_sends_the_module_beside_a_spec(node, project, monkey
 
 # A node that finds no wasmtime while the file in its first argument exists.
 WITHOUT_WASMTIME = """
-import importlib.util, os, runpy, sys
-marker, find_spec = sys.argv.pop(1), importlib.util.find_spec
-importlib.util.find_spec = lambda name, *rest: (
-    None if name == "wasmtime" and os.path.exists(marker) else find_spec(name, *rest)
-)
-runpy.run_module("jobd", run_name="__main__")
+import importlib.util, os, sys
+real = importlib.util.find_spec
+def find_spec(name, *rest):
+    return None if name == "wasmtime" and os.path.exists({!r}) else real(name, *rest)
+for module in list(sys.modules.values()):
+    if vars(module).get("find_spec") is real:
+        module.find_spec = find_spec
 """
 
 
 def test_a_node_offers_the_type_only_once_wasmtime_is_installed(tmp_path):
     (missing := tmp_path / "missing").touch()
     node = NodeProcess(tmp_path / "data")
-    node.program = ("-c", WITHOUT_WASMTIME, str(missing))
+    node.patch(WITHOUT_WASMTIME.format(str(missing)))
     try:
         node.start()
         job_id = submit(node, guests.NO_OP)

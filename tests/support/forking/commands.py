@@ -17,6 +17,9 @@ IMPORTS = {
     NODE: (
         *("jobd.__main__", "jobd.node.boot", "jobd.node.telemetry.logs"),
         *("uvloop", "jsonschema", "croniter", "encodings.idna"),
+        *("actors.backends.certificates", "actors.backends.seal_box"),
+        *("jobd.cli.__main__", "jobd.cli.cluster.backup", "jobd.node.wiring.restored_keys"),
+        "tests.support.forking.warm_node",
     ),
     HISTORY: (HISTORY,),
     "jobd.cli": (
@@ -36,9 +39,13 @@ IMPORTS = {
         "actors.backends.job_supervisor.python.runner",
         "actors.backends.job_supervisor.scripts.runner",
     ),
-    "actors.backends.alerts": ("actors.backends.alerts.__main__",),
+    "actors.backends.alerts": (
+        "actors.backends.alerts.__main__",
+        "tests.support.forking.warm_alerts",
+    ),
 }
-_READ_AT_START = ("PYTHON", "LD_", "MALLOC_", "LANG", "LC_", "SSL_CERT_")
+# LD_LIBRARY_PATH is only for the probes of GPUs, which are never forks.
+_READ_AT_START = ("PYTHON", "LD_PRELOAD", "MALLOC_", "LANG", "LC_", "SSL_CERT_")
 _HERE = Path(__file__).parent
 _SERVERS_VARIABLES = dict(os.environ)
 
@@ -71,10 +78,11 @@ def fork_servers() -> Iterator[None]:
 def forked(command: Sequence[str], environment: Mapping[str, str], server: str = "") -> list[str]:
     """Return the stand-in of `python [-I] -m MODULE …`, or the command if it needs a real start.
 
-    `server` names the program whose imports the module needs, if that is another program.
+    `server` names the program whose imports the module needs, if that is another program. With
+    a server, the command may also be `python -c CODE …`.
     """
     match command:
-        case [sys.executable, "-m", module, *_] | [sys.executable, "-I", "-m", module, *_]:
+        case [sys.executable, "-m" | "-c", module, *_] | [sys.executable, "-I", "-m", module, *_]:
             server = server or module
             if sockets and server in IMPORTS and _starts_like_the_servers(environment):
                 stand_in = [sys.executable, "-I", "-S", str(_HERE / "stand_in.py")]

@@ -13,7 +13,9 @@ import tempfile
 import threading
 import time
 import traceback
+from collections.abc import Callable
 from pathlib import Path
+from types import ModuleType
 from typing import NoReturn
 
 from tests.support.forking.commands import HISTORY, NODE, forked
@@ -31,7 +33,7 @@ def run_for(stand_in: int, files: list[int], program: str) -> NoReturn:
         command = _words(Path(f"/proc/{stand_in}/cmdline"))[_STAND_IN_WORDS:]
         _inherit(stand_in)
         if program == NODE:
-            _fork_helpers()
+            fork_helpers(setattr)
         elif program == HISTORY:  # it checks who its parent is
             command[command.index("--node") + 1] = str(os.getppid())
         _run(command)
@@ -80,20 +82,30 @@ def _inherit(pid: int) -> None:
         resource.setrlimit(limit, resource.prlimit(pid, limit))
 
 
-def _fork_helpers() -> None:
+def fork_helpers(replace: Callable[[object, str, object], None]) -> None:
+    """Turn the programs that a node's code starts in this process into forks."""
     import asyncio
 
     spawn, create = os.posix_spawn, asyncio.create_subprocess_exec
-    os.posix_spawn = lambda path, command, env, **options: spawn(
-        path, forked(command, env), env, **options
-    )
-    asyncio.create_subprocess_exec = lambda *command, **options: create(
-        *forked(command, options.get("env", os.environ)), **options
-    )
+
+    def spawn_fork(path, command, env, **options):
+        return spawn(path, forked(command, env), env, **options)
+
+    def create_fork(*command, **options):
+        return create(*forked(command, options.get("env", os.environ)), **options)
+
+    replace(os, "posix_spawn", spawn_fork)
+    replace(asyncio, "create_subprocess_exec", create_fork)
 
 
 def _run(command: list[str]) -> None:
-    sys.orig_argv, sys.argv = command, command[command.index("-m") + 1 :]
+    sys.orig_argv = command
+    if command[1] == "-c":
+        sys.argv, sys.path[0] = ["-c", *command[3:]], ""
+        main = sys.modules["__main__"] = ModuleType("__main__")
+        exec(compile(command[2], "<string>", "exec", dont_inherit=True), vars(main))
+        return
+    sys.argv = command[command.index("-m") + 1 :]
     sys.path[:1] = [] if command[1] == "-I" else [str(Path.cwd())]
     module = sys.argv[0]
     if not sys.modules.pop(f"{module}.__main__", None):  # or runpy warns that it runs twice
