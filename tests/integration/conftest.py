@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.integration.node_process import NodeProcess, Refused, running, until
+from tests.support.forking.fork import fork_helpers
 from tests.support.jobctl import Jobctl
 from tests.support.parts import need
 
@@ -40,6 +41,13 @@ def node(
 @pytest.fixture
 def jobctl(node: NodeProcess) -> Jobctl:
     return Jobctl(node.data)
+
+
+@pytest.fixture
+def forked_helpers(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Fork the supervisors and senders that the test starts itself, unless it has `real_starts`."""
+    if not request.node.get_closest_marker("real_starts"):
+        fork_helpers(monkeypatch.setattr)
 
 
 def _cancel_leftovers(node: NodeProcess) -> bool:

@@ -20,6 +20,7 @@ from jobd.node.backup.backup_files import check_files, holding, read_manifest
 from jobd.node.wiring.backup import restore
 from tests.integration.backup.conftest import Source, fill, lag_of, made
 from tests.integration.node_process import NodeProcess, running, until
+from tests.support.forking.commands import forked
 from tests.support.jobctl import Jobctl
 from tests.support.parts import need
 
@@ -162,7 +163,7 @@ def test_a_restore_that_was_cut_short(source: Source, tmp_path: Path) -> None:
         time.sleep(0.0005)
     process.send_signal(signal.SIGKILL)
     assert process.wait() == -signal.SIGKILL, "killed too late to be cut short"
-    start = [sys.executable, "-m", "jobd", "start", "--data", str(data)]
+    start = forked([sys.executable, "-m", "jobd", "start", "--data", str(data)], {})
     done = subprocess.run(start, capture_output=True, text=True, timeout=30, check=False)
     assert done.returncode == 73
     assert "was interrupted" in done.stderr and "restore again" in done.stderr

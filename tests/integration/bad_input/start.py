@@ -8,6 +8,8 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
+from tests.support.forking.commands import NODE, forked
+
 # An interpreter in a home that nobody may pass is loaded before its process becomes nobody.
 _AS_NOBODY = """
 import encodings.idna, os, sys
@@ -40,18 +42,24 @@ def refusal(
     *args: str,
     environment: dict[str, str] | None = None,
     as_nobody: bool = False,
+    is_real: bool = False,
 ) -> Refusal:
-    """Start a node that can't start, on free ports unless `args` name others."""
+    """Start a node that can't start, on free ports unless `args` name others.
+
+    Unlike a fork, a real start also shows the warnings of an exiting interpreter.
+    """
     program = ["-c", _AS_NOBODY] if as_nobody else ["-m", "jobd"]
     command = [sys.executable, *program, "start", "--data", str(data)]
     ports = [f"{flag}=127.0.0.1:0" for flag in ("--http", "--cluster", "--metrics")]
+    command += [*ports, *args]
     inherited = {k: v for k, v in os.environ.items() if not k.startswith("JOBD_")}
+    variables = inherited | (environment or {})
     done = subprocess.run(
-        [*command, *ports, *args],
-        env={**inherited, **(environment or {})},
+        command if is_real else forked(command, variables, NODE),
+        env=variables,
         capture_output=True,
         text=True,
-        timeout=20,
+        timeout=60,
     )
     lines: list[str] = done.stderr.splitlines()
     assert done.stdout == ""

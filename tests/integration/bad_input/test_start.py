@@ -15,10 +15,11 @@ import pytest
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from tests.integration.bad_input.start import CONFIG, DATA_DIRECTORY, PASSING, Refusal, refusal
 from tests.integration.node_process import NodeProcess, running
+from tests.support.forking.commands import forked
 from tests.support.parts import need
 from tests.unit.ordinary_user import NOBODY
 
-pytestmark = [pytest.mark.slow, pytest.mark.real_starts]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
@@ -45,7 +46,7 @@ def port_of(url: str) -> str:
 def test_a_port_that_is_taken(node: NodeProcess, tmp_path: Path, flag: str, key: str) -> None:
     found = json.loads((node.data / "run" / "node.json").read_text())
     taken = f"127.0.0.1:{port_of(found[key])}"
-    said = refusal(tmp_path / "other", flag, taken)
+    said = refusal(tmp_path / "other", flag, taken, is_real=True)
     assert said == Refusal(
         CONFIG,
         f"{taken} is in use by another process",
@@ -92,7 +93,8 @@ def test_a_cluster_port_beyond_loopback(tmp_path: Path, host: str) -> None:
 @pytest.mark.parametrize("flag", ["--http", "--metrics", "--cluster"])
 def test_an_address_that_this_machine_may_yet_get(tmp_path: Path, flag: str) -> None:
     data = tmp_path / "data"
-    subprocess.run([sys.executable, "-m", "jobd", "keys", "new", "--data", str(data)], check=True)
+    make_keys = [sys.executable, "-m", "jobd", "keys", "new", "--data", str(data)]
+    subprocess.run(forked(make_keys, os.environ), check=True)
     said = refusal(data, flag, "192.0.2.1:0")  # TEST-NET-1
     assert said.code == PASSING, "what starts it is to try again"
     assert said.cause.startswith("192.0.2.1:")

@@ -20,6 +20,7 @@ from jobd.client import Client
 from tests.integration.node_process import running
 from tests.integration.python.deploying import stop_jobs
 from tests.integration.servers.servers import Server
+from tests.support.forking.commands import forked
 from tests.support.reverse_proxies import PROXIES, reverse_proxy
 
 pytestmark = pytest.mark.slow
@@ -50,7 +51,7 @@ def python(node, site, tmp_path, tmp_path_factory):
     env |= {"JOBD_URL": f"{site}/jobd/", "JOBD_TOKEN": node.token}
 
     def run(*arguments, stdin=""):
-        command = [sys.executable, *arguments]
+        command = forked([sys.executable, *arguments], env)
         done = subprocess.run(
             command, input=stdin, cwd=tmp_path, env=env, capture_output=True, text=True
         )

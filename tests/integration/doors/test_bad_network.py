@@ -15,6 +15,7 @@ from jobd.client import Client
 from tests.integration.client.conftest import cluster_of
 from tests.integration.doors.bad_network import FAULTS, BadNetwork
 from tests.integration.node_process import until
+from tests.support.forking.commands import forked
 
 pytestmark = pytest.mark.shares_node
 
@@ -39,9 +40,10 @@ def start(node, tmp_path):
         def start(network, *args, timeout_s=60, key_life_s=600):
             program = HASTY.format(timeout_s=timeout_s, key_life_s=key_life_s)
             settings = {"JOBD_TOKEN": node.token, "XDG_CACHE_HOME": str(tmp_path / "cache")}
+            command = forked([sys.executable, "-c", program], os.environ, "jobd.cli")
             process = subprocess.Popen(
                 # With a second URL, jobctl doesn't ask for the node's own address.
-                [sys.executable, "-c", program, "--url", f"{network.url},{network.url}", *args],
+                [*command, "--url", f"{network.url},{network.url}", *args],
                 env=os.environ | settings,
                 cwd=tmp_path,
                 stdout=subprocess.PIPE,

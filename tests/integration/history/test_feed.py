@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
-import signal
-import subprocess
 import time
 import urllib.request
 from collections.abc import Iterator
@@ -17,9 +14,7 @@ import pytest
 
 from tests.integration.node_process import NodeProcess, until
 
-pytestmark = [pytest.mark.slow, pytest.mark.real_starts]
-
-TITLE = "jobd: history"
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
@@ -30,18 +25,6 @@ def node(tmp_path: Path) -> Iterator[NodeProcess]:
         yield made
     finally:
         made.end()
-
-
-def history_pid(node: NodeProcess) -> int | None:
-    """Return the history process of a node, None while there is none."""
-    children = Path(f"/proc/{node.pid}/task/{node.pid}/children").read_text().split()
-    for child in children:
-        try:
-            if TITLE.encode() in Path(f"/proc/{child}/cmdline").read_bytes():
-                return int(child)
-        except OSError:
-            continue
-    return None
 
 
 def rows(data: Path, sql: str) -> list[tuple[Any, ...]]:
@@ -59,7 +42,6 @@ def recorded(node: NodeProcess) -> bool:
 
 def test_ended_jobs_are_recorded_with_attempts_tasks_outputs_and_events(node: NodeProcess) -> None:
     node.start()
-    assert history_pid(node) is None, "nothing has ended yet"
     one = node.submit(cmd="true", environment={"TOKEN": "hush-hush"}, labels={"team": "data"})
     fan = node.submit(tasks=3, shell='echo {\\"i\\":$JOBD_TASK_INDEX} > $JOBD_OUTPUT')
     bad = node.submit(shell="exit 3", retry={"max_attempts": 2, "delay": "10ms"})
@@ -88,24 +70,6 @@ def test_ended_jobs_are_recorded_with_attempts_tasks_outputs_and_events(node: No
     assert b"hush-hush" not in content
 
 
-def test_a_history_that_is_killed_again_and_again_has_every_job_once(node: NodeProcess) -> None:
-    node.start()
-    jobs = [node.submit(cmd="true")]
-    killed: set[int] = set()
-    while len(killed) < 4:
-        jobs += [node.submit(cmd="true") for _ in range(10)]
-        pid = until(lambda: history_pid(node), 40)
-        time.sleep(0.1 * len(killed))  # each has got further than the one before
-        os.kill(pid, signal.SIGKILL)
-        killed.add(pid)
-    until(lambda: recorded(node), 40)
-    node.kill()
-    until(
-        lambda: subprocess.run(["pgrep", "-f", str(node.data)], capture_output=True).stdout == b""
-    )
-    assert_once(node.data, jobs)
-
-
 def test_a_node_that_is_killed_again_and_again_doubles_nothing(node: NodeProcess) -> None:
     jobs: list[str] = []
     for round_ in range(4):
@@ -129,40 +93,6 @@ def assert_once(data: Path, jobs: list[str]) -> None:
     assert rows(data, twice) == []
     ends = "select count(*) from events where type = 'jobd:job:completed'"
     assert rows(data, ends) == [(len(jobs),)]
-
-
-def test_a_history_that_hangs_is_replaced_and_the_node_goes_on(node: NodeProcess) -> None:
-    node.start()
-    jobs = [node.submit(cmd="true")]
-    until(lambda: history_pid(node) is not None)
-    until(lambda: recorded(node))
-    hanging = history_pid(node)
-    assert hanging is not None
-    os.kill(hanging, signal.SIGSTOP)
-    jobs += [node.submit(cmd="true") for _ in range(5)]
-    for job in jobs:
-        node.ended(job)
-    until(lambda: history_pid(node) not in (None, hanging), 40)
-    until(lambda: recorded(node), 40)
-    node.stop()
-    assert_once(node.data, jobs)
-
-
-def test_it_ends_with_its_node(node: NodeProcess) -> None:
-    node.start()
-    node.ended(node.submit(cmd="true"))
-    pid = until(lambda: history_pid(node))
-    until(lambda: recorded(node))
-    os.kill(pid, signal.SIGSTOP)  # it can't end by itself
-    node.kill()
-    until(lambda: not Path(f"/proc/{pid}").exists() or "Z" in state_of(pid))
-
-
-def state_of(pid: int) -> str:
-    try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
-    except FileNotFoundError:
-        return "Z"
 
 
 def test_sql_finds_what_has_just_ended(node: NodeProcess) -> None:

@@ -18,7 +18,7 @@ from actors.core.security.fetch_port import Received
 from tests.integration.hooks.mail_server import receiving_mail
 from tests.integration.hooks.receiver import Answer, receiving
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("forked_helpers")]
 
 
 def message(title: str, to: tuple[str, ...] = ()) -> AppriseMessage:
@@ -41,6 +41,7 @@ def send(url: str, *allowed: str) -> str:
     return attempt(url, allowed_networks=allowed).detail
 
 
+@pytest.mark.real_starts  # only a real sender loads the plugins while it is guarded
 def test_a_network_that_is_not_allowed_gets_no_connection() -> None:
     with receiving() as receiver, receiving_mail() as mailbox:
         for url in (receiver.url.replace("http", "json"), mailbox.url):

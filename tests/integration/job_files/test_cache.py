@@ -11,6 +11,7 @@ import pytest
 
 from tests.integration.job_files.conftest import artifacts, fetch, succeeded, upload
 from tests.integration.node_process import until
+from tests.support.forking.commands import forked
 from tests.support.jobctl import Jobctl
 
 RANDOM = "od -An -N6 -tu8 /dev/urandom"
@@ -33,7 +34,7 @@ def cached(shell, **more):
 
 def python(node, folder, *arguments):
     environment = os.environ | {"JOBD_DATA": str(node.data)}
-    command = [sys.executable, *arguments]
+    command = forked([sys.executable, *arguments], environment)
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
 
 

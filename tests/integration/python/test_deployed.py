@@ -17,6 +17,7 @@ from actors.errors import Forbidden, InvalidInput, NotFound
 from jobd.client import Client
 from jobd.client.endpoints import Ops
 from tests.integration.node_process import until
+from tests.support.forking.commands import forked
 from tests.support.jobctl import MODULE, Jobctl
 
 _TASKS = """\
@@ -225,7 +226,7 @@ def test_a_django_site_needs_only_a_narrow_token(admin, node, tmp_path):
 
     def run(token, *argv, **variables):
         env = os.environ | {"JOBD_URL": node.url, "JOBD_TOKEN": token, "KEY": "real"} | variables
-        argv = [sys.executable, *argv]
+        argv = forked([sys.executable, *argv], env)
         ran = subprocess.run(
             argv, cwd=tmp_path, env=env, capture_output=True, text=True, check=False
         )

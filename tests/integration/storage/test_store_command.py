@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.integration.node_process import running
+from tests.support.forking.commands import forked
 from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.slow
@@ -27,7 +28,7 @@ def test_a_state_moves_to_rocksdb_and_back(tmp_path: Path) -> None:
 
         Jobctl(data)("store", "migrate", "--to", "rocksdb", code=0)
         node_2 = subprocess.run(
-            [sys.executable, "-m", "jobd", "start", "--data", str(data)],
+            forked([sys.executable, "-m", "jobd", "start", "--data", str(data)], {}),
             capture_output=True,
             text=True,
             timeout=60,

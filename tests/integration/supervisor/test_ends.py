@@ -18,6 +18,8 @@ from tests.integration.supervisor.node import Node, attempt, is_alive, run, shel
 from tests.support.parts import need, open_to_others
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.usefixtures("forked_helpers")
+
 
 def one(data: Path, launch: Launch) -> ExitRecord:
     """Run one job to its end."""
@@ -30,6 +32,7 @@ def one(data: Path, launch: Launch) -> ExitRecord:
     return ends[0]
 
 
+@pytest.mark.real_starts
 def test_codes_signals_output_and_usage(tmp_path: Path) -> None:
     async def scenario(node: Node) -> None:
         end = await node.run(shell("echo out; echo err >&2; echo '[1]' >$JOBD_OUTPUT; exit 3"))
@@ -66,6 +69,7 @@ def test_the_output_of_python_is_not_lost_in_its_buffer(tmp_path: Path) -> None:
     assert text_of(tmp_path, stream=1) == b"1\n"
 
 
+@pytest.mark.real_starts
 def test_input_environment_and_place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NODE_SECRET", "hunter2")
     script = "cat; cat $JOBD_INPUT; echo; pwd; umask; env; ls -l /proc/self/fd | wc -l"
@@ -106,6 +110,7 @@ def in_the_background() -> Iterator[None]:
         signal.signal(number, handler)
 
 
+@pytest.mark.real_starts
 @pytest.mark.usefixtures("in_the_background")
 def test_no_new_privileges_no_core_default_signals(tmp_path: Path) -> None:
     assert one(tmp_path, shell("ulimit -c; grep -E 'NoNewPrivs|SigIgn|SigBlk' /proc/self/status"))

@@ -21,6 +21,9 @@ from tests.integration.supervisor.node import (
     shell,
     text_of,
 )
+from tests.support.forking.commands import forked
+
+pytestmark = pytest.mark.usefixtures("forked_helpers")
 
 # The n-th write is its last: nothing but a part of it reaches the file, or all.
 SERVE = """
@@ -81,7 +84,8 @@ async def work(node: Node, data: Path) -> None:
 
 def start_supervisor(data: Path, number: int, part: float) -> subprocess.Popen[bytes]:
     data.mkdir()
-    process = subprocess.Popen([sys.executable, "-c", SERVE, data, str(number), str(part)])
+    program = forked([sys.executable, "-c", SERVE], {}, "actors.backends.job_supervisor")
+    process = subprocess.Popen([*program, data, str(number), str(part)])
     until = time.monotonic() + WAIT_S
     while True:
         try:

@@ -23,6 +23,8 @@ from tests.integration.supervisor.node import (
     text_of,
 )
 
+pytestmark = pytest.mark.usefixtures("forked_helpers")
+
 BURST = """
 import os, sys
 line = b"%07d " + b"x" * 90 + b"\\n"

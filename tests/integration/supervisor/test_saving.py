@@ -13,6 +13,8 @@ from tests.integration.supervisor import trainer
 from tests.integration.supervisor.launch_lines import FURTHER, SAVED, USUAL, argv_of, install
 from tests.integration.supervisor.node import Node, attempt, run, shell, text_of
 
+pytestmark = pytest.mark.usefixtures("forked_helpers")
+
 TRAIN = f"{sys.executable} {trainer.__file__}"
 
 

@@ -6,10 +6,14 @@ import base64
 import os
 from pathlib import Path
 
+import pytest
+
 from actors.backends.job_logs import JobLogs
 from actors.core.supervisor.launch import Launch, SecretValues
 from actors.core.supervisor.supervisor_protocol import Output
 from tests.integration.supervisor.node import Node, attempt, run, shell, text_of
+
+pytestmark = pytest.mark.usefixtures("forked_helpers")
 
 SECRET = "hunter2/ü s3cret"
 GIVEN = SecretValues({"TOKEN": SECRET, "PIN": "abc"})

@@ -33,6 +33,8 @@ from tests.integration.supervisor.node import (
 )
 from tests.support.parts import open_to_others
 
+pytestmark = pytest.mark.usefixtures("forked_helpers")
+
 SLEEP = Launch(argv=("sleep", "600"))
 TERMINAL = Terminal("vt220", 24, 80)
 IMPATIENT = """
