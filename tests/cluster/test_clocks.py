@@ -15,8 +15,6 @@ from tests.cluster.cluster import TIMEOUT_S, Cluster, ClusterNode
 from tests.cluster.network import Direct
 from tests.integration.node_process import until
 
-pytestmark = pytest.mark.slow
-
 _HOUR_MS = 3_600_000
 _NOW_MS = time.time_ns() // 1_000_000
 _TO_2099_MS = 4_070_908_800_000 - _NOW_MS

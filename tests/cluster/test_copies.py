@@ -2,8 +2,6 @@
 
 import shutil
 
-import pytest
-
 from tests.cluster.cluster import ClusterNode, running
 from tests.integration.node_process import until
 
@@ -30,7 +28,6 @@ def assert_refused(node):
     assert "the data directory of node n2 is a copy" in reason, node.log()
 
 
-@pytest.mark.slow
 def test_a_copy_neither_displaces_the_original_nor_takes_its_place_later(tmp_path):
     with running(tmp_path / f"n{number}" for number in (1, 2, 3)) as cluster:
         first, original, third = cluster.nodes

@@ -12,8 +12,6 @@ from tests.cluster.network import Direct
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 LINES = 200_000
 TRAIN = f"""
 seq {LINES}

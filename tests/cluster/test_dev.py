@@ -19,8 +19,6 @@ from tests.docs.session import environment
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 _UNUSABLE_PROXY = {"http_proxy": "unusable://127.0.0.1", "no_proxy": ""}  # must be ignored
 _ENDS_S = 5.0
 _READY_S = 20.0  # 3 s on a machine with nothing else to do: what counts is measured by hand

@@ -8,11 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 from tests.docs.session import environment
-
-pytestmark = pytest.mark.slow
 
 
 def test_the_log_of_a_node_that_failed_is_kept(tmp_path):

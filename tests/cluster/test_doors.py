@@ -113,7 +113,6 @@ def test_logs_and_artifacts_are_read_at_any_node(cluster: Cluster) -> None:
         assert b"".join(line.data for line in client.logs(job_id)) == b"ran at n2\n"  # type: ignore[union-attr]
 
 
-@pytest.mark.slow
 def test_a_node_without_a_link_reads_logs_and_results_through_a_voter(cluster: Cluster) -> None:
     _, pc, laptop = cluster.nodes
     shell = 'echo ran; python3 -c \'print("\\"" + "x" * 300000 + "\\"")\' > $JOBD_OUTPUT'
@@ -177,7 +176,6 @@ def test_a_node_is_drained_by_any_other(cluster: Cluster) -> None:
     assert first.ended(job_id)["state"] == "cancelled"
 
 
-@pytest.mark.slow
 def test_a_node_that_stops_its_jobs_leaves_those_of_the_others(cluster: Cluster) -> None:
     first, third = cluster.nodes[0], cluster.nodes[2]
     third.stop()
@@ -199,7 +197,6 @@ def test_a_deleted_job_leaves_no_log_anywhere(cluster: Cluster, old_job: str) ->
     until(lambda: b"gone" not in b"".join(path.read_bytes() for path in log.rglob("*.seg")))
 
 
-@pytest.mark.slow
 def test_a_node_that_is_cut_off_says_so_and_refuses_what_it_cannot_promise(
     cluster: Cluster,
 ) -> None:
@@ -238,7 +235,6 @@ def test_a_node_that_is_cut_off_says_so_and_refuses_what_it_cannot_promise(
     assert len(jobs) == 1
 
 
-@pytest.mark.slow
 def test_a_log_goes_on_once_its_node_is_reached_again(cluster: Cluster) -> None:
     shell = "for i in $(seq 40); do echo line $i; sleep 0.2; done"
     job_id = cluster.nodes[0].submit(placement={"node": "n3"}, shell=shell)
@@ -256,7 +252,6 @@ def test_a_log_goes_on_once_its_node_is_reached_again(cluster: Cluster) -> None:
     assert len(gaps) <= 1
 
 
-@pytest.mark.slow
 def test_events_are_followed_at_a_node_that_goes_away(cluster: Cluster) -> None:
     first, second = cluster.nodes[0], cluster.nodes[1]
     with Client([first.at["cluster"], second.at["cluster"]], token=cluster.token) as client:
@@ -271,7 +266,6 @@ def test_events_are_followed_at_a_node_that_goes_away(cluster: Cluster) -> None:
         events.close()
 
 
-@pytest.mark.slow
 def test_a_job_that_is_created_while_its_node_is_killed_is_there_once(cluster: Cluster) -> None:
     """jobctl goes on at another node, one that it knows or was told of, with the same key."""
     node, other = cluster.nodes[2], cluster.nodes[0]
@@ -294,7 +288,6 @@ def test_a_job_that_is_created_while_its_node_is_killed_is_there_once(cluster: C
     assert sorted(there) == sorted(made)
 
 
-@pytest.mark.slow
 def test_the_log_of_a_dead_node_is_missed_by_name(cluster: Cluster) -> None:
     job_id = run_at(cluster, "n3", shell="echo lost")
     dead = id_of(cluster.nodes[2])

@@ -17,7 +17,7 @@ from tests.cluster.trace import Trace
 from tests.integration.node_process import until
 
 _QUIET_S = 1.0
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]  # of a busy machine
+pytestmark = pytest.mark.timeout(300)  # of a busy machine
 
 
 def places(parent: Path, count: int) -> list[Path]:

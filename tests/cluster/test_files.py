@@ -14,8 +14,6 @@ from tests.integration.job_files.unpacking import stalled_unpacking, waits_of
 from tests.integration.node_process import Refused, until
 from tests.support.jobctl import Laptop
 
-pytestmark = pytest.mark.slow
-
 MIB = 1 << 20
 
 

@@ -17,8 +17,6 @@ from tests.cluster.trace import Trace
 from tests.integration.faults.full_disk import fill
 from tests.integration.node_process import until
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def small(tmp_path: Path) -> Iterator[Path]:

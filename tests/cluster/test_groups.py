@@ -5,14 +5,10 @@ from __future__ import annotations
 from itertools import islice
 from pathlib import Path
 
-import pytest
-
 from jobd.client import Client, Consumer
 from tests.cluster.cluster import running
 from tests.cluster.network import Direct
 from tests.integration.node_process import until
-
-pytestmark = pytest.mark.slow
 
 
 def test_a_member_continues_at_another_node_without_a_rebalance(tmp_path: Path) -> None:

@@ -15,7 +15,7 @@ from tests.cluster.cluster import TIMEOUT_S, Cluster
 from tests.integration.kafka.environments import python_clients
 from tests.integration.node_process import Refused, until
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # of a busy machine
+pytestmark = pytest.mark.timeout(600)  # of a busy machine
 PARTITIONS = 6
 PATIENCE_S = 120
 

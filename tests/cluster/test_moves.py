@@ -13,8 +13,6 @@ from tests.cluster.files import hidden_worker
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 # Like many training scripts, it continues from the save with the latest time.
 TRAIN = """
 set -e

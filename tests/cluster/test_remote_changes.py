@@ -15,8 +15,6 @@ from tests.cluster.next_version import NAME, next_version
 from tests.integration.node_process import Refused, until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 
 def restart_under_launcher(node: ClusterNode, **environment: str) -> None:
     node.stop()

@@ -14,7 +14,7 @@ from tests.cluster.producers import partitions_of, producing, settled
 from tests.integration.cluster.three import Three
 from tests.integration.node_process import Refused, until
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]  # of a busy machine
+pytestmark = pytest.mark.timeout(300)  # of a busy machine
 
 
 def test_producers_and_jobs_go_on_whatever_happens_to_an_owner(tmp_path: Path) -> None:

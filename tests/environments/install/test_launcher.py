@@ -22,7 +22,7 @@ from tests.environments.install.archives import archive, environment
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Jobctl
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = pytest.mark.timeout(900)
 
 ONLY_IN_A_TRIAL = """
 import json, os, time

@@ -8,7 +8,7 @@ from tests.environments.pools.kubernetes_engine import Kubernetes
 from tests.environments.pools.pool_node import pool_node
 from tests.integration.node_process import until
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 
 @pytest.fixture(scope="module")

@@ -19,7 +19,7 @@ from tests.environments.pools.ray_engine import SCRIPT, Ray
 from tests.integration.job_files.conftest import succeeded, upload
 from tests.integration.node_process import until
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # the first test installs Ray
+pytestmark = pytest.mark.timeout(600)  # the first test installs Ray
 
 SQUARE = """
 import jobd, ray

@@ -16,7 +16,7 @@ from tests.integration.service.three_machines import set_up
 from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import GIB, RTX_4090, Machine
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 TRAIN = """
 import os, pathlib, signal, sys, time

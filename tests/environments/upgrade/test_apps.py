@@ -9,8 +9,6 @@ from actors.errors import InvalidSpec
 from tests.environments.upgrade.releases import Installation, checkout_of
 from tests.integration.node_process import NodeProcess
 
-pytestmark = pytest.mark.slow
-
 app = jobd.App("shop", files=[])
 
 

@@ -11,8 +11,6 @@ from tests.environments.upgrade.releases import Installation, checkout_of
 from tests.integration.node_process import NodeProcess
 from tests.support.jobctl import MODULE, Jobctl
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("is_old", [True, False])
 def test_both_clients_warn_of_a_node_that_ignores_the_lock(is_old, tmp_path, monkeypatch, caplog):

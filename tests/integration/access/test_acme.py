@@ -25,8 +25,6 @@ from tests.integration.node_process import until
 from tests.support.pebble import running_pebble, served_serial
 from tests.unit.access.certificates import Ca
 
-pytestmark = pytest.mark.slow
-
 NAME = "jobs.example.test"
 AS_SYSTEMD = """
 import os, socket, sys

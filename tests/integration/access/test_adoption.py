@@ -10,8 +10,6 @@ import pytest
 from tests.integration.access.conftest import invite_of, public_node
 from tests.integration.node_process import NodeProcess, Refused, until
 
-pytestmark = pytest.mark.slow
-
 TALKATIVE = "from jobd.node.wiring import link_trouble; link_trouble.TELL_EVERY_S = 1"
 
 

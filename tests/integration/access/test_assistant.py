@@ -23,8 +23,6 @@ from tests.integration.node_process import until
 from tests.support.jobctl import MODULE, Jobctl
 from tests.unit.files.nodes import on_loop
 
-pytestmark = pytest.mark.slow
-
 READING = {"status", "list_jobs", "get_job", "read_log", "why", "wait"}
 INPUTS = {"type": "object", "properties": {"text": {"type": "string", "pattern": "^[a-z]+$"}}}
 ECHO = {"type": "command", "cmd": "echo", "args": ["got ${inputs.text}"]}

@@ -14,8 +14,6 @@ from tests.integration.node_process import running
 from tests.integration.python.classes import Model
 from tests.integration.python.deploying import stop_jobs
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def cloud(tmp_path_factory):

@@ -28,8 +28,6 @@ from tests.integration.access.conftest import public_node
 from tests.support.parts import need
 from tests.unit.access.certificates import Ca
 
-pytestmark = pytest.mark.slow
-
 PUBLIC = "JOBD_CFG_HTTP__PUBLIC"
 INSTALLER = """\
 import json, os, sys

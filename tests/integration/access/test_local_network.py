@@ -19,8 +19,6 @@ from tests.integration.access.conftest import invite_of, public_node
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.tunnels.forwards import forwarded, start_server
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def home(request, jobctl, tmp_path, monkeypatch):

@@ -25,8 +25,6 @@ from tests.integration.access.https import fetch
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def cloud(tmp_path_factory):

@@ -2,13 +2,10 @@
 
 from contextlib import ExitStack
 
-import pytest
-
 from tests.integration.access.conftest import invite_of, public_node, public_url
 from tests.integration.node_process import until
 
 
-@pytest.mark.slow
 def test_the_laptop_uses_the_new_voter_while_the_old_voter_is_off(tmp_path, jobctl):
 
     with ExitStack() as stack:

@@ -44,7 +44,6 @@ def service(cloud, jobctl, laptop, monkeypatch):
         monkeypatch.setenv(*line.split("=", 1))
 
 
-@pytest.mark.slow
 def test_jobctl_runs_a_pipeline_and_gets_its_results(jobctl):
     ran = jobctl("pipeline", "trigger", "embed", "--input", "text=42", "--follow", "-o", "json")
     run = json.loads(ran.text)
@@ -102,7 +101,6 @@ def test_an_administrator_creates_and_lists_narrow_tokens(cloud, jobctl, monkeyp
         assert client.tokens.list()[-1].only == ("pipeline/embed",)
 
 
-@pytest.mark.slow
 def test_the_results_stay_available_in_the_history(cloud, jobctl):
     ran = jobctl("pipeline", "trigger", "embed", "--input", "text=old", "--wait", "-o", "json")
     run_id = json.loads(ran.text)["id"]

@@ -24,8 +24,6 @@ from tests.integration.access.conftest import invite_of, public_node, public_url
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.unit.access.certificates import Ca
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def nodes():

@@ -22,8 +22,6 @@ from jobd.tls.recovery_key import RecoveryKey
 from tests.integration.access.conftest import invite_of, public_node
 from tests.integration.node_process import NodeProcess, Refused, until
 
-pytestmark = pytest.mark.slow
-
 
 def fetch_from_the_pc(jobctl, monkeypatch, key, old_key):
     def fetch(key):

@@ -149,7 +149,6 @@ def test_a_ci_system_signs_in_and_is_revoked_with_its_tokens(cloud, owner, jobct
     assert "jobctl login --sso" in jobctl("status").err
 
 
-@pytest.mark.slow
 def test_a_person_signs_in_at_glewlwyd(cloud, owner, paste, tmp_path_factory):
     def sign_in(**changes):
         spec.update(changes)

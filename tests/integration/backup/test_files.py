@@ -15,7 +15,6 @@ from tests.integration.node_process import running, until
 from tests.support.jobctl import Jobctl
 
 
-@pytest.mark.slow
 def test_a_restored_node_has_its_file_sets_or_names_those_that_it_lacks(tmp_path):
     packed = make_files(tmp_path / "folder", random.Random(1), 200_000)
     with running(tmp_path / "data") as node:
@@ -49,7 +48,6 @@ def damage_a_small_chunk(files):
         index.execute("UPDATE small SET data = x'00' WHERE data = ?", (b"small",))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("damage", [damage_a_large_chunk, damage_a_small_chunk])
 def test_a_damaged_chunk_is_reported_and_sending_the_files_again_repairs_it(tmp_path, damage):
     files = {"large": random.Random(1).randbytes(200_000), "small": b"small"}

@@ -24,8 +24,6 @@ from tests.support.forking.commands import forked
 from tests.support.jobctl import Jobctl
 from tests.support.parts import need
 
-pytestmark = pytest.mark.slow
-
 
 def flip(path: Path) -> None:
     data = bytearray(path.read_bytes())

@@ -54,7 +54,6 @@ def test_everything_is_there(source: Source, tmp_path: Path) -> None:
         assert node.token != old.token, "each node has an admin token of its own"
 
 
-@pytest.mark.slow
 def test_the_audit_trail_goes_on_behind_the_old_one(source: Source, tmp_path: Path) -> None:
     with running(restored(source.path, tmp_path / "data")) as node:
         node.call("PUT", "/kv/a/c", b"new", {"Content-Type": "application/octet-stream"})
@@ -67,7 +66,6 @@ def test_the_audit_trail_goes_on_behind_the_old_one(source: Source, tmp_path: Pa
         assert node.call("GET", "/audit/verify")["whole"]
 
 
-@pytest.mark.slow
 def test_history_has_every_end_once_from_both_lives(source: Source, tmp_path: Path) -> None:
     data = restored(source.path, tmp_path / "data")
     names = ("logged", "small", "large", "fan-out", "running", "again")
@@ -86,7 +84,6 @@ def test_history_has_every_end_once_from_both_lives(source: Source, tmp_path: Pa
     assert events == (0,)
 
 
-@pytest.mark.slow
 def test_what_ran_is_lost_by_the_rule_of_its_job(source: Source, tmp_path: Path) -> None:
     jobs = source.jobs
     with running(restored(source.path, tmp_path / "data")) as node:
@@ -99,7 +96,6 @@ def test_what_ran_is_lost_by_the_rule_of_its_job(source: Source, tmp_path: Path)
         assert int(new_fence["text"]) > int(old_fence["text"]) + LEAP - 1000
 
 
-@pytest.mark.slow
 def test_nothing_is_issued_twice(source: Source, tmp_path: Path) -> None:
     old = source.node
     before = old.call("GET", "/status")["revision"]
@@ -129,7 +125,6 @@ def test_nothing_is_issued_twice(source: Source, tmp_path: Path) -> None:
         node.ended(node.submit(cmd="true"))
 
 
-@pytest.mark.slow
 def test_a_backup_of_a_restored_node(source: Source, tmp_path: Path) -> None:
     with running(restored(source.path, tmp_path / "first")) as node:
         node.ended(node.submit(cmd="true"))
@@ -140,7 +135,6 @@ def test_a_backup_of_a_restored_node(source: Source, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "rocksdb"])
-@pytest.mark.slow
 def test_a_node_that_was_killed(tmp_path: Path, engine: str) -> None:
     """What only the log has, the backup of a stopped node has too."""
     config = tmp_path / "jobd.yaml"
@@ -165,7 +159,6 @@ def test_a_node_that_was_killed(tmp_path: Path, engine: str) -> None:
         until(lambda: node.job(jobs["running"])["state"] == "failed")
 
 
-@pytest.mark.slow
 def test_the_old_node_takes_no_part_in_the_restored_cluster(source: Source, tmp_path: Path) -> None:
     old = source.node.call("GET", "/nodes")["items"][0]["id"]
     with running(restored(source.path, tmp_path / "data"), "--name", "new") as node:

@@ -7,8 +7,6 @@ import pytest
 from tests.integration.backup.conftest import Source
 from tests.integration.node_process import Refused
 
-pytestmark = pytest.mark.slow
-
 
 def test_a_backup_without_files_replaces_a_full_backup(source: Source) -> None:
     def folders(staged: dict[str, str]) -> set[str]:

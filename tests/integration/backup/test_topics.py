@@ -22,8 +22,6 @@ from tests.integration.consumers.stream_triggers import consume, jobs
 from tests.integration.node_process import running, until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 
 class Source(NamedTuple):
     """The data of a killed node, two backups made while it ran, and the id of its topic."""

@@ -51,7 +51,6 @@ def works(node: SteppedNode) -> bool:
     return (job["state"], job["attempt"]) == ("succeeded", 2)
 
 
-@pytest.mark.slow
 def test_an_hour_forth_and_back(node: SteppedNode) -> None:
     made = node.call("POST", "/jobs", SPEC)
     keyed = made["idempotency_key"]
@@ -97,7 +96,6 @@ def test_an_hour_forth_and_back(node: SteppedNode) -> None:
     assert node.job(much_later)["state"] == "scheduled"
 
 
-@pytest.mark.slow
 def test_ids_of_closed_times_are_not_minted(node: SteppedNode) -> None:
     """A delete closes the ten seconds of an id; a clock that comes back to them finds others."""
     node.step(-20_000)

@@ -14,8 +14,6 @@ from actors import limits
 from tests.integration.node_process import NodeProcess, running
 from tests.support.parts import need
 
-pytestmark = pytest.mark.slow
-
 
 def failed(node: NodeProcess, **spec: Any) -> tuple[str, str]:
     """Submit, expect it to fail without having run, and return reason and detail."""

@@ -11,8 +11,6 @@ from actors import limits
 from actors.core.spec.reading import TOO_REPETITIVE
 from tests.integration.node_process import NodeProcess, Refused
 
-pytestmark = pytest.mark.slow
-
 YAML = {"Content-Type": "application/yaml"}
 GOOD = {"name": "test", "type": "command", "cmd": "true"}
 ALIAS_BOMB = b"a: &a [lol, lol]\n" + b"".join(

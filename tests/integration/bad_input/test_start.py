@@ -19,8 +19,6 @@ from tests.support.forking.commands import forked
 from tests.support.parts import need
 from tests.unit.ordinary_user import NOBODY
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:

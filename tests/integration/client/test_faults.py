@@ -20,8 +20,6 @@ from jobd.client import AsyncClient, Client
 from tests.integration.client.conftest import Start, cluster_of
 from tests.integration.node_process import NodeProcess
 
-pytestmark = pytest.mark.slow
-
 LATER = {"type": "command", "cmd": "true", "trigger": {"delay": "10h"}}
 COUNT = "i=0; while [ $i -lt 30 ]; do echo line $i; i=$((i+1)); sleep 0.1; done"
 

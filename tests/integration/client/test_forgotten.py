@@ -11,8 +11,6 @@ import pytest
 from tests.integration.client.conftest import cluster_of
 from tests.integration.node_process import NodeProcess
 
-pytestmark = pytest.mark.slow
-
 DEADLINE_S = 90
 PREAMBLE = """
 import asyncio, gc, logging, os, sys, threading, time

@@ -28,8 +28,6 @@ from tests.integration.client.conftest import Start, cluster_of
 from tests.integration.node_process import NodeProcess
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 SILENCE_MS = 3_000  # a link that has lost its node says hello each second
 
 

@@ -27,7 +27,6 @@ def environment(node: NodeProcess, home: Path) -> dict[str, str]:
     return {"PATH": os.environ["PATH"], "HOME": str(home), "JOBD_DATA": str(node.data), **shown}
 
 
-@pytest.mark.slow
 def test_a_pipe_that_is_read_no_further_is_no_error(node: NodeProcess, tmp_path: Path) -> None:
     reads, writes = os.pipe()
     os.close(reads)
@@ -92,7 +91,6 @@ watch(status().name.upper, 0.01, 2)
         ("import sys; sys.exit('enough')", "enough"),
     ],
 )
-@pytest.mark.slow
 def test_a_program_that_fails(node: NodeProcess, tmp_path: Path, program: str, says: str) -> None:
     code, _, err = run(node, tmp_path, program)
     assert code == 1
@@ -100,12 +98,10 @@ def test_a_program_that_fails(node: NodeProcess, tmp_path: Path, program: str, s
     assert "jobd/repl" not in err
 
 
-@pytest.mark.slow
 def test_its_exit_code_is_the_program_s(node: NodeProcess, tmp_path: Path) -> None:
     assert run(node, tmp_path, "raise SystemExit(3)")[0] == 3
 
 
-@pytest.mark.slow
 def test_nobody_there_is_said(node: NodeProcess, tmp_path: Path) -> None:
     code, _, err = run(node, tmp_path, "", "127.0.0.1:1")
     assert code == 69
@@ -114,7 +110,6 @@ def test_nobody_there_is_said(node: NodeProcess, tmp_path: Path) -> None:
     assert code == 77
 
 
-@pytest.mark.slow
 def test_an_actor_of_a_user_is_called(node: NodeProcess, tmp_path: Path) -> None:
     host = f"""
 import sys, actors
@@ -190,7 +185,6 @@ def terminal(node: NodeProcess, tmp_path: Path) -> Iterator[Terminal]:
 PROMPT = r">>> "
 
 
-@pytest.mark.slow
 def test_a_session_at_a_terminal(node: NodeProcess, terminal: Terminal, tmp_path: Path) -> None:
     banner = terminal.until(PROMPT)
     assert re.search(r"node vm, \d+ of \d+ slots free\.\r\nType help\(\) for help", banner)

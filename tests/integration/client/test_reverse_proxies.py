@@ -23,8 +23,6 @@ from tests.integration.servers.servers import Server
 from tests.support.forking.commands import forked
 from tests.support.reverse_proxies import PROXIES, reverse_proxy
 
-pytestmark = pytest.mark.slow
-
 each_proxy = pytest.mark.parametrize("site", PROXIES, indirect=True)
 
 

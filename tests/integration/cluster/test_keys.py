@@ -30,8 +30,6 @@ from jobd.transport.keys import curve_for
 from tests.integration.cluster.three import SLOW_S, Three, offline, put, read
 from tests.integration.node_process import NodeProcess, until
 
-pytestmark = pytest.mark.slow
-
 
 def keys(*args: str) -> str:
     """Run `jobd keys`."""

@@ -19,7 +19,7 @@ from tests.integration.node_process import NodeProcess, Refused, until
 from tests.support.jobctl import Jobctl
 
 CONFLICT = 70
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 
 def everywhere(cluster: Three, numbers: tuple[int, ...], key: str, value: str) -> None:

@@ -41,8 +41,6 @@ from actors.model.run import Run, RunSummary
 from actors.model.spec import JobSpec
 from tests.integration.conformance.histories import DAY_MS, TODAY_MS, History, ended
 
-pytestmark = pytest.mark.slow
-
 JOINED = "select id, finished_at, value from jobs join outputs on job_id = id order by id"
 
 

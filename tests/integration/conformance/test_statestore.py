@@ -142,7 +142,6 @@ class AgainstDict(RuleBasedStateMachine):
         self.store.close()
 
 
-@pytest.mark.slow
 @state_machine(runs=12, steps=20)
 def test_it_agrees_with_a_dict(engine: Engine, tmp_path: Path) -> type:
     return type("Machine", (AgainstDict,), {"engine": engine, "directory": tmp_path})
@@ -167,7 +166,6 @@ while True:
 
 
 @pytest.mark.parametrize("name", ON_DISK)
-@pytest.mark.slow
 def test_a_killed_writer_leaves_whole_batches_and_all_flushed_ones(
     name: str, tmp_path: Path
 ) -> None:

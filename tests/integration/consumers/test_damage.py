@@ -20,8 +20,6 @@ from tests.integration.consumers.stream_triggers import (
 from tests.integration.node_process import NodeProcess, running, until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:

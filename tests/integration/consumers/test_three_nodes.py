@@ -5,14 +5,11 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-import pytest
-
 from tests.cluster import cluster
 from tests.integration.consumers.stream_triggers import consume, jobs, produce
 from tests.integration.node_process import NodeProcess, until
 
 
-@pytest.mark.slow
 def test_a_group_goes_on_without_the_owner_and_its_job(tmp_path: Path) -> None:
     ledger, hang = tmp_path / "ledger", tmp_path / "hang"
     hang.touch()
@@ -36,7 +33,6 @@ def test_a_group_goes_on_without_the_owner_and_its_job(tmp_path: Path) -> None:
     assert seen == [0, 1, 2, 3, *range(12)]
 
 
-@pytest.mark.slow
 def test_every_record_is_read_although_each_replica_is_damaged(tmp_path: Path) -> None:
     values = [f"<{number}>" for number in range(10)]
     with cluster.running([tmp_path / f"n{number}" for number in (1, 2, 3)]) as three:

@@ -4,13 +4,9 @@ from __future__ import annotations
 
 import json
 
-import pytest
-
 from jobd.client import Client
 from tests.integration.containers.engines import Engine
 from tests.integration.node_process import NodeProcess, until
-
-pytestmark = pytest.mark.slow
 
 
 def test_one_is_reduced_and_another_is_cancelled(engine: Engine, node: NodeProcess) -> None:

@@ -12,8 +12,6 @@ from tests.integration.job_files.folder_scenarios import RESUMABLE, FolderScenar
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 # safetensors also makes its files readable only by their owner.
 TRAINING = """cd $JOBD_CHECKPOINT; cat step/weights && exit
 trap 'mkdir step; echo 41 >step/weights; chmod 600 step/weights; exit' TERM

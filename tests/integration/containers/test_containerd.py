@@ -25,8 +25,6 @@ from tests.integration.containers.kills import is_gone, kill_supervisor, running
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.node_process import NodeProcess, until
 
-pytestmark = pytest.mark.slow
-
 WAIT = "until [ -e /go ]; do sleep 0.1; done"
 
 

@@ -22,8 +22,6 @@ from tests.integration.containers.jobs import IMAGE, ended, lines, submit
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Jobctl, Laptop
 
-pytestmark = pytest.mark.slow
-
 BUILD_IMAGE = """
 name: build-image
 type: container

@@ -6,14 +6,10 @@ import os
 import sys
 from pathlib import Path
 
-import pytest
-
 from actors.backends.job_supervisor.__main__ import _containers
 from actors.core.supervisor.launch import Container, Launch
 from tests.integration.containers.engines import IMAGE
 from tests.integration.supervisor.faulty import COMMON, check
-
-pytestmark = pytest.mark.slow
 
 
 def runner(poller, children):

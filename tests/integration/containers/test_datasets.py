@@ -6,8 +6,6 @@ from tests.integration.containers.jobs import submit
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.support.jobctl import Laptop
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module", autouse=True)
 def photos(node, tmp_path_factory):

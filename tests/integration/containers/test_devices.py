@@ -12,8 +12,6 @@ import pytest
 from tests.integration.containers.jobs import ended, lines, submit
 from tests.integration.node_process import running, until
 
-pytestmark = pytest.mark.slow
-
 
 def plug(device: Path, link: Path, group: int) -> None:
     link.parent.mkdir(parents=True)

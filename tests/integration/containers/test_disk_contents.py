@@ -3,12 +3,9 @@
 import json
 import subprocess
 
-import pytest
-
 from tests.integration.containers.engines import IMAGE
 from tests.integration.node_process import until
 
-pytestmark = pytest.mark.slow
 WRITE = "head -c 2000000 /dev/urandom >"
 
 

@@ -7,8 +7,6 @@ import random
 import shutil
 import signal
 
-import pytest
-
 from tests.integration.containers.jobs import lines, submit
 from tests.integration.containers.kills import kill_node_and_supervisor, running_job
 from tests.integration.job_files.conftest import (
@@ -19,8 +17,6 @@ from tests.integration.job_files.conftest import (
     work_directories,
 )
 from tests.integration.node_process import until
-
-pytestmark = pytest.mark.slow
 
 LARGE = random.Random(1).randbytes(2_500_000)
 

@@ -16,7 +16,6 @@ from tests.integration.faults.full_disk import fill, fill_to
 from tests.integration.node_process import running, until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
 PULLED = "127.0.0.1:5000/pulled:1"
 
 

@@ -13,8 +13,6 @@ from tests.integration.node_process import running, until
 from tests.support.nvml.cuda import with_cuda, write_cuda_image
 from tests.support.nvml.machine import GPU, RTX_4090, Machine
 
-pytestmark = pytest.mark.slow
-
 TEST = ("gpu", "test", "--image", "cuda:test")
 
 

@@ -12,8 +12,6 @@ from tests.integration.node_process import NodeProcess, running, until
 from tests.support.nvml.machine import GIB, GPU, RTX_4090, Machine
 from tests.support.parts import need
 
-pytestmark = pytest.mark.slow
-
 IMAGE = "busybox:test"
 OTHER = f"{GPU}-other"
 

@@ -17,8 +17,6 @@ from tests.integration.containers.trainer import TRAINER, build, cancelled
 from tests.integration.node_process import NodeProcess, running, until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def node(engine: Engine, shared: Path, tmp_path_factory) -> Iterator[NodeProcess]:

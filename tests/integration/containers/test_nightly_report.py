@@ -12,8 +12,6 @@ from tests.integration.containers.engines import Engine
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Jobctl, Laptop
 
-pytestmark = pytest.mark.slow
-
 FILES = {
     "modules/fetch_data.js": "export const run = () => ({ rows: ['a', 'b'] })",
     "publish_report.js": "export const run = () => 'published'",

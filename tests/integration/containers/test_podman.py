@@ -23,8 +23,6 @@ from tests.integration.node_process import NodeProcess, running, until
 from tests.integration.tunnels.shells import check_terminal
 from tests.support.nvml.machine import RTX_4090, Machine
 
-pytestmark = pytest.mark.slow
-
 KEY = "attempt/j/0/1"
 
 

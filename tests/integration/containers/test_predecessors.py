@@ -17,8 +17,6 @@ from tests.integration.containers.kills import (
 )
 from tests.integration.node_process import running
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module", autouse=True)
 def _remove_kept_volumes(engine: Engine):

@@ -8,8 +8,6 @@ from tests.environments.programs.judge import judging
 from tests.environments.programs.table import QUICK
 from tests.integration.isolation.conftest import need_isolation
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("program", QUICK, ids=lambda program: program.name)
 def test_an_interrupted_job_ends_with_the_files_that_the_shell_has(program, engine, tmp_path):

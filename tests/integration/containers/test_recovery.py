@@ -28,8 +28,6 @@ from tests.integration.containers.kills import (
 )
 from tests.integration.node_process import NodeProcess, running, until
 
-pytestmark = pytest.mark.slow
-
 COUNT = "i=0; while [ $i -lt 30 ]; do echo $i; echo e$i >&2; i=$((i+1)); sleep 0.1; done; exit 3"
 
 

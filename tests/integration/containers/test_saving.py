@@ -12,9 +12,7 @@ from tests.integration.containers.jobs import ended, lines, submit
 from tests.integration.containers.kills import kill_supervisor
 from tests.integration.containers.trainer import build, cancelled
 from tests.integration.node_process import NodeProcess, until
-from tests.integration.supervisor.launch_lines import FURTHER, SAVED, USUAL, argv_of, install
-
-pytestmark = pytest.mark.slow
+from tests.integration.supervisor.launch_lines import LINES, SAVED, argv_of, install
 
 
 @pytest.fixture(scope="module")
@@ -45,7 +43,7 @@ def spec(engine, shared):
 
 
 def test_every_line_saves(node, spec) -> None:
-    table = USUAL + FURTHER
+    table = LINES
     with ThreadPoolExecutor(4) as pool:
         said = pool.map(lambda line: (line, cancelled(node, command=argv_of(line), **spec)), table)
     assert [each for each in said if each[1] != ["up", SAVED]] == []

@@ -7,8 +7,6 @@ import pytest
 from tests.integration.containers.jobs import submit
 from tests.integration.job_files.conftest import artifacts, succeeded
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize(("user", "mode"), [(None, b"600"), ("1234", b"644")])
 def test_the_user_can_read_it_and_it_is_no_artifact(node, user, mode):

@@ -15,7 +15,6 @@ from tests.integration.tunnels.shells import (
     started,
 )
 
-pytestmark = pytest.mark.slow
 RUN = ("run", "--interactive", f"--image={IMAGE}")
 
 

@@ -20,7 +20,7 @@ from tests.integration.node_process import until
 from tests.integration.service.three_machines import CLOUD, networks, set_up
 from tests.support.parts import need
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 SEND = "import socket, sys; socket.socket(type=socket.SOCK_DGRAM).sendto(b'{}', ('{}', 9))"
 

@@ -14,8 +14,6 @@ from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
 from tests.integration.tunnels.forwards import Listening, client_of, complaint, forwarded
 
-pytestmark = pytest.mark.slow
-
 # Port 7 echoes after the line that `Forwarded.connect` sends. Port 81 is open only on loopback.
 SERVERS = """
 httpd -f -p 127.0.0.1:81 -h /tmp &

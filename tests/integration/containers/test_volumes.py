@@ -7,8 +7,6 @@ import pytest
 from tests.integration.containers.jobs import ended, lines
 from tests.integration.node_process import running
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def home(tmp_path_factory):

@@ -66,9 +66,7 @@ def job_named(node, name):
     return job["id"]
 
 
-@pytest.mark.parametrize(
-    "fault", [FAULTS[0], *(pytest.param(each, marks=pytest.mark.slow) for each in FAULTS[1:])]
-)
+@pytest.mark.parametrize("fault", FAULTS)
 def test_an_outage_in_every_phase(node, start, tmp_path, fault):
     (tmp_path / "in").write_bytes(data := os.urandom(200_000))
     marks = [UPLOAD, SUBMIT, FOLLOW, RESULTS, JOB, DOWNLOAD]
@@ -83,7 +81,6 @@ def test_an_outage_in_every_phase(node, start, tmp_path, fault):
     assert err.count("still trying") == err.count("connected again")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mark", [FOLLOW, DOWNLOAD])
 def test_the_printed_commands_work_after_a_hangup(node, start, tmp_path, mark):
     with BadNetwork(node.url, "silence", [mark]) as network:
@@ -98,7 +95,6 @@ def test_the_printed_commands_work_after_a_hangup(node, start, tmp_path, mark):
     assert (tmp_path / "model").read_text() == "trained\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["interrupted", "given-up"])
 def test_a_submission_without_a_response_can_be_continued(node, start, ending):
     with BadNetwork(node.url, "reset", [SUBMIT]) as network:
@@ -114,7 +110,6 @@ def test_a_submission_without_a_response_can_be_continued(node, start, ending):
     assert job_named(node, ending) == flag[1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("presses", [1, 2])
 def test_ctrl_c_during_an_outage(node, start, presses):
     with BadNetwork(node.url, "reset", [FOLLOW]) as network:
@@ -133,7 +128,6 @@ def test_ctrl_c_during_an_outage(node, start, presses):
     assert node.ended(job_named(node, f"pressed-{presses}"))["state"] == "cancelled"
 
 
-@pytest.mark.slow
 def test_a_wait_outlasts_an_outage_until_its_timeout(node, start):
     job_id = node.submit(name="awaited", cmd="true")
     node.ended(job_id)
@@ -148,7 +142,6 @@ def test_a_wait_outlasts_an_outage_until_its_timeout(node, start):
         assert endless.wait(60) == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("transport", "fault"),
     [("zeromq", "reset"), ("zeromq", "silence"), *(("http", each) for each in FAULTS)],

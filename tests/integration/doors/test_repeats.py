@@ -9,11 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from tests.integration.node_process import NodeProcess, running, until
-
-pytestmark = pytest.mark.slow
 
 
 def send(

@@ -12,8 +12,6 @@ from jobd.discovery.choice import Given, discover
 from tests.integration.node_process import NodeProcess, running, until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def node(tmp_path: Path) -> Iterator[NodeProcess]:

@@ -71,7 +71,6 @@ def test_get_keeps_an_edit_that_was_made_while_the_job_ran(laptop, tmp_path):
     assert (tmp_path / "other/model/net.py").read_text() == "layers = 2"
 
 
-@pytest.mark.slow
 def test_force_keeps_edits_on_a_machine_that_does_not_know_the_upload(laptop, node, tmp_path):
     (tmp_path / "net.py").write_text("sent")
     arguments = ("--name", "forgotten", "--tasks", "2", "--send", ".", "--get", ".")
@@ -85,7 +84,6 @@ def test_force_keeps_edits_on_a_machine_that_does_not_know_the_upload(laptop, no
         assert (ran.code, "didn't change" in ran.err) == (0, True), ran.err
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "result"),
     [(["run"], "r"), (["job", "create", "both", "--wait", "--tasks", "2"], "1/r")],
@@ -101,7 +99,6 @@ def test_get_keeps_both_versions_of_a_file_that_both_sides_wrote(laptop, tmp_pat
     assert (tmp_path / "0/r").read_text() == ("earlier" if result == "r" else "job\n")
 
 
-@pytest.mark.slow
 def test_the_folders_of_all_tasks_are_checked_before_any_is_written(laptop, tmp_path):
     job = ("job", "create", "two", "--wait", "--tasks", "2", "--get", "r", "echo 1 > r")
     laptop(*job, code=0)
@@ -116,7 +113,6 @@ def test_the_folders_of_all_tasks_are_checked_before_any_is_written(laptop, tmp_
     assert not any((tmp_path / "elsewhere").iterdir())
 
 
-@pytest.mark.slow
 def test_only_changes_are_sent_again(laptop, tmp_path):
     (tmp_path / "large").write_bytes(random.Random(1).randbytes(5 * MIB))
     said = []
@@ -136,7 +132,6 @@ def test_a_missing_path_creates_no_job(laptop, node):
     assert not node.call("GET", "/jobs?name=never")["items"]
 
 
-@pytest.mark.slow
 def test_each_task_is_downloaded_into_its_own_folder(laptop, node, address, tmp_path):
     laptop(
         "run", "--name", "fan", "--tasks", "2", "--get", "n", "echo $JOBD_TASK_INDEX > n", code=0
@@ -185,7 +180,6 @@ def test_a_job_without_artifacts_says_how_to_get_some(laptop):
     assert (ran.code, "`artifacts`" in ran.err) == (66, True)
 
 
-@pytest.mark.slow
 def test_a_plan_uploads_nothing_and_apply_sees_a_changed_file(laptop, node, tmp_path):
     (tmp_path / "a").write_text("planned")
     spec = "{name: kept, type: command, cmd: cat, args: [a], files: [a], trigger: {every: 1d}}"

@@ -4,12 +4,8 @@ from __future__ import annotations
 
 import json
 
-import pytest
-
 from tests.integration.node_process import running, until
 from tests.support.jobctl import Jobctl
-
-pytestmark = pytest.mark.slow
 
 SPECS = """
 {name: sync, type: command, shell: echo scheduled, trigger: {cron: "0 3 1 1 *"}}

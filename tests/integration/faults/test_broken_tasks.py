@@ -28,7 +28,6 @@ async def broken(*_):
         ("from jobd.node.serving.audit import NodeAudit", "NodeAudit._write"),
     ],
 )
-@pytest.mark.slow
 def test_a_node_ends_when_its_work_breaks(tmp_path: Path, imported: str, broken: str) -> None:
     node = NodeProcess(tmp_path / "data")
     node.patch(BREAK.format(imported, broken))

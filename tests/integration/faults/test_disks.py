@@ -21,8 +21,6 @@ from tests.integration.job_files.conftest import kept_files
 from tests.integration.job_files.folder_scenarios import WAITS, hold
 from tests.integration.node_process import NodeProcess, Refused, running, until
 
-pytestmark = pytest.mark.slow
-
 
 def test_the_oldest_logs_go_before_the_disk_is_full(small_disk: Path) -> None:
     script = "head -c 1500000 /dev/zero | tr '\\0' '\\n'"

@@ -14,8 +14,6 @@ from tests.integration.job_files.conftest import succeeded, upload
 from tests.integration.node_process import running, until
 from tests.support.parts import need
 
-pytestmark = pytest.mark.slow
-
 
 def test_files_that_do_not_fit_are_refused_and_leave_nothing(small_disk):
     with running(small_disk / "data") as node:

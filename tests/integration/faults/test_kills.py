@@ -54,7 +54,6 @@ def test_kill_9_of_the_node_loses_nothing_that_was_accepted(node: NodeProcess) -
     assert found == {"succeeded": len(jobs)}
 
 
-@pytest.mark.slow
 def test_kill_9_of_the_job_supervisor_ends_its_jobs_and_the_node_goes_on(
     node: NodeProcess,
 ) -> None:
@@ -75,7 +74,6 @@ def test_kill_9_of_the_job_supervisor_ends_its_jobs_and_the_node_goes_on(
     assert node.supervisor_pid() not in (None, supervisor)
 
 
-@pytest.mark.slow
 def test_both_killed_at_once(node: NodeProcess) -> None:
     job_id = node.submit(shell="echo $$; sleep 60 & wait")
     pid = pid_of(node, job_id)
@@ -90,7 +88,6 @@ def test_both_killed_at_once(node: NodeProcess) -> None:
     assert node.ended(node.submit(cmd="true"))["state"] == "succeeded"
 
 
-@pytest.mark.slow
 def test_a_stopped_node_goes_on_where_it_was(node: NodeProcess) -> None:
     job_id = node.submit(shell="echo $$; sleep 1; echo done")
     pid_of(node, job_id)
@@ -103,7 +100,6 @@ def test_a_stopped_node_goes_on_where_it_was(node: NodeProcess) -> None:
     assert node.ended(node.submit(cmd="true"))["state"] == "succeeded"
 
 
-@pytest.mark.slow
 def test_sigterm_leaves_a_running_job_to_its_supervisor(node: NodeProcess, tmp_path: Path) -> None:
     go_on = tmp_path / "go on"
     job_id = node.submit(shell=f"echo $$; until [ -e '{go_on}' ]; do sleep 0.1; done; echo done")

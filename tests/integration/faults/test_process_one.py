@@ -16,8 +16,6 @@ import pytest
 from tests.integration.node_process import NodeProcess, until
 from tests.support.parts import need
 
-pytestmark = pytest.mark.slow
-
 
 def has_recorded(node: NodeProcess) -> bool:
     address = json.loads((node.data / "run" / "node.json").read_text())["metrics"]

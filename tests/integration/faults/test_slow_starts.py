@@ -24,7 +24,7 @@ from jobd.node.processes import history_process
 from jobd.node.processes.supervisor_port import ReconnectingPort
 from tests.integration.supervisor.node import Node
 
-pytestmark = [pytest.mark.slow, pytest.mark.real_starts]
+pytestmark = pytest.mark.real_starts
 
 
 @pytest.fixture
@@ -142,7 +142,6 @@ def test_a_history_process_that_the_processor_rejects_is_not_restarted_at_once(t
     assert starts() == 1
 
 
-@pytest.mark.slow
 def test_the_history_process_starts_with_a_large_limit_on_stacks(tmp_path):
     soft, hard = resource.getrlimit(resource.RLIMIT_STACK)
     if hard != resource.RLIM_INFINITY:

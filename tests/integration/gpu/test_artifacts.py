@@ -2,13 +2,9 @@
 
 from __future__ import annotations
 
-import pytest
-
 from tests.integration.job_files.conftest import succeeded
 from tests.integration.node_process import running
 from tests.support.nvml.machine import RTX_4090
-
-pytestmark = pytest.mark.slow
 
 
 def test_the_next_job_gets_the_gpu_while_artifacts_are_collected(tmp_path, machine):

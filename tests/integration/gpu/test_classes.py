@@ -13,7 +13,6 @@ from tests.integration.python.deploying import as_default
 from tests.support.nvml.machine import RTX_4090
 
 
-@pytest.mark.slow
 def test_a_map_waits_through_a_pause_and_a_call_does_not(machine, tmp_path, caplog):
     machine.set(RTX_4090)
     with running(tmp_path / "node", environment=machine.environment) as node, as_default(node):
@@ -35,7 +34,6 @@ def test_a_map_waits_through_a_pause_and_a_call_does_not(machine, tmp_path, capl
         assert rest.result()[-1][0] != first
 
 
-@pytest.mark.slow
 def test_a_class_finishes_its_open_call_before_it_makes_room(machine, tmp_path):
     machine.set(RTX_4090)
     with running(tmp_path / "node", environment=machine.environment) as node, as_default(node):

@@ -42,7 +42,6 @@ def test_a_hanging_check_stops_no_measurement_and_is_replaced(check, machine, mo
     until(lambda: check.problem() is None)
 
 
-@pytest.mark.slow
 def test_a_job_waits_until_cuda_is_repaired(machine, tmp_path):
     install_cuda(machine)
     machine.set(RTX_4090, cuInit=999)

@@ -5,15 +5,11 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-import pytest
-
 from tests.docs.pages import ROOT, blocks, files
 from tests.docs.session import environment, run, sessions
 from tests.integration.node_process import running, until
 from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import RTX_4090, Machine
-
-pytestmark = pytest.mark.slow
 
 GUIDE = (ROOT / "docs" / "guides" / "gpu.md").read_text("utf-8")
 SPECS = [

@@ -117,7 +117,6 @@ def _name(pid: int) -> str:
     return Path(f"/proc/{pid}/comm").read_text().rstrip("\n")
 
 
-@pytest.mark.slow
 def test_a_lost_card_is_told_beside_those_that_answer(
     machine: Machine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -141,7 +140,6 @@ def test_a_lost_card_is_told_beside_those_that_answer(
     assert len(back.cards) == 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("failure", "reason"),
     [

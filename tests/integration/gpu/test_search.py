@@ -18,8 +18,6 @@ from tests.integration.node_process import running
 from tests.support.jobctl import Laptop
 from tests.support.parts import need
 
-pytestmark = pytest.mark.slow
-
 RECIPE = (ROOT / "docs" / "recipes" / "embeddings.md").read_text("utf-8")
 
 

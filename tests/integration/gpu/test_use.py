@@ -15,8 +15,6 @@ from tests.integration.tunnels.forwards import on_machine
 from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import GIB, RTX_4090, Machine
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.limits("GPU_USE_WAIT_S", "USAGE_AFTER_S", "USAGE_SAMPLE_S")
 def test_a_voter_shows_the_use_on_a_worker(machine: Machine, tmp_path: Path) -> None:

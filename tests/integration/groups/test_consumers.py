@@ -126,7 +126,6 @@ def test_members_come_and_go_and_each_record_is_processed_once(
         assert [data for partition, data in seen if partition == number] == list(range(end))
 
 
-@pytest.mark.slow
 def test_a_slow_consumer_keeps_its_partitions_until_it_is_killed(
     topic: Topic, client: Client, node: NodeProcess
 ) -> None:
@@ -140,7 +139,6 @@ def test_a_slow_consumer_keeps_its_partitions_until_it_is_killed(
         assert topic.told("rebalanced")[-1]["reason"] == "expired"
 
 
-@pytest.mark.slow
 def test_a_consumer_that_was_frozen_is_fenced(topic: Topic, node: NodeProcess) -> None:
     topic.produce(1)
     with busy(node, topic) as frozen:

@@ -180,7 +180,6 @@ def test_what_is_wrong_is_refused(topic: Topic, node: NodeProcess) -> None:
             topic.call(method, path, body)
 
 
-@pytest.mark.slow
 def test_a_group_that_retention_has_passed_is_told_once(
     topic: Topic, client: Client, node: NodeProcess
 ) -> None:
@@ -211,7 +210,6 @@ def test_a_group_that_retention_has_passed_is_told_once(
     assert shown["expired"] == 3 and shown["expired_at"]
 
 
-@pytest.mark.slow
 def test_jobctl_commits_what_it_has_printed(topic: Topic, node: NodeProcess) -> None:
     stream = partial(Jobctl(node.data), "stream", code=0)
 

@@ -47,7 +47,6 @@ def past(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Past]:
         made.node.end()
 
 
-@pytest.mark.slow
 def test_a_job_looks_as_it_did_but_for_the_values_of_its_environment(past: Past) -> None:
     for job in past.jobs:
         now, then = past.node.job(job), past.before[job]
@@ -122,7 +121,6 @@ def test_a_sorted_list_merges_the_store_and_the_history(past: Past) -> None:
         node.call("POST", f"/jobs/{job}/cancel", {})
 
 
-@pytest.mark.slow
 def test_a_job_that_was_evicted_comes_before_older_jobs_in_the_store(past: Past) -> None:
     node = past.node
     older = [node.submit(name="mixed", cmd="true", trigger={"delay": "1h"}) for _ in range(3)]
@@ -170,7 +168,6 @@ def test_sql_sees_the_tables(past: Past) -> None:
     assert late.value.status == 503
 
 
-@pytest.mark.slow
 @pytest.mark.limits("HISTORY_PROCESS_MIB")
 def test_sql_that_takes_all_memory_or_never_ends_stops_no_other(past: Past) -> None:
     def refused(sql: str, timeout_s: float) -> Refused:
@@ -193,7 +190,6 @@ def test_an_unknown_job_is_not_found(past: Past) -> None:
     assert refused.value.status == 404
 
 
-@pytest.mark.slow
 def test_a_deleted_job_is_gone_from_the_history_too(past: Past) -> None:
     node = past.node
     job = node.submit(name="doomed", shell="echo secret-words > $JOBD_OUTPUT || true; echo {}")
@@ -220,7 +216,6 @@ def pages(node: NodeProcess, query: str, path: str = "/jobs") -> list[str]:
         cursor = f"&cursor={page['next_cursor']}"
 
 
-@pytest.mark.slow
 def test_a_run_looks_as_it_did_and_leads_to_its_jobs(past: Past) -> None:
     node = past.node
     steps = {"a": JOB | {"cmd": "true"}, "b": JOB | {"shell": "echo no; exit 4", "needs": ["a"]}}

@@ -14,8 +14,6 @@ import pytest
 
 from tests.integration.node_process import NodeProcess, until
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def node(tmp_path: Path) -> Iterator[NodeProcess]:

@@ -10,8 +10,6 @@ from actors.core.history.list_order import Sort
 from actors.model.ids import make_id
 from tests.integration.node_process import NodeProcess, Refused, running, until
 
-pytestmark = pytest.mark.slow
-
 ENDED, OLDEST_WAITS, NEWEST_WAITS = MAPS = [make_id(1, number) for number in range(3)]
 CODE = "def run(): ..."
 LATER = {"trigger": {"delay": "1h"}}

@@ -14,7 +14,7 @@ import pytest
 from tests.integration.history.test_feed import assert_once, recorded
 from tests.integration.node_process import NodeProcess, until
 
-pytestmark = [pytest.mark.slow, pytest.mark.real_starts]
+pytestmark = pytest.mark.real_starts
 
 TITLE = "jobd: history"
 

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import pytest
-
 from tests.integration.node_process import running
 from tests.support.jobctl import Jobctl
 
 STEP = {"type": "command", "shell": "echo 1 > out", "artifacts": ["out"]}
 
 
-@pytest.mark.slow
 def test_settings_survive_a_restart_and_a_deleted_run_leaves_nothing(tmp_path) -> None:
 
     def count(table: str) -> int:

@@ -18,7 +18,7 @@ from actors.core.security.fetch_port import Received
 from tests.integration.hooks.mail_server import receiving_mail
 from tests.integration.hooks.receiver import Answer, receiving
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("forked_helpers")]
+pytestmark = pytest.mark.usefixtures("forked_helpers")
 
 
 def message(title: str, to: tuple[str, ...] = ()) -> AppriseMessage:

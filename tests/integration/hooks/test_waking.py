@@ -6,15 +6,12 @@ import json
 import time
 from contextlib import ExitStack
 
-import pytest
-
 from tests.docs.pages import ROOT, blocks
 from tests.integration.access.conftest import public_node
 from tests.integration.hooks.receiver import receiving
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
 
-pytestmark = pytest.mark.slow
 ON_PC = {"placement": {"node": "pc"}}
 
 

@@ -14,8 +14,6 @@ from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.python.jobs import log_of, submit_code
 from tests.support.jobctl import Laptop
 
-pytestmark = pytest.mark.slow
-
 _APP = """\
 import os, time, numpy, jobd
 app = jobd.App("walled", isolated=True)

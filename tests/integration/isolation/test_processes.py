@@ -21,8 +21,6 @@ from tests.integration.tunnels import shells
 from tests.support.jobctl import Laptop
 from tests.support.parts import need
 
-pytestmark = pytest.mark.slow
-
 _SAVES = """
 import os, signal, sys, time
 def save(*_):

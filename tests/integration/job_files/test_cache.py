@@ -7,8 +7,6 @@ import os
 import subprocess
 import sys
 
-import pytest
-
 from tests.integration.job_files.conftest import artifacts, fetch, succeeded, upload
 from tests.integration.node_process import until
 from tests.support.forking.commands import forked
@@ -79,7 +77,6 @@ def test_a_hit_has_a_large_output_and_artifacts_even_after_a_crash(node):
         assert len(json.loads(fetch(node, f"/jobs/{hit}/{path}")[2])) == 20000
 
 
-@pytest.mark.slow
 def test_a_hit_keeps_its_large_output_when_the_original_job_is_gone(node):
     spec = cached("echo [$(seq -s, 20000)] >$JOBD_OUTPUT")
     first = succeeded(node, node.submit(**spec))
@@ -98,14 +95,12 @@ def test_the_controller_deletes_an_expired_result(node):
     until(lambda: "had no result" in why())
 
 
-@pytest.mark.slow
 def test_deleting_a_job_deletes_its_cached_result(node):
     spec = cached("true", name="deleted")
     node.call("DELETE", f"/jobs/{succeeded(node, node.submit(**spec))}")
     assert node.ended(node.submit(**spec))["attempt"] == 1
 
 
-@pytest.mark.slow
 def test_jobctl_downloads_the_files_of_a_hit_and_says_where_its_log_is(node, tmp_path):
     jobctl = Jobctl(node.data, tmp_path)
     flags = ("--name=copy", "--cache=1h", "--send=in", "--get=out", "--get=absent")
@@ -117,7 +112,6 @@ def test_jobctl_downloads_the_files_of_a_hit_and_says_where_its_log_is(node, tmp
     assert "no log, because it reused the cached result of job" in said
 
 
-@pytest.mark.slow
 def test_no_cache_replaces_the_result_of_a_spec_file(node, tmp_path):
     jobctl = Jobctl(node.data, tmp_path)
     spec = cached(f"{RANDOM} >$JOBD_OUTPUT", name="draw")
@@ -130,7 +124,6 @@ def test_no_cache_replaces_the_result_of_a_spec_file(node, tmp_path):
     assert drawn() != drawn("--no-cache") == drawn()
 
 
-@pytest.mark.slow
 def test_jobctl_sends_the_program_of_a_cached_step_and_marks_the_hit(node, tmp_path):
     jobctl = Jobctl(node.data, tmp_path)
     step = {"type": "command", "cmd": "./check.sh", "cache": "1h"}
@@ -151,14 +144,12 @@ def test_jobctl_sends_the_program_of_a_cached_step_and_marks_the_hit(node, tmp_p
     assert node.call("GET", "/jobs?name=check")["items"][0]["attempt"] == 1
 
 
-@pytest.mark.slow
 def test_a_function_runs_once_for_each_argument(node, tmp_path):
     (tmp_path / "program.py").write_text(PROGRAM)
     done = python(node, tmp_path, "program.py")
     assert done.stdout == "2\n", done.stderr
 
 
-@pytest.mark.slow
 def test_the_key_covers_the_contents_of_a_dataset(node, tmp_path):
     jobctl = Jobctl(node.data, tmp_path)
     spec = cached("head photos/a", name="look", files=[{"dataset": "photos"}])

@@ -10,8 +10,6 @@ from tests.integration.job_files.contents import LARGE
 from tests.integration.job_files.pipelines import command, run
 from tests.integration.node_process import until
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):

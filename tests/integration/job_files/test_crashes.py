@@ -5,8 +5,6 @@ from __future__ import annotations
 import random
 import time
 
-import pytest
-
 from tests.integration.job_files.conftest import (
     artifacts,
     kept_files,
@@ -48,7 +46,6 @@ def test_files_from_before_a_restart_of_the_machine_are_kept_but_not_trusted(nod
     assert kept_files(node, job_id, "artifacts=true") == {"model": b"w\n"}
 
 
-@pytest.mark.slow
 def test_kills_at_random_moments_lose_no_artifact_and_repeat_no_job(node, tmp_path):
     rng, jobs = random.Random(31), []
     shell = (
@@ -66,7 +63,6 @@ def test_kills_at_random_moments_lose_no_artifact_and_repeat_no_job(node, tmp_pa
         assert (len(left), left["model"]) == (101, copy.read_bytes())
 
 
-@pytest.mark.slow
 def test_kills_at_random_moments_of_resumes_lose_no_written_file(node):
     rng, last = random.Random(32), {True: "", False: ""}
     shell = "cat code >>$JOBD_CHECKPOINT/epochs; cp code model/$(cat code)"

@@ -116,7 +116,6 @@ def test_a_run_names_the_artifacts_that_its_steps_did_not_leave(node):
     assert ended["detail"].split("; ") == [f"{each}: no artifact matches x" for each in places]
 
 
-@pytest.mark.slow
 def test_jobctl_shows_that_an_artifact_is_missing(node):
     run(node, "typo", jobs={"a": command("true", artifacts=["x"])})
     jobctl, note = Jobctl(node.data), "no artifact matches x"

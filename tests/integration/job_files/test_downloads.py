@@ -6,8 +6,6 @@ from contextlib import closing
 
 import pytest
 
-pytestmark = pytest.mark.slow
-
 SIZE = 40_000_000  # far more than the buffers of a socket hold
 
 

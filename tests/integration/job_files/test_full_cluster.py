@@ -7,8 +7,6 @@ import pytest
 from tests.integration.job_files.conftest import upload, work_directories
 from tests.integration.node_process import NodeProcess, until
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

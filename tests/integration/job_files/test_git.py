@@ -80,7 +80,6 @@ def test_files_are_never_missing_silently(repository):
         fetched(repository.url)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not Path("/run/sshd").exists(), reason="needs an sshd that is ready to run")
 def test_ssh_uses_the_machines_aliases_and_keys(repository, tmp_path, monkeypatch):
     key, known, authorized, config = (tmp_path / name for name in ("key", "known", "auth", "ssh"))
@@ -105,7 +104,6 @@ def test_ssh_uses_the_machines_aliases_and_keys(repository, tmp_path, monkeypatc
         fetched(url, "1" * 40)
 
 
-@pytest.mark.slow
 def test_a_run_keeps_its_commit_across_a_push_and_a_restart(repository, tmp_path):
     first, seen = repository.commit({"a": "1"}), tmp_path / "seen"
     step = {"type": "command", "shell": f"cat a >> {seen}"}
@@ -133,7 +131,6 @@ def test_a_run_keeps_its_commit_across_a_push_and_a_restart(repository, tmp_path
     assert seen.read_text() == "112"
 
 
-@pytest.mark.slow
 def test_a_module_that_was_applied_from_a_clone_follows_the_branch(repository, tmp_path):
     (repository.folder / "jobs").mkdir()
     seen, clone = tmp_path / "seen", tmp_path / "clone"
@@ -161,7 +158,6 @@ def test_a_module_that_was_applied_from_a_clone_follows_the_branch(repository, t
     assert seen.read_text() == "new local "
 
 
-@pytest.mark.slow
 def test_a_cached_result_lasts_until_the_next_push(repository, tmp_path):
     repository.commit({"a": "1"})
     seen, url = tmp_path / "seen", repository.url.replace("localhost", "127.0.0.1")

@@ -15,7 +15,7 @@ from tests.integration.job_files.folder_scenarios import (
 )
 from tests.integration.node_process import until
 
-pytestmark = [pytest.mark.slow, pytest.mark.shares_node]
+pytestmark = pytest.mark.shares_node
 
 
 class TestCommands(FolderScenarios):

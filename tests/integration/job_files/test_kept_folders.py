@@ -70,14 +70,12 @@ def test_a_success_keeps_no_folder(node):
 
 
 @pytest.mark.parametrize("limit", ["timeout", "total_timeout"])
-@pytest.mark.slow
 def test_a_timeout_keeps_the_folder(node, limit):
     job_id = node.submit(shell=": > a; sleep 600", artifacts=["b"], **{limit: "3s"})
     assert node.ended(job_id)["state"] == "failed"
     assert kept_files(node, job_id) == {"a": b""}
 
 
-@pytest.mark.slow
 def test_the_failed_tasks_of_a_fan_out_download_into_numbered_folders(node, tmp_path):
     shell = ": > a; : > b; [ $JOBD_TASK_INDEX = 0 ]"
     job_id = node.submit(shell=shell, artifacts=["a"], tasks=3, fail_fast=False)
@@ -105,7 +103,6 @@ def voter_and_worker(small_disk, tmp_path):
             yield voter, worker
 
 
-@pytest.mark.slow
 def test_a_model_that_a_full_worker_cannot_collect_downloads_intact(voter_and_worker, tmp_path):
     voter, worker = voter_and_worker
     (folder := tmp_path / "laptop").mkdir()

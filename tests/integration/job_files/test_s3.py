@@ -13,7 +13,7 @@ from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.job_files.seaweed import BUCKET, KEYS, WRITER_KEYS, running_s3
 from tests.integration.node_process import running, until
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 WEIGHTS = random.Random(1).randbytes(20_000_000)  # three parts
 

@@ -120,7 +120,6 @@ def test_the_timeout_starts_with_the_process_and_a_cancel_ends_the_fetch(node, s
     until(lambda: not work_directories(node, job_id))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("with_supervisor", [False, True])
 def test_a_job_runs_once_if_its_node_dies_while_fetching(node, server, tmp_path, with_supervisor):
     files = [source(server, "/slow", target="cats")]

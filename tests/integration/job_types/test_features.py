@@ -242,14 +242,7 @@ def with_engine(tmp_path_factory):
         yield from rows(tmp_path_factory.mktemp("features"), types, engine)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "type_",
-    [
-        pytest.param(each, marks=[pytest.mark.slow] if JOB_TYPES[each].needs_engine else [])
-        for each in TABLE["types"]
-    ],
-)
+@pytest.mark.parametrize("type_", TABLE["types"])
 @pytest.mark.parametrize("feature", TABLE["features"])
 def test_a_job_type_has_a_feature_or_refuses_it(request, feature, type_):
     row = request.getfixturevalue(

@@ -19,8 +19,6 @@ from jobd.client import Client
 from jobd.transport import session
 from tests.integration.node_process import NodeProcess, Refused, until
 
-pytestmark = pytest.mark.slow
-
 
 def _install_echo(place):
     """Return a Python whose package `actors` has the type `echo`, in child processes too."""

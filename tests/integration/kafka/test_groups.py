@@ -189,7 +189,6 @@ def test_range_keeps_equal_partitions_together(broker, member):
     assert shares == [([0, 1], [0, 1]), ([2], [2]), ([3], [3])]
 
 
-@pytest.mark.slow
 def test_a_commit_counts_as_a_heartbeat(topic, member):
     reader = member(lease_ms=4_000)
     reader.join()
@@ -254,7 +253,6 @@ def test_a_group_name_may_have_punctuation(broker, topic, wire):
         assert broker.group(topic, quote(name))["member_count"] == 2
 
 
-@pytest.mark.slow
 def test_every_partition_may_have_as_much_metadata_as_in_kafka(broker, wire):
     topic, group, note = broker.new_topic(partitions=256), "g" * 200, "x" * 4096
     offsets = [groups.CommitPartition(partition=n, offset=0, metadata=note) for n in range(256)]

@@ -19,7 +19,7 @@ from tests.integration.kafka.client_output import output
 from tests.integration.node_process import Refused, until
 from tests.support.parts import need
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 GUIDES = Path(__file__).parents[3] / "docs" / "guides"
 CODECS = ["gzip", "lz4", "snappy", "zstd"]
 

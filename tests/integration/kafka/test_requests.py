@@ -141,7 +141,6 @@ def test_unsupported_requests_fail_at_once(wire):
     assert wire.frame() is None
 
 
-@pytest.mark.slow
 def test_no_request_makes_a_handler_fail(broker):
     rng, answered = random.Random(1), 0
     texts = ("fuzzed", "fuzzed", "consumer", "", "a/b", "retention.ms", "\0", "é" * 16_000)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from contextlib import closing
 
-import pytest
 from kafka import KafkaConsumer, TopicPartition
 
 from actors.core.cluster.restore import LEAP
@@ -12,8 +11,6 @@ from tests.integration.backup.conftest import made
 from tests.integration.kafka.broker import listening
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
-
-pytestmark = pytest.mark.slow
 
 
 def test_a_consumer_reaches_the_end_of_a_restored_topic(tmp_path):

@@ -92,7 +92,6 @@ def test_repeats_at_the_same_moment_make_one_job(node: NodeProcess) -> None:
     assert len({job_id for _, job_id in answers if job_id}) == 1
 
 
-@pytest.mark.slow
 def test_keys_survive_kill_9(tmp_path: Path) -> None:
     with running(tmp_path / "data") as node:
         made = send(node, "POST", "/jobs", SPEC, Idempotency_Key="k")[2]
@@ -210,7 +209,6 @@ def test_what_no_clock_reaches_and_no_integer_holds_is_refused(node: NodeProcess
         assert send(node, "GET", f"/jobs/{job}/logs/stream", Last_Event_ID=place)[0] == 400
 
 
-@pytest.mark.slow
 def test_events_resume_after_a_restart(tmp_path: Path) -> None:
     """No event is missing or doubled across kill -9 for who comes back with the last id."""
     with running(tmp_path / "data") as node:

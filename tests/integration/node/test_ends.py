@@ -16,7 +16,7 @@ from actors.model.trace import is_traceparent
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.support.parts import need, open_to_others
 
-pytestmark = [pytest.mark.slow, pytest.mark.shares_node]
+pytestmark = pytest.mark.shares_node
 
 ANSWER = {"type": "object", "properties": {"answer": {"type": "integer"}}, "required": ["answer"]}
 

@@ -21,7 +21,7 @@ from jobd.node.processes.history_process import HistoryProcess
 from jobd.system.process_tree import below
 from tests.integration.node_process import NodeProcess, until
 
-pytestmark = [pytest.mark.slow, pytest.mark.real_starts]
+pytestmark = pytest.mark.real_starts
 
 
 @asynccontextmanager

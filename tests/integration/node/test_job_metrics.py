@@ -44,7 +44,6 @@ def test_the_bar_of_one_epoch_gives_python_only_its_label(node):
     assert (found.label, found.done, found.total, found.remaining_s) == ("Epoch 3", 0, None, None)
 
 
-@pytest.mark.slow
 def test_curves_continue_when_a_job_is_resumed_but_not_when_it_starts_over(node):
     def curve(job_id):
         node.ended(job_id)

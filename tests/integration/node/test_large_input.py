@@ -7,15 +7,12 @@ import json
 from pathlib import Path
 
 import msgspec
-import pytest
 
 from actors import limits
 from jobd.client import Client
 from tests.integration.node_process import NodeProcess, running
 from tests.support.jobctl import Jobctl
 from tests.support.payloads import github_push
-
-pytestmark = pytest.mark.slow
 
 LARGEST = "x" * (limits.CONTENT_BYTES - 2)
 

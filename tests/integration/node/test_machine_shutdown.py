@@ -6,7 +6,7 @@ import pytest
 
 from tests.integration.node_process import running, until
 
-pytestmark = [pytest.mark.slow, pytest.mark.real_starts]
+pytestmark = pytest.mark.real_starts
 
 TRAINING = """cd $JOBD_CHECKPOINT; test -e saved && exit
 trap 'sleep 0.5; touch saved; exit 0' TERM; echo up; while :; do sleep 0.05; done"""

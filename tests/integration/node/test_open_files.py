@@ -4,11 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 from tests.integration.node_process import NodeProcess
-
-pytestmark = pytest.mark.slow
 
 
 def test_the_node_raises_its_soft_limit_and_jobs_have_the_former(tmp_path: Path) -> None:

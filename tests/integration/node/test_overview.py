@@ -4,11 +4,7 @@ from __future__ import annotations
 
 import sys
 
-import pytest
-
 from tests.integration.node_process import NodeProcess, until
-
-pytestmark = pytest.mark.slow
 
 HUNGRY = """
 import time

@@ -14,8 +14,6 @@ from jobd.client.endpoints import Ops
 from jobd.discovery.choice import Given
 from tests.integration.node_process import NodeProcess, until
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("host", ["127.0.0.2", "[::1]"])
 def test_a_node_is_reached_at_its_own_address(tmp_path, host):

@@ -53,7 +53,6 @@ def test_a_resume_never_starts_from_scratch(node, client, is_emptied):
     assert not (directory / "epochs").exists()
 
 
-@pytest.mark.slow
 def test_each_task_continues_from_its_own_checkpoint(client, jobctl, tmp_path):
     job = client.submit(SPEC | {"tasks": 2}, wait=True)
     job = client.wait(client.retry(job, resume=True))
@@ -62,7 +61,6 @@ def test_each_task_continues_from_its_own_checkpoint(client, jobctl, tmp_path):
     assert client.wait(client.retry(job, resume=True)).state == "succeeded"
 
 
-@pytest.mark.slow
 def test_jobctl_resumes_after_a_timeout(client, jobctl, tmp_path):
     slow = f"{TRAINING}; sleep 99"
     first = jobctl("run", "-d", "--checkpoint", "--timeout", "2s", slow, code=0).text.strip()
@@ -78,7 +76,6 @@ def test_jobctl_resumes_after_a_timeout(client, jobctl, tmp_path):
     assert client.wait(third).state == "succeeded"
 
 
-@pytest.mark.slow
 def test_a_prune_deletes_a_checkpoint_only_by_name(node, client, jobctl):
     job = client.submit(SPEC, wait=True)
     client.prune_node(job.node)
@@ -90,7 +87,6 @@ def test_a_prune_deletes_a_checkpoint_only_by_name(node, client, jobctl):
         client.retry(job, resume=True)
 
 
-@pytest.mark.slow
 def test_a_rerun_resumes_its_steps(client, jobctl):
     step = {key: value for key, value in SPEC.items() if key != "name"}
     client.pipelines.put("nightly", {"name": "nightly", "jobs": {"train": step}})
@@ -101,7 +97,6 @@ def test_a_rerun_resumes_its_steps(client, jobctl):
     jobctl("runs", "rerun", run.id, "--resume", "--wait", code=0)
 
 
-@pytest.mark.slow
 def test_a_name_means_the_latest_job_of_a_training(client, jobctl):
     spec = SPEC | {"name": "again"}
     client.submit(spec | {"shell": "true"}, wait=True)
@@ -113,7 +108,6 @@ def test_a_name_means_the_latest_job_of_a_training(client, jobctl):
     assert "2 jobs" in jobctl("job", "retry", "again", "--resume", code=64).err
 
 
-@pytest.mark.slow
 def test_a_running_job_must_be_held_for_a_download(client, jobctl):
     job = client.wait(client.submit(SPEC | {"shell": "sleep 99"}), until="running")
     said = jobctl("job", "files", job.id, "--checkpoint", code=66).err
@@ -121,7 +115,6 @@ def test_a_running_job_must_be_held_for_a_download(client, jobctl):
     assert f"jobctl job hold {job.id}" in said
 
 
-@pytest.mark.slow
 def test_a_fixed_script_continues_and_its_model_comes_back(client, jobctl, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("model").mkdir()
@@ -147,7 +140,6 @@ def test_a_fixed_script_continues_and_its_model_comes_back(client, jobctl, tmp_p
     )
 
 
-@pytest.mark.slow
 def test_a_step_resumes_with_the_artifacts_that_it_got(client, jobctl):
     steps = {
         "prepare": {"type": "command", "shell": "touch data", "artifacts": ["data"]},

@@ -36,13 +36,11 @@ def test_a_held_job_saves_and_continues_after_its_release(node, client):
     until(lambda: node.call("GET", "/audit?operation=hold_job")["items"])
 
 
-@pytest.mark.slow
 def test_leftover_processes_do_not_hide_the_exit_code(jobctl):
     ran = jobctl("run", "--wait", "--", "sh", "-c", "sleep 99 & exit 3", code=3)
     assert "failed: exit code 3; the job left processes running" in ran.err
 
 
-@pytest.mark.slow
 def test_jobctl_run_reports_an_interruption_a_hold_and_the_next_attempt(node, client, tmp_path):
     words = ("run", "--name", "told", "--checkpoint", "--", "sh", "-c", TRAINING)
     output = tmp_path / "output"
@@ -60,7 +58,6 @@ def test_jobctl_run_reports_an_interruption_a_hold_and_the_next_attempt(node, cl
     assert output.read_text().count("jobctl: attempt 2 has started on node ") == 1
 
 
-@pytest.mark.slow
 def test_a_new_timeout_reaches_running_and_later_attempts(node, client):
     longer = node.submit(shell="echo up; sleep 6", timeout="5s")
     until(lambda: node.logs(longer))
@@ -72,7 +69,6 @@ def test_a_new_timeout_reaches_running_and_later_attempts(node, client):
     assert (node.ended(shorter)["reason"], node.job(shorter)["attempt"]) == ("timeout", 2)
 
 
-@pytest.mark.slow
 def test_an_urgent_job_interrupts_one_task_of_a_fan_out(node):
     job_id = node.submit(shell=TRAINING, checkpoint={}, tasks=SLOTS)
     until(lambda: node.job(job_id)["task_states"] == {"running": SLOTS})
@@ -84,7 +80,6 @@ def test_an_urgent_job_interrupts_one_task_of_a_fan_out(node):
     node.ended(job_id)
 
 
-@pytest.mark.slow
 def test_next_says_that_an_interrupted_job_continues_first(node, client):
     whole = {"shell": "exec sleep 999", "resources": {"cpu": len(os.sched_getaffinity(0))}}
     train = node.submit(name="train", checkpoint={}, **whole)
@@ -99,7 +94,6 @@ def test_next_says_that_an_interrupted_job_continues_first(node, client):
     assert f"continues first, unless you run `jobctl job hold {train}`" in said
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("saves", [True, False])
 def test_a_job_that_is_interrupted_without_saving_gets_a_warning(node, client, saves):
     save = "mkdir -p $JOBD_CHECKPOINT/a; date >$JOBD_CHECKPOINT/a/b" if saves else ":"

@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-import pytest
-
 from actors.model.codec import SCHEMA
 from jobd.upgrade.launch import Launch
 from jobd.upgrade.state import Installation, Setup, State, before_start, begun, on_trial
 from jobd.upgrade.state_file import releases_folder
 from tests.integration.node_process import NodeProcess, until
-
-pytestmark = pytest.mark.slow
 
 
 def test_the_level_rises_only_once_the_trial_is_confirmed(tmp_path):

@@ -5,11 +5,7 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
-import pytest
-
 from tests.integration.node_process import NodeProcess, until
-
-pytestmark = pytest.mark.slow
 
 
 def test_what_waits_is_there_for_the_next_start(tmp_path: Path) -> None:

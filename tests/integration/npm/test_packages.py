@@ -17,7 +17,6 @@ from tests.integration.npm.packages import installed, sent
 from tests.integration.scripts.jobs import ended
 from tests.unit.javascript.server import WAIT_S, response, serving
 
-pytestmark = pytest.mark.slow
 JSON = b"Content-Type: application/json"
 
 

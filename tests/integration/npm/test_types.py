@@ -5,7 +5,6 @@ import re
 import subprocess
 from pathlib import Path
 
-import pytest
 from click.testing import CliRunner
 
 from actors.core.spec.registration import registration_schema
@@ -52,7 +51,6 @@ def test_the_file_is_written_to_the_current_folder(tmp_path, monkeypatch):
     assert "declare const jobd" in (tmp_path / "jobd.d.ts").read_text()
 
 
-@pytest.mark.slow
 def test_the_examples_of_the_guides_have_the_right_types(tmp_path):
     text = "".join((DOCS / page).read_text() for page in PAGES)
     files = {}
@@ -70,7 +68,6 @@ def test_the_examples_of_the_guides_have_the_right_types(tmp_path):
     )
 
 
-@pytest.mark.slow
 def test_the_declared_names_are_those_that_exist(tmp_path):
     parts = ("http", "jobs", "cluster", "store", "streams", "events.internal")
     objects = ["api", "ctx", "ctx.streams", "jobd", *(f"jobd.{part}" for part in parts)]

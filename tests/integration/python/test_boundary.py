@@ -7,8 +7,6 @@ import pytest
 from actors.core.python import groups
 from tests.integration.python.jobs import log_of, output_of, run_code
 
-pytestmark = pytest.mark.slow
-
 _CODE = """
 import contextlib, contextvars, os, sys, threading, jobd
 TENANT, PENDING = contextvars.ContextVar("tenant"), []

@@ -7,8 +7,6 @@ import pytest
 from jobd import Call
 from jobd.client import Client
 
-pytestmark = pytest.mark.slow
-
 _CODE = """
 from jobd.client import Client
 def through_jobs(steps):

@@ -15,8 +15,6 @@ from jobd.client import Client
 from tests.integration.node_process import running, until
 from tests.integration.python import functions as f
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def client(node):

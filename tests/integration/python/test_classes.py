@@ -27,8 +27,6 @@ from tests.integration.python.deploying import as_default, stop_jobs
 from tests.integration.servers.servers import Server
 from tests.support.parts import need
 
-slow = pytest.mark.slow
-
 
 @pytest.fixture(scope="module", autouse=True)
 def model(node):
@@ -168,7 +166,6 @@ def test_mistakes_in_a_definition_are_explained(node):
         through_a_job.options(methods={}).submit(1)
 
 
-@slow
 def test_jobs_that_fill_all_slots_can_call_a_cold_server(own, tmp_path):
     Model.deploy(name=own.name, wait="25s")
     stop_jobs(own.node, "")
@@ -176,19 +173,16 @@ def test_jobs_that_fill_all_slots_can_call_a_cold_server(own, tmp_path):
     assert len({call.result() for call in calls}) == 1
 
 
-@slow
 def test_a_job_calls_a_server(index):
     assert through_a_job.submit(4).result() == 5
     in_own_environment = through_a_job.options(dependencies=["captures"], environment=index)
     assert in_own_environment.submit(4).result() == 5
 
 
-@slow
 def test_threads_run_calls_at_the_same_time(own):
     assert sorted(Model.deploy(name=own.name, threads=3).meet.map(range(3))) == [0, 1, 2]
 
 
-@slow
 def test_a_deployment_lets_the_running_call_finish_and_moves_the_others(own, pool, tmp_path):
     old = Model.deploy(name=own.name, kill_grace="1m")
     running = pool.submit(old.hold, str(held := tmp_path / "held"))
@@ -204,7 +198,6 @@ def test_a_deployment_lets_the_running_call_finish_and_moves_the_others(own, poo
     assert waiting.result() == new.who()
 
 
-@slow
 def test_a_server_stops_when_idle_but_not_during_a_call(own, pool, tmp_path):
     model = Model.deploy(name=own.name, idle="2s", threads=2)
     running = pool.submit(model.hold, str(held := tmp_path / "held"))
@@ -218,7 +211,6 @@ def test_a_server_stops_when_idle_but_not_during_a_call(own, pool, tmp_path):
     assert model.who()[0] != first
 
 
-@slow
 @pytest.mark.parametrize(("idempotent", "runs"), [(False, 1), (True, 4)])
 def test_only_an_idempotent_call_is_repeated_after_a_crash(own, tmp_path, idempotent, runs):
     model = Model.deploy(name=own.name, idempotent=idempotent)
@@ -229,7 +221,6 @@ def test_only_an_idempotent_call_is_repeated_after_a_crash(own, tmp_path, idempo
     assert model.add(1) == 2
 
 
-@slow
 def test_a_late_call_ends_the_job_and_is_not_repeated(own, tmp_path):
     model = Model.deploy(name=own.name, call_timeout="1s", idempotent=True)
     with pytest.raises(jobd.JobFailed, match="call_timeout of 1 s") as raised:
@@ -239,7 +230,6 @@ def test_a_late_call_ends_the_job_and_is_not_repeated(own, tmp_path):
     assert "hold took longer" in own.node.ended(raised.value.job_id)["detail"]
 
 
-@slow
 def test_steady_calls_notice_a_deletion_and_the_next_deployment(own, monkeypatch):
     monkeypatch.setattr(channel, "_OLD_TICKS", 2)
     model = Model.deploy(name=own.name)
@@ -252,7 +242,6 @@ def test_steady_calls_notice_a_deletion_and_the_next_deployment(own, monkeypatch
     assert Model.deploy(name=own.name).who()[1] == 1
 
 
-@slow
 def test_only_an_edit_of_the_package_replaces_the_job(own, tmp_path):
     (package := tmp_path / "shop").mkdir()
     code = "import jobd, shop\n@jobd.server\nclass Shop:\n  def price(self): return shop.PRICE\n"
@@ -264,7 +253,6 @@ def test_only_an_edit_of_the_package_replaces_the_job(own, tmp_path):
     assert len(own.jobs) == 2
 
 
-@slow
 def test_a_failed_constructor_ends_a_map(own):
     model = Model.deploy(name=own.name, environment={"VERSION": "x"})
     with pytest.raises(jobd.ServerUnavailable, match=r"ValueError.*has not run") as raised:
@@ -272,13 +260,11 @@ def test_a_failed_constructor_ends_a_map(own):
     assert not raised.value.maybe_executed
 
 
-@slow
 def test_another_kind_of_server_is_no_class(own):
     with pytest.raises(Conflict, match="is not a Python class"):
         jobd.get_server(own.define().name).echo()
 
 
-@slow
 def test_a_spec_serves_a_class_whose_port_is_closed_to_web_pages_and_other_users(own):
     port, code = free_port(), "class Plain:\n  def one(self): return 1"
     spec = {"name": own.name, "type": "python", "code": code, "function": "Plain", "methods": {}}
@@ -295,7 +281,6 @@ def test_a_spec_serves_a_class_whose_port_is_closed_to_web_pages_and_other_users
         assert other.recv(1) == b""
 
 
-@slow
 def test_the_fields_set_travel_both_ways_and_plain_results_stay_complete(own):
     patch = patches.Patch(name="new")
     call, mirror = patches.relay.submit(patch), patches.Mirror.deploy(name=own.name)
@@ -308,7 +293,6 @@ def test_the_fields_set_travel_both_ways_and_plain_results_stay_complete(own):
     assert output == by_name == jobd.Call(call.id).result() == {"name": "new", "email": None}
 
 
-@slow
 @pytest.mark.parametrize("size", [1, 200_000])
 def test_only_a_call_sees_which_fields_are_unset(size):
     call = patches.same.submit(patch := patches.Patch(name="n" * size))

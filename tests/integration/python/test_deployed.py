@@ -90,7 +90,6 @@ def function(client, name, **options):
     return jobd.get_function("store", name).options(client=client, **options)
 
 
-@pytest.mark.slow
 def test_a_deploy_reaches_the_work_that_exists_unless_it_is_broken(deploy, admin, node, tmp_path):
     said = deploy(1)
     assert "version 1 is current" in said and "ignored files are left out: es.mo" in said
@@ -215,7 +214,6 @@ print(result.id, jobd.Call(child).result(), double.enqueue(amount=1).id, double.
 """
 
 
-@pytest.mark.slow
 def test_a_django_site_needs_only_a_narrow_token(admin, node, tmp_path):
     framework = "django.tasks" if find_spec("django.tasks") else "django_tasks"
     files = {"requirements.txt": "", "mall/__init__.py": "", "mall/settings.py": _SETTINGS}

@@ -5,8 +5,6 @@ from __future__ import annotations
 import sys
 from importlib.util import find_spec
 
-import pytest
-
 from tests.integration.python.django_site import run_site
 
 _SQLITE = '{"ENGINE": "django.db.backends.sqlite3", "NAME": BASE_DIR / "db.sqlite3"}'
@@ -63,7 +61,6 @@ assert time.monotonic() - began < 29, "gunicorn kills a worker after 30 s"
 """
 
 
-@pytest.mark.slow
 def test_tasks_run_and_never_write_to_a_copy_of_the_database_or_media(node, tmp_path):
     framework = "django.tasks" if find_spec("django.tasks") else "django_tasks"
     said = run_site(tmp_path, node, sys.executable, _STORY, database=_SQLITE, framework=framework)

@@ -31,7 +31,6 @@ def test_nested_functions_finish_and_submit_each_child_once(client):
     assert "scratch" not in str(list(client.logs(call, attempt=1)))
 
 
-@pytest.mark.slow
 def test_every_kind_of_outcome_is_replayed(client, tmp_path):
     call = w.tour.options(client=client).submit(str(tmp_path / "trail"))
     failure, large, tasks, slept_s = call.result(60)
@@ -56,7 +55,6 @@ def test_steps_run_once_and_every_replay_sees_the_same_outcomes(client, tmp_path
     ]
 
 
-@pytest.mark.slow
 def test_a_cancel_reaches_all_descendants(client):
     call = w.stuck.options(client=client).submit(2)
     until(lambda: list(client.list_jobs(name="stuck", state="scheduled")))
@@ -65,7 +63,6 @@ def test_a_cancel_reaches_all_descendants(client):
     assert ended == ["cancelled"] * 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("how", "message"),
     [
@@ -82,7 +79,6 @@ def test_a_replay_that_takes_another_path_fails_once(client, how, message):
     assert (raised.value.reason, client.get_job(call).attempt) == ("replay", 2)
 
 
-@pytest.mark.slow
 def test_whatever_cannot_be_replayed_is_refused(client):
     messages = w.misuse.options(client=client).submit().result(60)
     words = ("done()", "total_timeout", "map", "threads", "detached", "by its id", "a step")
@@ -100,7 +96,6 @@ def test_sleep_needs_a_duration(duration):
         jobd.sleep(duration)
 
 
-@pytest.mark.slow
 def test_an_edit_does_not_reach_a_function_that_was_submitted(client, tmp_path, monkeypatch):
     code = "import jobd\n@jobd.job(durable=True)\ndef nap():\n    jobd.sleep(2)\n    return %r\n"
     (tmp_path / "edited_nap.py").write_text(code % "old")
@@ -120,7 +115,6 @@ def test_an_async_function_is_refused():
         _awaiting.spec()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("size", [1, 2**21])
 def test_repeated_and_dropped_work_leaves_warnings(client, caplog, size):
     call = w.careless.options(client=client).submit(size)

@@ -5,14 +5,11 @@ from __future__ import annotations
 import os
 import signal
 
-import pytest
-
 from tests.integration.cluster.three import three
 from tests.integration.node_process import until
 from tests.integration.python.workflows import stranded
 
 
-@pytest.mark.slow
 def test_another_node_replays_a_large_result(tmp_path):
     (note := tmp_path / "note").touch()
     with three(tmp_path) as cluster:

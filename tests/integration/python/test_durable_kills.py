@@ -16,7 +16,7 @@ from tests.integration.python.workflows import STUBBORN, chain
 
 _LENGTH, _PARENTS = 10, 2
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(120 + 10 * KILLS)]
+pytestmark = pytest.mark.timeout(120 + 10 * KILLS)
 
 
 class _Campaign:

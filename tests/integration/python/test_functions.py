@@ -149,7 +149,6 @@ def test_a_map_groups_small_items_and_keeps_their_order(on, client):
     assert len(list(client.list_jobs(name="grouped"))) < 2_000
 
 
-@pytest.mark.slow
 def test_a_map_reads_an_endless_iterable_only_as_far_as_needed(on, client):
     numbers = itertools.count()
     results = on(f.invert, name="endless").map(numbers, return_exceptions=True)
@@ -159,7 +158,6 @@ def test_a_map_reads_an_endless_iterable_only_as_far_as_needed(on, client):
     until(lambda: not list(client.list_jobs(name="endless", state=["pending", "running"])))
 
 
-@pytest.mark.slow
 def test_a_group_that_turns_out_slow_hands_back_its_remaining_items(on, client):
     seconds = [0] * 500 + [0.25] * 8
     jobs = list(on(f.job_of, name="slow", timeout="2s", idempotent=True).map(iter(seconds)))
@@ -167,7 +165,6 @@ def test_a_group_that_turns_out_slow_hands_back_its_remaining_items(on, client):
     assert progress_of(client.list_jobs(name="slow"))[1:] == (508, 0, [])
 
 
-@pytest.mark.slow
 def test_a_map_reports_failures_item_by_item(on, client):
     client.secrets.put("key", b"sesame-sesame")
     invert = on(f.invert, environment={"KEY": {"secret": "key"}})
@@ -184,7 +181,6 @@ def test_a_map_reports_failures_item_by_item(on, client):
     assert [getattr(each, "reason", each) for each in results] == [1, "output", "output_schema"]
 
 
-@pytest.mark.slow
 def test_the_jobs_of_a_map_show_its_progress_and_its_failed_items(on, client):
     numbers = [n - 73 for n in range(100)]
     list(on(f.invert, name="shown").map(numbers, return_exceptions=True))
@@ -196,14 +192,12 @@ def test_the_jobs_of_a_map_show_its_progress_and_its_failed_items(on, client):
     assert "Item 73 failed:\nTraceback" in log and "ValueError: no inverse" in log
 
 
-@pytest.mark.slow
 def test_the_items_of_a_job_share_one_event_loop(on):
     results = list(on(f.use_cached_loop).map(range(100), return_exceptions=True))
     assert "CancelledError" in str(results.pop(60))
     assert results == [n for n in range(100) if n != 60]
 
 
-@pytest.mark.slow
 def test_a_map_continues_behind_a_slow_item(on, tmp_path):
     gate = str(tmp_path / "gate")
     items = [[gate, ""], *[["", ""]] * 100, ["", gate]]  # the first item waits for the last
@@ -265,7 +259,6 @@ def test_a_map_refuses_items_that_do_not_fit(on):
         on(f.one).map([1])
 
 
-@pytest.mark.slow
 def test_a_crash_fails_one_item_if_the_others_may_run_again(on, client):
     crash = on(f.crash_at_50, name="split", idempotent=True)
     results = list(crash.map(range(100), return_exceptions=True))
@@ -285,7 +278,6 @@ def test_a_function_that_exits_has_no_result(on):
     assert "SystemExit" in str(gently) and "the result is lost" in str(abruptly)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("attempts", "succeeds"), [(2, False), (3, True)])
 def test_retry_counts_the_attempts_of_each_item(on, client, tmp_path, attempts, succeeds):
     ledgers = [tmp_path / str(n) for n in range(14)]
@@ -298,7 +290,6 @@ def test_retry_counts_the_attempts_of_each_item(on, client, tmp_path, attempts, 
     assert (progress.succeeded, progress.failed) == ((14, 0) if succeeds else (0, 14))
 
 
-@pytest.mark.slow
 def test_a_script_without_a_main_guard_is_not_submitted_again_by_its_job(client, tmp_path):
     code = """
         import jobd
@@ -314,7 +305,6 @@ def test_a_script_without_a_main_guard_is_not_submitted_again_by_its_job(client,
     assert len(list(client.list_jobs(name="unguarded"))) == 2
 
 
-@pytest.mark.slow
 def test_a_map_shows_progress_on_a_terminal_and_ctrl_c_cancels_it(client, tmp_path):
     code = """
         import signal, time, jobd

@@ -22,8 +22,6 @@ from tests.integration.python.lock_shapes import SHAPES, Shape, write_indexes
 from tests.support.jobctl import MODULE
 from tests.support.package_indexes import serving_indexes
 
-pytestmark = pytest.mark.slow
-
 _REPORT = """
 from importlib.metadata import distributions
 def packages():

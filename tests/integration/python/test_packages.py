@@ -11,7 +11,7 @@ import pytest
 from tests.integration.gpu.downloads import REACH
 from tests.integration.python.jobs import output_of
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 _PINS = {
     "faker": "37.12.0",

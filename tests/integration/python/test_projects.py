@@ -12,8 +12,6 @@ import pytest
 from tests.integration.gpu.downloads import REACH
 from tests.integration.python.conftest import write_wheel
 
-pytestmark = pytest.mark.slow
-
 _TASKS = """\
 import jobd
 from .rates import TAX

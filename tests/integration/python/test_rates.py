@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-import pytest
-
 from jobd.client import Client
 from tests.integration.python import functions as f
-
-pytestmark = pytest.mark.slow
 
 
 def test_each_item_of_a_map_counts_as_a_start(node, monkeypatch):

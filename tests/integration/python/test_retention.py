@@ -13,8 +13,6 @@ from actors import limits
 from actors.backends.python import READY, install
 from tests.integration.node_process import until
 
-pytestmark = pytest.mark.slow
-
 DAY_S = 24 * 3600
 
 

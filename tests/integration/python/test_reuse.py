@@ -18,8 +18,6 @@ from tests.integration.python import workflows
 from tests.integration.python.jobs import log_of, submit_code
 from tests.support.parts import need
 
-pytestmark = pytest.mark.slow
-
 _EVALUATES = """
 import asyncio, concurrent.futures, ctypes, os, subprocess, threading, time
 def run(text): return eval(text)

@@ -27,7 +27,7 @@ def run(n, folder):
     return n, os.environ["JOBD_TOKEN"].split(".")[1], os.environ["KEY"][0], os.getpid()
 """
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(120 + 10 * KILLS)]
+pytestmark = pytest.mark.timeout(120 + 10 * KILLS)
 
 
 class _Campaign:

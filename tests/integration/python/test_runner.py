@@ -18,8 +18,6 @@ from tests.integration.node_process import running, until
 from tests.integration.python.jobs import log_of, output_of, run_code, submit_code
 from tests.support.parts import need
 
-pytestmark = pytest.mark.slow
-
 _WAITS = """
     import os, time
     def run(gate):

@@ -11,8 +11,6 @@ from actors.errors import InvalidInput
 from jobd.client import Client
 from tests.integration.node_process import running
 
-pytestmark = pytest.mark.slow
-
 _TASKS = """\
 import jobd, pathlib
 @jobd.job({keys})

@@ -14,8 +14,6 @@ from jobd.client import Client
 from tests.integration.node_process import Refused, until
 from tests.integration.python import functions
 
-pytestmark = pytest.mark.slow
-
 _SHOWS_TOKEN = """
 import os, pathlib, sys, time
 print(os.environ["JOBD_TOKEN"])

@@ -10,7 +10,7 @@ from tests.integration.node_process import until
 from tests.integration.python.jobs import log_of, submit_code
 from tests.integration.supervisor import trainer
 
-pytestmark = [pytest.mark.slow, pytest.mark.parametrize("reuse", [False, True])]
+pytestmark = pytest.mark.parametrize("reuse", [False, True])
 
 _CODE = """
 import asyncio, threading, time, jobd

@@ -15,7 +15,6 @@ from jobd.client import Client
 from tests.integration.node_process import running, until
 from tests.integration.python import values as v
 
-pytestmark = pytest.mark.slow
 DATA = os.urandom(1_500_000)
 
 

@@ -32,8 +32,6 @@ from tests.integration.supervisor.node import is_alive, wait_gone
 from tests.support.parts import need
 from tests.support.small_disk import shrink_disk
 
-pytestmark = pytest.mark.slow
-
 DAEMON = "setsid sh -c 'echo $$; exec sleep 600' &"  # it leaves the job's group and session
 
 

@@ -4,16 +4,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 import actors
 from actors.runtime.remote import process
 from jobd.dev.free_port import free_port
 from tests.integration.node_process import running, until
 from tests.integration.remote.peer import peer
 from tests.unit.remote.actor_classes import Counter
-
-pytestmark = pytest.mark.slow
 
 
 def test_names_and_calls_survive_a_restart_of_the_node(tmp_path: Path) -> None:

@@ -17,8 +17,6 @@ from tests.integration.remote.peer import peer
 from tests.unit.remote.actor_classes import Counter
 from tests.unit.remote.plain import Unlike
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.usefixtures("other")
 @pytest.mark.parametrize("is_direct", [True, False], ids=["directly", "through the node"])

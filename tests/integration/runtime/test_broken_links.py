@@ -35,8 +35,6 @@ from tests.integration.runtime.tcp_cluster import (
 from tests.support.waiting import eventually
 from tests.unit.runtime.messages import Count
 
-pytestmark = pytest.mark.slow
-
 WORDS = 30_000
 
 

@@ -311,7 +311,6 @@ def test_who_runs_ahead_of_the_credit_fails_the_stream() -> None:
     run(scenario)
 
 
-@pytest.mark.slow
 def test_a_node_that_comes_back_is_found_again() -> None:
     async def scenario(cluster: Cluster) -> None:
         caller, link = await cluster.linked("a")

@@ -214,7 +214,6 @@ def test_who_comes_without_encryption_is_not_heard() -> None:
     run(scenario)
 
 
-@pytest.mark.slow
 def test_a_join_token_admits_a_guest_and_nobody_else() -> None:
     async def scenario(nodes: Nodes) -> None:
         ring = Ring()
@@ -241,7 +240,6 @@ def test_a_join_token_admits_a_guest_and_nobody_else() -> None:
     run(scenario)
 
 
-@pytest.mark.slow
 def test_without_keys_a_connection_is_vouched_for_by_its_ends() -> None:
     async def scenario(nodes: Nodes) -> None:
         seen: list[Origin] = []

@@ -305,7 +305,6 @@ def test_a_guest_reaches_the_doors_for_guests_only() -> None:
     run(scenario)
 
 
-@pytest.mark.slow
 def test_a_node_that_is_admitted_no_more_is_put_out() -> None:
     async def scenario(nodes: Nodes) -> None:
         a, b = await nodes.pair()

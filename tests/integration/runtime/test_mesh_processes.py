@@ -19,8 +19,6 @@ from actors.backends.connection_user import user_at
 from tests.cluster.namespaces import Namespaces, namespaces
 from tests.integration.runtime.mesh_node import SILENCE_S
 
-pytestmark = pytest.mark.slow
-
 ROOT = Path(__file__).parents[3]
 Lines = list[list[str]]
 _NUMBERS = itertools.count()

@@ -92,7 +92,6 @@ def test_bad_input(node: NodeProcess, code: str, error: str) -> None:
     assert job["detail"].startswith(error)
 
 
-@pytest.mark.slow
 def test_calls_wait_for_the_node_and_are_made_once(tmp_path: Path) -> None:
     """The node is killed, then stopped, while a script submits: no job is lost or doubled."""
     code = """
@@ -145,7 +144,6 @@ def test_it_may_what_its_token_may_now(node: NodeProcess) -> None:
     assert found == ["Forbidden", "ok", "Unauthenticated"]
 
 
-@pytest.mark.slow
 def test_scripts_that_ask_for_ever_end_in_time(node: NodeProcess) -> None:
     later = "{ name: 'late', type: 'command', shell: 'exit', trigger: { delay: '1h' } }"
     codes = [

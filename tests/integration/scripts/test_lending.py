@@ -10,8 +10,6 @@ from actors import limits
 from tests.integration.node_process import NodeProcess, running, until
 from tests.integration.scripts.jobs import ended, output, submit
 
-pytestmark = pytest.mark.slow
-
 NESTED = """
 export async function run({ input: depth }) {
   if (depth === 0) return;

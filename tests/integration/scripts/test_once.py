@@ -5,12 +5,8 @@ from __future__ import annotations
 import signal
 from pathlib import Path
 
-import pytest
-
 from tests.integration.node_process import NodeProcess
 from tests.integration.scripts.jobs import ended, output, submit
-
-pytestmark = pytest.mark.slow
 
 
 def test_writes_whose_answers_are_lost_with_the_node(tmp_path: Path) -> None:

@@ -15,8 +15,6 @@ from tests.integration.node_process import NodeProcess, running
 from tests.integration.scripts.jobs import ended
 from tests.unit.javascript.server import WAIT_S, serving
 
-pytestmark = pytest.mark.slow
-
 
 class Server(BaseHTTPRequestHandler):
     """Answers with what it was asked; `/to/URL` redirects there, `/large` is too much.

@@ -10,8 +10,6 @@ from tests.integration.node_process import NodeProcess, Refused
 from tests.integration.scripts.jobs import outputs
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 PIPELINE = """
 name: texts
 jobs:

@@ -14,8 +14,6 @@ from jobd.client import Client
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 BYTES = {"Content-Type": "application/octet-stream"}
 
 

@@ -118,7 +118,6 @@ def test_names_are_listed_and_values_are_not_readable(node: NodeProcess) -> None
     assert refused(node.call, "DELETE", "/secrets/db")[0] == 404
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "status"), [(b"", 400), (b"a\0b", 400), (b"\xff", 400), (b"x" * 16385, 413)]
 )
@@ -134,7 +133,6 @@ def test_a_spec_with_an_unknown_secret_is_refused_with_its_place(node: NodeProce
     assert "no secret db" in body["errors"][0]["message"]
 
 
-@pytest.mark.slow
 def test_a_secret_deleted_before_the_start_fails_the_attempt(node: NodeProcess) -> None:
     put(node, "db")
     job_id = with_secret(node, "touch /tmp/never; true", trigger={"delay": "700ms"})
@@ -144,7 +142,6 @@ def test_a_secret_deleted_before_the_start_fails_the_attempt(node: NodeProcess) 
     assert "no secret db" in job["detail"]
 
 
-@pytest.mark.slow
 def test_a_retry_finds_a_secret_that_was_put_meanwhile(node: NodeProcess) -> None:
     put(node, "db")
     job_id = with_secret(
@@ -160,7 +157,6 @@ def test_a_retry_finds_a_secret_that_was_put_meanwhile(node: NodeProcess) -> Non
     assert log_of(node, job_id) == "***\n"
 
 
-@pytest.mark.slow
 def test_a_killed_node_opens_the_secrets_of_what_waits_and_masks_what_runs(
     node: NodeProcess,
 ) -> None:
@@ -178,7 +174,6 @@ def test_a_killed_node_opens_the_secrets_of_what_waits_and_masks_what_runs(
     assert files_with_it(node.data) == []
 
 
-@pytest.mark.slow
 def test_a_killed_supervisor_leaves_nothing_of_a_secret(node: NodeProcess) -> None:
     put(node, "db")
     job_id = with_secret(node, 'printf "$TOKEN"; echo "$TOKEN" > /dev/null; sleep 60')
@@ -192,7 +187,6 @@ def test_a_killed_supervisor_leaves_nothing_of_a_secret(node: NodeProcess) -> No
     assert files_with_it(node.data) == []
 
 
-@pytest.mark.slow
 def test_without_its_key_a_node_says_so_and_runs_the_rest(node: NodeProcess) -> None:
     put(node, "db")
     node.stop()
@@ -233,7 +227,6 @@ def told(node: NodeProcess, job_id: str) -> str:
     return json.dumps(parts, ensure_ascii=False)
 
 
-@pytest.mark.slow
 def test_names_of_artifacts_are_masked_also_if_the_secret_has_changed(
     node: NodeProcess, tmp_path: Path
 ) -> None:
@@ -248,7 +241,6 @@ def test_names_of_artifacts_are_masked_also_if_the_secret_has_changed(
     assert [path for path in files_with_it(node.data) if kept not in path.parents] == []
 
 
-@pytest.mark.slow
 def test_a_restarted_node_leaves_out_what_it_can_no_longer_mask(
     node: NodeProcess, tmp_path: Path
 ) -> None:
@@ -268,7 +260,6 @@ def test_a_restarted_node_leaves_out_what_it_can_no_longer_mask(
     assert files_with_it(node.data) == []
 
 
-@pytest.mark.slow
 def test_a_secret_that_colours_split_is_masked_in_logs_and_errors(node: NodeProcess) -> None:
     put(node, "db")
     split = r".replace('zq', '\x1b[31mzq\x1b[m')"

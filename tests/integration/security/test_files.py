@@ -6,12 +6,8 @@ import os
 import stat
 from pathlib import Path
 
-import pytest
-
 from tests.integration.node_process import running
 from tests.support.jobctl import MODULE, Jobctl
-
-pytestmark = pytest.mark.slow
 
 
 def readable_by_others(data: Path) -> list[str]:

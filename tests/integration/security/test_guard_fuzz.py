@@ -16,8 +16,6 @@ from jobd.http.app import route_table
 from tests.support.properties import examples, given
 from tests.unit.http.facade import Facade, facade
 
-pytestmark = pytest.mark.slow
-
 TABLE = [(path, route) for path, route in route_table() if route.produces != SSE]
 NAMES = sorted({name for _, route in TABLE for name in route.query.__struct_fields__} | {"x"})
 JSON = st.recursive(

@@ -224,7 +224,6 @@ def test_what_takes_too_long_is_interrupted(history: Fixture, sql: str) -> None:
     assert history.run("select 1").rows == [[1]]
 
 
-@pytest.mark.slow
 def test_what_heeds_no_interrupt_is_told(history: Fixture, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("actors.backends.history.sql._HEED_S", 0.1)
     assert not history.hung.is_set()

@@ -70,7 +70,6 @@ def shared() -> Iterator[Facade]:
             yield one
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("family", FAMILIES)
 def test_no_spelling_gets_past_the_credential(client: RawClient, family: str) -> None:
     for path in PATHS:
@@ -79,7 +78,6 @@ def test_no_spelling_gets_past_the_credential(client: RawClient, family: str) ->
             assert status in (400, 401), (method, FAMILIES[family](path), status)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("family", FAMILIES)
 def test_a_token_without_the_scope_gets_nowhere_by_a_spelling(
     shared: Facade, client: RawClient, family: str

@@ -7,8 +7,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 from tests.integration.security.hostile_scripts import (
     NEXT,
     PATIENCE_MS,
@@ -40,7 +38,6 @@ for what, attempt in tried.items():
 """
 
 
-@pytest.mark.slow
 def test_hostile_scripts_end_in_time_and_harm_no_other(tmp_path: Path) -> None:
     codes: dict[str, str] = {}
     for name, code in hostile():

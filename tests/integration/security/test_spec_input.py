@@ -72,7 +72,6 @@ def test_invalid(name: str) -> None:
     assert told.isprintable()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("source", "limit"),
     [
@@ -169,7 +168,6 @@ FORKED: dict[str, Any] = {  # each part is looked at for what it says of the nam
 }
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(20)
 @pytest.mark.parametrize(
     ("schema", "value", "is_done"),
@@ -214,7 +212,6 @@ def test_no_check_holds_a_node_up(schema: dict[str, Any], value: Any, is_done: b
     assert time.process_time() - began < SECONDS
 
 
-@pytest.mark.slow
 def test_large_patterns_cost_what_they_take() -> None:
     """One keeps the whole process busy for 80 ms, so a schema has few of them."""
     patterns = {"anyOf": [{"pattern": f"\\pL{{60}}{i}"} for i in range(500)]}

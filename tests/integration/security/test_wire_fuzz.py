@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
-
 from tests.integration.security.fuzz_wire import Campaign, Report
 
 _EXECUTIONS = 100_000
 _GROWTH_MIB = 64
 
 
-@pytest.mark.slow
 def test_no_message_crashes_hangs_or_stays() -> None:
     async def campaign() -> Report:
         return await Campaign(20_261_124).run(_EXECUTIONS)

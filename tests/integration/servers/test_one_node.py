@@ -23,8 +23,6 @@ from tests.integration.servers.servers import Server
 from tests.integration.tunnels.forwards import client_of
 from tests.support.jobctl import Jobctl
 
-slow = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
@@ -106,7 +104,6 @@ def test_a_repeated_token_does_not_reach_the_server(web):
     assert (got.json["path"], got.json["headers"]["api-key"]) == ("/echo?a&b=1", "its own")
 
 
-@slow
 def test_a_node_without_authentication_takes_no_placeholder_for_a_token(tmp_path):
     with running(tmp_path / "data", "--insecure-no-auth") as node:
         server = Server(node, "open").define()
@@ -302,7 +299,6 @@ def test_revoking_a_narrow_token_closes_its_tunnels(web):
 # -- starts and stops
 
 
-@slow
 def test_a_narrow_token_is_not_told_which_job_holds_a_concurrency_key(server, node):
     concurrency = [{"key": "payroll", "max": 1}]
     holder = node.submit(cmd="sleep", args=["600"], concurrency=concurrency)
@@ -314,7 +310,6 @@ def test_a_narrow_token_is_not_told_which_job_holds_a_concurrency_key(server, no
     assert f"concurrency key payroll: 1 of 1 in use by job {node.job(holder)['name']}" in told
 
 
-@slow
 def test_a_new_definition_a_pause_and_a_deletion_each_stop_the_job(server, node):
     first = server.define(environment={"VERSION": "1"}).warm()
     server.define(environment={"VERSION": "2"})
@@ -336,7 +331,6 @@ def test_a_new_definition_a_pause_and_a_deletion_each_stop_the_job(server, node)
         node.call("POST", f"/jobs/{third}/retry")
 
 
-@slow
 def test_a_failed_start_is_reported_and_not_repeated_during_the_backoff(server):
     server.define(shell="exit 3", retry={"delay": "1m", "jitter": "none"})
     for _ in range(2):
@@ -345,7 +339,6 @@ def test_a_failed_start_is_reported_and_not_repeated_during_the_backoff(server):
     assert server.define().warm()
 
 
-@slow
 def test_a_job_that_no_node_can_run_is_refused_at_once_and_replaced_by_a_corrected_one(server):
     server.define(resources={"gpu": 1})
     assert server.refusal().endswith("job's requirements (node pc: the node has no GPU)")
@@ -354,14 +347,12 @@ def test_a_job_that_no_node_can_run_is_refused_at_once_and_replaced_by_a_correct
     assert [job["state"] for job in server.jobs] == ["running", "cancelled"]
 
 
-@slow
 def test_a_job_that_still_waits_is_cancelled_with_its_trigger(server):
     server.define(resources={"gpu": 1}).refusal()
     server.node.call("DELETE", f"/triggers/{server.name}")
     assert [job["state"] for job in server.jobs] == ["cancelled"]
 
 
-@slow
 def test_a_client_that_stops_reading_does_not_keep_the_server(server, node):
     server.define(serve={"idle": "1s"})
     with server.sending("GET", "/flood"):
@@ -370,7 +361,6 @@ def test_a_client_that_stops_reading_does_not_keep_the_server(server, node):
     assert [line["text"].strip() for line in node.logs(job_id)] == ["hung up"]
 
 
-@slow
 def test_a_token_that_is_revoked_during_the_start_never_reaches_the_server(server, node, tmp_path):
     shop, token_id = narrow(server.define(tmp_path / "loaded"))
     with shop.sending("GET", "/crash") as connection:
@@ -381,7 +371,6 @@ def test_a_token_that_is_revoked_during_the_start_never_reaches_the_server(serve
     assert [server.warm()] == [job["id"] for job in server.jobs]
 
 
-@slow
 def test_a_python_job_is_a_server_too(server):
     run = f"runpy.run_path({web_program.__file__!r}, run_name='__main__')"
     code = f"import runpy, sys\ndef main(*_): del sys.argv[1:]; {run}"
@@ -390,7 +379,6 @@ def test_a_python_job_is_a_server_too(server):
     assert server.node.job(server.warm())["type"] == "python"
 
 
-@slow
 def test_a_request_that_crashes_the_server_is_sent_once(server, node):
     job_id = server.define().warm()
     assert "the connection broke" in server.refusal(502, "/crash")
@@ -399,7 +387,6 @@ def test_a_request_that_crashes_the_server_is_sent_once(server, node):
     assert [job["state"] for job in server.jobs] == ["running", "failed"]
 
 
-@slow
 @pytest.mark.limits("SERVER_REQUESTS_WAITING")
 def test_loading_outlasts_a_request_and_only_so_many_requests_wait(server, web, tmp_path):
     server.define(tmp_path / "loaded", serve={"wait": "2s"})
@@ -420,7 +407,6 @@ def test_loading_outlasts_a_request_and_only_so_many_requests_wait(server, web, 
     assert [job["id"] for job in server.jobs] == [server.warm()]
 
 
-@slow
 @pytest.mark.parametrize(
     ("ready", "cause"),
     [("/", "GET / returned 503"), ("/garbage", "GET /garbage got no HTTP response")],
@@ -431,7 +417,6 @@ def test_a_server_that_never_becomes_ready_fails(server, tmp_path, ready, cause)
     assert server.jobs[0]["state"] == "failed"
 
 
-@slow
 def test_another_programs_port_does_not_make_a_server_ready(server):
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
@@ -439,7 +424,6 @@ def test_another_programs_port_does_not_make_a_server_ready(server):
         assert "belongs to another program" in server.refusal()
 
 
-@slow
 def test_a_paused_response_on_a_forward_keeps_a_job_waiting_but_probes_do_not(server, node):
     most = {"cpu": len(os.sched_getaffinity(0)) * 0.6}
     server.define(serve={"yield_after": "1s"}, resources=most)
@@ -458,7 +442,6 @@ def test_a_paused_response_on_a_forward_keeps_a_job_waiting_but_probes_do_not(se
     until(lambda: server.request("GET", "/") and node.job(job_id)["state"] == "succeeded")
 
 
-@slow
 def test_a_forwarded_connection_starts_the_server_but_does_not_keep_it(server, node):
     shop, _ = narrow(server.define(serve={"idle": "1s"}))
     jobctl = Jobctl(os.environ | {"JOBD_URL": node.url, "JOBD_TOKEN": shop.token})
@@ -481,7 +464,6 @@ def test_a_forwarded_connection_starts_the_server_but_does_not_keep_it(server, n
     assert forward.returncode == 0
 
 
-@slow
 def test_a_server_outlives_its_node_while_it_loads_and_once_it_is_ready(server, node, tmp_path):
     server.define(tmp_path / "loaded", serve={"wait": "1s"}).refusal()
     until(lambda: server.shown["state"] == "starting")

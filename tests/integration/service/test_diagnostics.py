@@ -16,8 +16,6 @@ from jobd.service.local_node import why_not_ready
 from tests.integration.node_process import running, until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory):

@@ -54,13 +54,11 @@ def test_settings_in_the_environment_get_a_warning(tmp_path, data, also_ignored)
     assert warning in pc.run("jobd", "install", "--dry-run")
 
 
-@pytest.mark.slow
 def test_a_folder_that_cannot_be_created_is_reported(pc):
     (pc.home / ".config").touch()
     assert f"{pc.config.parent}: Not a directory" in pc.run("jobd", "install", code=78)
 
 
-@pytest.mark.slow
 def test_a_revoked_invite_leaves_nothing_behind(pc, cloud):
     invite = cloud.call("POST", "/invites/nodes", {})
     cloud.call("DELETE", f"/cluster/join-tokens/{invite['id']}")
@@ -69,7 +67,6 @@ def test_a_revoked_invite_leaves_nothing_behind(pc, cloud):
     assert not pc.data.exists()
 
 
-@pytest.mark.slow
 def test_a_worker_is_installed_and_uninstalled(pc, cloud):
     invite = cloud.call("POST", "/invites/nodes", {})["invite"]
     installed = pc.run("jobd", "install", "--join", invite)

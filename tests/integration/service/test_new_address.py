@@ -7,8 +7,6 @@ import re
 from contextlib import contextmanager
 from types import SimpleNamespace
 
-import pytest
-
 from actors.core.security.invite_text import NodeInvite, parse_node_invite
 from jobd.dev.free_port import free_port
 from jobd.node.data.invite_note import leave_contacts
@@ -18,7 +16,6 @@ from jobd.service.local_node import why_not_ready
 from tests.integration.node_process import running, until
 from tests.integration.service.machine import Machine
 
-pytestmark = pytest.mark.slow
 IMPATIENT = {"JOBD_CFG_CLUSTER__FAILURE_TIMEOUT_MS": "1000"}
 
 

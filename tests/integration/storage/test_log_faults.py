@@ -23,8 +23,6 @@ from actors.core.storage.ports import LogEntry
 from actors.errors import Corrupt, DataDirectory, ReadOnly, StorageFailed
 from tests.integration.storage.faults import FaultyDisk
 
-pytestmark = pytest.mark.slow
-
 SEGMENT = 64 * 1024
 FLIPS = int(os.environ.get("JOBD_FLIPS", "2500"))  # the campaign of a release: 10,000
 

@@ -23,8 +23,6 @@ from tests.integration.servers.servers import Server
 from tests.integration.storage.released_data import ALLOWED, CACHED, RELEASED, WEIGHTS
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 VERSIONS = [*reversed(COMMITS), "format_2"]
 NO_CHECK_TIME = 0x200000  # OpenSSL's flag; the node's clock stays at the day of the release
 

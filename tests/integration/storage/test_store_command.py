@@ -6,13 +6,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 from tests.integration.node_process import running
 from tests.support.forking.commands import forked
 from tests.support.jobctl import Jobctl
-
-pytestmark = pytest.mark.slow
 
 
 def test_a_state_moves_to_rocksdb_and_back(tmp_path: Path) -> None:

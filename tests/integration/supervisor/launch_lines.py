@@ -11,7 +11,7 @@ from tests.integration.supervisor import trainer
 
 SAVED = "signals=1 worker=True"
 # A line without shell syntax starts without a shell.
-USUAL = [
+LINES = [
     "train fork",
     "train forkserver; echo next line",
     "train spawn starting",
@@ -23,8 +23,6 @@ USUAL = [
     "uv run train fork",
     "driver waits",
     "forwards.sh",
-]
-FURTHER = [
     "yes | while read x; do train fork; done",
     "uv run bash plain.sh",
     "uv run driver dies",

@@ -9,8 +9,6 @@ import sys
 import time
 from pathlib import Path
 
-import pytest
-
 from actors.backends.job_supervisor.endpoint import run_directory
 from actors.core.supervisor.supervisor_protocol import Ack, Kill
 from tests.integration.node_process import until
@@ -24,8 +22,6 @@ from tests.integration.supervisor.node import (
     text_of,
     wait_gone,
 )
-
-pytestmark = pytest.mark.slow
 
 # The real one, with less patience.
 SERVE = """

@@ -7,8 +7,6 @@ import os
 import sys
 from pathlib import Path
 
-import pytest
-
 from actors.backends.job_supervisor.endpoint import connect
 from actors.backends.job_supervisor.process_tree import descendants_of
 from actors.backends.proc import name_of
@@ -90,7 +88,6 @@ def test_a_warm_worker_is_killed_with_its_call_and_an_error_after_a_call_keeps_t
     asyncio.run(play())
 
 
-@pytest.mark.slow
 def test_webassembly(tmp_path):
     import wasmtime  # supervisors import this module too
 
@@ -109,7 +106,6 @@ def test_webassembly(tmp_path):
     check(tmp_path / "data", "wasm.runner:Guests", faults, *launches)
 
 
-@pytest.mark.slow
 def test_javascript(tmp_path):
     def script(body):
         modules = {"m.js": f"async function main() {{ {body} }}"}
@@ -125,7 +121,6 @@ def test_javascript(tmp_path):
     assert set(workers[:-1]) == {1}
 
 
-@pytest.mark.slow
 def test_a_ray_pool(tmp_path):
     def check_ended(node):
         until(lambda: [*map(name_of, descendants_of(node.welcome.pid))].count("tail") == 1)

@@ -137,7 +137,6 @@ async def check(before: Node, node: Node, data: Path) -> None:
     assert all(len(starts(data, name)) <= 1 for name in CODES)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("part", [0.5, 1])
 def test_killed_at_every_write(tmp_path: Path, part: float) -> None:
     for number in count(1):

@@ -21,7 +21,7 @@ from tests.integration.supervisor.node import (
     text_of,
 )
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("forked_helpers")]
+pytestmark = pytest.mark.usefixtures("forked_helpers")
 
 # Takes a moment to save its state when it is told to end. A signal that comes during a `print` may
 # not print itself, hence `os.write`.

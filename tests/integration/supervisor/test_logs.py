@@ -66,7 +66,6 @@ def test_a_line_of_three_megabytes(tmp_path: Path) -> None:
     run(scenario, tmp_path)
 
 
-@pytest.mark.slow
 def test_a_burst_loses_nothing(tmp_path: Path) -> None:
     """41 MB as fast as it goes; the goal is 20 MB/s, on two cores that others use too."""
 

@@ -10,10 +10,9 @@ import pytest
 
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import SCRIPT
 from tests.integration.node_process import until
-from tests.integration.supervisor.launch_lines import FURTHER, SAVED, USUAL, argv_of, install
+from tests.integration.supervisor.launch_lines import LINES, SAVED, argv_of, install
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.skipif(not shutil.which("busybox"), reason="no BusyBox"),
 ]
 NEED_A_PLAN = {"driver waits", "translates.sh"}
@@ -27,7 +26,7 @@ def place(tmp_path_factory):
 
 @pytest.mark.parametrize(
     "line",
-    [*(line for line in USUAL + FURTHER if line not in NEED_A_PLAN), "echo | xargs train fork"],
+    [*(line for line in LINES if line not in NEED_A_PLAN), "echo | xargs train fork"],
 )
 def test_every_line_saves(tmp_path, place, line):
     log = tmp_path / "log"

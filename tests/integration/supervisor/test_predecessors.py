@@ -17,8 +17,6 @@ from actors.core.supervisor.supervisor_protocol import Kill, Start
 from tests.integration.node_process import running, until
 from tests.integration.supervisor.node import Node, attempt, is_alive, serves, shell
 
-pytestmark = pytest.mark.slow
-
 # Like release 0.3.0, it has no handler for the request to make way.
 DEAF = """
 import pathlib, signal, sys

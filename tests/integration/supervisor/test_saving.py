@@ -10,7 +10,7 @@ import pytest
 
 from actors.core.supervisor.supervisor_protocol import Kill
 from tests.integration.supervisor import trainer
-from tests.integration.supervisor.launch_lines import FURTHER, SAVED, USUAL, argv_of, install
+from tests.integration.supervisor.launch_lines import LINES, SAVED, argv_of, install
 from tests.integration.supervisor.node import Node, attempt, run, shell, text_of
 
 pytestmark = pytest.mark.usefixtures("forked_helpers")
@@ -38,9 +38,7 @@ def prefix(tmp_path_factory: pytest.TempPathFactory) -> str:
     return f"cd {directory}; exec env {shlex.join(map('='.join, install(directory).items()))} "
 
 
-@pytest.mark.parametrize(
-    "line", [*USUAL, *(pytest.param(line, marks=pytest.mark.slow) for line in FURTHER)]
-)
+@pytest.mark.parametrize("line", LINES)
 def test_every_line_saves(tmp_path: Path, prefix: str, line: str) -> None:
     assert stopped(tmp_path, prefix + shlex.join(argv_of(line))) == SAVED
 

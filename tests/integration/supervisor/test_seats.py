@@ -30,8 +30,6 @@ from tests.integration.supervisor.node import (
     wait_gone,
 )
 
-pytestmark = pytest.mark.slow
-
 SERVE_AS_OUTDATED = """
 import sys
 from pathlib import Path

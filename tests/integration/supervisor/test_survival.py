@@ -105,7 +105,6 @@ def test_an_end_while_no_node_runs_is_held(tmp_path: Path) -> None:
     asyncio.run(play())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("memory_bytes", [0, 512 << 20])
 def test_kill_nine_the_supervisor(tmp_path: Path, memory_bytes: int) -> None:
     """Its jobs are ended, daemons too, and reported lost; an exit that was recorded stands."""
@@ -166,7 +165,6 @@ def test_a_copy_of_the_directory_ends_no_job(tmp_path: Path) -> None:
     run(scenario, data)
 
 
-@pytest.mark.slow
 def test_one_supervisor_per_directory(tmp_path: Path) -> None:
     async def scenario(node: Node) -> None:
         await node.start(shell("sleep 60"))
@@ -222,7 +220,6 @@ HOSTILE = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", HOSTILE)
 def test_hostile_bytes_harm_nobody(tmp_path: Path, name: str) -> None:
     async def scenario(node: Node) -> None:
@@ -236,7 +233,6 @@ def test_hostile_bytes_harm_nobody(tmp_path: Path, name: str) -> None:
     run(scenario, tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "key", ["attempt/../../etc/0/1", "attempt/a/0", "x", "attempt/a/0/1\0", "attempt/..\n/0/1", ""]
 )

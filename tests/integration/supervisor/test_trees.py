@@ -27,7 +27,7 @@ from tests.integration.supervisor.node import (
 from tests.support.parts import need, open_to_others
 from tests.support.waiting import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("forked_helpers")]
+pytestmark = pytest.mark.usefixtures("forked_helpers")
 
 
 def daemon_of_running(data: Path) -> int:

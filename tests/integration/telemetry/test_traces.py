@@ -101,7 +101,6 @@ def test_a_trace_is_minted_where_none_came(node: NodeProcess, receiver: Receiver
         assert requests[span.parent_id].parent_id == ""
 
 
-@pytest.mark.slow
 def test_a_trace_that_is_not_sampled_goes_along_and_nowhere_else(
     node: NodeProcess, receiver: Receiver
 ) -> None:
@@ -114,7 +113,6 @@ def test_a_trace_that_is_not_sampled_goes_along_and_nowhere_else(
     assert re.fullmatch(rf"00-{TRACE}-[0-9a-f]{{16}}-00\n", line["text"])
 
 
-@pytest.mark.slow
 def test_tasks_have_attempts_of_their_own(node: NodeProcess, receiver: Receiver) -> None:
     node.ended(submit(node, "", shell="test $JOBD_TASK_INDEX != 1", tasks=3, min_success=2))
     until(lambda: receiver.named("job traced"))
@@ -123,7 +121,6 @@ def test_tasks_have_attempts_of_their_own(node: NodeProcess, receiver: Receiver)
     assert [span.attributes["jobd.task"] for span in attempts if span.failed] == [1]
 
 
-@pytest.mark.slow
 def test_a_restart_tells_of_the_same_job(node: NodeProcess, receiver: Receiver) -> None:
     job_id = submit(node, f"00-{TRACE}-{PARENT}-01", cmd="sleep", args=["1"])
     until(lambda: node.job(job_id)["state"] == "running")
@@ -135,7 +132,6 @@ def test_a_restart_tells_of_the_same_job(node: NodeProcess, receiver: Receiver) 
     assert (job.trace_id, attempt.parent_id) == (TRACE, job.span_id)
 
 
-@pytest.mark.slow
 def test_a_receiver_that_refuses_or_hangs_costs_spans_and_nothing_else(
     node: NodeProcess, receiver: Receiver
 ) -> None:
@@ -155,7 +151,6 @@ def test_a_receiver_that_refuses_or_hangs_costs_spans_and_nothing_else(
     assert node.stop() == 0, "a node ends without its receiver"
 
 
-@pytest.mark.slow
 def test_the_extra_is_missing(tmp_path: Path) -> None:
     """A module that can't be imported stands in for a distribution that is not there."""
     block = "import sys; sys.modules['opentelemetry'] = None; "

@@ -194,7 +194,6 @@ def test_a_checkpoint_and_its_log_go_on_apart(log: TopicFiles, tmp_path: Path) -
     assert pairs_of(log, "a")[1] == (None, b"live")
 
 
-@pytest.mark.slow
 def test_three_threads_at_once(log: TopicFiles, tmp_path: Path) -> None:
     done = threading.Event()
 

@@ -30,8 +30,6 @@ from tests.integration.tunnels.forwards import (
 from tests.integration.tunnels.shells import check_hang_up, check_pipes
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory):

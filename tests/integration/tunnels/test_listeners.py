@@ -20,8 +20,6 @@ from tests.integration.tunnels import server
 from tests.integration.tunnels.forwards import Forwarded
 from tests.support.parts import need
 
-pytestmark = pytest.mark.slow
-
 SERVE = (sys.executable, "-IS", server.__file__, "0", "127.0.0.1")
 AS_NOBODY = """
 import os, sys

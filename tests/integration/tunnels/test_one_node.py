@@ -161,7 +161,6 @@ def test_one_tunnel_too_many_is_refused_until_another_closes(local, capfd):
         until(local.works)
 
 
-@pytest.mark.slow
 def test_a_reader_that_stalls_and_one_that_idles_keep_their_tunnels(node, local):
     before = rss_mib(node.pid)[0]
     with (
@@ -177,7 +176,6 @@ def test_a_reader_that_stalls_and_one_that_idles_keep_their_tunnels(node, local)
 
 
 @pytest.mark.limits("TUNNEL_SILENCE_S")
-@pytest.mark.slow
 def test_a_client_that_falls_silent_loses_its_tunnel(node, job, local):
     async def sleep(websocket):
         await websocket.send_bytes(b"download 1000\n")
@@ -243,7 +241,6 @@ def test_a_new_job_s_forward_leaves_its_own_port_free(node, jobctl, start):
         assert command.wait(60) == 0
 
 
-@pytest.mark.slow
 def test_a_taken_local_port_stops_run_before_it_creates_a_job(node, jobctl):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         wanted = f"{taken.getsockname()[1]}:80"
@@ -252,7 +249,6 @@ def test_a_taken_local_port_stops_run_before_it_creates_a_job(node, jobctl):
     assert node.call("GET", "/jobs?name=never")["items"] == []
 
 
-@pytest.mark.slow
 def test_a_python_job_that_listens_on_ipv6_is_reached(node):
     try:
         socket.create_server(("::1", 0), family=socket.AF_INET6).close()

@@ -26,7 +26,6 @@ from tests.integration.tunnels.shells import (
 )
 from tests.support.jobctl import Laptop
 
-pytestmark = pytest.mark.slow
 SLEEP = "echo $$; exec sleep 600"
 RUN = ("run", "--interactive")
 

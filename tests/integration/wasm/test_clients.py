@@ -14,8 +14,6 @@ from tests.integration.wasm import guests
 from tests.integration.wasm.conftest import printed, submit
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def project(tmp_path):

@@ -27,6 +27,8 @@ from tests.unit.files.nodes import cluster, pass_time
 from tests.unit.limits.reaching import refused_later
 from tests.unit.pipelines.world import World as Pipeline
 
+pytestmark = pytest.mark.slow
+
 MIB = 1 << 20
 FIRST, SECOND = (f"attempt/{'0' * 26}/0/{n}" for n in (1, 2))
 

@@ -43,6 +43,8 @@ from actors.model.level import Level
 from tests.support.waiting import eventually
 from tests.unit.files.nodes import MIB, cluster, damage, on_loop, pass_time, upkeep
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def short_pauses(monkeypatch):

@@ -15,7 +15,7 @@ from jobd.files.selection import select_folder
 from tests.unit.files.local_files import sent, write
 
 GIT = shutil.which("git")
-pytestmark = pytest.mark.skipif(GIT is None, reason="Git isn't installed")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(GIT is None, reason="Git isn't installed")]
 
 
 def git(folder, *arguments):
@@ -85,7 +85,6 @@ def listed_by_git(folder):
     return sorted(path for path in listed.split("\0") if (folder / path).is_file())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.slow)], ids=["few", "many"]
 )

@@ -7,12 +7,8 @@ import re
 import subprocess
 from pathlib import Path
 
-import pytest
-
 from tests.integration.node_process import NodeProcess
 from tests.support.parts import need
-
-pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).resolve().parents[4]
 TOOLS = ROOT / ".venv" / "schemathesis" / "bin"
