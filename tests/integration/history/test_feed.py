@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import json
 import time
-import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
-import duckdb
 import pytest
 
+from tests.integration.history.records import assert_once, recorded, rows
 from tests.integration.node_process import NodeProcess, until
 
 
@@ -23,19 +20,6 @@ def node(tmp_path: Path) -> Iterator[NodeProcess]:
         yield made
     finally:
         made.end()
-
-
-def rows(data: Path, sql: str) -> list[tuple[Any, ...]]:
-    """Return what a query finds in the history of a node that is not running."""
-    with duckdb.connect(str(data / "history" / "jobd.duckdb"), read_only=True) as history:
-        return history.execute(sql).fetchall()
-
-
-def recorded(node: NodeProcess) -> bool:
-    """Whether history has caught up with what has ended."""
-    found = json.loads((node.data / "run" / "node.json").read_text())
-    text = urllib.request.urlopen(f"http://{found['metrics']}/metrics", timeout=5).read()
-    return b"jobd_history_lag_seconds 0.0\n" in text
 
 
 def test_ended_jobs_are_recorded_with_attempts_tasks_outputs_and_events(node: NodeProcess) -> None:
@@ -82,15 +66,6 @@ def test_a_node_that_is_killed_again_and_again_doubles_nothing(node: NodeProcess
     until(lambda: recorded(node), 40)
     node.stop()
     assert_once(node.data, jobs)
-
-
-def assert_once(data: Path, jobs: list[str]) -> None:
-    assert rows(data, "select count(*), count(distinct id) from jobs") == [(len(jobs), len(jobs))]
-    assert {row[0] for row in rows(data, "select id from jobs")} == set(jobs)
-    twice = "select revision, k from events group by all having count(*) > 1"
-    assert rows(data, twice) == []
-    ends = "select count(*) from events where type = 'jobd:job:completed'"
-    assert rows(data, ends) == [(len(jobs),)]
 
 
 def test_sql_finds_what_has_just_ended(node: NodeProcess) -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.history.test_feed import assert_once, recorded
+from tests.integration.history.records import assert_once, recorded
 from tests.integration.node_process import NodeProcess, until
 
 pytestmark = pytest.mark.real_starts
