@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from fnmatch import fnmatchcase
 from pathlib import Path
 
@@ -126,7 +127,8 @@ def test_a_missing_cache_is_created(home):
         ("~/../jobd-not-created:/x", "is outside the directories"),
         ("~/closed/datasets:/x", "(Permission denied); give the node's user access"),
         ("~/loop:/x", "(Too many levels of symbolic links); check that path"),
-        ("~/loop/../out:/x", "(Too many levels of symbolic links); check that path"),
+        # From Python 3.13 on, `realpath` continues after a loop.
+        ("~/loop/../out:/x", "is outside" if sys.version_info >= (3, 13) else "(Too many levels"),
         ("~jobd-no-such-user/a:/x", "names a user"),
         ("./a:/x", "is a relative path"),
     ],
