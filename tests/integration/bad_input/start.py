@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -21,7 +22,7 @@ os.setgid(65534)
 os.setuid(65534)
 main()
 """
-
+_STACK_OF_SLOW_TURN = re.compile(r".* has blocked the event loop .*\n(  .*\n)*\n?")
 
 # sysexits.h
 DATA_DIRECTORY = 73
@@ -61,7 +62,7 @@ def refusal(
         text=True,
         timeout=60,
     )
-    lines: list[str] = done.stderr.splitlines()
+    lines = _STACK_OF_SLOW_TURN.sub("", done.stderr).splitlines()
     assert done.stdout == ""
     assert all(line.startswith("20") for line in lines[:-2]), done.stderr  # its own log
     assert len(lines) >= 2, done.stderr
