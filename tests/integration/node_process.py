@@ -20,7 +20,7 @@ from actors.backends.job_supervisor.endpoint import socket_path, used_seats
 from actors.backends.proc import name_of
 from actors.core.spec.job_types import JOB_TYPES
 from jobd.system.process_tree import below
-from tests.support.forking.commands import NODE, forked, pid_of_fork
+from tests.support.forking.commands import NODE, forked, kill_with_history, pid_of_fork
 
 _JOINING_NAMESPACES = ("ip", "nsenter")  # the only prefixes whose effect a fork inherits
 TERMINAL = ("succeeded", "failed", "cancelled", "expired")
@@ -140,8 +140,7 @@ class NodeProcess:
         """Kill -9."""
         assert self._process is not None
         if self._process.poll() is None:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(self.pid, signal.SIGKILL)
+            kill_with_history(self.pid)
         self._process.wait()
 
     def stop(self) -> int:

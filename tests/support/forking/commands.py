@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -10,6 +11,8 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
+
+from actors.backends.proc import read_proc
 
 NODE, HISTORY = "jobd", "jobd.node.wiring.history"
 # The server of each program imports these modules, including those that the program loads later.
@@ -95,10 +98,30 @@ def _starts_like_the_servers(environment: Mapping[str, str]) -> bool:
     return all(environment[name] == _SERVERS_VARIABLES.get(name) for name in names)
 
 
+def _fork_of(stand_in: int) -> int | None:
+    with suppress(FileNotFoundError):
+        return int((sockets / str(stand_in)).readlink().name)
+    return None
+
+
+def kill_with_history(node: int) -> None:
+    """Kill a node. A real history dies at once, but a fork would write on for a moment."""
+    with suppress(ProcessLookupError):
+        os.kill(node, signal.SIGSTOP)  # or it could start a history after this search
+        arguments = f"\0-m\0{HISTORY}\0".encode()
+        children = read_proc(f"/proc/{node}/task/{node}/children").split()
+        for child in map(int, children if sockets else ()):
+            if arguments in read_proc(f"/proc/{child}/cmdline"):
+                for pid in filter(None, (_fork_of(child), child)):
+                    with suppress(ProcessLookupError):
+                        os.kill(pid, signal.SIGKILL)
+        os.kill(node, signal.SIGKILL)
+
+
 def pid_of_fork(stand_in: subprocess.Popen[bytes]) -> int:
     """Wait for the fork of a stand-in, and return its pid."""
     while stand_in.poll() is None:
-        with suppress(FileNotFoundError):
-            return int((sockets / str(stand_in.pid)).readlink().name)
+        if pid := _fork_of(stand_in.pid):
+            return pid
         time.sleep(0.005)
     return stand_in.pid  # both have exited
