@@ -72,7 +72,7 @@ def test_a_phone_shows_the_progress_and_the_loss(node, new_tab, tmp_path):
     expect(tab.button("Reset zoom")).to_be_visible()
     pinch(tab, 240, 120, 20)
     expect(tab.button("Reset zoom")).to_be_hidden()
-    tab.main.get_by_role("button", name="more metric").tap()
+    tab.main.get_by_role("button", name="more metric").click()  # a tap after a pinch can get lost
     expect(tab.main.get_by_role("img", name="Curve of learning_rate")).to_be_visible()
     pipe.write_text("\n{'loss': nan, 'step': 51}\n")
     tab.sees("loss NaN, best 0.4")
