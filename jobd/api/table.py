@@ -25,6 +25,7 @@ from jobd.api.cluster import (
 from jobd.api.files import dataset_pushes, datasets, file_sets
 from jobd.api.history import sql
 from jobd.api.jobs import (
+    app_calls,
     apps,
     calls,
     job_comparison,
@@ -84,6 +85,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *webhooks.ROUTES,
     *kv.ROUTES,
     *apps.ROUTES,
+    *app_calls.ROUTES,
     *modules.ROUTES,
     *file_sets.ROUTES,
     *datasets.ROUTES,

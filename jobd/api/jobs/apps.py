@@ -1,50 +1,34 @@
-"""Handlers for /apps: deploy a Python app, and call its functions by name."""
+"""Handlers for /apps: deploy a Python app."""
 
 from __future__ import annotations
 
-import hashlib
 import re
 from functools import partial
 from typing import Annotated, Any, Final
 
 import msgspec
 from msgspec import Meta
-from msgspec.structs import replace
 
 from actors import limits
-from actors.core.job.deployed import Deployed, code_of, filled_in, find_app, find_function
-from actors.core.job.priority import URGENT
+from actors.core.job.deployed import code_of, find_app
 from actors.core.job.redeploy import templates_of
 from actors.core.python.app_name import APP_NAME, FUNCTION_NAME
-from actors.core.python.variables import ARGUMENT_FILES
 from actors.core.security.expired_tokens import has_ended
-from actors.core.security.sign_ins import continues
-from actors.core.security.succession import key_owner
-from actors.core.store.state import State
 from actors.core.store.view import Entry
-from actors.errors import Busy, Conflict, Forbidden, InvalidInput
+from actors.errors import InvalidInput
 from actors.model import keys
-from actors.model.app import App, AppCall, AppCode, Function
-from actors.model.idempotency import IdempotencyKey, hash_key
-from actors.model.job_files import FileSource
-from actors.model.keys import Key
+from actors.model.app import App, AppCode, Function
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp
-from jobd.api.history.callers import find_job
-from jobd.api.jobs.jobs import accepted, read_spec
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
-from jobd.api.routing.grants import named
 from jobd.api.routing.principal import LOCAL
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import Route
-from jobd.api.routing.submitter import permitted, submitter_of
 from jobd.api.view_builders.health import health_view
 from jobd.api.views.app_views import AppPage, AppView
-from jobd.api.views.job_views import Accepted
 
 _Name = Annotated[str, Meta(pattern=f"^{FUNCTION_NAME}$")]
-_Short = Annotated[str, Meta(min_length=1, max_length=200)]
 _ORPHANED: Final = "its token has ended, so its calls can't use JobD; deploy it again"
 
 
@@ -57,28 +41,6 @@ class AppBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     bases: Annotated[list[dict[str, Any]], Meta(max_length=limits.APP_FUNCTIONS)]
     functions: Annotated[dict[_Name, Function], Meta(max_length=limits.APP_FUNCTIONS)]
     checked: bool = False
-
-
-class FunctionCall(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The arguments and options of a call. `delay` is a duration such as `10m`, and `at` a time.
-
-    A call with the `idempotency_key` of an earlier call of the function returns that call for a
-    day. Each narrow token has its own keys.
-
-    `files` is the file set with the arguments that the Python library has moved to files.
-    Django's backend describes its task in `context`.
-    """
-
-    args: list[Any] = []
-    kwargs: dict[str, Any] = {}
-    delay: _Short | None = None
-    at: _Short | None = None
-    idempotency_key: _Short | None = None
-    queue: _Short | None = None
-    priority: int | None = None
-    labels: dict[str, str] = {}
-    context: dict[str, Any] = {}
-    files: Annotated[str, Meta(pattern="^[0-9a-f]{64}$")] | None = None
 
 
 def _view(call: Call[Any, Any], name: str, entry: Entry[App]) -> AppView:
@@ -143,103 +105,6 @@ async def delete_app(call: Call[ChangeQuery, None]) -> Reply:
     return Reply(revision=await call.gateway.apps.delete(call.path("name"), if_match=call.if_match))
 
 
-async def call_function(call: Call[ChangeQuery, FunctionCall]) -> Reply:
-    """Call a function of an app. The response is 202 once the job is stored durably.
-
-    The job runs the version that is current when its attempt starts, and acts as the deployer. To
-    get its result, request `GET /jobs/{id}?wait=60s&output=true`. A narrow token can set neither
-    `labels` nor an urgent priority, and can name only `files` that it has uploaded to this node.
-    """
-    body, app, name = call.body, call.path("name"), call.path("function")
-    if call.principal.is_narrow and (body.labels or (body.priority or 0) >= URGENT):
-        raise Forbidden(f"a narrow token can set neither labels nor a priority above {URGENT - 1}")
-    named_call = AppCall(app, name, body.queue or "", body.priority)
-    deployed = find_function(call.gateway.view, named_call)
-    if deployed.function.private:
-        raise Forbidden(f"{name} belongs to a schedule of the app {app}")
-    times = {key: time for key, time in (("delay", body.delay), ("at", body.at)) if time}
-    written = {
-        "name": deployed.template.name,
-        "type": "python",
-        "deployed": f"{app}/{name}",
-        "priority": body.priority,
-        "labels": body.labels,
-        "trigger": times or None,
-        "input": _arguments(name, deployed, body),
-    }
-    spec = replace(
-        await read_spec(msgspec.json.encode(written), call.clock()),
-        app_call=named_call,
-        files=(FileSource(set=body.files, target=ARGUMENT_FILES),) if body.files else (),
-        idempotency_key=body.idempotency_key and _scoped_key(call),
-    )
-    made = await call.gateway.jobs.submit(
-        permitted(call, await read_text(lambda: filled_in(spec, deployed), len(call.raw))),
-        principal=call.principal.token_id,
-        idempotency_key=call.idempotency_key,
-        body_hash=hashlib.sha256(f"{app}/{name} ".encode() + call.raw).hexdigest(),
-        cause=None if call.principal.is_narrow else await submitter_of(call),
-        admit=partial(_check_narrow, call) if call.principal.is_narrow else None,
-    )
-    if made.replayed and call.principal.is_narrow:
-        await _check_own(call, made.job_id)
-    if body.files and call.principal.is_narrow:
-        call.gateway.files.narrow.note_call(call.principal.token_id, body.files, made.job_id)
-    return accepted(made)
-
-
-def _scoped_key(call: Call[ChangeQuery, FunctionCall]) -> str:
-    """Return the key of a call, which belongs to its function and to its narrow token."""
-    app, name = call.path("name"), call.path("function")
-
-    def key_of(whose: str) -> str:
-        return f"app/{app}/{name}/{whose}/{call.body.idempotency_key}"
-
-    def record_of(whose: str) -> Key[IdempotencyKey]:
-        return keys.idempotency("spec", hash_key(key_of(whose)))
-
-    if not call.principal.is_narrow:
-        return key_of("")
-    return key_of(key_owner(call.gateway.view, call.principal.token_id, record_of, call.clock()))
-
-
-async def _check_own(call: Call[ChangeQuery, FunctionCall], earlier_id: str) -> None:
-    """Reject a repeat of another token's call. All callers share the key in a decorator."""
-    job = await find_job(call, earlier_id)
-    if job is not None and not continues(call.gateway.view, call.principal.token_id, job.caller):
-        raise Conflict(
-            "another token has already made a call with this idempotency key",
-            remedy="The call won't run twice, and only that token can read its result.",
-        )
-
-
-def _check_narrow(call: Call[ChangeQuery, FunctionCall], state: State) -> None:
-    token_id, most = call.principal.token_id, limits.CALLS_PER_NARROW_TOKEN
-    if state.jobs.calls_of(token_id) >= most:
-        raise Busy(
-            f"this token has {most} unfinished calls (CALLS_PER_NARROW_TOKEN)",
-            remedy="Wait for some of them to finish, or cancel them.",
-        )
-    if call.body.files:
-        call.gateway.files.narrow.check_own(token_id, call.body.files)
-
-
-def _arguments(name: str, deployed: Deployed, body: FunctionCall) -> dict[str, Any]:
-    if deployed.function.task:
-        return body.context | {"args": body.args, "kwargs": body.kwargs}
-    if body.context:
-        raise InvalidInput(f"{name} is no framework's task, so it takes no `context`")
-    parameters = deployed.function.parameters
-    if len(body.args) > len(parameters):
-        raise InvalidInput(
-            f"{name}({', '.join(parameters)}) can't take {len(body.args)} positional arguments"
-        )
-    positional = dict(zip(parameters, body.args, strict=False))
-    if twice := positional.keys() & body.kwargs.keys():
-        raise InvalidInput(f"{name} got two values for its argument {min(twice)}")
-    return positional | body.kwargs
-
-
 _EXAMPLE_FUNCTION: Final = {"name": "f", "type": "python", "code": "def f(): pass", "function": "f"}
 
 ROUTES: Final = (
@@ -276,20 +141,5 @@ ROUTES: Final = (
         status=204,
         conditional=True,
         errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/apps/{name}/functions/{function}",
-        "run",
-        call_function,
-        "Call a function of an app",
-        body=FunctionCall,
-        example={"args": [["a text"]]},
-        returns=Accepted,
-        status=202,
-        repeatable=True,
-        headers=("Location",),
-        errors=("invalid_spec", "conflict"),
-        subject=named("app"),
     ),
 )

@@ -11,20 +11,12 @@ from typing import Final
 import click
 
 from jobd.cli.base.complete import APP
-from jobd.cli.base.health_columns import health_text
-from jobd.cli.base.output import Column, age, print_one
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.jobs.app_view import COLUMNS
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
-_COLUMNS: Final[tuple[Column, ...]] = (
-    ("NAME", lambda item: item["name"]),
-    ("VERSION", lambda item: f"{item['version']}{'' if item['checked'] else ' (unchecked)'}"),
-    ("FUNCTIONS", lambda item: str(len(item["functions"]))),
-    ("DEPLOYED", lambda item: age(item["deployed_at"])),
-    ("HEALTH", lambda item: item["warning"] or health_text(item)),
-)
 _PLACES: Final = ("url", "data", "context", "address")
 
 
@@ -34,7 +26,7 @@ def app() -> None:
 
 
 _common = ResourceCommands(app, APP)
-_common.add_list(Ops.list_apps, _COLUMNS, "List the deployed apps.")
+_common.add_list(Ops.list_apps, COLUMNS, "List the deployed apps.")
 _common.add_delete(
     Ops.delete_app, "Delete an app.\n\nIts running calls finish, and its waiting calls fail."
 )
@@ -71,11 +63,6 @@ def _python() -> str:
         if python.exists() and not subprocess.call(probe, stderr=subprocess.DEVNULL):  # noqa: S603
             return str(python)
     return sys.executable
-
-
-def show(session: Session, name: str, *, form: str) -> None:
-    """Show the current version of an app, and its functions."""
-    print_one(form, session.client.call(Ops.get_app(name)), name=f"app/{name}")
 
 
 add_verbs(app, "app")
