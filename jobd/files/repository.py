@@ -88,19 +88,25 @@ def read_repository(top: Path, folder: str = "") -> Repository:
         ) from None
 
 
-def _ask_git(top: Path, folder: str) -> Repository:
+def run_git(folder: Path, *arguments: str, timeout_s: float | None = None) -> bytes:
+    """Return the output of a Git command. Raises OSError, SubprocessError."""
     environment = {
         name: value
         for name, value in os.environ.items()
         if name not in _LOCATIONS and not name.endswith("_PATHSPECS")
     }
+    return subprocess.run(  # noqa: S603
+        ["git", "-C", str(folder), "-c", "core.fsmonitor=", *arguments],  # noqa: S607
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        check=True,
+        timeout=timeout_s,
+    ).stdout.removesuffix(b"\n")
 
-    def git(*arguments: str) -> bytes:
-        command = ["git", "-C", str(top), "-c", "core.fsmonitor=", *arguments]
-        return subprocess.run(  # noqa: S603
-            command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=True
-        ).stdout.removesuffix(b"\n")
 
+def _ask_git(top: Path, folder: str) -> Repository:
+    git = partial(run_git, top)
     tracked = git("ls-files", "-z", "--", f":(literal,icase){folder}" if folder else ".")
     excludes = [
         git("rev-parse", "--git-path", "info/exclude"),

@@ -1,0 +1,47 @@
+"""Find out where work is sent from: the folder, its commit, and whether it has edits."""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from subprocess import SubprocessError
+from typing import Final
+
+from actors.model.origin import Origin
+from jobd.files.repository import is_repository, run_git
+
+_TIMEOUT_S: Final = 5  # work is sent without its commit rather than late
+_STATUS: Final = (
+    *("--no-optional-locks", "status", "--porcelain=v2", "--branch", "--no-ahead-behind"),
+    *("--no-renames", "--untracked-files=no", "--ignore-submodules=dirty", "--", "."),
+)
+_COMMIT: Final = re.compile(r"^# branch\.oid ([0-9a-f]+)$", re.MULTILINE)
+_CHANGE: Final = re.compile(r"^[^#]", re.MULTILINE)
+_OWN_FILTER: Final = re.compile(r"^(?:local|worktree)\t(filter\..*)$", re.MULTILINE)
+
+
+def origin_of(folder: Path) -> Origin:
+    """Return a folder's origin. It has no commit unless Git can tell one.
+
+    As in `git describe --dirty`, only changes of tracked files count as edits.
+    """
+    folder = Path(os.path.realpath(folder))
+    name = os.fsencode(folder).decode(errors="replace")
+    if any(map(is_repository, (folder, *folder.parents))):
+        with suppress(OSError, SubprocessError):
+            if commit := _COMMIT.search(status := _status(folder)):
+                return Origin(name, commit[1], has_edits=bool(_CHANGE.search(status)))
+    return Origin(name)
+
+
+def _status(folder: Path) -> str:
+    """Return Git's status, without running the filters that the repository itself defines."""
+    git = partial(run_git, folder, timeout_s=_TIMEOUT_S)
+    settings = os.fsdecode(git("config", "--list", "--show-scope", "--name-only"))
+    filters = _OWN_FILTER.findall(settings)
+    if any("=" in key for key in filters):  # `-c` can't name such a key
+        return ""
+    return os.fsdecode(git(*(word for key in filters for word in ("-c", f"{key}=")), *_STATUS))
