@@ -11,6 +11,7 @@ from typing import Any, Final
 from django.conf import settings
 from django.utils.module_loading import autodiscover_modules
 
+from actors.core.python.signatures import signature_of
 from actors.errors import InvalidInput
 from jobd.django.backend import Backend
 from jobd.django.framework import task_backends, task_classes
@@ -46,7 +47,7 @@ def deploy_backend(alias: str) -> None:
 
 def _schema_of(task: Any) -> dict[str, Any]:
     """Return the schema of the inputs whose `args` and `kwargs` fit a task's parameters."""
-    signature = inspect.signature(task.func, follow_wrapped=False)
+    signature = signature_of(task.func, follow_wrapped=False)
     parameters = list(signature.parameters.values())[task.takes_context :]
     kinds = {each.kind for each in parameters}
     named = [each for each in parameters if each.kind not in _VARIABLE]

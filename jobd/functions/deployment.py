@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import inspect
 import secrets
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, Final
 
 from actors.core.python.inlined import inlined
+from actors.core.python.signatures import signature_of
 from actors.errors import AskTimeout, ConfigError, Conflict, NotFound
 from jobd.client import Client
 from jobd.functions.changed_constants import warn_of_changed_constants
@@ -30,7 +30,7 @@ def deploy(
 ) -> None:
     """Define the server, and stop a job with older code. Raises TypeError and JobdError."""
     try:
-        inspect.signature(cls).bind()
+        signature_of(cls).bind()
     except TypeError:
         raise TypeError(
             f"{cls.__name__} can't be a server, because its __init__ needs arguments; give them "

@@ -94,9 +94,9 @@ def _call(function: Callable[..., Any], given: Any) -> Any:
     if type(given) is not dict or _takes_whole(function, given):
         return function(given)
     if _refuses_names(function, given):
-        import inspect
+        from actors.core.python.signatures import signature_of
 
-        bound = inspect.signature(function).bind(**given)
+        bound = signature_of(function).bind(**given)
         return function(*bound.args, **bound.kwargs)
     return function(**given)
 
