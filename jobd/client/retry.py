@@ -10,7 +10,8 @@
    count, and neither does a first try that lost its connection, unless the user set the timeout.
 5. Giving up on an operation that has a key and may have taken effect raises `OutcomeUnknown`.
 6. Some calls outlast any outage: those in an `outlasting` block, those of a job's own client, and
-   a wait for a job or its log. An explicit timeout turns the last two off.
+   a wait for a job or its log. An explicit timeout turns the last two off. A certificate that has
+   never been trusted is no outage.
 7. Local listeners come before each round. A first round without any response is repeated with them.
 """
 
@@ -41,6 +42,7 @@ from jobd.client.failover import Nodes
 from jobd.client.operation import Operation, PieceWriter
 from jobd.discovery.choice import find_nodes
 from jobd.discovery.places import is_url
+from jobd.transport.failures import Untrusted
 
 HURRY_S: Final = 10.0  # for a node that may be frozen, while there are others to ask
 KEY_LIFE_S: Final = 600.0  # after this, the cluster may have forgotten a key that we generated
@@ -230,7 +232,7 @@ class Retry:
         bound_s = min(_LONGEST_PAUSE_S, _FIRST_PAUSE_S * 2.0 ** min(self._rounds, 10))
         pause_s = bound_s * (os.urandom(1)[0] + 1) / 256  # `random` would slow the start of jobctl
         now_s, notices = time.monotonic(), self._nodes.notices
-        if not (self._nodes.reached or self._insists):
+        if not self._nodes.reached and (isinstance(error, Untrusted) or not self._insists):
             raise self._final(error)
         if self._outlasts(error, now_s):
             self._deadline_s = now_s + pause_s + self._timeout_s

@@ -28,12 +28,18 @@ def unreachable(place: str, cause: str, *, maybe_executed: bool = False) -> Acto
     return ActorUnavailable(message, maybe_executed=maybe_executed, remedy=remedy)
 
 
+class Untrusted(ActorUnavailable):
+    """A node has responded with a certificate that this client rejects."""
+
+
 def not_connected(place: str, error: Exception, ca: str = "") -> ActorUnavailable:
     """Return the error for a connection that could not be opened."""
-    failure = unreachable(place, why(error))
     if code := getattr(error, "verify_code", 0):
-        failure.remedy = _remedy_for_certificate(code, is_pinned=bool(ca))
-    elif ca:
+        message = f"the connection to {place} isn't secure ({why(error)})"
+        remedy = _remedy_for_certificate(code, is_pinned=bool(ca))
+        return Untrusted(message, maybe_executed=False, remedy=remedy)
+    failure = unreachable(place, why(error))
+    if ca:
         failure.remedy += " If its address has changed, use `jobctl context move`."
     return failure
 

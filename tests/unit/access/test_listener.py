@@ -9,6 +9,7 @@ from contextlib import asynccontextmanager, closing, suppress
 import pytest
 import uvloop
 
+import jobd.client
 from actors import limits
 from actors.errors import ActorUnavailable, ConfigError
 from jobd.cli.base.client import Client
@@ -128,6 +129,19 @@ def test_stalled_handshakes_end_each_other_and_lock_nobody_out(run, ca, monkeypa
     monkeypatch.setattr(limits, "TLS_HANDSHAKES", 4)
     monkeypatch.setattr(limits, "TLS_HANDSHAKE_S", 600)
     run(scenario())
+
+
+def test_a_wait_for_a_result_reports_an_untrusted_certificate_at_once(ca):
+    async def scenario():
+        async with listening(ca) as port:
+            with jobd.client.Client(f"https://127.0.0.1:{port}", token="t") as client:
+                call = jobd.Call("01m8577k9cmgcdse6cbtnx77zd", client)
+                with pytest.raises(ActorUnavailable, match="isn't secure") as raised:
+                    await asyncio.to_thread(call.result)
+        assert "JOBD_CA" in raised.value.remedy
+
+    ca.issue(FIXED_NAME)
+    uvloop.run(scenario())
 
 
 @pytest.mark.parametrize(
