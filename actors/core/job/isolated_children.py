@@ -8,6 +8,7 @@ C3  It can't push other work aside: it is urgent, preempts or cancels only if it
 C4  A call by name goes to an isolated function of the parent's own app, and gets that function's
     settings, since the deployer has chosen them.
 C5  Its idempotency key is never taken for that of a job without isolation.
+C6  It may also call the isolated classes of its app, and no other servers.
 """
 
 from __future__ import annotations
@@ -19,6 +20,8 @@ from msgspec.structs import replace
 from actors.core.job.deployed import find_function
 from actors.core.job.priority import URGENT
 from actors.core.job.work import Work, load_job
+from actors.core.python.app_name import APP
+from actors.core.spec.job_types.python import PYTHON
 from actors.core.store.view import View
 from actors.core.supervisor.isolation import PROCESS_TYPES
 from actors.errors import Forbidden
@@ -52,6 +55,24 @@ def as_isolated_child(view: View, spec: JobSpec, parent_id: str) -> JobSpec:
     for lacking in _beyond(view, spec, parent):
         raise _lacks(lacking)
     return replace(spec, isolated=True, idempotency_key=key, source="")  # the text lacks the key
+
+
+def may_call_server(view: View, job_id: str, server: JobSpec) -> bool:
+    """Return whether an isolated job may call the server that has this template (C6)."""
+    is_class = server.type == PYTHON.name and PYTHON.keys_of(server).methods is not None
+    app = server.labels.get(APP)
+    return bool(is_class and server.isolated and app and app == _app_of(view, job_id))
+
+
+def _app_of(view: View, job_id: str) -> str | None:
+    """Return an isolated job's app. A label counts only if no job can have chosen it."""
+    while (work := load_job(view, job_id)) is not None and work.spec.isolated:
+        if work.spec.app_call is not None:
+            return work.spec.app_call.app
+        if (cause := work.job.cause) is None or cause.kind not in ("job", "retry"):
+            return work.spec.labels.get(APP)
+        job_id = cause.id
+    return None
 
 
 def _lacks(thing: str) -> Forbidden:

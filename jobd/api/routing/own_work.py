@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from actors.core.job.isolated_children import is_child
+from actors.core.job.isolated_children import is_child, may_call_server
+from actors.core.server.status import find_server
 from actors.errors import Forbidden, NotFound
 from actors.model import keys
 from actors.model.ids import is_id
@@ -40,8 +41,20 @@ async def _own_job(call: Call[Any, Any]) -> str:
     return OWN
 
 
+async def _own_class(call: Call[Any, Any]) -> str:
+    """Check that the server in the path is an isolated class of the caller's app."""
+    view = call.gateway.view
+    server = find_server(view, call.path("name"))
+    if server is None or not may_call_server(view, calling_job(call), server.template):
+        raise Forbidden(
+            "an isolated job can call only the isolated classes of its own app",
+            remedy="Give the class or its app `isolated=True`, and deploy the app again.",
+        )
+    return OWN
+
+
 _OF_A_JOB: Final = (
-    *("get_job", "cancel_job", "list_attempts", "get_output", "get_job_metrics"),
+    *("get_job", "cancel_job", "list_attempts", "get_output", "get_outcome", "get_job_metrics"),
     *("read_logs", "stream_logs", "record_call", "list_calls"),
     *("list_artifacts", "get_artifact", "list_results", "list_job_files", "get_job_file"),
     *("get_job_archive", "read_job_chunks"),
@@ -51,5 +64,6 @@ OWN_WORK: Final[dict[str, Subject]] = {
     "list_nodes": _anything,  # a client's greeting; the list is empty
     **dict.fromkeys(("submit_batch", "call_function", "put_file_set", "add_chunks"), _anything),
     "get_listing_chunk": _anything,  # like a job's `files`, it needs the digest of a set
+    **dict.fromkeys(("get_server", "forward_server"), _own_class),
     **dict.fromkeys(_OF_A_JOB, _own_job),
 }

@@ -64,7 +64,7 @@ async def list_servers(call: Call[ListQuery, None]) -> Reply:
 async def get_server(call: Call[ReadQuery, None]) -> Reply:
     """Return a server's state, without starting it. A narrow token doesn't get the `detail`."""
     shown = server_view(call.gateway.view, server_named(call.gateway.view, call.path("name")))
-    return Reply(msgspec.structs.replace(shown, detail=None) if call.principal.is_narrow else shown)
+    return Reply(shown if call.principal.scopes else msgspec.structs.replace(shown, detail=None))
 
 
 async def forward_server(call: Call[NoQuery, None]) -> Tunnel:
@@ -81,7 +81,7 @@ async def _opening(call: Call[Any, Any], *, is_request: bool) -> AbstractAsyncCo
         await catch_up_of_request().by(gateway.barrier)
         server_named(gateway.view, name)
     holders = f"token {call.principal.token_id}", f"server {name}"
-    is_narrow = call.principal.is_narrow
+    is_narrow = not call.principal.scopes  # or an isolated job
 
     @asynccontextmanager
     async def tunnel(attempt: str) -> AsyncIterator[End]:

@@ -52,6 +52,21 @@ def climber():
     except Exception as error:
         return str(error)
 
+@app.server
+class Model:
+    def twice(self, value):
+        return 2 * value
+
+@app.server(isolated=False)
+class Vault(Model): ...
+
+@app.job
+def ask(server):
+    try:
+        return jobd.get_server(server).twice(2)
+    except Exception as error:
+        return str(error)
+
 if __name__ == "__main__":
     import sys
     print(parent.submit(sys.argv[1]).result(), workflow.submit().result())
@@ -163,7 +178,7 @@ def test_its_token_cannot_be_turned_into_that_of_an_ordinary_job(node, parent):
         client.call("GET", "/jobs")
 
 
-def test_functions_call_each_other_with_code_and_by_name(node, tmp_path):
+def test_functions_call_each_other_with_code_and_by_name(node, parent, tmp_path):
     (tmp_path / "walled.py").write_text(_APP)
     token, jobctl = str(node.data / "admin.token"), Laptop(node, tmp_path)
     environment = {"JOBD_DATA": str(node.data)}
@@ -184,3 +199,14 @@ def test_functions_call_each_other_with_code_and_by_name(node, tmp_path):
     assert result("parent", token) == [[2, 4], False]
     assert result("workflow") == 4
     assert "can't call trusted, which isn't isolated" in result("climber")
+
+    foreign = "import jobd\napp = jobd.App('other', isolated=True)\n@app.server\nclass Model: ..."
+    (tmp_path / "other.py").write_text(foreign)
+    jobctl("app", "deploy", "other:app")
+    assert result("ask", "walled-model") == 4
+    for server in "walled-vault", "other-model", "missing":
+        assert "only the isolated classes of its own app" in result("ask", server)
+    code = "import jobd\njobd.get_server('walled-model').twice(1)"
+    forged = submit_code(parent[1], code, labels={"app": "walled"})
+    assert node.ended(forged)["state"] == "failed"
+    assert "only the isolated classes" in log_of(node, forged)
