@@ -105,6 +105,8 @@ MODULES: Final = 1_000
 APPS: Final = 1_000
 # The functions of a deployed app. A deploy with more is rejected with InvalidInput (400).
 APP_FUNCTIONS: Final = 1_000
+# Calls whose file a node is receiving in the same request. A further call gets Busy (429).
+CALL_UPLOADS: Final = 64
 # The unfinished calls of a narrow token. A further call is rejected with Busy (429).
 CALLS_PER_NARROW_TOKEN: Final = 10_000
 # What a narrow token has uploaded to one node for calls that haven't finished. A further upload is

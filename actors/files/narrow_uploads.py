@@ -12,7 +12,9 @@ U4  All of this is in one node's memory. If a call reaches a node that doesn't k
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import secrets
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -112,6 +114,23 @@ class NarrowUploads:
         upload.asked |= sizes
         await self._holdings.add(digest, len(bundle), chunks.copy)
         upload.sent.update(sizes)
+
+    @contextmanager
+    def streaming(self, owner: str) -> Iterator[Callable[[int, str], None]]:
+        """Count a file whose digest is unknown. Report its size so far, and at last its set."""
+        upload = self._begin(owner, name := secrets.token_hex())
+
+        def note(size_bytes: int, digest: str) -> None:
+            upload.used_ms = self._now_ms()
+            self._charge(owner, upload, size_bytes, 1)
+            if digest and not ((known := self._find(owner, digest)) and known.is_complete):
+                upload.is_complete = True
+                self._uploads.setdefault(owner, {})[digest] = upload
+
+        try:
+            yield note
+        finally:
+            self._uploads.get(owner, {}).pop(name, None)
 
     def check_own(self, owner: str, digest: str) -> None:
         """Raise NotFound unless a token has sent all of a set, as if the set didn't exist."""

@@ -10,8 +10,8 @@ import asyncio
 import io
 import secrets
 from collections import deque
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, Sequence
-from contextlib import aclosing
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from contextlib import aclosing, nullcontext
 from functools import partial
 from itertools import islice
 from typing import Final, Literal
@@ -20,7 +20,14 @@ from actors import limits
 from actors.core.cluster.peers import Peers
 from actors.core.files.bundle import Chunk, unbundle
 from actors.core.files.holders import record_of
-from actors.core.files.listing import FileEntry, Summary, check_new, read_listing, read_root
+from actors.core.files.listing import (
+    FileEntry,
+    Summary,
+    check_new,
+    digest_of,
+    read_listing,
+    read_root,
+)
 from actors.core.files.port import ChunkStore, Missing
 from actors.core.files.work_port import Check
 from actors.core.store.view import View
@@ -41,6 +48,7 @@ _BATCH_BYTES: Final = 4 * 1024 * 1024
 _BATCH_CHUNKS: Final = 1024
 _PIECE_BYTES: Final = 256 * 1024
 _COPY_WAIT_S: Final = 2.0
+_UNCOUNTED: Final = nullcontext(lambda _size_bytes, _digest: None)
 
 
 class _Stream:
@@ -55,6 +63,17 @@ class _Stream:
             return data
         self._piece = io.BytesIO(self._next_piece())
         return self._piece.read(size)
+
+
+async def _in_chunks(pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
+    data = bytearray()
+    async for piece in pieces:
+        data += piece
+        while len(data) >= limits.FILE_CHUNK_BYTES:
+            yield bytes(data[: limits.FILE_CHUNK_BYTES])
+            del data[: limits.FILE_CHUNK_BYTES]
+    if data:
+        yield bytes(data)
 
 
 def _is_small(summary: Summary | None) -> bool:
@@ -91,6 +110,7 @@ class NodeFiles:
         self.uploaded_bytes = 0
         self.served_bytes = 0
         self._archives = 0
+        self._arguments = 0
 
     async def close(self) -> None:
         """Cancel all transfers, and close the store."""
@@ -190,12 +210,55 @@ class NodeFiles:
         guard: Guard | None = None,
     ) -> Packed:
         """Like `take`, for a `make` that needs its worker, or that waits for the network."""
+
+        def collect(name: str) -> Awaitable[Packed]:
+            return self.threads.run_long(lane, partial(self._collect, name, make))
+
+        return await self._hold(collect, copies, guard)
+
+    async def take_argument(
+        self, pieces: AsyncIterator[bytes], file_name: str, guard: Guard, narrow_token: str
+    ) -> Packed:
+        """Store a call's file as it arrives, and hold its set. Raises what `take` raises."""
+        if self._arguments >= limits.CALL_UPLOADS:
+            raise Busy(
+                f"{self._arguments} calls are already sending their files (CALL_UPLOADS)",
+                remedy="try again when one of them has arrived",
+            )
+
+        async def collect(name: str) -> Packed:
+            digests, size_bytes = [], 0
+            async for data in _in_chunks(pieces):
+                note(size_bytes := size_bytes + len(data), "")
+                self.uploaded_bytes += len(data)
+                await self.holdings.make_room(len(data))
+                digests.append(digest := await self.threads.run(digest_of, data))
+                await self.threads.run(self.store.collect, name, [(digest, data)])
+            path = f"{digest_of(''.join(digests).encode())}/{file_name}"
+            packed = Packed([FileEntry(path, "file", size_bytes, tuple(digests))], [], {})
+            await self.threads.run(self.store.collect, name, list(packed.listing.items()))
+            note(size_bytes, packed.summary.digest)
+            return packed
+
+        self._arguments += 1
+        try:
+            with self.narrow.streaming(narrow_token) if narrow_token else _UNCOUNTED as note:
+                return await self._hold(collect, "none", guard)
+        finally:
+            self._arguments -= 1
+
+    async def _hold(
+        self,
+        collect: Callable[[str], Awaitable[Packed]],
+        copies: Literal["none", "one"],
+        guard: Guard | None,
+    ) -> Packed:
         name = secrets.token_hex(32)
         self.holdings.check_recordable(name)
         with self.using(name):
             await self.holdings.pin(name)
             try:
-                packed = await self.threads.run_long(lane, partial(self._collect, name, make))
+                packed = await collect(name)
                 digest = packed.summary.digest
                 if packed.summary.size_bytes > self._copied_bytes:
                     copies = "none"

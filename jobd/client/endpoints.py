@@ -216,6 +216,9 @@ class Ops:
     put_app = Endpoint("PUT /apps/{name}", "safe")
     delete_app = Endpoint("DELETE /apps/{name}", "once")
     call_function = Endpoint("POST /apps/{name}/functions/{function}", "keyed")
+    call_and_wait = Endpoint("POST /apps/{name}/call/{function}", "keyed")
+    call_with_file = Endpoint("POST /apps/{name}/call/{function}/{parameter}", "keyed", _BYTES)
+    get_outcome = Endpoint("GET /jobs/{id}/outcome", "read")
 
     list_modules = Endpoint("GET /modules", "read")
     get_module = Endpoint("GET /modules/{module}", "read")

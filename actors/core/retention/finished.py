@@ -199,6 +199,10 @@ class Finished:
     def let_go(self, key: str) -> None:
         """Queue a record for eviction, or hold it while a rerun needs it."""
         kind, _, id_ = key.partition("/")
+        retry = key  # a failed call that outlived its retry would seem to need another
+        while (retry := keys.job(self._state.jobs.original_of(retry))) in self._kept.units:
+            self._take_out(kind, retry)
+            self._leaving[kind][retry] = None
         self._take_out(kind, key)
         if kind == "run" and id_ in self._reuses:
             self._held[key] = self._kept.cost(self._older_runs[key])

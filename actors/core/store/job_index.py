@@ -18,7 +18,7 @@ from actors import limits
 from actors.core.store.job_terms import JobTerms
 from actors.model.codec import is_readable
 from actors.model.job import TERMINAL, Job, JobState
-from actors.model.keys import Key
+from actors.model.keys import Key, last
 
 _DECODER: Final = msgspec.msgpack.Decoder(Job)
 
@@ -31,6 +31,8 @@ class JobIndex:
         self._principals: dict[Key[Job], str] = {}  # of the unfinished jobs
         self._callers: dict[Key[Job], str] = {}  # of the unfinished calls by name
         self._calls = Counter[str]()
+        self._originals: dict[str, str] = {}  # of the retries of calls by name
+        self._retries: dict[str, set[Key[Job]]] = {}
         self.terms = JobTerms()
 
     def add(self, key: Key[Job], revision: int, value: bytes) -> None:
@@ -39,6 +41,9 @@ class JobIndex:
             if value and is_readable(value):
                 job = _DECODER.decode(value[1:])
                 self._revisions[job.state][key] = revision
+                if job.caller and job.retry_of:
+                    self._originals[key] = job.retry_of
+                    self._retries.setdefault(job.retry_of, set()).add(key)
                 if job.state in TERMINAL:
                     self.terms.add(key, job)
                 else:
@@ -52,6 +57,10 @@ class JobIndex:
     def discard(self, key: Key[Job], value: bytes) -> None:
         """Remove a job that was added with this value, if it is in the index."""
         self._principals.pop(key, None)
+        if original := self._originals.pop(key, ""):
+            self._retries[original].remove(key)
+            if not self._retries[original]:
+                del self._retries[original]
         if caller := self._callers.pop(key, ""):
             self._calls -= Counter([caller])
         for state, jobs in self._revisions.items():
@@ -81,6 +90,18 @@ class JobIndex:
     def calls_of(self, caller: str) -> int:
         """Return the number of a token's unfinished calls by name."""
         return self._calls[caller]
+
+    def retried_by(self, job_id: str) -> str | None:
+        """Return the id of the newest retry of a call by name, if it has any."""
+        return last(max(self._retries[job_id])) if job_id in self._retries else None
+
+    def original_of(self, key: str) -> str:
+        """Return the id of the call by name that a job has run again, or ""."""
+        return self._originals.get(key, "")
+
+    def failed(self) -> list[Key[Job]]:
+        """Return the keys of the jobs that have failed or expired, in order."""
+        return sorted((*self._revisions["failed"], *self._revisions["expired"]))
 
     def finished(self) -> Iterator[tuple[int, Key[Job]]]:
         """Yield the revision and the key of each finished job, in no particular order."""

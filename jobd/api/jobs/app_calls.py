@@ -1,18 +1,21 @@
-"""The handler that calls a function of a deployed app by its name."""
+"""Handlers that call a function of a deployed app by its name."""
 
 from __future__ import annotations
 
 import hashlib
+from collections.abc import AsyncIterator
 from functools import partial
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, cast
 
 import msgspec
 from msgspec import Meta
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.files.listing import check_path
 from actors.core.job.deployed import Deployed, filled_in, find_function
 from actors.core.job.priority import URGENT
+from actors.core.python.tags import FILE, TAG
 from actors.core.python.variables import ARGUMENT_FILES
 from actors.core.security.sign_ins import continues
 from actors.core.security.succession import key_owner
@@ -23,15 +26,19 @@ from actors.model.app import AppCall
 from actors.model.idempotency import IdempotencyKey, hash_key
 from actors.model.job_files import FileSource
 from actors.model.keys import Key
+from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.reading import read_text
+from jobd.api.gateway import Submitted
 from jobd.api.history.callers import find_job
 from jobd.api.jobs.jobs import accepted, read_spec
-from jobd.api.routing.call import Call, Reply
+from jobd.api.jobs.outcome import outcome_of
+from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.grants import named
-from jobd.api.routing.query import ChangeQuery
-from jobd.api.routing.route import Route
+from jobd.api.routing.query import ChangeQuery, Wait, wait_seconds
+from jobd.api.routing.route import Route, decode_body
 from jobd.api.routing.submitter import permitted, submitter_of
-from jobd.api.views.job_views import Accepted
+from jobd.api.routing.validity import Validity
+from jobd.api.views.job_views import Accepted, CallOutcome
 
 _Short = Annotated[str, Meta(min_length=1, max_length=200)]
 
@@ -58,20 +65,106 @@ class FunctionCall(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     files: Annotated[str, Meta(pattern="^[0-9a-f]{64}$")] | None = None
 
 
-async def call_function(call: Call[ChangeQuery, FunctionCall]) -> Reply:
+class CallQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """The response is delayed until the call has finished, but for no longer than `wait`."""
+
+    wait: Wait = "30s"
+
+
+class FileCallQuery(CallQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """`call` is the JSON of the other arguments and the options, as in a call without a file."""
+
+    call: str = "{}"
+    filename: _Short | None = None
+
+
+_Calling = Call[Any, FunctionCall]
+
+
+async def call_function(call: _Calling) -> Reply:
     """Call a function of an app. The response is 202 once the job is stored durably.
 
     The job runs the version that is current when its attempt starts, and acts as the deployer. To
-    get its result, request `GET /jobs/{id}?wait=60s&output=true`. A narrow token can set neither
+    get its result, request `GET /jobs/{id}/outcome?wait=60s`. A narrow token can set neither
     `labels` nor an urgent priority, and can name only `files` that it has uploaded to this node.
     """
+    return accepted(await _submit(call))
+
+
+async def call_and_wait(call: Call[CallQuery, FunctionCall]) -> Reply:
+    """Call a function of an app, and return its result, whatever its size.
+
+    If the wait ends first, the status is 202, and `GET /jobs/{id}/outcome` continues the wait.
+    Otherwise the request is like `POST /apps/{name}/functions/{function}`.
+    """
+    wait_s = wait_seconds(call.query.wait)
+    reply = accepted(made := await _submit(call))
+
+    async def outcome() -> Reply | Pieces:
+        await call.gateway.wait_job(made.job_id, "terminal", wait_s)
+        answer = await outcome_of(call.gateway, made.job_id)
+        return replace(answer, headers=reply.headers) if isinstance(answer, Reply) else answer
+
+    return replace(reply, then=outcome)
+
+
+async def call_with_file(call: Call[FileCallQuery, AsyncIterator[bytes]]) -> Reply:
+    """Call a function of an app, with the request's body as the argument for one parameter.
+
+    A parameter with the annotation `bytes` gets bytes, and any other gets a `jobd.File` with the
+    `filename`. Otherwise the request is like a call without a file.
+    """
+    parameter, files = call.path("parameter"), call.gateway.files
+    body: FunctionCall = decode_body(FunctionCall, call.query.call.encode(errors="replace"))
+    if body.files or parameter in body.kwargs:
+        raise InvalidInput(f"`call` can have neither `files` nor another value for {parameter}")
+    check_path(filename := call.query.filename or parameter)
+    if "/" in filename or "\\" in filename:
+        raise InvalidInput("`filename` can't contain a slash or a backslash")
+    wait_seconds(call.query.wait)
+    await catch_up_of_request().by(call.gateway.barrier)  # a body can't be read a second time
+    calling = replace(cast("_Calling", call), body=body)
+    kind = _kind_of_file(_function_of(calling), parameter)
+    guard = Validity(call.gateway.view, call.principal, call.clock).guard
+    narrow_token = call.principal.token_id if call.principal.is_narrow else ""
+    packed = await files.take_argument(call.body, filename, guard, narrow_token)
+    await files.make_durable(packed.summary.digest)
+    tag = {TAG: kind, "name": filename, FILE: packed.entries[0].path}
+    body = replace(body, kwargs=body.kwargs | {parameter: tag}, files=packed.summary.digest)
+    return await call_and_wait(replace(calling, body=body, raw=msgspec.json.encode(body)))
+
+
+def _kind_of_file(deployed: Deployed, parameter: str) -> str:
+    """Return the tag for a parameter's file. Raises InvalidInput if the function can't take it."""
+    schema = {} if deployed.function.task else deployed.template.input_schema or {}
+    own = schema.get("properties", {}).get(parameter, schema.get("additionalProperties", {}))
+    if own is False:
+        raise InvalidInput(f"the function has no parameter {parameter}")
+    choices = own.get("anyOf", [own]) if isinstance(own, dict) else [{}]
+    if any(isinstance(each, dict) and each.get("contentEncoding") for each in choices):
+        return "bytes"
+    if all(isinstance(each, dict) and "type" in each for each in choices):
+        raise InvalidInput(
+            f"the parameter {parameter} can't take a file",
+            remedy="Annotate it with `bytes` or `jobd.File`, and deploy the app again.",
+        )
+    return "file"
+
+
+def _function_of(call: _Calling) -> Deployed:
+    """Return the function of a call that its token may make. Raises Forbidden, NotFound."""
     body, app, name = call.body, call.path("name"), call.path("function")
     if call.principal.is_narrow and (body.labels or (body.priority or 0) >= URGENT):
         raise Forbidden(f"a narrow token can set neither labels nor a priority above {URGENT - 1}")
-    named_call = AppCall(app, name, body.queue or "", body.priority)
-    deployed = find_function(call.gateway.view, named_call)
+    deployed = find_function(call.gateway.view, AppCall(app, name, body.queue or ""))
     if deployed.function.private:
         raise Forbidden(f"{name} belongs to a schedule of the app {app}")
+    return deployed
+
+
+async def _submit(call: _Calling) -> Submitted:
+    body, app, name = call.body, call.path("name"), call.path("function")
+    deployed = _function_of(call)
     times = {key: time for key, time in (("delay", body.delay), ("at", body.at)) if time}
     written = {
         "name": deployed.template.name,
@@ -84,7 +177,7 @@ async def call_function(call: Call[ChangeQuery, FunctionCall]) -> Reply:
     }
     spec = replace(
         await read_spec(msgspec.json.encode(written), call.clock()),
-        app_call=named_call,
+        app_call=AppCall(app, name, body.queue or "", body.priority),
         files=(FileSource(set=body.files, target=ARGUMENT_FILES),) if body.files else (),
         idempotency_key=body.idempotency_key and _scoped_key(call),
     )
@@ -100,10 +193,10 @@ async def call_function(call: Call[ChangeQuery, FunctionCall]) -> Reply:
         await _check_own(call, made.job_id)
     if body.files and call.principal.is_narrow:
         call.gateway.files.narrow.note_call(call.principal.token_id, body.files, made.job_id)
-    return accepted(made)
+    return made
 
 
-def _scoped_key(call: Call[ChangeQuery, FunctionCall]) -> str:
+def _scoped_key(call: _Calling) -> str:
     """Return the key of a call, which belongs to its function and to its narrow token."""
     app, name = call.path("name"), call.path("function")
 
@@ -118,7 +211,7 @@ def _scoped_key(call: Call[ChangeQuery, FunctionCall]) -> str:
     return key_of(key_owner(call.gateway.view, call.principal.token_id, record_of, call.clock()))
 
 
-async def _check_own(call: Call[ChangeQuery, FunctionCall], earlier_id: str) -> None:
+async def _check_own(call: _Calling, earlier_id: str) -> None:
     """Reject a repeat of another token's call. All callers share the key in a decorator."""
     job = await find_job(call, earlier_id)
     if job is not None and not continues(call.gateway.view, call.principal.token_id, job.caller):
@@ -128,7 +221,7 @@ async def _check_own(call: Call[ChangeQuery, FunctionCall], earlier_id: str) -> 
         )
 
 
-def _check_narrow(call: Call[ChangeQuery, FunctionCall], state: State) -> None:
+def _check_narrow(call: _Calling, state: State) -> None:
     token_id, most = call.principal.token_id, limits.CALLS_PER_NARROW_TOKEN
     if state.jobs.calls_of(token_id) >= most:
         raise Busy(
@@ -165,6 +258,40 @@ ROUTES: Final = (
         body=FunctionCall,
         example={"args": [["a text"]]},
         returns=Accepted,
+        status=202,
+        repeatable=True,
+        headers=("Location",),
+        errors=("invalid_spec", "conflict"),
+        subject=named("app"),
+    ),
+    Route(
+        "POST",
+        "/apps/{name}/call/{function}",
+        "run",
+        call_and_wait,
+        "Call a function of an app, and return its result",
+        query=CallQuery,
+        body=FunctionCall,
+        example={"args": [["a text"]]},
+        returns=CallOutcome,
+        status=202,
+        repeatable=True,
+        headers=("Location",),
+        errors=("invalid_spec", "conflict"),
+        subject=named("app"),
+    ),
+    Route(
+        "POST",
+        "/apps/{name}/call/{function}/{parameter}",
+        "run",
+        call_with_file,
+        "Call a function of an app with a file",
+        query=FileCallQuery,
+        body=bytes,
+        streams_body=True,
+        accepts=("application/octet-stream",),
+        body_limit="FILE_SET_BYTES",
+        returns=CallOutcome,
         status=202,
         repeatable=True,
         headers=("Location",),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -14,18 +13,16 @@ from actors.core.job import output_of, text_of_output
 from actors.core.job.moves import awaited_by
 from actors.core.placement import ENGINE_DISK_FULL
 from actors.core.python.tags import file_of_output
-from actors.core.python.variables import RESULT_FILES
 from actors.core.scheduling.explain import explain
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.view import View
 from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, JobdError, NotFound
 from actors.execution.move_keeper import FindMoves
-from actors.files.listing_pages import ListingPages
 from actors.model import keys
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
-from jobd.api.jobs.large_output import in_one_piece, large_output
+from jobd.api.jobs.large_output import in_one_piece, large_output, result_file
 from jobd.api.jobs.pools import waits_in, with_pool_waits
 from jobd.api.routing.call import Call, File, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
@@ -185,22 +182,12 @@ async def get_output(call: Call[FileQuery, None]) -> Reply | File | Pieces:
     if text is None:
         return await _file(call, view, output.size_bytes, JSON)
     if name := file_of_output(text):
-        return await _moved_output(call, f"{RESULT_FILES}/{name}")
+        digest, file = await result_file(call.gateway, job_id, task, name)
+        pieces = call.gateway.job_files.read(digest, file, call.query.offset)
+        return Pieces(pieces, JSON, call.query.rest_of(file.size_bytes))
     if offset := call.query.offset:
         return Pieces(in_one_piece(text[offset:]), JSON, call.query.rest_of(len(text)))
     return Reply(text, etag=entry.revision)
-
-
-async def _moved_output(call: Call[FileQuery, None], path: str) -> Pieces:
-    """Return the large result of a Python function from among its artifacts."""
-    files, query = call.gateway.job_files, call.query
-    digest = files.record(call.path("id"), query.task).set
-    pages = await ListingPages.open(digest, partial(call.gateway.files.read, digest))
-    for entry in await pages.select(path, limit=1):
-        return Pieces(
-            files.read(digest, entry, query.offset), JSON, query.rest_of(entry.size_bytes)
-        )
-    raise NotFound(f"the output of job {call.path('id')} names a file that the job didn't leave")
 
 
 async def list_artifacts(call: Call[ReadQuery, None]) -> Reply:

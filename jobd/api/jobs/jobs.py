@@ -240,6 +240,7 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
     """Return a job. With `wait`, first wait for it to reach the state given by `until`.
 
     With `output`, the response has a small output in `output_json`, and an empty `spec`.
+    `GET /jobs/{id}/outcome` has an output of any size.
     """
     job_id = call.path("id")
     view = await view_of(call.gateway, job_id)
@@ -251,6 +252,10 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
     if call.query.output and detail.tasks == 1 and (output := output_of(view, job_id, 0)):
         with suppress(UnicodeDecodeError):  # the output's own route returns any bytes
             detail = replace(detail, output_json=output.json.decode() if output.json else None)
+    if (spec := view.get(keys.spec(job_id))) and spec.noun.app_call:
+        has_bytes = b'"contentEncoding":"base64"' in msgspec.json.encode(spec.noun.output_schema)
+        retry = call.gateway.job_index.retried_by(job_id)
+        detail = replace(detail, retried_by=retry, output_has_bytes=has_bytes)
     if detail.state == "running":
         (detail,) = await with_progress(call.gateway, await with_pool_waits(call.gateway, [detail]))
     return Reply(shown_to(call.principal, detail), etag=detail.revision)

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import AsyncGenerator
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from actors.core.files.listing import FileEntry
 from actors.core.job.cache import lookup_of
+from actors.core.python.variables import RESULT_FILES
 from actors.core.records.content import text_of
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.view import View
 from actors.errors import NotFound
+from actors.files.listing_pages import ListingPages
 from actors.model import keys
 from jobd.api.history.past_jobs import view_of
 from jobd.api.view_builders.jobs import find_job, node_of_attempt, progress_of
@@ -46,6 +50,15 @@ async def large_output(
             f"job {job_id} reused the output of job {lookup.origin}, which is no longer stored",
             remedy="Submit the job again.",
         ) from None
+
+
+async def result_file(gateway: Gateway, job_id: str, task: int, name: str) -> tuple[str, FileEntry]:
+    """Find a large value of a function's result, and its set of artifacts. Raises NotFound."""
+    digest = gateway.job_files.record(job_id, task).set
+    pages = await ListingPages.open(digest, partial(gateway.files.read, digest))
+    for entry in await pages.select(f"{RESULT_FILES}/{name}", limit=1):
+        return digest, entry
+    raise NotFound(f"the output of job {job_id} names a file that the job didn't leave")
 
 
 async def in_one_piece(data: bytes) -> AsyncGenerator[bytes, None]:

@@ -110,6 +110,7 @@ class Reply(msgspec.Struct, frozen=True):
     etag: int | None = None
     headers: dict[str, str] = {}
     actor: str = ""  # for the audit trail: the token that an anonymous caller has signed in as
+    then: Callable[[], Awaitable[Answer]] | None = None  # waits for the response that replaces it
 
 
 class File(msgspec.Struct, frozen=True):
@@ -121,11 +122,11 @@ class File(msgspec.Struct, frozen=True):
 
 
 class Pieces(msgspec.Struct, frozen=True):
-    """A response with the bytes of a file as they arrive. `size_bytes` is known in advance."""
+    """A response with the bytes of a file as they arrive. `size_bytes` is None if unknown."""
 
     pieces: AsyncGenerator[bytes, None]
     content_type: str
-    size_bytes: int
+    size_bytes: int | None
     name: str = ""
 
 

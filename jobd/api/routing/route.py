@@ -206,9 +206,12 @@ async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request
                     record.attribute_to(answer.actor)
                 if isinstance(answer, Reply) and not route.counted:
                     record.name_created(_created(route, draft.subject, answer))
+            if not (isinstance(answer, Reply) and answer.then):
                 return answer
-        call = await _call(route, gateway, clock, request)
-        answer = await _read(route, gateway, partial(_answer, route, call), catch_up)
+            answer = await answer.then()  # the change is in the audit trail, even if this fails
+        else:
+            call = await _call(route, gateway, clock, request)
+            answer = await _read(route, gateway, partial(_answer, route, call), catch_up)
     if isinstance(answer, Stream):
         return Stream(validity.each(_while_in_contact(answer.items, gateway)))
     if isinstance(answer, Pieces):

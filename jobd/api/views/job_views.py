@@ -158,6 +158,9 @@ class JobDetail(JobView, frozen=True, kw_only=True):
 
     `cancelled_locally` means that the responding node is stopping or has stopped its own attempts,
     but couldn't record the cancel yet because it was cut off.
+
+    A call by name has its newest retry in `retried_by`. `output_has_bytes` says that its function
+    is annotated to return bytes, which JSON holds as base64.
     """
 
     spec: dict[str, Any]
@@ -173,6 +176,8 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     output_json: str | None = None
     commits: dict[str, str] = {}
     cancelled_locally: bool = False
+    retried_by: str | None = None
+    output_has_bytes: bool = False
 
 
 class AttemptView(msgspec.Struct, frozen=True, kw_only=True):
@@ -214,6 +219,19 @@ class Accepted(msgspec.Struct, frozen=True, omit_defaults=True):
     idempotency_key: str
     defined: str = ""
     warnings: list[Place] = []
+
+
+class CallOutcome(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The state of a job. Once it has finished, it has either a `result` or an `error`.
+
+    Bytes in a result are base64. `retried_by` is the job that has run a call by name again.
+    """
+
+    id: str
+    state: JobState
+    retried_by: str | None = None
+    error: str | None = None
+    result: Any = msgspec.UNSET
 
 
 class BatchItem(msgspec.Struct, frozen=True, omit_defaults=True):

@@ -37,6 +37,9 @@ OPEN = {
     "get_job": "job",
     "cancel_job": "call",
     "call_function": "app",
+    "call_and_wait": "app",
+    "call_with_file": "app",
+    "get_outcome": "job",
     "list_attempts": "job",
     "get_job_metrics": "job",
     "read_logs": "job",
@@ -109,6 +112,7 @@ def ask(request: pytest.FixtureRequest, shop: Shop, client: Client) -> Ask:
 
     def parts(route: Route, subject: str) -> tuple[dict[str, str], dict[str, str], bytes]:
         query = {"run": subject} if OPEN.get(route.operation) == "steps" else {}
+        query |= {"wait": "0"} if route.path.startswith("/apps/{name}/call/") else {}
         return dict.fromkeys(route.parameters, subject), query, BODIES.get(route.operation, b"")
 
     def over_http(route: Route, subject: str) -> tuple[int, str]:

@@ -986,6 +986,13 @@ async def call_function(a: Node, b: Node) -> None:
     assert (await b.ask("call_function", {}, name="shop", function="f")).value.id
 
 
+@case
+async def call_with_file(a: Node, b: Node) -> None:
+    await a.ask("put_app", app_with("f"), name="shop")
+    asked = b.ask("call_with_file", b"photo", name="shop", function="f", parameter="photo")
+    assert (await asked).value.id
+
+
 async def ticker(node: Node) -> dict[str, str]:
     """Return a registration for the module of a new job."""
     job = await node.ask("submit_job", {"name": "j", "type": "js", "code": "function tick() {}"})

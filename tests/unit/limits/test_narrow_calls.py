@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import json
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from http.client import HTTPConnection
+from urllib.parse import urlencode
 
 import pytest
 
@@ -11,7 +15,7 @@ from actors import limits
 from actors.core.files.bundle import bundle
 from actors.folders.packing import pack, walk
 from jobd.client import Client
-from tests.integration.node_process import Refused
+from tests.integration.node_process import Refused, until
 from tests.unit.access.narrow import Shop
 from tests.unit.limits.reaching import reach, refused
 
@@ -156,3 +160,70 @@ def test_the_library_uploads_again_if_the_node_has_forgotten(site) -> None:
     with Client(site.url, token=site.narrow) as client:
         call = jobd.get_function("site", "site").options(client=client).submit(data=bytes(2**21))
     assert site.stored("job") == [call.id]
+
+
+def send_file(site, data: bytes, query: str = "", **more) -> str:
+    path = f"/apps/site/call/site/photo?wait=0&{query}"
+    return site.call("POST", path, data, **{"token": site.narrow} | more)["id"]
+
+
+@pytest.mark.slow
+@pytest.mark.limits(NARROW_UPLOAD_BYTES=25_000)
+def test_a_file_in_the_request_counts_like_an_upload(site) -> None:
+    assert refusal(send_file, site, bytes(25_001))[0] == 413
+    full = reach("NARROW_UPLOAD_BYTES", lambda n: send_file(site, bytes([n]) * 10_000), after=2)
+    with full.remedy("finish"):
+        site.run(full.made[0])
+
+
+@pytest.mark.slow
+def test_a_call_with_a_file_chooses_nothing_new(site) -> None:
+    for options, status in ({"priority": 90}, 403), ({"labels": {"a": "b"}}, 403), ({"a": 1}, 400):
+        assert refusal(send_file, site, b"a", urlencode({"call": json.dumps(options)}))[0] == status
+        path = "/apps/site/call/site?wait=0"
+        assert refusal(site.call, "POST", path, options, token=site.narrow)[0] == status
+    others = json.dumps({"files": site.upload(b"payroll", token=site.token)[0]})
+    for query in {"call": others}, {"filename": "a/b"}, {"filename": ".."}:
+        assert refusal(send_file, site, b"a", urlencode(query))[0] == 400
+    assert site.stored("job") == []
+    keyed = {"Content-Type": "application/octet-stream", "Idempotency-Key": "k"}
+    assert send_file(site, b"a", headers=keyed) == send_file(site, b"a", headers=keyed)
+    assert refusal(send_file, site, b"b", headers=keyed)[0] == 422
+
+
+@pytest.mark.slow
+@pytest.mark.limits(CALL_UPLOADS=1)
+def test_files_that_arrive_at_once(site) -> None:
+    with closing(HTTPConnection("127.0.0.1", site.port)) as slow:
+        headers = {"Authorization": f"Bearer {site.token}", "Content-Length": "9"}
+        headers["Content-Type"] = "application/octet-stream"
+        slow.request("POST", "/api/v1/apps/site/call/site/photo", headers=headers)
+        until(lambda: site.node.files._arguments)
+        with refused("CALL_UPLOADS", lambda: send_file(site, b"a")).remedy("try again"):
+            slow.close()
+
+
+@pytest.mark.slow
+def test_a_waiting_request_gets_no_result_after_its_token_is_revoked(site) -> None:
+    with ThreadPoolExecutor(1) as thread:
+        waiting = thread.submit(site.call, "POST", "/apps/site/call/site", {}, token=site.narrow)
+        (job_id,) = until(lambda: site.stored("job"))
+        site.call("DELETE", f"/tokens/{site.narrow.split('_')[1]}")
+        site.run(job_id)
+        assert refusal(waiting.result)[0] == 401
+
+
+@pytest.mark.slow
+@pytest.mark.limits(KEPT_BYTES=20_000)
+def test_a_failed_call_leads_to_its_retry_and_never_outlives_it(site) -> None:
+    site.run(failed := send_file(site, b"a"), code=1)
+    site.run(retry := site.call("POST", f"/jobs/{failed}/retry")["id"])
+    outcome = site.call("GET", f"/jobs/{failed}/outcome", token=site.narrow)
+    assert (outcome["state"], outcome["retried_by"], "error" in outcome) == ("failed", retry, True)
+    with Client(site.url, token=site.narrow) as client:
+        assert jobd.Call(failed, client).latest().id == retry
+    site.run(unretried := send_file(site, b"b"), code=1)
+    for _ in range(20):
+        site.run(send_file(site, b"c"))
+    site.pass_time(3600)
+    assert {failed, retry, unretried} & set(site.stored("job")) == {unretried}
