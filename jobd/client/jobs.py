@@ -96,7 +96,7 @@ def wait_for_output(job_id: str, timeout_s: float | None) -> Flow[JobDetail]:
 def wait_for(job: JobLike, state: Until, timeout_s: float | None, **query: bool) -> Flow[JobDetail]:
     """Wait until a job has reached a state. Raises AskTimeout."""
     states = _ENDED if state == "terminal" else _ENDED | {"running"}
-    remedy = "Call explain() to see what it is waiting for."
+    remedy = f"`jobctl job why {id_of(job)}` shows what it is waiting for."
     get = Ops.get_job(id_of(job), until=state, **query).into(JobDetail)
     return until(states, get, "job", timeout_s, remedy)
 

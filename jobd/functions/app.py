@@ -74,6 +74,7 @@ class App:
         made: Any = JobFunction(function, {})  # which checks the function
         made._keys = self._keys.merged(self._defaults, {"name": name_for(made)} | keys)
         self._functions[made.__module__, made.__name__] = made
+        inlined.functions[self.name, made.__name__] = made
         return made
 
     @overload

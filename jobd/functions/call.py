@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import asyncio
+import copy
 import logging
 import math
 import time
 from collections import deque
 from collections.abc import Generator
 from contextlib import AbstractContextManager, nullcontext, suppress
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, overload
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any, Final, Generic, Self, TypeVar, overload
 
 from actors.core.python.conversion import UNCHANGED
 from actors.core.python.durable import WARNING, running
 from actors.errors import InvalidInput, JobdError, NotFound
-from actors.model.job import TERMINAL
+from actors.model.job import TERMINAL, JobState
 from jobd.client import Accepted, Client, JobDetail, JobProgress, LogLine
 from jobd.client.flow import Flow
 from jobd.client.jobs import wait_for, wait_for_output
@@ -61,6 +63,7 @@ class Call(Generic[R]):
         self._accepted: Accepted = Accepted(job, "") if isinstance(job, str) else job
         self._conversion = UNCHANGED
         self._function = ""  # that the job must have called
+        self._untyped = ""  # the name of that function, if the type of its result is unknown
 
     def __await__(self) -> Generator[Any, None, R]:
         return self.result_async().__await__()
@@ -79,11 +82,31 @@ class Call(Generic[R]):
 
     def done(self) -> bool:
         """Return whether the job has finished, with or without success. Raises NotFound."""
-        return self._checked(self._client.get_job(self.id)).state in TERMINAL
+        return self.state() in TERMINAL
 
     async def done_async(self) -> bool:
         """Do the same as `done` without blocking the event loop."""
         return await requests.run(self.done)
+
+    def state(self) -> JobState:
+        """Return the job's state, such as `pending`, `running` or `succeeded`. Raises NotFound."""
+        return self._checked(self._client.get_job(self.id)).state
+
+    async def state_async(self) -> JobState:
+        """Do the same as `state` without blocking the event loop."""
+        return await requests.run(self.state)
+
+    def latest(self) -> Self:
+        """Return the newest retry of a call by name, or else this call. Raises NotFound."""
+        call = self
+        while retry := call._checked(call._client.get_job(call.id)).retried_by:
+            call = copy.copy(self)
+            call._accepted = Accepted(retry, "")
+        return call
+
+    async def latest_async(self) -> Self:
+        """Do the same as `latest` without blocking the event loop."""
+        return await requests.run(self.latest)
 
     def progress(self) -> JobProgress | None:
         """Return the latest progress in the log of the job's first task, or None without any.
@@ -148,6 +171,8 @@ class Call(Generic[R]):
         if job.state != "succeeded":
             raise failure_of(self._client, job)
         log_warning(job)
+        if self._untyped and job.output_has_bytes:
+            _warn_of_base64(self._untyped)
         text = (job.output_json or "").encode()
         outputs = (marked_output(self._client, job.id, task, text) for task in range(job.tasks))
         name = f"the result of job {job.id}"
@@ -164,6 +189,15 @@ class Call(Generic[R]):
     async def cancel_async(self) -> None:
         """Do the same as `cancel` without blocking the event loop."""
         await requests.run(self.cancel)
+
+
+@lru_cache(maxsize=1024)
+def _warn_of_base64(function: str) -> None:
+    logging.getLogger("jobd.client").warning(
+        "the bytes that %s returns arrive as base64 text, unless they are large; to always get "
+        "bytes, give get_function the result's type, as in returns=bytes",
+        function,
+    )
 
 
 def _deadline(timeout_s: float | None) -> float:

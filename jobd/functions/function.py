@@ -6,6 +6,7 @@ import functools
 import os
 import types
 from collections.abc import Callable, Coroutine, Generator, Iterable
+from contextlib import suppress
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
     from jobd.functions.call import Call
     from jobd.functions.definition import Definition
     from jobd.functions.failure import JobFailed
-    from jobd.functions.options import JobOptions
+    from jobd.functions.options import CallOptions, JobOptions
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -152,19 +153,22 @@ class JobFunction(Generic[P, R, Returned]):
         return self._named
 
     def options(
-        self, *, client: Client | AsyncClient | None = None, **keys: Unpack[JobOptions]
+        self, *, client: Client | AsyncClient | None = None, **keys: Unpack[CallOptions]
     ) -> JobFunction[P, R, Returned]:
         """Return the same function with other keys in its spec, or with another client.
 
         Each key replaces the earlier value as a whole. You get a warning if a mapping loses keys.
-        For the functions of an app, mappings are merged instead.
+        For the functions of an app, mappings are merged instead. `delay`, `at` and
+        `idempotency_key` are short for the keys in `trigger` and `idempotency`.
         """
-        from jobd.functions.spec_keys import with_options
+        from jobd.functions.spec_keys import as_spec_keys, with_options
 
         changed: JobFunction[P, R, Returned] = object.__new__(type(self))
         vars(changed).update(vars(self), _reloaded=None, _cached=None, _named=None)
-        changed._keys = with_options(self._keys, {**keys}, f"{self.__name__}.options")
-        changed._options = (*self._options, {**keys})
+        changed._keys = with_options(
+            self._keys, given := as_spec_keys({**keys}), f"{self.__name__}.options"
+        )
+        changed._options = (*self._options, given)
         changed._client = client or self._client
         return changed
 
@@ -246,6 +250,12 @@ class JobFunction(Generic[P, R, Returned]):
         iteration ends early, for example by Ctrl-C, the remaining jobs are cancelled. With
         `ordered=False`, the results come as they finish.
         """
+        named = None
+        with suppress(TypeError):  # its options need the code to travel
+            named = self._by_name
+        if named and named._must_map_by_name(self._keys):
+            results = named.map(items, return_exceptions=return_exceptions, ordered=ordered)
+            return cast("Generator[Any, None, None]", results)
         definition = self._definition
         from actors.core.python.durable import refuse, running
         from actors.core.python.inlined import inlined

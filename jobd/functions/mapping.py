@@ -57,6 +57,7 @@ from jobd.functions.key_templates import limits_of_group
 from jobd.functions.map_width import MapWidth
 from jobd.functions.progress import Progress
 from jobd.functions.results import sized_output
+from jobd.functions.spec_keys import NOT_FOR_MAPS
 
 _FIRST_POLL_S: Final = 0.1
 _POLL_S: Final = 1.0  # at least this often, other jobs are collected and the progress is redrawn
@@ -64,7 +65,6 @@ _NARROW_S: Final = 15.0  # the longest wait for a first result before further jo
 _ITEM_BYTES: Final = 64  # that a value takes in memory, besides its text
 _FAILURE_BYTES: Final = 1024  # likewise
 _UNFINISHED: Final = ["scheduled", "waiting", "pending", "running"]
-_NOT_FOR_MAPS: Final = ("trigger", "tasks", "idempotency", "input_schema", "output_schema")
 
 
 @dataclass
@@ -102,7 +102,7 @@ def map_items(
     """Return the results of a `map`. Raises TypeError for a function that can't be mapped."""
     if not definition.signature.accepts(None):
         raise TypeError(f"{definition.name} can't be mapped, because it doesn't take one argument")
-    if refused := [key for key in _NOT_FOR_MAPS if definition.keys().get(key) is not None]:
+    if refused := [key for key in NOT_FOR_MAPS if definition.keys().get(key) is not None]:
         raise TypeError(f"{definition.name} can't be mapped, because its spec has `{refused[0]}`")
     return _Map(definition, items, return_exceptions=return_exceptions).results(ordered=ordered)
 

@@ -7,7 +7,7 @@ plain mappings, because a type checker refuses a shared `dict` where a `TypedDic
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
 from os import PathLike
 from typing import Any, Literal, TypedDict
 
@@ -99,6 +99,15 @@ class JobOptions(AppOptions, total=False):
     """The options of a function."""
 
     name: str | None
+
+
+class CallOptions(JobOptions, total=False):
+    """The options of a call, which include the spellings of `get_function`."""
+
+    delay: _Duration | None
+    at: datetime | str | None
+    idempotency_key: str | None
+    queue: str | None
 
 
 class ServerOptions(_Shared, total=False):

@@ -5,11 +5,18 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
-from typing import Any
+from typing import Any, Final
 
 from actors.core.python.app_name import APP
 from actors.core.python.failures import class_name
 from jobd.functions.app_keys import AppKeys
+
+NOT_FOR_MAPS: Final = ("trigger", "tasks", "idempotency", "input_schema", "output_schema")
+_SHORT: Final = {
+    "delay": ("trigger", "delay"),
+    "at": ("trigger", "at"),
+    "idempotency_key": ("idempotency", "key"),
+}
 
 
 def name_for(function: Callable[..., Any]) -> str:
@@ -38,6 +45,16 @@ def _exception_name(kind: object) -> str:
     if not isinstance(kind, str):
         raise TypeError(f"`retry_for` takes exception classes, or their names, not {kind!r}")
     return kind
+
+
+def as_spec_keys(options: dict[str, Any]) -> dict[str, Any]:
+    """Put `delay`, `at` and `idempotency_key` into their places in a spec."""
+    keys = {key: each for key, each in options.items() if key not in _SHORT}
+    for short, (section, key) in _SHORT.items():
+        if (value := options.get(short)) is not None:
+            literal = value.replace("${", "$${") if short == "idempotency_key" else value
+            keys[section] = {**(keys.get(section) or {}), key: literal}
+    return keys
 
 
 def with_options(keys: dict[str, Any], options: dict[str, Any], method: str) -> dict[str, Any]:

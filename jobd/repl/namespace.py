@@ -10,6 +10,7 @@ import time
 from typing import Any
 
 import actors as user_actors
+import jobd
 from actors import errors
 from actors.core.history.query_result import QueryResult
 from jobd.api.views.node_views import NodeView
@@ -22,6 +23,7 @@ HELP = """\
 client            the node's API: client.submit(...), client.logs(...), client.kv.get(...)
 aclient           the asynchronous client: await aclient.status()
 jobs              the newest jobs; jobs(state="failed"), jobs["name"].logs(), jobs.submit({...})
+jobd              the package: jobd.get_function("shop", "embed").submit(["a text"]).result()
 nodes             the cluster's nodes
 actors            the live tree of actors; actors["/scheduler"].inspect(), .ping(), .watch()
                   also the package for your own actors: @actors.remote
@@ -79,6 +81,7 @@ def namespace(client: Client, aclient: AsyncClient) -> dict[str, Any]:
         "get": user_actors.get,
         "get_actor": client.get_actor,
         "help": _Help(),
+        "jobd": jobd,
         "jobs": Jobs(client),
         "nodes": _Nodes(client),
         "sql": client.query,

@@ -17,10 +17,10 @@ from jobd.functions.failure import JobFailed
 from jobd.functions.results import read_result
 
 
-def carried(conversion: Conversion, value: Any, name: str) -> Any:
-    """Return a value as the other side gets it. Raises NotJson."""
+def carried(conversion: Conversion, value: Any, name: str, reader: Conversion | None = None) -> Any:
+    """Return a value as the other side gets it, which may have its own `reader`. Raises NotJson."""
     text = to_tagged_json(conversion.encode(value, name, "marked"), name)
-    return received(conversion, read_result(text.encode(), name), name)
+    return received(reader or conversion, read_result(text.encode(), name), name)
 
 
 def received(conversion: Conversion, plain: Any, name: str) -> Any:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import copy
 import os
 import uuid
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, Final
+from typing import Any, Final, Self
 
 from actors.core.job.retry import may_retry
-from actors.core.python.conversion import Annotations
+from actors.core.python.conversion import Annotations, Conversion
 from actors.core.python.durable import refuse
 from actors.core.python.failures import exit_code_in
 from actors.core.python.plain_json import NotJson
+from actors.model.job import JobState
 from actors.model.spec import JobSpec
 from jobd.client import Accepted
 from jobd.functions.call import Call
@@ -43,6 +45,7 @@ class InlineCall(Call[Any]):
         self.function = function
         self._spec = spec
         self._annotated = Annotations(function)
+        self._conversion = self._annotated.result
         self.arguments = self._carried(named)
         self.failures: list[JobFailed] = []
         self._results: list[Any] = []
@@ -91,7 +94,9 @@ class InlineCall(Call[Any]):
         name = f"the result of job {self.id}"
         if len(self._results) < self._spec.tasks:
             raise self.failures[-1]
-        copies = [carried(self._annotated.result, each, name) for each in self._results]
+        copies = [
+            carried(self._annotated.result, each, name, self._conversion) for each in self._results
+        ]
         return copies if self._spec.tasks > 1 else copies[0]
 
     async def result_async(self, timeout_s: float | None = None, *, logs: bool = False) -> Any:
@@ -103,6 +108,21 @@ class InlineCall(Call[Any]):
         if current_record.get():
             refuse("done()", "call result()")
         return True
+
+    def state(self) -> JobState:
+        """Return how the call has ended."""
+        self.done()
+        return "succeeded" if len(self._results) == self._spec.tasks else "failed"
+
+    def latest(self) -> Self:
+        """Return this call, because nobody else can retry it."""
+        return self
+
+    def read_with(self, conversion: Conversion) -> Self:
+        """Return the same call for a caller that has its own idea of the result's type."""
+        other = copy.copy(self)
+        other._conversion = conversion
+        return other
 
     def progress(self) -> None:
         """Return None, because the call has no log."""

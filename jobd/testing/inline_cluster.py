@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Generator, Iterable
 from typing import Any
 
+from actors.core.python.conversion import Annotations
 from actors.core.python.durable import refuse
+from actors.core.python.inlined import inlined
+from actors.core.python.signatures import signature_of
 from actors.errors import NotFound
 from actors.model.spec import JobSpec
+from actors.values.tagging import untagged
+from jobd.functions.by_name import DeployedFunction
 from jobd.functions.failure import JobFailed
 from jobd.functions.function import JobFunction
 from jobd.functions.local_spec import local_spec
+from jobd.testing.crossing import received
 from jobd.testing.inline_call import InlineCall
 from jobd.testing.inline_record import InlineRecord, current_record
 from jobd.testing.inline_server import InlineServer
@@ -45,6 +50,23 @@ class InlineCluster:
             return call.run()
 
         return parent.once(function.__name__, run_as_child)
+
+    def submit_by_name(
+        self, named: DeployedFunction[Any], args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> InlineCall:
+        """Run a call of `get_function`, with its arguments as a job would get them."""
+        function = _imported(named).options(**named._options)
+        count, sent = named._encoded(args, kwargs)
+        sent.files.keep()
+        plain = list(untagged(dict(sent), "the input", sent.files).items())
+        typed, by_name = Annotations(function._current()._function).converted(
+            received, [each for _, each in plain[:count]], dict(plain[count:])
+        )
+        return self.submit(function, tuple(typed), by_name).read_with(named._returns)
+
+    def call_by_name(self, named: DeployedFunction[Any], job_id: str) -> InlineCall:
+        """Like `call`, for a function of `get_function`."""
+        return self.call(_imported(named), job_id).read_with(named._returns)
 
     def check_children(self) -> None:
         """Raise AssertionError if a call has run here, but could be cancelled on a node."""
@@ -88,10 +110,20 @@ class InlineCluster:
         return self._servers[name]
 
 
+def _imported(named: DeployedFunction[Any]) -> _Function:
+    if (named._app, named._name) not in inlined.functions:
+        raise NotFound(
+            f"no imported app {named._app} has a function {named._name}",
+            remedy="Import its module in the test, so that jobd.testing.inline() can run it.",
+        )
+    function: _Function = inlined.functions[named._app, named._name]
+    return function
+
+
 def _call_of(
     function: _Function, spec: JobSpec, args: tuple[Any, ...], kwargs: dict[str, Any]
 ) -> InlineCall:
     plain = function._current()._function
-    signature = inspect.signature(plain)
+    signature = signature_of(plain)
     signature.bind(*args, **kwargs)
     return InlineCall(plain, spec, dict(zip(signature.parameters, args, strict=False)) | kwargs)

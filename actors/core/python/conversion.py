@@ -31,6 +31,7 @@ from actors.core.python.other_types import (
 )
 from actors.core.python.plain_json import NotJson, to_json
 from actors.core.python.set_order import with_sorted_sets
+from actors.core.python.signatures import signature_of
 from actors.core.python.tags import kind_of
 from actors.core.python.unset_fields import UNSET, Form, mark_unset, restore_unset, without_marks
 from actors.core.python.variables import MARK_UNSET
@@ -220,7 +221,7 @@ class Annotations:
     """The conversions of a function's values. Raises NotJson for a type that has none."""
 
     def __init__(self, function: Callable[..., Any]) -> None:
-        self.signature = inspect.signature(function)
+        self.signature = signature_of(function)
         names = inspect.unwrap(function).__globals__
         self.parameters: dict[str, Conversion] = {}
         self._of_others = UNCHANGED
@@ -261,7 +262,10 @@ class Annotations:
 
 def result_conversion(function: Callable[..., Any], subject: str) -> Conversion:
     """Return the conversion of a result, whatever the function's parameters. Raises NotJson."""
-    annotation = getattr(function, "__annotations__", {}).get("return", Any)
+    try:
+        annotation = getattr(function, "__annotations__", {}).get("return", Any)
+    except NameError:
+        annotation = signature_of(function).return_annotation
     return _resolve(annotation, getattr(inspect.unwrap(function), "__globals__", {}), subject)
 
 
@@ -297,6 +301,31 @@ def conversion_of(annotation: Any) -> Conversion:
         if isinstance(part, types.CustomType) and not is_known(part.cls):
             raise TypeError(f"there is no conversion for {inspect.formatannotation(part.cls)}")
     return Conversion(annotation) if all(map(_is_plain, parts)) else _ByMsgspec(annotation, parts)
+
+
+def checking_conversion(annotation: Any) -> Conversion:
+    """Like `conversion_of`, but even a plain value is refused unless it has the type."""
+    found = conversion_of(annotation)
+    return _ByMsgspec(annotation) if found.is_plain and found.schema_type is not Any else found
+
+
+def by_own_types(value: Any, name: str) -> Any:
+    """Encode a value whose annotation is unknown, by the types of its parts. Raises NotJson."""
+    if value is None or type(value) in (str, int, float, bool) or kind_of(type(value)):
+        return value
+    if isinstance(value, list | tuple):
+        return [by_own_types(each, f"{name}[{i}]") for i, each in enumerate(value)]
+    try:
+        if isinstance(value, dict):
+            parts = (by_own_types(each, f"{name}[{key!r}]") for key, each in value.items())
+            keys = msgspec.to_builtins(dict.fromkeys(value), str_keys=True)
+            return dict(zip(keys, parts, strict=True))
+        if isinstance(value, set | frozenset):
+            return sorted(by_own_types(list(value), name), key=repr)
+        conversion = conversion_of(type(value))
+    except (*_MISFITS, NameError):
+        return value  # `to_json` says why it can't travel
+    return conversion.encode(value, name)
 
 
 def _mentions_pydantic(annotation: Any) -> bool:

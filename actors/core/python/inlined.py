@@ -7,6 +7,7 @@ from typing import Any, Final
 
 class _Inlined:
     cluster: Any = None  # an `InlineCluster`, which the modules that use it may not import
+    functions: Final[dict[tuple[str, str], Any]] = {}  # of the imported apps, for `get_function`
 
 
 inlined: Final = _Inlined()

@@ -6,8 +6,10 @@ import asyncio
 import os
 import subprocess
 import sys
+from base64 import b64decode
 from importlib.util import find_spec
 from pathlib import Path
+from urllib.parse import urlencode
 
 import numpy
 import pytest
@@ -16,10 +18,11 @@ import jobd
 from actors.errors import Forbidden, InvalidInput, NotFound
 from jobd.client import Client
 from jobd.client.endpoints import Ops
-from tests.integration.node_process import until
+from tests.integration.node_process import Refused, until
 from tests.support.forking.commands import forked
 from tests.support.jobctl import MODULE, Jobctl
 
+_BINARY = "application/octet-stream"
 _TASKS = """\
 import pathlib, time, jobd
 app = jobd.App("store", project=True, environment={{"PASSWORD": "hidden"}})
@@ -31,6 +34,14 @@ def price(item: str, times: int = 1):
 @app.job
 def size(data: bytes) -> int:
     return len(data)
+
+@app.job
+def zeros(count: int) -> bytes:
+    return bytes(count)
+
+@app.job
+def describe(scan: jobd.File, note: str = ""):
+    return [note, scan.path.name, scan.path.stat().st_size]
 
 @app.job
 def echo(value):
@@ -170,6 +181,36 @@ def test_a_narrow_token_reaches_only_its_own_calls(deploy, admin, node, tmp_path
     assert echoed | {"file": Path(echoed["file"]).read_bytes()} == value | {"file": data}
     array = numpy.arange(2**18)
     assert (function(site, "echo").submit(array).result(60) == array).all()
+
+
+def test_a_result_has_one_form_at_any_size(deploy, admin, node, caplog):
+    deploy(1)
+    site, sizes = narrow(admin, node), [3, 300_000, 3_000_000]
+    typed = jobd.get_function("store", "zeros", returns=bytes).options(client=site)
+    assert list(typed.map(sizes)) == list(map(bytes, sizes))
+    assert sorted(function(site, "size").map([b"ab", b""], ordered=False)) == [0, 2]
+    assert "base64" not in caplog.text
+    assert list(function(site, "zeros").map([3, 3])) == ["AAAA"] * 2
+    assert caplog.text.count("arrive as base64") == 1
+
+    def post(path, body, type_="application/json"):
+        headers = {"Authorization": f"Bearer {site.token}", "Content-Type": type_}
+        return node.call("POST", f"/apps/store/call/{path}", body, headers)
+
+    for size in sizes:
+        assert b64decode(post("zeros", {"args": [size]})["result"]) == bytes(size)
+        assert post("price", {"args": ["a", size]})["result"][0] == "a" * size
+        assert post("size/data", bytes(size), _BINARY)["result"] == size
+    assert post("echo", {"args": [None]})["result"] is None
+    query = urlencode({"filename": "é 1.png", "call": '{"kwargs": {"note": "hi"}}'})
+    assert post(f"describe/scan?{query}", b"", _BINARY)["result"] == ["hi", "é 1.png", 0]
+    for parameter in "note", "typo":
+        with pytest.raises(Refused, match=f"400.*parameter {parameter}"):
+            post(f"describe/{parameter}", b"a", _BINARY)
+    assert "TypeError" in post("broken", {})["error"]
+    waiting = post("embed?wait=10ms", {"args": ["a"]})
+    assert (waiting.keys(), waiting["state"]) == ({"id", "state"}, "pending")
+    site.cancel(waiting["id"])
 
 
 _SETTINGS = """\
