@@ -34,6 +34,8 @@ QUICK = ("README.md",)
 def test_examples_run(page: str, node: NodeProcess, tmp_path: Path, tmp_path_factory) -> None:
     if any("| jq " in block.code for block in EXAMPLES[page]):
         need("jq", shutil.which("jq") is not None, "jq is not installed")
+    if any("node site.mjs" in block.code for block in EXAMPLES[page]):
+        need("npm", shutil.which("node") is not None, "Node.js is not installed")
     url = json.loads((node.data / "run" / "node.json").read_text())["url"]
     (tmp_path / "jobd-data").symlink_to(node.data)
     for name in ("LICENSE", "docs"):
