@@ -66,6 +66,7 @@ SCOPE_OF: Final = {
         "get_module",
         "get_node",
         "get_openapi",
+        "get_outcome",
         "get_output",
         "get_pipeline",
         "get_pipeline_source",

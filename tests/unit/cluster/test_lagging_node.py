@@ -986,10 +986,20 @@ async def call_function(a: Node, b: Node) -> None:
     assert (await b.ask("call_function", {}, name="shop", function="f")).value.id
 
 
+NO_WAIT = (("wait", "0"),)
+
+
+@case
+async def call_and_wait(a: Node, b: Node) -> None:
+    await a.ask("put_app", app_with("f"), name="shop")
+    assert (await b.ask("call_and_wait", {}, query=NO_WAIT, name="shop", function="f")).value.id
+
+
 @case
 async def call_with_file(a: Node, b: Node) -> None:
+    votes_alone(b)
     await a.ask("put_app", app_with("f"), name="shop")
-    asked = b.ask("call_with_file", b"photo", name="shop", function="f", parameter="photo")
+    asked = b.ask("call_with_file", b"a", query=NO_WAIT, name="shop", function="f", parameter="p")
     assert (await asked).value.id
 
 
