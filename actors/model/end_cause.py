@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final, Literal, NamedTuple
 
 END_CAUSE_SCHEMA: Final = 8
+CTRL_C_TEXT: Final = "interrupted"  # the reason with which every release of jobctl cancels a job
 
 EndCause = Literal[
     "",  # the outcome and the reason say it all, or the record is older than this field

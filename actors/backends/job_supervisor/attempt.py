@@ -128,7 +128,7 @@ class Attempt:
         self._open_lines_at: dict[int, float] = {}  # by stream
         self._held_back_at = NEVER  # what may be the start of a secret waits for a pause
         self._check_at = NEVER
-        self._kill_reason = ""
+        self.kill_reason = ""
         self._notes: list[str] = []
         self._last_call = 0
         self._open_calls: dict[int, _OpenCall] = {}
@@ -170,7 +170,7 @@ class Attempt:
             ended_ms=now_ms,
             log_seq=self.log.chunks.next_seq,
             may_have_metrics=self.log.chunks.may_have_metrics,
-            kill_reason=self._kill_reason,
+            kill_reason=self.kill_reason,
         )
 
     # -- events from its runner
@@ -280,7 +280,7 @@ class Attempt:
     def blame(self, cause: ExitReason, reason: str) -> None:
         """Note why it is ended, before anything is done to end it."""
         assert self.cause is None, "the first cause stands"
-        self.cause, self._kill_reason = cause, reason
+        self.cause, self.kill_reason = cause, reason
         self.lift_limits()
 
     def lift_limits(self) -> None:
@@ -339,7 +339,7 @@ class Attempt:
             log_seq=self.log.chunks.next_seq,
             may_have_metrics=self.log.chunks.may_have_metrics,
             log_dropped_bytes=self.log.chunks.dropped_bytes,
-            kill_reason=self._kill_reason,
+            kill_reason=self.kill_reason,
             obstacle=obstacle if self.cause is None else "",
             image=image,
             artifacts_error=artifacts_error,
@@ -374,7 +374,7 @@ class Attempt:
         return text and self._masker.masked(text)
 
     def _why(self) -> str:
-        if self._kill_reason == NOT_STARTED_IN_TIME:
+        if self.kill_reason == NOT_STARTED_IN_TIME:
             return self._waits_for
         if self.cause != "idle_timeout":
             return self.explanation

@@ -37,7 +37,9 @@ turn() { # PIDS TENTHS AFTER
         [ -z "$3" ] || lives $3 || [ $left -le $linger ] || left=$linger
         if sleep 0.1; then left=$((left - 1)); else sleep 1; left=$((left - 10)); fi
     done
-    kill -$number $1
+    for p in $1; do
+        case " $interrupted " in *" $p "*) kill -INT $p ;; *) kill -$number $p ;; esac
+    done
     kill -CONT $1
 }
 """
@@ -62,7 +64,8 @@ def table_of(listing: bytes) -> list[ProcessRow]:
 
 def script_of(plan: StopPlan, number: int, told: int | None = None) -> str:
     """Return the script that carries out a plan. The process `told` has had its signal."""
-    lines = [_TURN, f"number={number} linger={_tenths(LINGER_S)}"]
+    interrupted = _words(sorted(plan.interrupted))
+    lines = [_TURN, f"number={number} linger={_tenths(LINGER_S)} interrupted='{interrupted}'"]
     if plan.paused:
         lines.append(f"kill -STOP {_words(plan.paused)}")
     for pids, at_s, after in sorted(plan.turns, key=lambda turn: turn.at_s):

@@ -162,7 +162,8 @@ class Gateway:
                 for each in self.attempts.records.values():
                     _ask_for_files(holder.channel, each)
             case "kill" if record is not None and record.end is None:
-                record.kill(message["reason"], message["grace_s"])
+                is_ctrl_c = message.get("is_ctrl_c", False)
+                record.kill(message["reason"], message["grace_s"], is_ctrl_c=is_ctrl_c)
             case "signal" if record is not None and record.keeper and record.started_at:
                 record.keeper.post("signal", number=message["number"])
             case "forget":

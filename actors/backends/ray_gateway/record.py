@@ -130,10 +130,10 @@ class Record:
                 end |= {"reason": "spawn", "obstacle": "output", "detail": why}
         return end
 
-    def kill(self, reason: str, grace_s: float) -> None:
+    def kill(self, reason: str, grace_s: float, *, is_ctrl_c: bool = False) -> None:
         """End it with a grace period, or at once if nothing of it runs yet."""
         if self.keeper is not None and self.may_run:
-            self.keeper.post("kill", reason=reason, grace_s=grace_s)
+            self.keeper.post("kill", reason=reason, grace_s=grace_s, is_ctrl_c=is_ctrl_c)
         else:
             self.abandon(reason="killed", kill_reason=reason)
 

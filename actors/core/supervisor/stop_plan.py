@@ -1,4 +1,4 @@
-"""Choose when each process of a job with a checkpoint gets the stop signal.
+"""Choose when each process gets the stop signal, after Ctrl-C or in a job with a checkpoint.
 
 A *handler* is a process that catches the signal, and may therefore save. Runners only list a job's
 processes and carry out the plan. Without a handler there is no plan, and the job stops as usual.
@@ -16,6 +16,11 @@ P5  A handler may need its other children, or wait for them to die, and programs
     of the place where they run. So a command's process group gets the signal at once, as do the
     programs of a container's shell line. Other children are left to their handler, for half of the
     grace period if there is a sign that it won't stop them.
+P6  After Ctrl-C, a program that catches INT but not TERM is *interrupted*: it is a handler, and its
+    signal is INT. That spares shells, which catch INT only to wait, and the workers of a program
+    that handles TERM. As in a terminal, the children in its process group are interrupted with it.
+P7  Every Python program catches INT, and `subprocess.run` then kills its child. So an interrupted
+    program is a wrapper (P2) if it waits for a child, or has started a program that handles TERM.
 """
 
 from __future__ import annotations
@@ -29,6 +34,7 @@ _PAUSING_S: Final = 0.1  # a signal that is sent too soon after SIGSTOP overtake
 _FORWARDING_S: Final = 0.5
 _FORWARDING_INT_S: Final = 0.1  # `subprocess.run` kills its child 0.25 s after SIGINT
 _SIGINT: Final = 2
+_SIGTERM: Final = 15
 _SIGVTALRM: Final = 26  # with a trap on EXIT, Bash catches every fatal signal, even this one
 # The kernel keeps 15 characters of a name. PyTorch names its own processes.
 _LOADERS: Final = ("pt_data_worker", "torch_shm_manag")
@@ -73,6 +79,7 @@ class StopPlan(NamedTuple):
 
     paused: tuple[int, ...]
     turns: tuple[Turn, ...]
+    interrupted: frozenset[int]  # they get INT instead of the stop signal (P6)
 
 
 class StopRequest(NamedTuple):
@@ -84,6 +91,7 @@ class StopRequest(NamedTuple):
     is_container: bool = False  # it ends with that process
     has_trap: bool = False  # JobD has made the container's shell wait for all other processes
     is_pod: bool = False  # it has no such trap, but the custom for a shell line is the same (P5)
+    is_ctrl_c: bool = False
 
 
 def stop_plan(table: Iterable[ProcessRow], request: StopRequest) -> StopPlan | None:
@@ -116,6 +124,8 @@ class _Planner:
         self._children: dict[int, list[ProcessRow]] = defaultdict(list)
         for row in self._rows.values():
             self._children[self._parent(row)].append(row)
+        may_interrupt = request.is_ctrl_c and request.number == _SIGTERM
+        self._interrupted = frozenset(self._find_interrupted() if may_interrupt else ())
 
     def plan(self) -> StopPlan | None:
         if not any(map(self._catches, self._rows.values())):
@@ -126,7 +136,17 @@ class _Planner:
         turns: dict[tuple[float, tuple[int, ...]], list[int]] = defaultdict(list)
         for pid, (at_s, after, _) in waits.items():
             turns[at_s if after else at_s + lead_s, after].append(pid)
-        return StopPlan(paused, tuple(Turn(tuple(pids), *when) for when, pids in turns.items()))
+        in_order = tuple(Turn(tuple(pids), *when) for when, pids in turns.items())
+        return StopPlan(paused, in_order, self._interrupted)
+
+    def _find_interrupted(self) -> Iterator[int]:
+        """Apply P6."""
+        for row in (todo := self._children[_JOB.pid].copy()):  # the list grows meanwhile
+            is_program = not row.is_shell and row.name not in NO_HANDLERS
+            if is_program and row.catches(_SIGINT) and not row.catches(_SIGTERM):
+                yield row.pid
+            if not self._has_handler(row) or _is_waiting(row):
+                todo += self._children[row.pid]
 
     def _waits(self) -> Iterator[tuple[int, _Wait]]:
         todo = [(row, _Above()) for row in self._children[_JOB.pid]]
@@ -148,7 +168,8 @@ class _Planner:
             return self._wrapper(row)
         if not self._catches(row) or not handlers_above:
             return _Wait()
-        step_s = _FORWARDING_INT_S if self._request.number == _SIGINT else _FORWARDING_S
+        gets_int = self._request.number == _SIGINT or row.pid in self._interrupted
+        step_s = _FORWARDING_INT_S if gets_int else _FORWARDING_S
         return _Wait(handlers_above * min(step_s, self._request.grace_s / 20), is_paused=True)  # P1
 
     def _wrapper(self, row: ProcessRow) -> _Wait:
@@ -168,13 +189,14 @@ class _Planner:
         """Apply P4."""
         if owner is not None and row.name in _LOADERS:
             return _Wait(self._request.grace_s, (owner.pid,))
-        if not row.writers or self._saves(row):
+        if not row.writers or self._has_handler(row) or any(self._handlers_below(row)):
             return None
         upstream = {row.pid: row}
         for reader in (todo := [row]):  # the list grows meanwhile
             for pid in (self._rows.keys() & reader.writers) - upstream.keys():
                 upstream[pid] = self._rows[pid]
                 todo.append(upstream[pid])
+        del upstream[row.pid]
         if self._request.has_trap:  # that shell waits for the filter
             upstream.pop(self._request.first, None)
         programs = _pids(each for each in self._handlers_below(_JOB) if each.pid in upstream)
@@ -194,23 +216,33 @@ class _Planner:
 
     def _expects_signal(self, row: ProcessRow) -> bool:
         """Return whether a process would get the signal in a job without a checkpoint (P5)."""
+        parent = self._rows.get(self._parent(row), _JOB)
+        if row.pid in self._interrupted and row.group == parent.group:  # P6
+            return True
         if self._request.is_container:
-            parent = self._rows.get(self._parent(row))
-            is_custom = self._request.has_trap or self._request.is_pod
-            return is_custom and parent is not None and parent.is_shell
+            return parent.is_shell and (self._request.has_trap or self._request.is_pod)
         return row.group == self._request.first and (self._catches(row) or not row.is_torch_worker)
 
     def _is_blocking(self, row: ProcessRow, owner: ProcessRow) -> bool:
         """Return whether a handler seems to wait for a process that has something to save."""
         return _is_waiting(owner) and self._saves(row)
 
-    def _catches(self, row: ProcessRow) -> bool:
+    def _has_handler(self, row: ProcessRow) -> bool:
         return row.catches(self._request.number) and row.name not in NO_HANDLERS
+
+    def _catches(self, row: ProcessRow) -> bool:
+        return self._has_handler(row) or row.pid in self._interrupted
 
     def _saves(self, row: ProcessRow) -> bool:
         return self._catches(row) or any(self._handlers_below(row))
 
     def _wraps(self, row: ProcessRow) -> bool:
+        if row.pid in self._interrupted:  # P7
+            return any(
+                row.awaits_child
+                or (self._has_handler(each) and not each.is_fork and each.group == row.group)
+                for each in self._handlers_below(row)
+            )
         would_die = not self._catches(row) or (row.is_shell and row.catches(_SIGVTALRM))
         return would_die and any(self._handlers_below(row))
 

@@ -96,7 +96,7 @@ class RetryQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=T
 
 
 class CancelBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The reason for cancelling."""
+    """The reason for cancelling. With `interrupted`, the job is stopped as by Ctrl-C."""
 
     reason: str = ""
 

@@ -12,6 +12,7 @@ from contextvars import copy_context
 from typing import Final
 
 from actors.errors import JobdError
+from actors.model.end_cause import CTRL_C_TEXT
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, of_error
 from jobd.cli.base.output import note
@@ -71,7 +72,7 @@ def cancelling_on_interrupt(client: Client, job_id: str) -> Iterator[None]:
 
     def cancel() -> None:
         try:
-            client.persist(Ops.cancel_job(job_id, body={"reason": "interrupted"}))
+            client.persist(Ops.cancel_job(job_id, body={"reason": CTRL_C_TEXT}))
             delivered.set()
         except JobdError as e:
             note(f"jobctl: the job could not be cancelled: {e.message}")

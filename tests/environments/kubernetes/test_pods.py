@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from actors.backends.job_supervisor.pools.port import CTRL_C_KILL
 from actors.core.supervisor.launch import SecretValues
 from tests.environments.kubernetes.holder import KILL_SIDECAR, WITHOUT_SHELL, launch_of
 from tests.integration.node_process import until
@@ -81,6 +82,14 @@ def test_a_job_with_a_checkpoint_saves_below_any_wrapper(holder, cluster, tmp_pa
     cluster.evict() if is_evicted else holder.pool.kill(key, "by me", 100)
     assert holder.end_of(key).reason == ("lost" if is_evicted else "killed")
     assert (tmp_path / "checkpoint/step").read_text() == "saved\n"
+    assert b"next" not in holder.logs[key]
+
+
+def test_ctrl_c_reaches_a_program_that_handles_only_int(holder):
+    holder.await_log(key := holder.run("/bin/ping 127.0.0.1; echo next"), "seq=1")
+    holder.pool.kill(key, CTRL_C_KILL, 100)
+    assert holder.end_of(key).reason == "killed"
+    assert b"packets transmitted" in holder.logs[key]
     assert b"next" not in holder.logs[key]
 
 

@@ -49,6 +49,22 @@ def test_every_line_saves(node, spec) -> None:
     assert [each for each in said if each[1] != ["up", SAVED]] == []
 
 
+@pytest.mark.parametrize(
+    ("line", "has_checkpoint"),
+    [
+        ("train fork", False),
+        ("train fork | cat; echo next", False),
+        ("make -s train", True),
+        ("train fork; echo next", True),
+    ],
+)
+def test_ctrl_c_reaches_a_program_that_handles_only_int(node, spec, line, has_checkpoint) -> None:
+    keys = spec | {"environment": spec["environment"] | {"SAVES_ON": "SIGINT"}}
+    if not has_checkpoint:
+        del keys["checkpoint"]
+    assert cancelled(node, "interrupted", command=argv_of(line), **keys) == ["up", SAVED]
+
+
 def test_a_shell_below_an_entrypoint_stops_promptly(node, spec) -> None:
     keys = {"entrypoint": ["uv", "run"], "command": ["/bin/sh", "-c", "train fork; echo next"]}
     assert cancelled(node, **keys, **spec) == ["up", SAVED]

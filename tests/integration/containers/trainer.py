@@ -36,11 +36,11 @@ def build(engine: Engine, name: str, instructions: str, base: str = IMAGE) -> st
     return f"{name}:test"
 
 
-def cancelled(node: NodeProcess, **spec: Any) -> list[str]:
+def cancelled(node: NodeProcess, reason: str = "", **spec: Any) -> list[str]:
     """Cancel a job once it is up, and return its output. No test waits for the grace period."""
     job_id = submit(node, kill_grace="10m", **spec)
     until(lambda: lines(node, {"id": job_id}))
-    node.call("POST", f"/jobs/{job_id}/cancel")
+    node.call("POST", f"/jobs/{job_id}/cancel", {"reason": reason})
     job = node.ended(job_id)
     assert job["state"] == "cancelled", job
     return lines(node, job)

@@ -8,6 +8,7 @@ import os
 import select
 import signal
 import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -118,6 +119,22 @@ def test_interrupt_cancels(jobctl: Jobctl, node: NodeProcess) -> None:
     assert (ctl.returncode, out) == (130, b"bye\n")
     (job,) = node.call("GET", "/jobs?name=interrupted")["items"]
     assert (job["state"], job["cancel_requested"]) == ("cancelled", True)
+
+
+@pytest.mark.parametrize("how", [("--send", ".", "--", sys.executable), ("-t", "python")])
+def test_ctrl_c_lets_a_script_save(jobctl: Jobctl, tmp_path: Path, how: tuple[str, ...]) -> None:
+    jobctl.folder = tmp_path
+    (tmp_path / "train.py").write_text(
+        "import time\n"
+        "try:\n    print('up', flush=True); time.sleep(600)\n"
+        "except KeyboardInterrupt:\n    time.sleep(0.3); print('saved')\n"
+    )
+    ctl = jobctl.start("run", "--resumable", *how, "train.py")
+    assert ctl.stdout is not None
+    assert ctl.stdout.readline() == b"up\n"
+    ctl.send_signal(signal.SIGINT)
+    out, _ = ctl.communicate(timeout=60)
+    assert (ctl.returncode, out) == (130, b"saved\n")
 
 
 def test_each_line_is_shown_before_the_job_writes_the_next(jobctl: Jobctl, tmp_path: Path) -> None:

@@ -17,11 +17,13 @@ import msgspec
 import pytest
 
 from actors.backends.job_supervisor.pools import copying
+from actors.backends.job_supervisor.pools.pooled import Stop
 from actors.backends.job_supervisor.pools.ray.locator import new_identity
 from actors.backends.ray_gateway import CERTIFICATE, wire
 from actors.backends.ray_gateway.wire import Channel, pinning
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
+from actors.core.job.stop_reasons import CTRL_C
 from actors.core.python import groups
 from actors.core.python.variables import CONVERT
 from actors.core.supervisor.launch import InPool, Launch, Python, SecretValues, Work
@@ -257,6 +259,14 @@ def test_a_waiting_attempt_keeps_the_reason_of_its_kill(holder):
     until(lambda: "no Ray node has 1 CPU, 1 GPU and 2 GiB of memory" in holder.waits.get(key, ""))
     holder.pool.kill(key, "not needed", 10)
     assert (holder.end_of(key).reason, holder.end_of(key).kill_reason) == ("killed", "not needed")
+
+
+def test_ctrl_c_reaches_a_program_that_handles_only_int(holder):
+    script = "import time\ntry: print('up', flush=True); time.sleep(600)\nfinally: print('saved')"
+    key = holder.attach(shell(f'{sys.executable} -c "{script}" 2>/dev/null; echo next line'))
+    holder.line_of(key)
+    holder.pool.kill(key, Stop("killed", CTRL_C, 0).text, 600)
+    assert (holder.end_of(key).reason, holder.logs[key]) == ("killed", b"up\nsaved\n")
 
 
 def test_no_process_or_file_outlives_its_attempt(gateway, holder):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 
@@ -32,6 +33,10 @@ LINES = [
     "translates.sh",
     "saves.sh | cat",
     "logs.sh",
+]
+# The other lines pass TERM on, or have a worker that a terminal would interrupt too.
+CTRL_C_LINES = [
+    line for line in LINES if not re.search("forwards|translates|saves.sh|starting|manager", line)
 ]
 _FILES = {
     "Makefile": ".PHONY: train\ntrain:\n\tSEED=1 train fork && echo next line\n\techo next line",

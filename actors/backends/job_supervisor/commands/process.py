@@ -14,7 +14,7 @@ Invariants
    process gets it when no ancestor is left to forward it, or when the leader is still running
    halfway through the grace period.
 3. An unrelated process that holds a pipe open causes no delay: the pipe is read until it is empty.
-4. As an exception to 2, the processes of a job with a checkpoint follow their `stop_plan`.
+4. As an exception to 2, processes follow their `stop_plan` after Ctrl-C or with a checkpoint.
 
 A process gets the kill signal only once, because many programs treat a second signal as a demand to
 exit immediately.
@@ -43,6 +43,7 @@ from actors.backends.job_supervisor.process_tree import (
     kill_all,
 )
 from actors.backends.proc import name_of, parent_of
+from actors.core.job.stop_reasons import CTRL_C
 from actors.core.python.durable import SUSPENSIONS
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
@@ -170,17 +171,17 @@ class Process:
         elif self.attempt.cause is None:
             self.attempt.blame(cause, reason)
             if grace_s > 0:
-                self._ask_to_stop(grace_s, now)
+                self._ask_to_stop(grace_s, now, is_ctrl_c=reason == CTRL_C)
         if grace_s <= 0:
             self.kill_tree()
         else:
             self._kill_at = min(self._kill_at, now + grace_s)
 
-    def _ask_to_stop(self, grace_s: float, now: float) -> None:
+    def _ask_to_stop(self, grace_s: float, now: float, *, is_ctrl_c: bool) -> None:
         """Start the plan of a job that can save, or send the kill signal to the leader's group."""
         self._group = self._group_under(self.pid)
-        request = StopRequest(self._kill_signal, grace_s, self._group)
-        if self.attempt.launch.checkpoint and (plan := plan_for(request)):
+        request = StopRequest(self._kill_signal, grace_s, self._group, is_ctrl_c=is_ctrl_c)
+        if (is_ctrl_c or self.attempt.launch.checkpoint) and (plan := plan_for(request)):
             self._saving = Saving(request, plan, time.monotonic())
             return
         self._pass_on_at = now + grace_s / 2
@@ -267,7 +268,7 @@ class Process:
                 continue
             self._told.add(pid)
             with suppress(OSError):
-                os.kill(pid, self._kill_signal)
+                os.kill(pid, self._saving.signal_for(pid) if self._saving else self._kill_signal)
                 os.kill(pid, signal.SIGCONT)
 
     def _tell_killed(self, pids: Sequence[int]) -> None:

@@ -1,4 +1,4 @@
-"""List the processes of a command with a checkpoint, and follow their `stop_plan`."""
+"""List the processes of a command, and follow their `stop_plan`."""
 
 from __future__ import annotations
 
@@ -31,6 +31,7 @@ class Saving:
 
     def __init__(self, request: StopRequest, plan: StopPlan, now: float) -> None:
         self._request = request
+        self._interrupted = plan.interrupted
         self._turns = {turn: now + turn.at_s for turn in plan.turns}
         self._births = {pid: _birth(pid) for turn in plan.turns for pid in turn.pids}
         self.waiting = set(self._births)  # for their turn
@@ -56,6 +57,10 @@ class Saving:
         self.waiting.difference_update(pids)
         self.due = now + _LOOK_S if self._turns else inf
         return list(filter(self._lives, pids))
+
+    def signal_for(self, pid: int) -> int:
+        """Return the signal that asks a process to stop."""
+        return signal.SIGINT if pid in self._interrupted else self._request.number
 
     def _needed(self) -> set[int]:
         """Plan again, because a worker that was starting may have become a data loader."""

@@ -166,7 +166,9 @@ class Engine(Protocol):
     def signal(self, container: str, number: int) -> None:
         """Send a signal to the program of a container."""
 
-    def ask_to_stop(self, container: str, kill_signal: str, grace_s: float) -> None:
+    def ask_to_stop(
+        self, container: str, kill_signal: str, grace_s: float, *, is_ctrl_c: bool = False
+    ) -> None:
         """Send a container its stop signal; the programs behind its shell get the signal, too."""
 
     def watch(self, on_pause: OnPause) -> None:

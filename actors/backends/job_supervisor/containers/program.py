@@ -82,4 +82,4 @@ def program_of(launch: Launch, image: Image) -> Program:
     if is_shell_command(command):  # behind an entrypoint that prepares the container
         trapped = with_trap(command, number, launch.kill_grace_ms, has_checkpoint=has_checkpoint)
         return program._replace(command=trapped, shell=command[0])
-    return program._replace(shell=NO_TRAP) if has_checkpoint else program
+    return program._replace(shell=NO_TRAP)

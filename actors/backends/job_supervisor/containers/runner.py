@@ -36,6 +36,7 @@ from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.shells.port import ShellListener
 from actors.backends.job_supervisor.spool import Spawned
 from actors.core.files.work_port import WORK_ROOT
+from actors.core.job.stop_reasons import CTRL_C
 from actors.core.supervisor.supervisor_protocol import (
     CgroupMode,
     Exec,
@@ -132,7 +133,8 @@ class Containers:
     def _ask_to_end(self, container: Container) -> None:
         name, grace_s = container.attempt.launch.kill_signal, container.kill_at - time.monotonic()
         ask = partial(self._engine.ask_to_stop, container.id, name, max(grace_s, 0))
-        _in_thread(container.stop_command or ask)
+        is_ctrl_c = container.attempt.kill_reason == CTRL_C
+        _in_thread(container.stop_command or partial(ask, is_ctrl_c=is_ctrl_c))
 
     def discard(self, attempt: Attempt) -> bool:
         """Kill its container, and keep the container's thread going until that has removed it."""

@@ -1,4 +1,4 @@
-"""List the processes of a container with a checkpoint, and follow their `stop_plan`.
+"""List the processes of a container, and follow their `stop_plan`.
 
 Both happen in a shell inside the container, because a node without privileges can't signal these
 processes. The turns run in the background there, so a paused process continues even if the job
@@ -17,9 +17,9 @@ from actors.core.supervisor.stop_plan import StopRequest, stop_plan
 # Runs a command in a container, and returns its output, or None if it fails.
 RunInside = Callable[[list[str]], bytes | None]
 
-NO_TRAP: Final = "-"  # the `SHELL_LABEL` of a container that has a checkpoint but runs no shell
+NO_TRAP: Final = "-"  # the `SHELL_LABEL` of a container with an init process but without a shell
+_NEEDS_CHECKPOINT: Final = '[ "$JOBD_CHECKPOINT" ] || exit 1'
 _LIST: Final = f"""
-[ "$JOBD_CHECKPOINT" ] || exit 1
 is_listed() {{ [ $1 != 1 ] && [ $1 != $$ ]; }}
 is_shell() {{ [ $1/exe -ef $$/exe ] || [ $1/exe -ef /bin/sh ] || [ $1/exe -ef /bin/bash ]; }}
 {LISTING}"""
@@ -32,6 +32,7 @@ class ContainerStop(NamedTuple):
     number: int
     grace_s: float
     parent: int = 1  # of its first process: the init process, or 0 if that is outside
+    is_ctrl_c: bool = False
 
 
 def stop_inside(run: RunInside, stop: ContainerStop) -> bool:
@@ -52,13 +53,19 @@ def follow_plan(run: RunInside, stop: ContainerStop, *, is_first_told: bool = Fa
     """
     has_trap = stop.label != NO_TRAP
     shell = stop.label if has_trap else "sh"
+    listing = _LIST if stop.is_ctrl_c else _NEEDS_CHECKPOINT + _LIST
     for is_last_try in (False, True):
-        table = table_of(run([shell, "-c", _LIST]) or b"")
+        table = table_of(run([shell, "-c", listing]) or b"")
         first = min((row for row in table if row.parent == stop.parent), default=None)
         if first is None or (is_first_told and not first.is_shell):
             return False
         request = StopRequest(
-            stop.number, stop.grace_s, first.pid, is_container=True, has_trap=has_trap
+            stop.number,
+            stop.grace_s,
+            first.pid,
+            is_container=True,
+            has_trap=has_trap,
+            is_ctrl_c=stop.is_ctrl_c,
         )
         if (plan := stop_plan(table, request)) is None:
             return False

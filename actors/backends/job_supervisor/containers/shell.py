@@ -7,8 +7,8 @@ the container ends with it. Two short scripts change that, and need nothing but 
    exit instead of running its next line. A trap that the command sets replaces this one.
 2. To stop the job, a second shell in the container signals the shells and the programs that they
    started. It leaves out the children of those programs: a program needs its workers while it saves
-   its state, and PyTorch raises an exception if a worker dies. A job with a checkpoint follows
-   its stop plan instead (`saving.py`).
+   its state, and PyTorch raises an exception if a worker dies. After Ctrl-C, or with a
+   checkpoint, the job follows its stop plan instead (`saving.py`).
 """
 
 from __future__ import annotations

@@ -101,7 +101,8 @@ class Attempt:
 
     def evict(self) -> None:
         """Stop the job with its grace period, because its Ray worker is going away."""
-        self._stop(self._launch["kill_grace_s"], reason="lost", detail="its Ray worker was stopped")
+        cause = {"reason": "lost", "detail": "its Ray worker was stopped"}
+        self._stop(self._launch["kill_grace_s"], cause)
 
     async def _prepare(self, given: bytes) -> None:
         try:
@@ -126,17 +127,18 @@ class Attempt:
         while True:
             message, _ = await self._channel.receive()
             if message["op"] == "kill":
-                self._stop(message["grace_s"], reason="killed", kill_reason=message["reason"])
+                cause = {"reason": "killed", "kill_reason": message["reason"]}
+                self._stop(message["grace_s"], cause, is_ctrl_c=message.get("is_ctrl_c", False))
             elif message["op"] == "evict":
                 self.evict()
             elif message["op"] == "signal" and self._process is not None:
                 self._process.signal(message["number"])
 
-    def _stop(self, grace_s: float, **cause: str) -> None:
+    def _stop(self, grace_s: float, cause: dict[str, str], *, is_ctrl_c: bool = False) -> None:
         if self._process is None or not self._process.has_exited:
             self._cause = self._cause or cause
         if self._process is not None:
-            self._process.stop(grace_s)
+            self._process.stop(grace_s, is_ctrl_c=is_ctrl_c)
 
     async def _run(self) -> None:
         launch = self._launch
@@ -245,7 +247,7 @@ class Attempt:
                 cause = {"reason": "killed", "kill_reason": "output"}
                 break
             await asyncio.sleep(min(timeout_at - now, idle_at - now, _OUTPUT_CHECK_S))
-        self._stop(launch["kill_grace_s"], **cause)
+        self._stop(launch["kill_grace_s"], cause)
 
     def _output_bytes(self) -> int:
         try:

@@ -87,12 +87,15 @@ class Process:
         with suppress(OSError):
             os.killpg(self._leader.pid, number)
 
-    def stop(self, grace_s: float) -> None:
+    def stop(self, grace_s: float, *, is_ctrl_c: bool = False) -> None:
         """Send the job's kill signal to all its processes, and SIGKILL after the grace period."""
         kill_at = time.monotonic() + grace_s
         if self._kill_at is None and grace_s > 0:
-            request = StopRequest(self._launch["kill_signal"], grace_s, self._leader.pid)
-            if self._launch.get("state") and self.code is None and (plan := plan_for(request)):
+            request = StopRequest(
+                self._launch["kill_signal"], grace_s, self._leader.pid, is_ctrl_c=is_ctrl_c
+            )
+            may_save = is_ctrl_c or self._launch.get("state")
+            if may_save and self.code is None and (plan := plan_for(request)):
                 self._saving = Saving(request, plan, time.monotonic())
             # SIGCONT follows, because a stopped process couldn't act on the signal.
             for number in (request.number, signal.SIGCONT):
@@ -130,7 +133,7 @@ class Process:
         """Signal the processes whose turn has come, and return the time until the next look."""
         for pid in saving.take_due(now := time.monotonic()):
             with suppress(OSError):
-                os.kill(pid, self._launch["kill_signal"])
+                os.kill(pid, saving.signal_for(pid))
                 os.kill(pid, signal.SIGCONT)
         return saving.due - now
 

@@ -41,6 +41,7 @@ from actors.backends.job_supervisor.containers.engine import (
 from actors.backends.job_supervisor.containers.environment import HOST_GATEWAY, extra_hosts
 from actors.backends.job_supervisor.containers.problems import NOT_STARTED, CannotStartError, cannot
 from actors.backends.job_supervisor.containers.program import Program, program_of
+from actors.backends.job_supervisor.containers.saving import NO_TRAP
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, stop_signal
 from actors.backends.job_supervisor.containers.volumes import first_directory, needs_label
 from actors.backends.job_supervisor.containers.work import start_directory
@@ -122,7 +123,9 @@ def _labels(launch: Launch, image: Image, program: Program) -> dict[str, str]:
 
 def _check(launch: Launch, container: Container, setup: Setup, labels: dict[str, str]) -> None:
     refused = list(unsupported(launch, container, setup))
-    if OWN_SIGNAL_LABEL in labels and not labels[SHELL_LABEL] and os.geteuid() != 0:
+    shell = labels[SHELL_LABEL]
+    is_stopped_inside = shell and (shell != NO_TRAP or launch.checkpoint)
+    if OWN_SIGNAL_LABEL in labels and not is_stopped_inside and os.geteuid() != 0:
         refused.append("`kill_signal` for a command without a shell, unless the node runs as root")
     if container.shm_bytes > max(LEAST_SHM_BYTES, shutil.disk_usage(MEMORY).total):
         refused.append(f"a `shm_size` larger than the machine's {MEMORY}")

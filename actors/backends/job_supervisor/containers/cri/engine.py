@@ -111,13 +111,15 @@ class CriEngine:
             elif not _signal_process(self._client.pid(container), container, number):
                 self._client.run_inside(container, sending(SHELL, number, parent=0))
 
-    def ask_to_stop(self, container: str, kill_signal: str, grace_s: float) -> None:
+    def ask_to_stop(
+        self, container: str, kill_signal: str, grace_s: float, *, is_ctrl_c: bool = False
+    ) -> None:
         """Send a container its stop signal; the programs behind its shell get the signal, too."""
         with responding():
             if (state := self._client.state(container)) is None:
                 return
             number, shell = int(state.labels[SIGNAL_LABEL]), state.labels.get(SHELL_LABEL, "")
-            stop = ContainerStop(shell, number, grace_s, parent=0)
+            stop = ContainerStop(shell, number, grace_s, parent=0, is_ctrl_c=is_ctrl_c)
             if stop_inside(partial(self._client.run_inside, container), stop):
                 return
             if OWN_SIGNAL_LABEL in state.labels:

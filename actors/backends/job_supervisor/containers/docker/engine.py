@@ -101,7 +101,9 @@ class DockerEngine:
         with self._client() as client:
             client.kill(container, number)
 
-    def ask_to_stop(self, container: str, kill_signal: str, grace_s: float) -> None:
+    def ask_to_stop(
+        self, container: str, kill_signal: str, grace_s: float, *, is_ctrl_c: bool = False
+    ) -> None:
         """Send a container its stop signal; the programs behind its shell get the signal, too."""
         self._standby.dismiss(container)
         with self._client() as client:
@@ -109,7 +111,8 @@ class DockerEngine:
             # An earlier release didn't tell the engine which signal a job had chosen.
             chosen = kill_signal if kill_signal != "TERM" else None
             number = stop_signal(chosen, config.get("StopSignal"))
-            stop = ContainerStop(config["Labels"].get(SHELL_LABEL, ""), number, grace_s)
+            label = config["Labels"].get(SHELL_LABEL, "")
+            stop = ContainerStop(label, number, grace_s, is_ctrl_c=is_ctrl_c)
             if not stop_inside(partial(_run_inside, client, container), stop):
                 client.kill(container, number)
 

@@ -46,7 +46,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState, 
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars, mount_points
 from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
-from actors.backends.job_supervisor.pools.port import End, Events, Handover
+from actors.backends.job_supervisor.pools.port import CTRL_C_KILL, End, Events, Handover
 from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
@@ -328,14 +328,19 @@ class PodAttempt:
         if stop != self._sent_stop and sidecar.running:
             await self._cluster.holding.confirm()
             cause = outcome.cause_of_kill(stop.reason)
-            await self._cluster.sidecars.stop(pod, self._launch, cause, stop.grace_s)
-            await self._send_plan(pod, stop.grace_s)
+            is_ctrl_c = stop.reason == CTRL_C_KILL
+            await self._cluster.sidecars.stop(
+                pod, self._launch, cause, stop.grace_s, is_ctrl_c=is_ctrl_c
+            )
+            await self._send_plan(pod, stop.grace_s, is_ctrl_c=is_ctrl_c)
             self._sent_stop = stop
         return self._expire_at - now
 
-    async def _send_plan(self, pod: Pod, grace_s: float) -> None:
-        if self._state is not None and not self._has_plan:
-            self._has_plan = await self._cluster.sidecars.send_plan(pod, self._launch, grace_s)
+    async def _send_plan(self, pod: Pod, grace_s: float, *, is_ctrl_c: bool = False) -> None:
+        if (is_ctrl_c or self._state is not None) and not self._has_plan:
+            self._has_plan = await self._cluster.sidecars.send_plan(
+                pod, self._launch, grace_s, is_ctrl_c=is_ctrl_c
+            )
 
     async def _expire(self, pod: Pod, end: End) -> None:
         await self._cluster.holding.confirm()

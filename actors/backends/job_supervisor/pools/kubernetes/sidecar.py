@@ -82,7 +82,7 @@ def stopping(launch: Launch, grace_s: float) -> tuple[int, str]:
     return signal.Signals[f"SIG{launch.kill_signal}"].value, f"{grace_s:.3f}"
 
 
-def plan_for(listing: bytes, number: int, grace_s: float) -> str | None:
+def plan_for(listing: bytes, number: int, grace_s: float, *, is_ctrl_c: bool = False) -> str | None:
     """Return the argument of `plan` for the output of `processes`, or None if that is too early."""
     first, _, rest = listing.partition(b"\n")
     if not first.isdigit():
@@ -91,9 +91,10 @@ def plan_for(listing: bytes, number: int, grace_s: float) -> str | None:
     table = [row for row in rows if row.pid == int(first) or row.parent == _ADOPTER]
     for parent in table:  # it grows meanwhile, but not by the hook or another visitor
         table += [row for row in rows if row.parent == parent.pid]
-    plan = stop_plan(
-        table, StopRequest(number, grace_s, int(first), is_container=True, is_pod=True)
+    request = StopRequest(
+        number, grace_s, int(first), is_container=True, is_pod=True, is_ctrl_c=is_ctrl_c
     )
+    plan = stop_plan(table, request)
     return script_of(plan, number) if plan else ""
 
 
@@ -183,15 +184,21 @@ class Sidecars:
 
         await repeated(unpack)
 
-    async def stop(self, pod: Pod, launch: Launch, cause: str, grace_s: float) -> None:
+    async def stop(
+        self, pod: Pod, launch: Launch, cause: str, grace_s: float, *, is_ctrl_c: bool = False
+    ) -> None:
         """Send the kill signal, and SIGKILL after the grace period. The sidecar keeps `cause`."""
-        await self._run(pod, ("stop", cause, *stopping(launch, grace_s)))
+        awaits_plan = ("yes",) if is_ctrl_c else ()
+        await self._run(pod, ("stop", cause, *stopping(launch, grace_s), *awaits_plan))
 
-    async def send_plan(self, pod: Pod, launch: Launch, grace_s: float) -> bool:
-        """Say who gets the signal of a job with a checkpoint, unless it isn't being stopped yet."""
+    async def send_plan(
+        self, pod: Pod, launch: Launch, grace_s: float, *, is_ctrl_c: bool = False
+    ) -> bool:
+        """Send a job's stop plan, unless the job isn't being stopped yet."""
         listing = io.BytesIO()
         await self._run(pod, ("processes", LISTING), take=_into(listing))
-        script = plan_for(listing.getvalue(), stopping(launch, grace_s)[0], grace_s)
+        number, _ = stopping(launch, grace_s)
+        script = plan_for(listing.getvalue(), number, grace_s, is_ctrl_c=is_ctrl_c)
         if script is not None:
             await self._run(pod, ("plan", script))
         return script is not None

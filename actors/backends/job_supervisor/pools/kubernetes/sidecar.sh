@@ -97,24 +97,24 @@ stop_without_plan() { # PID SIGNAL
 }
 
 # The first cause stands, and only it sends the signal. A later call can shorten the grace period.
-stop() { # CAUSE SIGNAL GRACE_S
+stop() { # CAUSE SIGNAL GRACE_S [AWAITS_PLAN]
     is_undisturbed || return
     job=$(first_process) || return 0
     stop_job "$@"
 }
 
-stop_job() { # CAUSE SIGNAL GRACE_S: for the process $job
+stop_job() { # CAUSE SIGNAL GRACE_S [AWAITS_PLAN]: for the process $job
     kill -0 "$job" || return
     { sleep "$3"; kill -KILL "$job"; } </dev/null >/dev/null 2>&1 &
     (set -C && printf '%s\n' "$1" >$TOP/cause) 2>/dev/null || return 0
     {
-        [ ! -e $TOP/unsaved ] || await_plan "${3%.*}"
+        [ ! -e $TOP/unsaved ] && [ -z "$4" ] || await_plan "${3%.*}"
         [ ! -s $TOP/plan ] || exec sh $TOP/plan
         stop_without_plan "$job" "$2"
     } </dev/null >/dev/null 2>&1 &
 }
 
-# JobD may be away, so a job with a checkpoint waits for a fifth of its grace period, or 5 s at most.
+# JobD may be away, so a job waits for its plan for a fifth of its grace period, or 5 s at most.
 await_plan() { # GRACE_S
     for _ in $(seq $(($1 < 25 ? $1 * 2 : 50))); do
         [ -e $TOP/plan ] || sleep 0.1

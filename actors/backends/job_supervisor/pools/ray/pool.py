@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from actors.backends.job_supervisor.attempt import NEVER
 from actors.backends.job_supervisor.complaints import complain
-from actors.backends.job_supervisor.pools.port import Events, Handover, working_for
+from actors.backends.job_supervisor.pools.port import CTRL_C_KILL, Events, Handover, working_for
 from actors.backends.job_supervisor.pools.ray.dashboard import Problem
 from actors.backends.job_supervisor.pools.ray.link import Link
 from actors.backends.job_supervisor.pools.ray.locator import Found, Locator
@@ -53,9 +53,12 @@ class RayPool:
 
     def kill(self, key: str, reason: str, grace_s: float) -> None:
         """End an attempt."""
-        self._ask(
-            key, lambda link: link.channel.post("kill", key=key, reason=reason, grace_s=grace_s)
-        )
+        how: dict[str, Any] = {
+            "reason": reason,
+            "grace_s": grace_s,
+            "is_ctrl_c": reason == CTRL_C_KILL,
+        }
+        self._ask(key, lambda link: link.channel.post("kill", key=key, **how))
 
     def signal(self, key: str, number: int) -> None:
         """Send a signal to an attempt's process group."""
