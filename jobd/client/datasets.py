@@ -31,9 +31,11 @@ class Datasets(Section[C]):
         *,
         node: str = "",
         progress: Progress | None = None,
+        follow_links: bool = False,
     ) -> Flow[Pushed]:
         """Create or replace a dataset, and send only the parts that its node lacks.
 
+        With `follow_links`, each symbolic link is replaced with its target.
         A new dataset needs a `node` if the cluster has several. Other threads call `progress` with
         the phase, the bytes done and the total. Raises InvalidInput, TooLarge, NodeUnreachable, and
         Conflict if another push has replaced the dataset meanwhile.
@@ -41,7 +43,9 @@ class Datasets(Section[C]):
         from jobd.client.transfers import push_dataset
 
         pushed: Pushed = yield Work(
-            lambda call: push_dataset(call, name, Path(folder), node, progress)
+            lambda call: push_dataset(
+                call, name, Path(folder), node, progress, follow_links=follow_links
+            )
         )
         return pushed
 

@@ -38,7 +38,13 @@ def with_uploaded_sets(values: Any, start: Path, uploads: bool, call: Call) -> A
 
 
 def push_dataset(
-    call: Call, name: str, folder: Path, node: str, progress: Progress | None
+    call: Call,
+    name: str,
+    folder: Path,
+    node: str,
+    progress: Progress | None,
+    *,
+    follow_links: bool = False,
 ) -> Pushed:
     """Create or replace a dataset with the contents of a folder."""
 
@@ -46,7 +52,7 @@ def push_dataset(
         path = (name, node_id) if node_id else (name,)
         return call(endpoint_named(step)(*path, body=body))
 
-    return push(request, folder, node, progress)
+    return push(request, folder, node, progress, follow_links=follow_links)
 
 
 def pull_dataset(

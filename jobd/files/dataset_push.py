@@ -56,7 +56,14 @@ class _Piece:
         return self.digests[self.number]
 
 
-def push(request: Request, folder: Path, node: str, progress: Progress | None = None) -> Pushed:
+def push(
+    request: Request,
+    folder: Path,
+    node: str,
+    progress: Progress | None = None,
+    *,
+    follow_links: bool = False,
+) -> Pushed:
     """Push a folder, and return once the dataset has its contents.
 
     Raises InvalidInput, TooLarge, ReadOnly, and the errors of the requests.
@@ -66,7 +73,7 @@ def push(request: Request, folder: Path, node: str, progress: Progress | None = 
         raise InvalidInput(f"{folder} {problem}", remedy="Name the folder that has the data.")
     begun = request("begin_push", "", {"node": node})  # fails before a long scan
     with tempfile.TemporaryFile() as spool:
-        scanned = _Scanned(folder, spool, progress)
+        scanned = _Scanned(folder, spool, progress, follow_links=follow_links)
         size = {"files": scanned.files, "size_bytes": scanned.size_bytes}
         request("begin_push", "", {"node": begun["node"], **size})
         sent_bytes = 0
@@ -88,8 +95,11 @@ def push(request: Request, folder: Path, node: str, progress: Progress | None = 
 class _Scanned:
     """The packs of a folder, and the digests of their chunks as far as they are known."""
 
-    def __init__(self, folder: Path, spool: IO[bytes], progress: Progress | None) -> None:
+    def __init__(
+        self, folder: Path, spool: IO[bytes], progress: Progress | None, *, follow_links: bool
+    ) -> None:
         self.folder = folder
+        self._follow_links = follow_links
         self.files = self.size_bytes = 0
         self.special: list[str] = []
         self._spool = spool
@@ -108,7 +118,9 @@ class _Scanned:
         with suppress(OSError, ValueError, msgspec.DecodeError):
             known = msgspec.msgpack.decode(self._cache.read_bytes(), type=dict[str, list[str]])
         members, settled_ns = 0, time.time_ns() - SETTLED_NS
-        for pack in scan(str(self.folder.resolve()), self._leave_out):
+        for pack in scan(
+            str(self.folder.resolve()), self._leave_out, follow_links=self._follow_links
+        ):
             self.files += sum(member.kind != "directory" for member in pack.members)
             self.size_bytes += pack.size_bytes
             check_dataset_size(members := members + len(pack.members), self.size_bytes)

@@ -46,8 +46,15 @@ _common.add_list(Ops.list_datasets, _COLUMNS, "List the datasets, with their siz
     type=NODE,
     help="The node that keeps the dataset.  [default: its last node, or the cluster's only node]",
 )
+@click.option(
+    "--follow-links",
+    is_flag=True,
+    help="Send the targets of symbolic links, as for a model in Hugging Face's cache.",
+)
 @pass_session
-def push(session: Session, name: str, folder: Path, node: str | None) -> None:
+def push(
+    session: Session, name: str, folder: Path, node: str | None, *, follow_links: bool
+) -> None:
     """Create or replace a dataset with everything in a folder.
 
     Only the parts that the node lacks are sent. If a push is interrupted, run the same command
@@ -58,7 +65,9 @@ def push(session: Session, name: str, folder: Path, node: str | None) -> None:
 
     with transferring(name) as progress:
         node = without_short_id(session, node)
-        pushed = push_dataset(session.client.persist, name, folder, node or "", progress)
+        pushed = push_dataset(
+            session.client.persist, name, folder, node or "", progress, follow_links=follow_links
+        )
     if pushed.left_out:
         warn(f"left out sockets, devices or pipes: {some_of(pushed.left_out)}")
     contents = files_text(pushed.files, pushed.size_bytes)

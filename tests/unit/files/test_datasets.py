@@ -3,6 +3,7 @@
 import asyncio
 import os
 import random
+import shutil
 from contextlib import suppress
 from functools import wraps
 
@@ -34,6 +35,8 @@ FIRST, SECOND = (f"attempt/{'0' * 26}/0/{n}" for n in (1, 2))
 
 
 class World:
+    follows_links = False
+
     def __init__(self, place):
         self.place, self.folder = place, place / "photos"
         (self.folder / "small/empty").mkdir(parents=True)
@@ -58,7 +61,9 @@ class World:
         def request(*args):
             return asyncio.run_coroutine_threadsafe(ask(*args), loop).result()
 
-        return await asyncio.to_thread(push, request, self.folder, node)
+        return await asyncio.to_thread(
+            push, request, self.folder, node, follow_links=self.follows_links
+        )
 
     async def shown(self):
         return (await self.voter.ask("get_dataset", name="photos")).value
@@ -90,6 +95,25 @@ def on_two_nodes(test):
 
 async def interrupt():
     raise InterruptedError
+
+
+@on_two_nodes
+async def test_a_push_can_follow_links(world):
+    (blobs := world.place / "blobs").mkdir()
+    (blobs / "1").write_text("weights")
+    (world.folder / "model").symlink_to("../blobs/1")
+    (world.folder / "more").symlink_to(blobs)
+    with pytest.raises(InvalidInput) as refused:
+        await world.push()
+    assert "--follow-links" in refused.value.remedy
+    world.follows_links = True
+    await world.push()
+    (blobs / "loop").symlink_to(world.folder)
+    with pytest.raises(InvalidInput, match="'more/loop' leads to a folder that contains it"):
+        await world.push()
+    (blobs / "loop").unlink()
+    world.folder = shutil.copytree(world.folder, world.place / "copy")
+    assert (await world.enter() / "model").read_text() == "weights"
 
 
 def overwrite(file):
