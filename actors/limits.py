@@ -1157,6 +1157,10 @@ COMPARED_COLUMNS: Final = 100
 REPORTED_DEVICES: Final = 256
 # Peaks of GPU memory that a node remembers, one for each attempt and GPU. The oldest is forgotten.
 GPU_PEAKS: Final = 1_000
+# An attempt that has held a GPU for this long without using it gets a warning when it ends.
+GPU_UNUSED_S: Final = 60
+# After this long, it gets the warning while it runs. Preparing its data may take some minutes.
+GPU_UNUSED_RUNNING_S: Final = 300
 # The wait for another node's GPU measurements. After that, the response goes without them.
 GPU_USE_WAIT_S: Final = 1.5
 # The longest `wait` of a request. A longer one is rejected.

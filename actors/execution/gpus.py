@@ -2,6 +2,7 @@
 
 Schedulers and heartbeats read `cards` and never wait for a measurement. When a GPU's state changes,
 the actor emits a `jobd:gpu:…` event. The owner's pause applies on top of the measurements.
+The actor also records in a job that it doesn't use its GPU.
 """
 
 from __future__ import annotations
@@ -18,14 +19,16 @@ from actors.core.gpu.load import GpuLoad, gpu_load
 from actors.core.gpu.measurement import SLEEP_S, GpuProbe, Measured, Unmeasured
 from actors.core.gpu.meter import GpuMeter
 from actors.core.gpu.owner import Running
+from actors.core.gpu.unused import UnusedGpus
 from actors.core.job.local_stops import LocalStops
+from actors.core.job.unused_gpu import record_unused_gpu
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.execution.scheduler import CardsChanged
 from actors.model import keys
 from actors.model.event import EventDraft
-from actors.model.gpu import Card
+from actors.model.gpu import Card, GpuGrant
 from actors.runtime import (
     After,
     Answered,
@@ -53,6 +56,10 @@ class _Told(msgspec.Struct, frozen=True):
     event: str
 
 
+class _Recorded(msgspec.Struct, frozen=True):
+    job_id: str
+
+
 def _event_of(card: Card) -> str:
     """Return the type of the event that says how a card is now."""
     if card.state == "ok":
@@ -74,6 +81,7 @@ class Gpus(LoopActor):
         cards: Cards,
         local_stops: Callable[[], LocalStops] = LocalStops,
         has_ended: Callable[[str], bool] = lambda _: False,
+        has_started: Callable[[str], bool] = lambda _: True,
     ) -> None:
         super().__init__()
         self._view = view
@@ -82,6 +90,9 @@ class Gpus(LoopActor):
         self._cards = cards
         self._local_stops = local_stops
         self._has_ended = has_ended
+        self._has_started = has_started
+        self._unused = UnusedGpus()
+        self._recording: set[str] = set()  # the jobs with an undecided transaction
         self._told: dict[str, str] = {}  # the last event of each, empty: not taken
         self._announced: tuple[Card, ...] = ()
         self._measured_offset_s: float | None = None
@@ -128,13 +139,14 @@ class Gpus(LoopActor):
         running, self._measured_offset_s = self._running(), self._clock_offset_s
         self.meter.read(message.cards, running)
         self._cards.measured(message, running, self.clock.now_ms())
-        return self._changed()
+        return [*self._changed(), *self._record_unused(message)]
 
     @handles(Unmeasured)
     def unmeasured(self, message: Unmeasured, context: Context) -> Effects:
         """Note that nobody can say how they are."""
         self._measured_offset_s = None
         self.meter.read((), {})
+        self._unused.interrupt()
         self._cards.unmeasured(message.reason, self.clock.now_ms())
         return self._changed()
 
@@ -153,6 +165,26 @@ class Gpus(LoopActor):
                 has_checkpoint = spec is not None and spec.noun.checkpoint is not None
                 found[mark_of(key)] = Running(job_id, entry.noun.gpus, has_checkpoint)
         return found
+
+    def _record_unused(self, measured: Measured) -> Iterator[Effect]:
+        attempts: dict[int, str] = {}
+        held: dict[int, tuple[GpuGrant, ...]] = {}
+        for key, entry in self._view.scan(keys.ATTEMPTS):
+            if entry.noun.node == self._node and entry.noun.gpus and not self._reuses_worker(key):
+                mark = mark_of(key)
+                attempts[mark], held[mark] = key, entry.noun.gpus
+        started = {mark for mark, key in attempts.items() if self._has_started(key)}
+        for mark, idle_s in self._unused.read(measured.cards, held, started).items():
+            job_id, _, _ = keys.attempt_parts(attempt := attempts[mark])
+            txn = record_unused_gpu(self._view, attempt, idle_s, self.clock.now_ms())
+            if txn is not None and job_id not in self._recording:
+                self._recording.add(job_id)
+                yield Ask(addresses.REPLICA, SubmitTxn(txn), _Recorded(job_id), timeout_s=None)
+
+    def _reuses_worker(self, attempt: str) -> bool:
+        """Return whether an attempt may compute in a process that an earlier attempt started."""
+        spec = self._view.get(keys.spec(keys.attempt_parts(attempt)[0]))
+        return spec is not None and bool(spec.noun.backend.get("reuse"))
 
     def _changed(self) -> Iterator[Effect]:
         cards = self._with_pause(self._cards.present)
@@ -175,18 +207,19 @@ class Gpus(LoopActor):
 
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Effects:
-        """See whether an event was taken."""
-        if not isinstance(message.value, Committed):
-            self._tell_again(message.tag)
+        """See whether a transaction was committed."""
+        self._decided(message.tag, is_committed=isinstance(message.value, Committed))
         return None
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
         """Tell it again with the next measurement."""
-        self._tell_again(message.tag)
+        self._decided(message.tag, is_committed=False)
         return None
 
-    def _tell_again(self, tag: object) -> None:
-        assert isinstance(tag, _Told), "nothing else is asked"
-        if self._told.get(tag.uuid) == tag.event:
+    def _decided(self, tag: object, *, is_committed: bool) -> None:
+        assert isinstance(tag, _Told | _Recorded), "nothing else is asked"
+        if isinstance(tag, _Recorded):
+            self._recording.discard(tag.job_id)
+        elif not is_committed and self._told.get(tag.uuid) == tag.event:
             self._told[tag.uuid] = ""

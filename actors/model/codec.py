@@ -126,7 +126,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         SEPARATE_SCHEMA if hook.failed_events else HEALTH_SCHEMA if hook.alert else 1
     ),
     Job: lambda job: (
-        8
+        9
+        if job.unused_gpu
+        else 8
         if any(_JOB_FIELDS_OF_8(job)) or _has_shared_fields_of_8(job)
         else 7
         if any(_JOB_FIELDS_OF_7(job))

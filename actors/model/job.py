@@ -21,6 +21,7 @@ Outcome = Literal["succeeded", "failed", "lost", "superseded", "cancelled", "pre
 Standing = Literal["running", "queued", "waiting", "held"]  # of an unfinished job, in the queue
 
 TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
+UNUSED_GPU_SCHEMA: Final = 9
 QUEUE_SCHEMA: Final = 7  # of the fields that change how a job waits
 FRESH_START_SCHEMA: Final = 8
 CALLERS_SCHEMA: Final = 8
@@ -61,6 +62,14 @@ class FreshStart(msgspec.Struct, frozen=True, array_like=True, gc=False):
     left: str  # the node with that checkpoint, or "" if it had been removed
     has_older: bool  # an earlier attempt had run on `node`
     has_copy: bool = False  # it started from a copy of `copy_every`
+
+
+class UnusedGpu(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """An attempt that has held a GPU for `GPU_UNUSED_S` without using it."""
+
+    task: int
+    n: int
+    is_long: bool  # for `GPU_UNUSED_RUNNING_S`
 
 
 class Progress(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=True):
@@ -134,6 +143,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     callers: tuple[str, ...] = ()  # the first `CALLERS` jobs for which a server's job `is_awaited`
     cache_lookup: CacheLookup | None = None  # replaces that of its spec once its commits are known
     caller: str = ""  # of a call by name: the token that submitted it; `principal` is the deployer
+    unused_gpu: UnusedGpu | None = None
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -37,6 +37,7 @@ def gpus(subject: Subject) -> Iterator[Finding]:
     for card in measured.cards:
         size = f"{card.memory_bytes / 2**30:.0f} GiB"
         found = f"{card.name} with {size}, driver {measured.driver}"
+        found += f" for CUDA up to {measured.newest_cuda}" if measured.newest_cuda else ""
         if cuda := measured.cuda_problem:
             yield problem("gpu", f"{found}: {cuda.text}", f"To repair it, {cuda.remedy}.")
         else:

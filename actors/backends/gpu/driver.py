@@ -32,6 +32,8 @@ class Driver:
         pynvml.nvmlInit()
         self._host = host
         self._version = _text(pynvml.nvmlSystemGetDriverVersion) or ""
+        cuda = _said(pynvml.nvmlSystemGetCudaDriverVersion)
+        self._newest_cuda = f"{cuda // 1000}.{cuda % 1000 // 10}" if cuda else ""
         self._shows_processes = host.shows_processes()
         self._seen: dict[int, list[str]] = {}  # index → the card's uuid, or those of its instances
         self._xids: dict[int, list[int]] = {}  # index → errors that weren't told yet
@@ -87,7 +89,7 @@ class Driver:
                 self._xids.pop(index, None)
                 self._seen[index] = [reading.uuid for reading in found]
                 cards += found
-        return Measured(self._version, tuple(cards), lost, unread)
+        return Measured(self._version, tuple(cards), lost, unread, newest_cuda=self._newest_cuda)
 
     def _read(self, index: int, device: Any, xids: tuple[int, ...]) -> Reading:
         """Raises ValueError, too, for an answer that makes no sense."""

@@ -64,6 +64,7 @@ class Measured(msgspec.Struct, frozen=True, array_like=True, tag=True):
     lost: dict[str, str] = {}
     unread: dict[str, str] = {}
     cuda_problem: CudaProblem | None = None
+    newest_cuda: str = ""  # that the driver supports, such as "12.4"
 
 
 def unnamed(index: int) -> str:

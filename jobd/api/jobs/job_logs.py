@@ -40,7 +40,7 @@ from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.hidden_specs import shown_to
 from jobd.api.jobs.line_numbers import line_numbers
-from jobd.api.jobs.log_notices import notices_after
+from jobd.api.jobs.log_notices import notices_after, notices_during
 from jobd.api.jobs.log_search import PAGE_LINES, first_lines, last_lines, line_filter
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream
 from jobd.api.routing.principal import Principal
@@ -275,10 +275,10 @@ class LogTail:
                 yield items
             if self.place != before:
                 continue
+            if notices := self._new_notices(is_ended=ended):
+                yield notices
             if not ended:
                 return
-            if notices := self._new_notices():
-                yield notices
             if not newest:
                 self.place = Place(self.place.task, self.place.attempt + 1, 0)
             elif progress.state not in TERMINAL:
@@ -290,10 +290,11 @@ class LogTail:
                 self.over = self.one_task or self._is_final()
                 return
 
-    def _new_notices(self) -> list[Item]:
+    def _new_notices(self, *, is_ended: bool) -> list[Item]:
         task, attempt, _ = self.place
         told = self._noticed
-        self._noticed = list(notices_after(self._view, self._job_id, task, attempt))
+        notices = notices_after if is_ended else notices_during
+        self._noticed = list(notices(self._view, self._job_id, task, attempt))
         new = (text for text in self._noticed if text not in told)
         return [Item("notice", {"task": task, "attempt": attempt, "message": text}) for text in new]
 

@@ -1,15 +1,24 @@
-"""Tell the readers of a log stream why the log has paused, and when it continues."""
+"""Tell the readers of a log stream why the log has paused or is slow, and when it continues."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 from actors.core.cluster.node_names import name_of
+from actors.core.job.unused_gpu import unused_gpu_warning
 from actors.core.job.work import load
 from actors.core.store.view import View
+from actors.model import keys
 from actors.model.call import SUSPENDED
-from actors.model.job import TERMINAL
+from actors.model.job import TERMINAL, UnusedGpu
 from jobd.api.view_builders.jobs import node_of_attempt
+
+
+def notices_during(view: View, job_id: str, task: int, attempt: int) -> Iterator[str]:
+    """Yield the notices about a running attempt."""
+    entry = view.get(keys.job(job_id))
+    if entry is not None and entry.noun.unused_gpu == UnusedGpu(task, attempt, is_long=True):
+        yield f"warning: {unused_gpu_warning(view, job_id, entry.noun)}"
 
 
 def notices_after(view: View, job_id: str, task: int, attempt: int) -> Iterator[str]:

@@ -22,6 +22,7 @@ from actors.core.job.finish import adoption_note
 from actors.core.job.leftovers import left_files
 from actors.core.job.moves import keeps_copies, where_earlier
 from actors.core.job.sentence import sentence_of
+from actors.core.job.unused_gpu import unused_gpu_warning
 from actors.core.job.work import Work, load
 from actors.core.python.unset_fields import without_marks
 from actors.core.spec.job_types import JOB_TYPES
@@ -244,6 +245,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
     job = entry.noun
     last = job.last[-1] if job.last else None
     ended, spec = job.state in TERMINAL, view.get(keys.spec(job_id))
+    warnings = unused_gpu_warning(view, job_id, job), checkpoint_warning(job)
     return {
         "id": job_id,
         "name": job.name,
@@ -268,7 +270,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
         "cancel_requested": job.cancel_ms > 0,
         "held": job.is_held and not ended,
         "timeout": duration_text(job.timeout_ms) if job.timeout_ms else None,
-        "warning": checkpoint_warning(job) or None,
+        "warning": "; ".join(filter(None, warnings)) or None,
         "metrics": metric_views(job.metrics),
         "archived": isinstance(view, PastJob),
         "retry_of": job.retry_of,

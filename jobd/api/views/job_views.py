@@ -43,7 +43,8 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     A job is `running` once it has been handed over to its `pool`. Until the pool has started it,
     `pool_wait` says what it is waiting for there. An `archived` job is only in the history, and
     can't be retried. A `held` job doesn't start until it is released. If you have changed a job's
-    timeout, `timeout` has the new value. `warning` says if interruptions have discarded its work.
+    timeout, `timeout` has the new value. `warning` says if interruptions have discarded its work,
+    or if it doesn't use its GPU.
     `metrics` and, while the job runs, `progress` come from its log. A fan-out has no `metrics`,
     and its `progress` counts the finished tasks, once there are any.
 

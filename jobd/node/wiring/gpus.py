@@ -13,6 +13,8 @@ from actors.core.spec.quantity import duration_ms
 from actors.core.store.view import View
 from actors.execution.assembly import Live
 from actors.execution.gpus import Gpus
+from actors.execution.supervisor_link import SupervisorLink
+from actors.model import keys
 from actors.runtime import LoopHost
 from jobd.config import GpuSection
 from jobd.node.wiring.actors import PinnedActors
@@ -42,6 +44,15 @@ def start_gpus(
         )
 
     stops, has_ended = partial(local_stops, actors), partial(has_ended_unrecorded, actors, view)
+
+    def has_started(attempt: str) -> bool:
+        spec = view.get(keys.spec(keys.attempt_parts(attempt)[0]))
+        assert spec is not None, "an attempt has its spec (I-h)"
+        held = actors.get(addresses.supervisor(spec.noun.executor), SupervisorLink).held(attempt)
+        return held is not None and held.state == "running"
+
     return Live(
-        actors.spawn, addresses.GPUS, lambda: Gpus(view, node, probe, cards(), stops, has_ended)
+        actors.spawn,
+        addresses.GPUS,
+        lambda: Gpus(view, node, probe, cards(), stops, has_ended, has_started),
     )

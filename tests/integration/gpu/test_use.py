@@ -57,3 +57,21 @@ def test_a_voter_shows_the_use_on_a_worker(machine: Machine, tmp_path: Path) -> 
         assert until(series)["gpu_load_percent"] == 3
         assert series()["memory_bytes"] > 0
         assert b"peak 14 GiB" in jobctl("get", job_id).out
+
+
+def test_jobctl_warns_about_a_job_that_does_not_use_its_gpu(
+    machine: Machine, tmp_path: Path
+) -> None:
+    machine.set(RTX_4090)
+    node = NodeProcess(tmp_path / "pc", "--stop-jobs").lower(GPU_UNUSED_S=1, GPU_UNUSED_RUNNING_S=2)
+    node.environment |= machine.environment
+    try:
+        node.start()
+        until(lambda: node.call("GET", "/gpus")["items"])
+        line = f"until [ -e {tmp_path}/end ]; do sleep 0.1; done"
+        with Jobctl(node.data).start("run", "--gpu=1", "--timeout=60s", line) as run:
+            assert any(b"warning: the job holds a GPU, but hasn't" in said for said in run.stderr)
+            (tmp_path / "end").touch()
+            assert b"warning: the job held a GPU, but never used it" in run.stderr.read()
+    finally:
+        node.end()

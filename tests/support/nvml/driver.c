@@ -4,6 +4,7 @@
  * Each line has a name, a space and a value:
  *
  *   driver 580.95.05            without it no driver is loaded
+ *   cuda_version 13000          the newest CUDA that the driver supports
  *   card0.uuid GPU-0            without it there is no such card
  *   card0.process 4321 1048576  pid and bytes, `-` where they are unknown; one line for each
  *   card0.load 4321 40          pid and load in percent; needs the line `card0.loads yes`
@@ -131,6 +132,14 @@ int nvmlSystemGetDriverVersion(char *version, unsigned size) {
     char value[LINE];
     find(value, 0, "driver");
     snprintf(version, size, "%s", value);
+    return SUCCESS;
+}
+
+int nvmlSystemGetCudaDriverVersion(int *version) {
+    CHECK(NULL);
+    char value[LINE];
+    if (!find(value, 0, "cuda_version")) return NOT_SUPPORTED;
+    *version = atoi(value);
     return SUCCESS;
 }
 

@@ -1,0 +1,111 @@
+"""A job that holds a GPU without using it gets a warning, but only if that is certain."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from actors import addresses, limits
+from actors.core.gpu.cards import Cards
+from actors.core.gpu.measurement import Measured, Process, Reading, Unmeasured
+from actors.core.supervisor.attempt_mark import mark_of
+from actors.execution.gpus import Gpus
+from actors.model import codec, keys
+from actors.model.gpu import GpuRequest
+from jobd.api.jobs.log_notices import notices_during
+from jobd.api.view_builders.jobs import job_view
+from tests.unit.jobs.given import NODE
+from tests.unit.jobs.gpu_node import GIB, GpuNode, card
+
+SHORT, LONG = 3, 6
+
+
+class Pc:
+    def __init__(self, **spec):
+        self.node, self.has_started = GpuNode(card(0, 8)), True
+        self.state = self.node.given.state
+        self.node.host.spawn(self._gpus, addresses.GPUS)
+        self.measure(1)
+        self.job = self.node.submit(gpu=GpuRequest(), **spec)
+        self.own = (Process(7, "python", GIB, mark_of(keys.attempt(self.job, 0, 1))),)
+
+    def _gpus(self):
+        probe, cards = SimpleNamespace(open=bool), Cards(headroom_bytes=0, foreign="evict")
+        return Gpus(self.state, NODE, probe, cards, has_started=lambda _: self.has_started)
+
+    def measure(self, times, processes=()):
+        card = Reading(uuid="GPU-0", index=0, name="x", memory_bytes=8 * GIB, processes=processes)
+        for _ in range(times):
+            self.tell(Measured("580", (card,)))
+
+    def tell(self, message):
+        self.node.host.tell(addresses.GPUS, message)
+        self.node.host.run_for(0.01)
+
+    def restart(self):
+        self.node.host.crash(addresses.GPUS)
+        self.node.host.spawn(self._gpus, addresses.GPUS)
+
+    def warning(self):
+        return job_view(self.state, self.job, self.state.get(keys.job(self.job))).warning
+
+    def last_warning(self):
+        self.node.end(self.job)
+        return self.warning()
+
+
+@pytest.fixture(autouse=True)
+def _short_limits(monkeypatch):
+    monkeypatch.setattr(limits, "GPU_UNUSED_S", SHORT)
+    monkeypatch.setattr(limits, "GPU_UNUSED_RUNNING_S", LONG)
+
+
+@pytest.mark.parametrize("seconds", [SHORT - 1, SHORT])
+def test_a_job_gets_the_warning_when_it_ends(seconds):
+    pc = Pc()
+    pc.measure(seconds, (Process(9, "Xorg", 1000),))
+    assert pc.warning() is None
+    assert ("held a GPU, but never used it" in str(pc.last_warning())) == (seconds == SHORT)
+
+
+def test_a_running_job_has_the_warning_until_it_uses_its_gpu():
+    pc = Pc()
+    pc.measure(LONG)
+    assert "hasn't used it yet" in pc.warning()
+    assert list(notices_during(pc.state, pc.job, 0, 1)) == [f"warning: {pc.warning()}"]
+    pc.restart()
+    pc.measure(1, pc.own)
+    pc.measure(LONG)
+    assert pc.last_warning() is None
+
+
+@pytest.mark.parametrize(
+    "doubt",
+    [
+        lambda pc: pc.measure(1, None),  # as under WSL
+        lambda pc: pc.tell(Unmeasured("the driver is not responding")),
+        lambda pc: setattr(pc, "has_started", False),
+        lambda pc: pc.measure(1, pc.own),
+        Pc.restart,
+    ],
+)
+def test_there_is_no_warning_in_doubt(doubt):
+    pc = Pc()
+    pc.measure(1)
+    doubt(pc)
+    pc.measure(LONG)
+    assert pc.last_warning() is None
+
+
+def test_a_call_in_a_reused_worker_gets_no_warning():
+    pc = Pc(backend={"reuse": True})
+    pc.measure(LONG)
+    assert pc.last_warning() is None
+
+
+@pytest.mark.parametrize("level", [8, 9])
+def test_the_record_needs_schema_9(level):
+    pc = Pc()
+    pc.node.given.set_level(level)
+    pc.measure(LONG)
+    stored = codec.encode(pc.node.given.record(pc.job))
+    assert (stored[0] == 9) == bool(pc.warning()) == (level == 9)
