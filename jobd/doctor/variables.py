@@ -40,8 +40,9 @@ def variables(subject: Subject) -> Iterator[Finding]:
             yield warning(
                 "variables",
                 f"jobs run as {subject.user}, and can't write to {folder} ({name})",
-                f"As root, run `mkdir -p {quoted} && chown -R {subject.user} {quoted}`, or set "
-                "another folder in `execution.inherit_env`.",
+                f"To share it, run `sudo jobd install --share {quoted}` and `sudo setfacl -R -m "
+                f"u:{subject.user}:rwX {quoted}`. Or set another folder in "
+                "`execution.inherit_env`.",
             )
 
 

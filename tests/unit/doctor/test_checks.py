@@ -288,8 +288,9 @@ def test_a_gpu_without_a_driver_is_noticed(subject, tmp_path, monkeypatch):
 @pytest.mark.slow
 def test_the_driver_is_asked_for_its_gpus(subject, machine):  # noqa: F811
     with_driver = subject(environment=machine.environment)
-    machine.set(RTX_4090)
-    assert "ok: NVIDIA GeForce RTX 4090 with 24 GiB" in only(gpus.gpus(with_driver))
+    machine.set(RTX_4090, driver="550.54", cuda_version=12040)
+    found = only(gpus.gpus(with_driver))
+    assert "ok: NVIDIA GeForce RTX 4090 with 24 GiB, driver 550.54 for CUDA up to 12.4" in found
     install_cuda(machine)
     machine.set(RTX_4090, cuInit=999)
     found = only(gpus.gpus(with_driver))
@@ -367,6 +368,7 @@ def test_variables_that_jobs_lack_or_cannot_use(subject, tmp_path):
     assert "names CUDA_HOME, which the node doesn't have" in only(found("CUDA_HOME"))
     assert only(found("HF_HOME", HF_HOME=f"{tmp_path}/new/hub")).startswith("ok")
     assert "can't write to /proc/self/hub (HF_HOME)" in found("HF_HOME=/proc/self/hub")[-1].message
+    assert "install --share /proc/self/hub" in found("HF_HOME=/proc/self/hub")[-1].remedy
     for entry in ("NCCL_*", "=1", "A=\0", "JOBD_TOKEN", "CUDA_VISIBLE_DEVICES=0"):
         with pytest.raises(ConfigError, match="inherit_env"):
             found(entry)

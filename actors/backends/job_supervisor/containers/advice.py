@@ -60,9 +60,8 @@ def advice_on(engine: Engine, container: Container, code: int, complaints: Set[s
         return Advice(f"the program of {image} must be the first process; set `init: false`")
     if "confined" in complaints and not container.new_privileges:
         return Advice(
-            "Docker's snap package can't start containers that are barred from gaining privileges;"
-            " install Docker from another package, or add the image to"
-            " execution.container.new_privileges on the node"
+            "Docker's snap package can't start containers that are barred from gaining privileges,"
+            " or mount a system service's folders; install Docker from another package"
         )
     if "gpu_share" in complaints:
         return Advice(
