@@ -107,6 +107,10 @@ APPS: Final = 1_000
 APP_FUNCTIONS: Final = 1_000
 # Calls whose file a node is receiving in the same request. A further call gets Busy (429).
 CALL_UPLOADS: Final = 64
+# The versions that an app keeps, including the current one. A deploy deletes the oldest.
+APP_VERSIONS: Final = 5
+# The time for one check of a new version, with its installation. A longer check fails the deploy.
+APP_CHECK_S: Final = 2 * 3600
 # The unfinished calls of a narrow token. A further call is rejected with Busy (429).
 CALLS_PER_NARROW_TOKEN: Final = 10_000
 # What a narrow token has uploaded to one node for calls that haven't finished. A further upload is

@@ -1,22 +1,31 @@
 """The part of `jobctl app deploy` that runs in the project's own Python, which can import the app.
 
-python -m jobd.deploy_command MODULE[:NAME] [--prune]
+python -m jobd.deploy_command MODULE[:NAME] [--prune] [--now]
 """
 
 from __future__ import annotations
 
 import os
 import sys
+import traceback
 from importlib import import_module
 from pathlib import Path
+from typing import Final
 
 from actors.errors import InvalidInput, InvalidSpec, JobdError
 from jobd.files.project import code_folder
 from jobd.functions.app import App
+from jobd.functions.app_version import DeployOptions
 from jobd.functions.failure import JobFailed
 
+_MISSING: Final = (
+    "Error: a deploy imports your app on this machine, but {python} can't find {module}\n"
+    "Run the command in your project's folder, in an active environment that has JobD and your "
+    "packages. If only the nodes need a package, import it inside the function."
+)
 
-def deploy(target: str, *, prune: bool) -> None:
+
+def deploy(target: str, *, prune: bool, now: bool) -> None:
     """Deploy an `App`, or a backend in a module with Django's settings. Raises JobdError."""
     path, _, name = target.partition(":")
     sys.path[:0] = dict.fromkeys(map(str, (Path.cwd(), code_folder(Path.cwd()))))
@@ -28,7 +37,7 @@ def deploy(target: str, *, prune: bool) -> None:
         django.setup()
         from jobd.django.deployment import deploy_backend
 
-        deploy_backend(name or "default")
+        deploy_backend(name or "default", DeployOptions(prune=prune, now=now))
         return
     apps = {key: each for key, each in vars(module).items() if type(each) is App}
     if not (app := apps.get(name or (min(apps) if len(apps) == 1 else ""))):
@@ -37,12 +46,12 @@ def deploy(target: str, *, prune: bool) -> None:
             remedy=f"Name an app as in `{path}:{min(apps, default='app')}`, or name the module of "
             "your Django settings.",
         )
-    app._deploy(by_name=True, prune=prune, check=False)  # a server's check would take a GPU
+    app._deploy(by_name=True, prune=prune, now=now)
 
 
 if __name__ == "__main__":
     try:
-        deploy(sys.argv[1], prune="--prune" in sys.argv[2:])
+        deploy(sys.argv[1], prune="--prune" in sys.argv[2:], now="--now" in sys.argv[2:])
     except JobFailed as failed:
         sys.exit(
             "\n".join(
@@ -54,5 +63,8 @@ if __name__ == "__main__":
         sys.exit("\n".join(["Error: the app is invalid", *places, error.remedy]).strip())
     except JobdError as error:
         sys.exit(f"Error: {error.message}\n{error.remedy}".strip())
+    except ModuleNotFoundError as error:
+        traceback.print_exception(error, limit=-1)
+        sys.exit(_MISSING.format(python=sys.executable, module=error.name))
     except KeyboardInterrupt:
         sys.exit(130)

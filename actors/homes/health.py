@@ -78,7 +78,7 @@ class HealthWatch(StoreActor):
 
     def needed(self) -> tuple[str, ...]:
         """Read more kinds than those that wake the actor."""
-        work = (*DEFINED_KINDS, "job", "run", "step") if self._is_owner else ()
+        work = (*DEFINED_KINDS, "job", "run", "step", "deploy") if self._is_owner else ()
         return (*self.follows, *work)
 
     def rescan(self) -> None:
@@ -94,6 +94,7 @@ class HealthWatch(StoreActor):
                 yield (after := row[0])
                 if isinstance(run := row[1].noun, Run):
                     yield from gates_of(self.view, keys.last(after), run)
+        yield from [key for key, _ in self.view.scan(keys.DEPLOYS)]
         yield from self._state.jobs.unfinished()
         yield from [key for _, key in self._state.jobs.finished()]
 
@@ -106,7 +107,7 @@ class HealthWatch(StoreActor):
             self.rescan()
         if key.startswith((keys.RUNS, keys.STEPS)) and self._has_own_news(key):
             self._due.set(key, 0)
-        if self._index.is_open(key) or key.startswith((keys.RUNS, *_DEFINED)):
+        if self._index.is_open(key) or key.startswith((keys.RUNS, keys.DEPLOYS, *_DEFINED)):
             self._unread.append(key)
         elif key.startswith(keys.SPECS):
             job = keys.job(keys.last(key))
@@ -159,6 +160,8 @@ class HealthWatch(StoreActor):
             if key.startswith((keys.JOBS, keys.RUNS)):
                 for subject in self._index.read(key):
                     self._due.set(subject, 0)
+            elif key.startswith(keys.DEPLOYS):
+                self._due.set(keys.app(keys.last(key)), 0)
             else:
                 is_health = key.startswith(keys.HEALTH)
                 subject = key.removeprefix(keys.HEALTH)

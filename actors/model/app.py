@@ -1,4 +1,4 @@
-"""`app/<name>`: the current version of a deployed app, and the calls that follow that version."""
+"""`app/<name>`: the versions of a deployed app, and the calls that follow the current version."""
 
 from __future__ import annotations
 
@@ -7,7 +7,10 @@ from typing import Annotated, Any, Final
 import msgspec
 from msgspec import Meta
 
+from actors.model.origin import Origin
+
 APP_SCHEMA: Final = 8
+VERSIONS_SCHEMA: Final = 9
 
 _Index = Annotated[int, Meta(ge=0)]
 
@@ -33,22 +36,39 @@ class Function(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_def
     private: bool = False
 
 
-class AppCode(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The functions of one version of an app. `bases` are the parts of specs that they share."""
+class AppCode(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+    """The contents of one version of an app. `bases` are the parts of specs that functions share.
+
+    `definitions` are the specs of its classes and schedules, or None if its client has stored them.
+    """
 
     bases: list[dict[str, Any]]
     functions: dict[str, Function]
+    definitions: list[dict[str, Any]] | None = None
 
 
-class App(msgspec.Struct, frozen=True, array_like=True):
-    """An app as it was last deployed. Its `AppCode` is the blob `digest`."""
+class Version(msgspec.Struct, frozen=True, array_like=True):
+    """A version of an app. Its `AppCode` is the blob `digest`."""
 
     version: int
     digest: str
-    sets: tuple[str, ...]  # the file sets of its functions
+    sets: tuple[str, ...]  # the file sets of its specs
     deployed_ms: int
     principal: str  # the token as which its calls act
     is_checked: bool  # a node has imported this version
+    origin: Origin | None = None
+    restores: int = 0  # the version that a rollback has deployed again
+
+
+class App(Version, frozen=True, array_like=True):
+    """The current version of an app, and the `earlier` ones, the newest first."""
+
+    earlier: tuple[Version, ...] = ()
+
+    @property
+    def versions(self) -> tuple[Version, ...]:
+        """The current version, and then the earlier ones."""
+        return Version(*msgspec.structs.astuple(self)[:-1]), *self.earlier
 
 
 class AppCall(msgspec.Struct, frozen=True, array_like=True, gc=False):

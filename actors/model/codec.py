@@ -14,7 +14,7 @@ from typing import Any, Final
 
 import msgspec
 
-from actors.model.app import APP_SCHEMA, App
+from actors.model.app import APP_SCHEMA, VERSIONS_SCHEMA, App
 from actors.model.broadcast import Broadcast
 from actors.model.cache import CachedResult
 from actors.model.call import CallRecord
@@ -23,6 +23,7 @@ from actors.model.checkpoint import CUSTODY_SCHEMA, MOVES_SCHEMA, Custody
 from actors.model.client_key import ClientKey
 from actors.model.content import Content
 from actors.model.dataset import Dataset
+from actors.model.deploy import Deploy
 from actors.model.file_set import FileSet
 from actors.model.health import HEALTH_SCHEMA, SEPARATE_SCHEMA, HealthRecord
 from actors.model.hook import Delivery, HookRecord
@@ -81,7 +82,7 @@ def _has_shared_fields_of_8(record: Job | Task) -> bool:
 
 # Which schema a noun needs that has fields of a later one than the first, by its type.
 _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
-    App: lambda _: APP_SCHEMA,
+    App: lambda app: VERSIONS_SCHEMA if app.earlier or app.origin or app.restores else APP_SCHEMA,
     Attempt: lambda attempt: (
         7
         if attempt.can_set_timeout
@@ -114,6 +115,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         if delivery.claimed_until_ms or delivery.reached or delivery.is_unconfirmed
         else 1
     ),
+    Deploy: lambda _: VERSIONS_SCHEMA,
     FileSet: lambda _: 5,
     Grant: lambda _: 4,
     Group: lambda group: max(
@@ -219,6 +221,7 @@ NOUNS: Final[dict[str, Any]] = {
     "dataset": Dataset,
     "definition": Definition | bytes,
     "delivery": Delivery,
+    "deploy": Deploy,
     "fileref": bool,
     "fileset": FileSet,
     "group": Group,

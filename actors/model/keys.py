@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from actors.model.client_key import ClientKey
     from actors.model.content import Content
     from actors.model.dataset import Dataset
+    from actors.model.deploy import Deploy
     from actors.model.file_set import FileSet
     from actors.model.health import HealthRecord
     from actors.model.hook import Delivery, HookRecord
@@ -83,6 +84,7 @@ CURSORS: Final[Key[Cursor]] = "cursor/"
 DEFINITIONS: Final[Key[Definition | bytes]] = "definition/"
 DATASETS: Final[Key[Dataset]] = "dataset/"
 DELIVERIES: Final[Key[Delivery]] = "delivery/"
+DEPLOYS: Final[Key[Deploy]] = "deploy/"
 FILE_REFERENCES: Final[Key[bool]] = "fileref/"
 FILE_SETS: Final[Key[FileSet]] = "fileset/"
 GROUPS: Final[Key[Group]] = "group/"
@@ -407,6 +409,11 @@ def schedule(name: str) -> Key[Schedule]:
 def app(name: str) -> Key[App]:
     """The current version of a deployed app, and the subject of any app's health."""
     return f"app/{name}"
+
+
+def deploy(app_name: str) -> Key[Deploy]:
+    """The latest deploy of an app."""
+    return f"deploy/{app_name}"
 
 
 def module(name: str) -> Key[Module]:

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 import msgspec
 
+from actors.errors import NotFound
 from jobd.api.views.app_views import AppPage, AppView
+from jobd.api.views.deploy_views import DeployView
 from jobd.client.endpoints import Ops
-from jobd.client.flow import Items, pages
+from jobd.client.flow import Flow, Items, Work, pages
 from jobd.client.operation import Operation
 from jobd.client.verb import Section, listing, verb
 
 C = TypeVar("C")
+_POLL_S: Final = 0.05
 
 
 class Apps(Section[C]):
@@ -28,9 +32,27 @@ class Apps(Section[C]):
         *,
         checked: bool = False,
     ) -> Operation[AppView]:
-        """Make a version current. `App.deploy` builds these arguments, and checks the version."""
+        """Make a version current at once, without a check."""
         body = {"bases": bases, "functions": functions, "checked": checked}
         return Ops.put_app(name, body=msgspec.json.encode(body)).into(AppView)
+
+    @verb
+    def deploy(self, name: str, version: Mapping[str, Any]) -> Operation[DeployView]:
+        """Have the cluster check and deploy a version, which `App.deploy` builds."""
+        return Ops.deploy_app(name, body=msgspec.json.encode(version)).into(DeployView)
+
+    @verb
+    def get_deploy(self, name: str) -> Operation[DeployView]:
+        """Return the latest deploy or rollback of an app. Raises NotFound."""
+        return Ops.get_deploy(name).into(DeployView)
+
+    @verb
+    def rollback(self, name: str, version: int | None = None) -> Flow[DeployView]:
+        """Deploy a kept version again, by default the one before the current version.
+
+        It returns once the version's classes and schedules are stored. Raises NotFound, Conflict.
+        """
+        return rolling_back(name, version)
 
     @verb
     def get(self, name: str) -> Operation[AppView]:
@@ -46,3 +68,24 @@ class Apps(Section[C]):
     def delete(self, name: str, *, if_match: int | None = None) -> Operation[None]:
         """Delete an app. Its waiting calls fail. Raises NotFound, Conflict, PreconditionFailed."""
         return Ops.delete_app(name).only_if(if_match)
+
+
+def rolling_back(name: str, version: int | None) -> Flow[DeployView]:
+    """Implement `Apps.rollback`. The request names its version, so that a repeat is harmless."""
+    if version is None:
+        version = _previous((yield Ops.get_app(name).into(AppView)))
+    request = Ops.roll_back_app(name, body=msgspec.json.encode({"version": version}))
+    deploy: DeployView = yield request.into(DeployView)
+    while deploy.state == "storing":
+        yield Work(lambda _: time.sleep(_POLL_S))
+        deploy = yield Ops.get_deploy(name).into(DeployView)
+    return deploy
+
+
+def _previous(app: AppView) -> int:
+    if len(app.versions) > 1:
+        return app.versions[1].version
+    remedy = "Deploy the earlier code. The cluster keeps versions once no node runs JobD 0.5.0."
+    if app.deploy is not None and app.deploy.state in ("checking", "waiting"):
+        remedy = f"To discard the unchecked version, roll back to version {app.version}."
+    raise NotFound(f"the app {app.name} has no earlier version", remedy=remedy)

@@ -38,6 +38,7 @@ from jobd.api.views.cluster_views import (
     RetentionView,
 )
 from jobd.api.views.comparison_views import ComparedJob, Comparison
+from jobd.api.views.deploy_views import DeployView, VersionView
 from jobd.api.views.diagnosis_views import Diagnosis, Finding, NodeLogLine
 from jobd.api.views.disk_views import DiskItemView, DiskReport, DiskView
 from jobd.api.views.event_views import Emitted, EventView
@@ -211,6 +212,7 @@ __all__ = [
     "Delivery",
     "DeliveryView",
     "Dependents",
+    "DeployView",
     "Diagnosis",
     "DiskItemView",
     "DiskReport",
@@ -331,6 +333,7 @@ __all__ = [
     "Usage",
     "UsageSeries",
     "VerdictView",
+    "VersionView",
     "WaitingGate",
     "WebhookView",
     "WorkHealth",

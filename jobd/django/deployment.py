@@ -17,14 +17,14 @@ from jobd.django.backend import Backend
 from jobd.django.framework import task_backends, task_classes
 from jobd.django.task_call import key_mark
 from jobd.functions.app_deployment import say, store_version
-from jobd.functions.app_version import Task, Version
+from jobd.functions.app_version import DeployOptions, Task, Version
 from jobd.functions.clients import blocking_client
 from jobd.functions.spec_keys import name_for
 
 _VARIABLE: Final = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
 
 
-def deploy_backend(alias: str) -> None:
+def deploy_backend(alias: str, options: DeployOptions) -> None:
     """Record all tasks of the project for a backend. Raises JobdError."""
     if alias not in task_backends() or not isinstance(backend := task_backends()[alias], Backend):
         raise InvalidInput(
@@ -41,8 +41,7 @@ def deploy_backend(alias: str) -> None:
         name = f"{backend.app_name}-{name_for(task.func)}"[:63]
         version.add_task(path, Task(name, defaults, fixed, _schema_of(task), usual, queues))
     check = "__import__('jobd.django.task_call').django.task_call.try_tasks"
-    version.check(f"{check}({list(tasks)!r}, {key_mark()!r})")
-    store_version(backend.app_name, version)
+    store_version(backend.app_name, version, options, f"{check}({list(tasks)!r}, {key_mark()!r})")
 
 
 def _schema_of(task: Any) -> dict[str, Any]:

@@ -114,18 +114,21 @@ class App:
             raise ValueError(f"{self.name} already has a schedule {name}; choose another name")
         self._schedules[whole["name"]] = whole
 
-    def deploy(self, *, prune: bool = False, check: bool = False) -> list[Change]:
+    def deploy(
+        self, *, prune: bool = False, check: bool = False, now: bool = False
+    ) -> list[Change]:
         """Store the app's schedules and servers, and print and return the changes.
 
-        With `deployed`, it first checks the app's code on a node, and makes it the current version.
+        With `deployed`, they are part of a new version, which a node checks first, unless you set
+        `now`. A version that waits for a sleeping node has no changes yet.
         `prune` deletes those that the app no longer declares, and `check` is as for a server's
         `deploy`. The app's own jobs import this call too, and skip it, because their code may be
         outdated. Raises Conflict if a name is taken, JobFailed if a node can't import the code, and
         the errors of `Client.submit`.
         """
-        return self._deploy(by_name=self._keys.deployed, prune=prune, check=check)
+        return self._deploy(by_name=self._keys.deployed, prune=prune, check=check, now=now)
 
-    def _deploy(self, *, by_name: bool, prune: bool, check: bool) -> list[Change]:
+    def _deploy(self, *, by_name: bool, **options: bool) -> list[Change]:
         if loading.is_active or os.environ.get(APP_VARIABLE) == self.name:
             return []
         if inlined.cluster is not None:
@@ -133,8 +136,8 @@ class App:
                 inlined.cluster.server(name, cls)
             return []
         from jobd.functions.app_deployment import deploy_app
+        from jobd.functions.app_version import DeployOptions
 
         functions = [each._definition for each in self._functions.values()] if by_name else None
-        return deploy_app(
-            self._keys, functions, self._schedules, self._servers, prune=prune, check=check
-        )
+        wishes = DeployOptions(**options)
+        return deploy_app(self._keys, functions, self._schedules, self._servers, wishes)

@@ -1,27 +1,21 @@
-"""Have a node install and import a new version of an app, before any call gets that version.
-
-Each check is an ordinary job on a node that could run the function, so the environment is ready for
-the first call. It takes no GPU, because it must not wait behind a training.
-"""
+"""Check a new version from the client, because a cluster with nodes of 0.5.0 can't do that."""
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
-from actors.core.job.priority import URGENT
+from actors.core.python.app_check import check_of, warnings_in
+from actors.core.python.variables import DEPLOYER_PYTHON
 from jobd.client import Client
 from jobd.client.json_value import json_of
 from jobd.functions.call import Call
 from jobd.functions.failure import JobFailed
 
-_OF_IMPORT: Final = (
-    *("type", "module", "code", "dependencies", "python", "files", "setup", "around"),
-    *("environment", "cwd", "user", "isolated", "placement"),
-)
+OWN_PYTHON: Final = f"{sys.version_info.major}.{sys.version_info.minor}"
 _OF_PLACEMENT: Final = ("name", "type", "resources", "isolated", "placement")
 _ABSENT: Final = {"node_away", "no_node", "executor"}
-_FUNCTION: Final = "jobd_check_deploy"
 
 
 def check_app(
@@ -31,26 +25,39 @@ def check_app(
     trial: str,
     say: Callable[[str], None],
 ) -> bool:
-    """Return whether nodes have imported every module. Raises JobFailed if a node couldn't.
-
-    `trial` is an expression that runs after the import, and may return a warning.
-    """
+    """Return whether nodes have imported every module. Raises JobFailed if a node couldn't."""
     checks: dict[bytes, dict[str, Any]] = {}
     unchecked = set()
     for spec in specs:
         if isinstance(place := _placement(client, spec), str):
             unchecked.add(place)
         else:
-            check = _check_of(app, spec, trial) | {"placement": place}
+            check = check_of(app, spec, trial, OWN_PYTHON) | {"placement": place}
             checks[json_of(check)] = check
     for cause in sorted(unchecked):
         say(f"warning: this version is unchecked, because no fitting node is awake: {cause}")
     for check in checks.values():  # in turn, so that an installation takes only one slot
-        call: Call[str | None] = Call(client.submit(check), client)
+        call: Call[Any] = Call(client.submit(check), client)
         say(f"installing and importing the code in job {call.id}")
-        if warning := _outcome(app, call):
+        try:
+            output = call.result()
+        except JobFailed as failed:
+            raise explained(app, failed) from None
+        except KeyboardInterrupt:
+            call.cancel()
+            raise
+        for warning in warnings_in(output, check["environment"].get(DEPLOYER_PYTHON, "")):
             say(f"warning: {warning}")
     return not unchecked
+
+
+def explained(app: str, failed: JobFailed) -> JobFailed:
+    """Return the failure of a check with a note on what to do."""
+    failed.add_note(
+        f"The app {app} was left as it is. See `jobctl job logs {failed.job_id}`. A check gets no "
+        "GPU; to deploy without a check, add --now."
+    )
+    return failed
 
 
 def _placement(client: Client, spec: dict[str, Any]) -> dict[str, Any] | str:
@@ -64,23 +71,3 @@ def _placement(client: Client, spec: dict[str, Any]) -> dict[str, Any] | str:
         return placement
     fitting = (n for n in plan.nodes if not any(each["permanent"] for each in n["reasons"]))
     return placement | {"node": next(fitting)["name"]}
-
-
-def _check_of(app: str, spec: dict[str, Any], trial: str) -> dict[str, Any]:
-    check = {key: spec[key] for key in _OF_IMPORT if key in spec}
-    if "code" not in check:  # a large module travels as a file
-        name = check["module"].removesuffix(".py").removesuffix("/__init__").replace("/", ".")
-        check |= {"module": f"{_FUNCTION}.py", "code": f"__import__({name!r})"}
-    check["code"] += f"\n\n\ndef {_FUNCTION}():\n    return {trial or None}\n"
-    return check | {"name": f"{app}-deploy", "function": _FUNCTION, "priority": URGENT - 1}
-
-
-def _outcome(app: str, call: Call[str | None]) -> str | None:
-    try:
-        return call.result()
-    except JobFailed as failed:
-        failed.add_note(f"The app {app} was left as it is. See `jobctl job logs {call.id}`.")
-        raise
-    except KeyboardInterrupt:
-        call.cancel()
-        raise

@@ -3,23 +3,24 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sized
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final, Literal, NamedTuple
 
 from actors.core.python.app_name import APP
-from actors.errors import Conflict, NotFound
+from actors.errors import Conflict, InvalidInput, NotFound
 from jobd.client import Client
 from jobd.client.durations import with_durations
 from jobd.client.sent_files import sent_values
 from jobd.files.sizes import some_of
 from jobd.functions.app_keys import AppKeys
-from jobd.functions.app_version import Version
+from jobd.functions.app_version import DeployOptions, Version
 from jobd.functions.clients import blocking_client
 from jobd.functions.definition import Definition
-from jobd.functions.deployment import delete_server
+from jobd.functions.deployment import delete_server, server_spec
 from jobd.functions.loaded import LoadedModule
+from jobd.functions.server import declaration_of
 from jobd.functions.snapshots import with_app_version
 
 Kind = Literal["app", "schedule", "server"]
@@ -44,64 +45,86 @@ def deploy_app(
     functions: list[Definition] | None,
     schedules: dict[str, dict[str, Any]],
     servers: dict[str, Any],
-    *,
-    prune: bool,
-    check: bool,
+    options: DeployOptions,
 ) -> list[Change]:
     """Implement `App.deploy`. Each change is printed at once, because the next one may fail."""
     client = blocking_client(None)
     declared: list[tuple[Kind, str]] = [("server", name) for name in servers]
     declared += [("schedule", name) for name in schedules]
     before = {each: _own(client, app, *each) for each in declared}
-    version = Version(client, app.name, partial(say, app.name))
-    for definition in functions or ():
-        version.add_function(definition)
-    if functions is not None:
+    undeclared = [each for each in _labelled(client, app) if each not in before]
+    before |= {each: _stored(client, *each) for each in undeclared}
+    version = None if functions is None else Version(client, app.name, partial(say, app.name))
+    if version is not None:
+        for definition in functions or ():
+            version.add_function(definition)
         uploaded = partial(_uploaded, client, app)
         schedules = {name: version.add_schedule(each, uploaded) for name, each in schedules.items()}
-    specs = {name: _checked(client, app, spec) for name, spec in schedules.items()}
+    specs = [_checked(client, app, spec) for spec in schedules.values()]
+    is_whole = version is not None and version.takes_definitions
     changes: list[Change] = []
 
-    def note(change: Change) -> None:
-        changes.append(change)
-        say(app.name, " ".join(change))
+    def note(kind: Kind, name: str) -> None:
+        if (new := _stored(client, kind, name)) != (old := before[kind, name]):
+            change = Change(
+                "deleted" if new is None else "updated" if old else "created", kind, name
+            )
+            changes.append(change)
+            say(app.name, " ".join(change))
 
-    def note_if_changed(kind: Kind, name: str) -> None:
-        if _stored(client, kind, name) != (old := before[kind, name]):
-            note(Change("updated" if old else "created", kind, name))
-
-    if functions is not None:
-        version.check()
-    for name, server in servers.items():  # before the version, because their check may fail too
-        server.deploy(check=check)
-        note_if_changed("server", name)
-    if functions is not None:
-        changes += store_version(app.name, version)
-    for name, spec in specs.items():
-        for warning in client.schedules.put(spec).warnings:
-            say(app.name, f"warning: {name}: {warning.message}")
-        note_if_changed("schedule", name)
-    for kind, name in [each for each in _labelled(client, app) if each not in before]:
-        if prune:
-            if kind == "server":
-                delete_server(client, name)
-            else:
-                client.schedules.delete(name)
-            note(Change("deleted", kind, name))
-        else:
+    if version is not None:
+        for server in servers.values():
+            version.add_definition(
+                server_spec(*declaration_of(server), client, check=options.check)
+            )
+        for spec in specs:
+            version.add_definition(client.run(sent_values(with_durations(spec))))
+        if (stored := store_version(app.name, version, options, others=undeclared)) is None:
+            return []
+        changes += stored
+    for name, server in servers.items():
+        if not is_whole:
+            server.deploy(check=options.check and version is None)
+        note("server", name)
+    for spec in specs:
+        if not is_whole:
+            client.schedules.put(spec)
+        note("schedule", spec["name"])
+    for kind, name in undeclared:
+        if not options.prune:
             say(app.name, f"the {kind} {name} is no longer declared; {_PRUNING}")
-    if not changes and functions is None:
+        elif not is_whole:
+            delete_server(client, name) if kind == "server" else client.schedules.delete(name)
+        note(kind, name)
+    if not changes and version is None:
         say(app.name, "nothing changed")
     return changes
 
 
-def store_version(app: str, version: Version) -> list[Change]:
-    """Make a version current, and print and return the change. Raises JobdError."""
-    before, now = version.make_current()
+def store_version(
+    app: str, version: Version, options: DeployOptions, trial: str = "", others: Sized = ()
+) -> list[Change] | None:
+    """Deploy a version, and print and return the change, or None if it waits. Raises JobdError.
+
+    `others` are the classes and schedules that the app has in the cluster, but no longer declares.
+    """
+    client, before = blocking_client(None), None
+    with suppress(NotFound):
+        before = client.apps.get(app)
+    if version.is_empty and before and (before.functions or others) and not options.prune:
+        raise InvalidInput(
+            f"this version of {app} has no functions, classes or schedules, so it would leave "
+            f"nothing of version {before.version} to call",
+            remedy="Deploy a module that imports your functions, or empty the app with --prune.",
+        )
+    if not version.deploy(options, trial):
+        return None
+    now = client.apps.get(app)
     if before and before.version == now.version:
         say(app, f"version {now.version} is still current")
         return []
-    say(app, f"version {now.version} is current, with the functions {some_of(now.functions)}")
+    listed = f"the functions {some_of(now.functions)}" if now.functions else "no functions"
+    say(app, f"version {now.version} is current, with {listed}")
     if gone := set(before.functions if before else ()).difference(now.functions):
         say(
             app, f"warning: {some_of(gone)} can no longer be called, so any waiting calls will fail"
@@ -115,10 +138,11 @@ def say(app: str, line: str) -> None:
 
 
 def _checked(client: Client, app: AppKeys, spec: dict[str, Any]) -> dict[str, Any]:
-    """Return a spec with the app's code. Raises InvalidSpec."""
+    """Return a spec with the app's code, and print its warnings. Raises InvalidSpec."""
     if "function" in spec and "module" in spec:
         spec = with_app_version(app, spec, LoadedModule(""), client)
-    client.plan(spec)
+    for warning in client.plan(spec).warnings:
+        say(app.name, f"warning: {spec['name']}: {warning.message}")
     return spec
 
 

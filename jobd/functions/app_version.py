@@ -1,27 +1,36 @@
-"""Upload the code of an app, have a node try it, and make it the app's current version."""
+"""Upload the code of an app, and hand it to the cluster as a new version."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from functools import cache
+from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 import msgspec
 
 from actors.core.python.variables import DEPLOYED, MARK_UNSET
-from actors.errors import NotFound
-from actors.model.app import Function
-from jobd.client import AppView, Client
+from actors.model.app import VERSIONS_SCHEMA, Function
+from jobd.client import Client
 from jobd.client.json_value import json_of
-from jobd.functions.app_check import check_app
+from jobd.files.origin import origin_of
+from jobd.functions.app_check import OWN_PYTHON, check_app
+from jobd.functions.app_progress import follow
 from jobd.functions.definition import Definition
 from jobd.functions.left_out import left_out_of
 
 _CODE_KEYS: Final = ("type", "module", "code", "dependencies", "python", "files")
 _CHOSEN_BY_SCHEDULE: Final[tuple[str, ...]] = ("name", "labels", "trigger", "input")
 _DERIVED: Final = ("input_schema", "output_schema", "tagged_input")
+
+
+class DeployOptions(NamedTuple):
+    """The arguments of `App.deploy`."""
+
+    prune: bool = False
+    check: bool = False
+    now: bool = False
 
 
 class Task(NamedTuple):
@@ -43,7 +52,8 @@ class Version:
         self._bases: dict[bytes, int] = {}
         self._functions: dict[str, Function] = {}
         self._specs: dict[Definition, dict[str, Any]] = {}
-        self._is_checked = False
+        self._definitions: list[dict[str, Any]] = []
+        self.takes_definitions = client.cluster().level >= VERSIONS_SCHEMA
 
     def add_function(self, definition: Definition) -> None:
         """Record a function under its own name."""
@@ -97,22 +107,35 @@ class Version:
         chosen = {key: schedule[key] for key in _CHOSEN_BY_SCHEDULE if key in schedule}
         return {"type": "python", "deployed": f"{self._app}/{name}", **chosen}
 
-    def check(self, trial: str = "") -> None:
-        """Have nodes import this version, and run the code `trial`. Raises JobFailed."""
+    def add_definition(self, spec: dict[str, Any]) -> None:
+        """Record the uploaded spec of a class or a schedule."""
+        self._definitions.append(spec)
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether it has no functions, classes or schedules."""
+        return not (self._functions or self._definitions)
+
+    def deploy(self, options: DeployOptions, trial: str = "") -> bool:
+        """Have the cluster deploy this version, and return whether it is current already.
+
+        `trial` is an expression that each check evaluates. Raises JobFailed.
+        """
         if left_out := left_out_of(each.keys() for each in self._specs):
             self._say(left_out)
-        specs = self._specs.values()
-        self._is_checked = check_app(self._client, self._app, specs, trial, self._say)
-
-    def make_current(self) -> tuple[AppView | None, AppView]:
-        """Store this version, and return the app before and after that."""
-        before = None
-        with suppress(NotFound):
-            before = self._client.apps.get(self._app)
+        client, app = self._client, self._app
         bases = [msgspec.json.decode(text) for text in self._bases]
-        return before, self._client.apps.put(
-            self._app, bases, self._functions, checked=self._is_checked
-        )
+        if not self.takes_definitions:
+            specs = self._specs.values()
+            checked = not options.now and check_app(client, app, specs, trial, self._say)
+            client.apps.put(app, bases, self._functions, checked=checked)
+            return True
+        origin = origin_of(next((each.root for each in self._specs), Path()))
+        body: dict[str, Any] = {"bases": bases, "functions": self._functions}
+        body |= {"definitions": self._definitions}
+        body |= {"now": options.now, "prune": options.prune, "trial": trial, "python": OWN_PYTHON}
+        body |= {"commit": origin.commit, "has_edits": origin.has_edits}
+        return follow(client, app, client.apps.deploy(app, body), self._say)
 
 
 def _marked(spec: dict[str, Any]) -> dict[str, Any]:

@@ -79,7 +79,7 @@ class Definition:
         # A job for later, or one that several submitters may share, belongs to none of them.
         self._is_detached = any(map(keys.get, _DETACHING)) if detached is None else bool(detached)
         source = source_of(function, loaded)
-        self.code = source.code
+        self.code, self.root = source.code, source.root
         keys = with_env_file(keys, source.root, _warn_once)
         self.options: dict[str, Any] = with_absolute_paths(keys, source.root)
         spec = {

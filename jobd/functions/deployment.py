@@ -29,15 +29,7 @@ def deploy(
     cls: type, loaded: LoadedModule, keys: dict[str, Any], channel: Channel, *, check: bool
 ) -> None:
     """Define the server, and stop a job with older code. Raises TypeError and JobdError."""
-    try:
-        signature_of(cls).bind()
-    except TypeError:
-        raise TypeError(
-            f"{cls.__name__} can't be a server, because its __init__ needs arguments; give them "
-            "defaults, or pass them in `environment`"
-        ) from None
-    definition = Definition(cls, loaded, _nested(keys), None)
-    warn_of_changed_constants(loaded.module, definition.code)
+    definition = _definition(cls, loaded, keys)
     if inlined.cluster is not None:
         return
     called, url = channel.cluster()
@@ -52,6 +44,31 @@ def deploy(
         _try_out(client, definition.prepared(definition.keys()))
     with _replacing(client, name):
         definition.submit(definition.keys())
+
+
+def server_spec(
+    cls: type, loaded: LoadedModule, keys: dict[str, Any], client: Client, *, check: bool
+) -> dict[str, Any]:
+    """Upload the code of an app's class, and return its spec. `check` is as for `deploy`."""
+    RemoteServer(keys["name"], cls)  # which checks the methods
+    definition = _definition(cls, loaded, keys)
+    spec = definition.prepared(definition.keys(), client)
+    if check:
+        _try_out(client, spec)
+    return spec
+
+
+def _definition(cls: type, loaded: LoadedModule, keys: dict[str, Any]) -> Definition:
+    try:
+        signature_of(cls).bind()
+    except TypeError:
+        raise TypeError(
+            f"{cls.__name__} can't be a server, because its __init__ needs arguments; give them "
+            "defaults, or pass them in `environment`"
+        ) from None
+    definition = Definition(cls, loaded, _nested(keys), None)
+    warn_of_changed_constants(loaded.module, definition.code)
+    return definition
 
 
 def delete_server(client: Client, name: str) -> None:

@@ -63,11 +63,10 @@ class Server:
         from jobd.functions.deployment import deploy
         from jobd.functions.remote import RemoteServer
 
-        current = _current(cls)
-        declared = _declared(current)
-        merged = with_options(declared.keys, {**keys}, f"{cls.__name__}.deploy")
+        current, loaded, declared = declaration_of(cls)
+        merged = with_options(declared, {**keys}, f"{cls.__name__}.deploy")
         handle = RemoteServer(merged["name"], current)  # which checks the methods
-        deploy(current, declared.loaded, merged, handle._channel(), check=check)
+        deploy(current, loaded, merged, handle._channel(), check=check)
         return cast("Self", handle)
 
 
@@ -125,6 +124,12 @@ def _add_caller_packages() -> None:
 
     if (folder := Path(sys.prefix, CALLER_PACKAGES)).is_dir() and str(folder) not in sys.path:
         sys.path.append(str(folder))
+
+
+def declaration_of(cls: type) -> tuple[type, LoadedModule, dict[str, Any]]:
+    """Return a server's class after any reload, with its module and its decorator's keys."""
+    declared = _declared(current := _current(cls))
+    return current, declared.loaded, declared.keys
 
 
 def _current(cls: type) -> type:

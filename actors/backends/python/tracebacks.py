@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from actors.backends.fork_server.failure import report_failure
 from actors.core.python.failures import RetryRequest, exit_code_in, reason_for
-from actors.core.python.variables import OWN_PACKAGE, PROJECT, RETRY_FOR
+from actors.core.python.variables import DEPLOYER_PYTHON, OWN_PACKAGE, PROJECT, RETRY_FOR
 
 _TOLD: Final = "_jobd_told"  # marks an exception that the hook has got
 _TRACEBACK_CHARS: Final = 16_384
@@ -45,7 +45,17 @@ def describe(error: BaseException) -> tuple[str, str]:
     lines = traceback.format_exception(type(error), error, frames)
     summary = traceback.format_exception_only(type(error), error)
     first = next(line for line in summary if not line.startswith(" ")).strip()
-    return first + _remedy(error), "".join(lines)
+    return first + _remedy(error) + _other_python(), "".join(lines)
+
+
+def _other_python() -> str:
+    """Name both versions of Python if the check of a deploy fails."""
+    if DEPLOYER_PYTHON not in os.environ:
+        return ""
+    from actors.core.python.app_check import other_python
+
+    advice = other_python("{}.{}".format(*sys.version_info), os.environ[DEPLOYER_PYTHON])
+    return advice and f"; {advice}"
 
 
 def _remedy(error: BaseException) -> str:

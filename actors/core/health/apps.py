@@ -22,6 +22,20 @@ def app_of(job: Job, spec: JobSpec) -> str:
     return keys.app(name) if name and is_call and re.fullmatch(APP_NAME, name) else ""
 
 
+def failed_deploy(view: View, app: str) -> HealthFinding | None:
+    """Return the failure of an app's latest deploy, if that had outlasted its command."""
+    entry = view.get(keys.deploy(app))
+    if entry is None or not (entry.noun.problem and entry.noun.has_waited):
+        return None
+    deploy, number = entry.noun, entry.noun.version.version
+    if deploy.state == "storing":
+        return None
+    outcome = "is current, but" if deploy.state == "done" else "failed its check, and isn't used:"
+    work = deploy.failed_job and keys.job(deploy.failed_job)
+    detail = f"version {number} {outcome} {deploy.problem}"
+    return with_log(view, HealthFinding("failed", deploy.since_ms, detail, work))
+
+
 def result_of_call(view: View, key: str, job: Job) -> HealthFinding | None:
     """Return the result of a finished call, or None if a map may run its failed items again."""
     is_partial = has_failed_items(job)

@@ -14,7 +14,7 @@ H5  Separate failures (`origin.py`) are also listed and counted, and no success 
     Work with its own input neither repairs nor replaces the failure of a schedule's regular run.
 H6  A hook has a problem while it is disabled.
 H7  An app needn't be deployed, so its health exists only for `HEALTH_APP_S` after a failed call. A
-    call's delay is no problem of its app.
+    call's delay is no problem of its app. A deploy that fails after a wait counts like a call.
 H8  Older nodes don't know that hooks and apps have health. What failed before the last of them was
     upgraded is no news.
 """
@@ -28,7 +28,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.health.apps import result_of_call
+from actors.core.health.apps import failed_deploy, result_of_call
 from actors.core.health.delays import delay_of, has_slept
 from actors.core.health.origin import REGULAR, Origin, origin_of
 from actors.core.health.results import is_inconclusive, listed, result_of, with_log
@@ -109,7 +109,12 @@ def assess(
 def _assess_app(view: View, subject: str, work: SubjectWork, now_ms: int) -> HealthRecord | None:
     stored, from_ms = view.get(keys.health(subject)), now_ms - limits.HEALTH_APP_S * 1000
     health = stored.noun if stored else HealthRecord(created_ms=from_ms + 1)
-    health = _counted(*_new_results(view, subject, health, work), is_scheduled=False)
+    health, results = _new_results(view, subject, health, work)
+    failure = failed_deploy(view, keys.last(subject))
+    if failure is not None and failure.at_ms > max(health.unstarted_ms, from_ms):
+        health = replace(health, unstarted_ms=failure.at_ms)
+        results.append((failure, Origin(True, "a deploy")))
+    health = _counted(health, results, is_scheduled=False)
     if all(each.finding.at_ms <= from_ms for each in health.separate):
         return None
     return with_problem(health, health.last if health.failures else None, now_ms)

@@ -31,7 +31,7 @@ from msgspec.structs import replace
 
 from actors.core.job import permits
 from actors.core.job.checkpoint_wait import fresh_start, required_node
-from actors.core.job.deployed import is_outdated, version_checks
+from actors.core.job.deployed import is_outdated, version_checks, why_held
 from actors.core.job.due import as_pending
 from actors.core.job.finish import Ending
 from actors.core.job.moves import at_claim
@@ -134,6 +134,8 @@ def _obstacle(view: View, work: Work, node: str, gpus: tuple[GpuGrant, ...]) -> 
         return Wait("held", "it is on hold")
     if is_outdated(view, work):
         return Wait("version", "it is about to get its app's new version")
+    if held := why_held(view, work, node):
+        return Wait("version", held)
     if required_node(view, work) not in ("", node):
         return Wait("checkpoint", "another node has its checkpoint")
     if full := permits.first_full(view, work.spec):

@@ -7,41 +7,55 @@ P2  A call is outdated once its app's record has changed. It can't be claimed th
     checks that record, so no call starts on an outdated version. `redeploy.py` updates the call.
 P3  A durable function and a job with a checkpoint keep the version of their first attempt, because
     other code may misread their recorded calls or saved state. So does a resume.
+P4  A call that fits only the version that is being checked gets that version, and can't be claimed.
+    A node for which a check has waited claims none of the app's calls until that check has ended.
+    A deploy rewrites its app's record whenever either wait may be over, so P2 queues them again.
 """
 
 from __future__ import annotations
 
-from functools import lru_cache
-from typing import Any, Final, NamedTuple
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from functools import lru_cache, partial
+from typing import Any, Final, NamedTuple, TypeVar
 
 import msgspec
 from msgspec.structs import replace
 
+from actors.core.cluster.absence import obstacles
+from actors.core.cluster.node_state import is_alone
+from actors.core.job.files import is_up
 from actors.core.job.input import whole, with_input
 from actors.core.job.work import Work, is_queued
+from actors.core.placement import NodeRoom, feasible
 from actors.core.python.tags import TAG
 from actors.core.python.variables import ARGUMENT_FILES
 from actors.core.records.content import text_of
 from actors.core.records.names import unknown
-from actors.core.spec.job import template_from_mapping
+from actors.core.spec.job import job_from_mapping, template_from_mapping
 from actors.core.store.txn import Check, at
 from actors.core.store.view import Entry, View
 from actors.core.text.spelling import did_you_mean
 from actors.errors import InvalidInput, NotFound
 from actors.model import keys
-from actors.model.app import App, AppCall, AppCode, Function
+from actors.model.app import App, AppCall, AppCode, Function, Version
+from actors.model.deploy import Check as VersionCheck
+from actors.model.deploy import Deploy
 from actors.model.job import Job
 from actors.model.spec import JobSpec
 
+_T = TypeVar("_T")
 _OWN_KEYS: Final = "jobd."  # the worker gives such keys of an input a meaning of their own
 
 
 class Deployed(NamedTuple):
-    """A function of an app's current version, with the spec for its calls."""
+    """A function of a version of an app, with the spec for its calls."""
 
     app: Entry[App]
     function: Function
     template: JobSpec
+    version: int
+    has_successor: bool = False  # a version that is being checked has this function too
 
 
 class _Parsed:
@@ -64,23 +78,44 @@ def find_app(view: View, name: str) -> Entry[App]:
     return entry
 
 
-def code_of(view: View, app: App) -> AppCode:
-    """Return the functions of an app."""
-    parsed = _parsed(app.digest)
+def unchecked_deploy(view: View, name: str) -> Deploy | None:
+    """Return an app's deploy while its version is being checked, or waits for a check."""
+    entry = view.get(keys.deploy(name))
+    return entry.noun if entry is not None and entry.noun.state == "checking" else None
+
+
+def code_of(view: View, version: Version) -> AppCode:
+    """Return the contents of a version."""
+    parsed = _parsed(version.digest)
     if parsed.code is None:
-        parsed.code = msgspec.json.decode(text_of(view, app.digest), type=AppCode)
+        parsed.code = msgspec.json.decode(text_of(view, version.digest), type=AppCode)
     return parsed.code
 
 
-def template_of(code: AppCode, function: Function, base: int, *, is_stored: bool) -> JobSpec:
-    """Return the spec of a function without an input. Raises InvalidSpec, TooLarge."""
-    return template_from_mapping(code.bases[base] | function.keys, is_stored=is_stored)
+def written_spec(code: AppCode, function: str, index: int) -> dict[str, Any]:
+    """Return the keys of a function on a base, or without a function, those of a definition."""
+    if function:
+        return code.bases[index] | code.functions[function].keys
+    assert code.definitions, "only a version with definitions has their indexes"
+    return code.definitions[index]
+
+
+def read_spec(code: AppCode, function: str, index: int, *, is_stored: bool) -> JobSpec:
+    """Parse a `written_spec`. Raises InvalidSpec, TooLarge."""
+    written = written_spec(code, function, index)
+    if function:
+        return template_from_mapping(written, is_stored=is_stored)
+    return job_from_mapping(written, now_ms=0, is_stored=is_stored)
 
 
 def find_function(view: View, call: AppCall) -> Deployed:
     """Return the function that a call names. Raises NotFound, and InvalidInput for its queue."""
     entry = find_app(view, call.app)
-    code = code_of(view, entry.noun)
+    return _function_in(view, entry, entry.noun, call)
+
+
+def _function_in(view: View, app: Entry[App], version: Version, call: AppCall) -> Deployed:
+    code = code_of(view, version)
     if (function := code.functions.get(call.function)) is None:
         raise NotFound(
             f"the app {call.app} has no function {call.function}"
@@ -92,10 +127,38 @@ def find_function(view: View, call: AppCall) -> Deployed:
             f"the function {call.function} has no queue {call.queue}",
             remedy=f"Its queues are: {', '.join(function.queues) or 'none'}.",
         )
-    templates = _parsed(entry.noun.digest).templates
-    if (call.function, base) not in templates:
-        templates[call.function, base] = template_of(code, function, base, is_stored=True)
-    return Deployed(entry, function, templates[call.function, base])
+    return Deployed(app, function, stored_spec(view, version, call.function, base), version.version)
+
+
+def stored_spec(view: View, version: Version, function: str, index: int) -> JobSpec:
+    """Return `read_spec` of a stored version."""
+    code, templates = code_of(view, version), _parsed(version.digest).templates
+    if (function, index) not in templates:
+        templates[function, index] = read_spec(code, function, index, is_stored=True)
+    return templates[function, index]
+
+
+def candidates_for(view: View, call: AppCall) -> list[Deployed]:
+    """Return a call's function in the current version, and in the version that is being checked.
+
+    Raises like `find_function` if neither has it.
+    """
+    if deploy := unchecked_deploy(view, call.app):
+        with suppress(NotFound, InvalidInput):
+            newer = _function_in(view, find_app(view, call.app), deploy.version, call)
+            with suppress(NotFound, InvalidInput):
+                return [find_function(view, call)._replace(has_successor=True), newer]
+            return [newer]
+    return [find_function(view, call)]
+
+
+def first_fitting(candidates: list[Deployed], fill: Callable[[Deployed], _T]) -> _T:
+    """Return `fill` of the first version for which it raises no InvalidInput (P4)."""
+    *older, newest = candidates
+    for each in older:
+        with suppress(InvalidInput):
+            return fill(each)
+    return fill(newest)
 
 
 def is_current(view: View, call: AppCall) -> bool:
@@ -111,18 +174,18 @@ def as_deployed(view: View, spec: JobSpec) -> JobSpec:
     """
     if (call := spec.app_call) is None or is_current(view, call):
         return spec
-    return filled_in(whole(view, spec), find_function(view, call))
+    return first_fitting(candidates_for(view, call), partial(filled_in, whole(view, spec)))
 
 
 def filled_in(spec: JobSpec, deployed: Deployed) -> JobSpec:
     """Like `as_deployed`, for a spec that has its input. It reads no view. Raises InvalidInput."""
-    (app, function, template), call = deployed, spec.app_call
+    (app, function, template, version, has_successor), call = deployed, spec.app_call
     assert call is not None, "the spec is a call by name"
     given = spec.input if spec.has_input else {}
     if type(given) is not dict or any(name.startswith(_OWN_KEYS) for name in given):
         raise InvalidInput(f"the input of {call.function} must map its parameters to arguments")
     given = function.defaults | given | function.fixed
-    if function.task and not call.version:
+    if function.task and not (call.version or has_successor):
         template = replace(template, input_schema=None)
     filled = with_input(_allowing_tags(template, given), given)
     own_files = (each for each in spec.files if each.target == ARGUMENT_FILES)
@@ -139,9 +202,9 @@ def filled_in(spec: JobSpec, deployed: Deployed) -> JobSpec:
         files=(*template.files, *(each for each in own_files if each not in template.files)),
         app_call=replace(
             call,
-            version=app.noun.version,
+            version=version,
             revision=app.revision,
-            first_version=call.first_version or app.noun.version,
+            first_version=call.first_version or version,
         ),
     )
 
@@ -190,6 +253,36 @@ def is_outdated(view: View, work: Work) -> bool:
     """Return whether a queued job has to get another version before it starts (P2)."""
     call = work.spec.app_call and followed_call(work.job, work.spec)
     return call is not None and is_queued(work.record) and not is_current(view, call)
+
+
+def why_held(view: View, work: Work, node: str) -> str:
+    """Return why a node must not claim a call before a check has ended, or "" (P4)."""
+    call = work.spec.app_call and followed_call(work.job, work.spec)
+    if call is None or (deploy := unchecked_deploy(view, call.app)) is None:
+        return ""
+    app, check = view.get(keys.app(call.app)), f"the check of version {deploy.version.version}"
+    if app is not None and call.version != app.noun.version:
+        return f"waiting for {check}, because the current version can't run this call"
+    late = (each for each in deploy.checks if each.is_late)
+    is_awaited = any(node in fitting_nodes(view, deploy.version, each) for each in late)
+    return f"waiting for {check}, which its node runs first" if is_awaited else ""
+
+
+def fitting_nodes(
+    view: View, version: Version, check: VersionCheck, rooms: Iterable[NodeRoom] = ()
+) -> list[str]:
+    """Return the nodes that are up, and could run the function or the class of a check.
+
+    `rooms` has the live nodes, because a single node records no profile.
+    """
+    spec = stored_spec(view, version, check.function, check.index)
+    if spec.placement.pool:
+        lease = view.get(keys.pool(spec.placement.pool))
+        return [lease.noun.node] if lease is not None and is_up(view, lease.noun.node) else []
+    if is_alone(view):
+        return [e.node for e in rooms if not any(why.permanent for why in feasible(spec, e))]
+    nodes = (keys.last(key) for key, _ in view.scan(keys.SESSIONS))
+    return [node for node in nodes if is_up(view, node) and obstacles(view, node, spec) == []]
 
 
 def version_checks(work: Work) -> tuple[Check, ...]:

@@ -29,6 +29,7 @@ from actors.core.job.calls import awaited_child
 from actors.core.job.checkpoint import resumed_on
 from actors.core.job.checkpoint_wait import Bound, bound_to, unsaved_warning
 from actors.core.job.copies import fallback
+from actors.core.job.deployed import why_held
 from actors.core.job.displace import MACHINE_OWNER
 from actors.core.job.display_name import named
 from actors.core.job.due import due_at
@@ -281,6 +282,8 @@ def _eligible(
         text = f"attempt {record.n} was interrupted ({record.detail or record.reason})"
         reasons.append(_reason("interrupted", text))
     reasons += _unsaved(record)
+    if held := max((why_held(view, work, node.node) for node in nodes), default=""):
+        reasons = [_reason("version", held), *(e for e in reasons if e["code"] != "starting")]
     if of_planner := planned(work):
         hidden = (
             ("starting", "no_room", "queue")

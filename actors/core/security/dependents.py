@@ -25,6 +25,9 @@ def dependents(state: State) -> Iterator[tuple[str, str]]:
     """Yield the key of each such record with the id of each token that it names, or with ""."""
     for prefix in _DEFINITIONS:
         yield from ((key, entry.noun.principal) for key, entry in state.scan(prefix))
+    for deploy_key, deploy in state.scan(keys.DEPLOYS):
+        if deploy.noun.state == "checking":
+            yield deploy_key, deploy.noun.version.principal
     for key, schedule in state.scan(keys.SCHEDULES):
         yield key, schedule.noun.principal
         yield from ((key, each.principal) for each in schedule.noun.backfills)

@@ -12,6 +12,7 @@ from typing import Final
 
 import msgspec
 
+from actors.core.store.view import View
 from actors.model.event import EventDraft
 
 ABSENT: Final = 0
@@ -85,6 +86,12 @@ def exists(key: str) -> Check:
     return (key, EXISTS)
 
 
+def as_read(view: View, key: str) -> Check:
+    """Return the check that a key is still as it is in a view."""
+    entry = view.get(key)
+    return absent(key) if entry is None else at(key, entry.revision)
+
+
 def holds(wanted: int, revision: int) -> bool:
     """Return whether a check passes for a key at this revision (0 if absent)."""
     return revision != 0 if wanted == EXISTS else revision == wanted
@@ -94,3 +101,12 @@ def with_checks(txn: Txn, checks: Iterable[Check]) -> Txn:
     """Return a transaction with additional checks."""
     more = tuple(checks)
     return msgspec.structs.replace(txn, checks=txn.checks + more) if more else txn
+
+
+def merged(now_ms: int, *parts: Txn | None) -> Txn:
+    """Return decisions from one view as one transaction. Of two ops on a key, the later counts."""
+    txns = [each for each in parts if each is not None]
+    checks = dict.fromkeys(check for each in txns for check in each.checks)
+    ops = dict(op for each in txns for op in each.ops)
+    events = (event for each in txns for event in each.events)
+    return Txn(tuple(checks), tuple(ops.items()), tuple(events), now_ms)

@@ -1,13 +1,22 @@
-"""Deploy and delete apps for the API."""
+"""Deploy, roll back and delete apps for the API."""
 
 from __future__ import annotations
 
-from actors.core.job.deployed import find_app
-from actors.core.job.redeploy import delete_app, put_app
-from actors.core.store.txn import Txn, with_checks
+from collections.abc import Callable, Iterable
+
+from actors.core.deploy.contents import Contents, contents_of
+from actors.core.deploy.requests import (
+    Wishes,
+    begin_deploy,
+    delete_app,
+    kept_version,
+    put_app,
+    roll_back,
+)
+from actors.core.job.deployed import code_of, find_app
+from actors.core.placement import NodeRoom
+from actors.core.store.txn import Check, Txn, with_checks
 from actors.model import keys
-from actors.model.app import AppCode
-from actors.model.spec import JobSpec
 from jobd.api.gateway.repeats import Repeats
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_place
@@ -16,17 +25,19 @@ from jobd.api.gateway.writer import check_place
 class Apps:
     """Changes apps. The handlers read them from the view."""
 
-    def __init__(self, repeats: Repeats, check: SpecCheck) -> None:
+    def __init__(
+        self, repeats: Repeats, check: SpecCheck, rooms: Callable[[], Iterable[NodeRoom]]
+    ) -> None:
         self._state = repeats.state
         self._writer = repeats.writer
         self._clock = repeats.clock
         self._check = check
+        self._rooms = rooms
 
     async def put(
         self,
         name: str,
-        code: AppCode,
-        templates: list[JobSpec],
+        contents: Contents,
         *,
         principal: str,
         is_checked: bool,
@@ -37,20 +48,51 @@ class Apps:
 
         def decide() -> Txn | int:
             check_place(self._state, keys.app(name), if_match, if_none_match)
-            checks = dict.fromkeys(check for spec in templates for check in self._check(spec))
-            now_ms = self._clock.now_ms()
+            checks, now_ms = self._checks(contents), self._clock.now_ms()
             txn = put_app(
                 self._state,
                 name,
-                code,
-                templates,
+                contents,
                 principal=principal,
                 is_checked=is_checked,
                 now_ms=now_ms,
             )
-            return with_checks(txn, tuple(checks)) if txn else find_app(self._state, name).revision
+            return with_checks(txn, checks) if txn else find_app(self._state, name).revision
 
         return await self._writer.write(decide)
+
+    async def deploy(self, name: str, contents: Contents, wishes: Wishes, *, principal: str) -> int:
+        """Have the cluster check and deploy a version. Raises like `put`, and Conflict."""
+
+        def decide() -> Txn:
+            checks = self._checks(contents)
+            pools = (each for room in self._rooms() for each in room.pools.items())
+            txn = begin_deploy(
+                self._state,
+                name,
+                contents,
+                wishes,
+                principal=principal,
+                now_ms=self._clock.now_ms(),
+                broken_pools={name for name, pool in pools if pool.problem},
+            )
+            return with_checks(txn, checks)
+
+        return await self._writer.write(decide)
+
+    async def roll_back(self, name: str, number: int, *, principal: str) -> int:
+        """Deploy a kept version again. Raises InvalidSpec, NotFound, Conflict and Busy."""
+
+        def decide() -> Txn:
+            code = code_of(self._state, kept_version(self._state, name, number))
+            contents, now_ms = contents_of(code, is_stored=True), self._clock.now_ms()
+            txn = roll_back(self._state, name, number, contents, principal=principal, now_ms=now_ms)
+            return with_checks(txn, self._checks(contents))
+
+        return await self._writer.write(decide)
+
+    def _checks(self, contents: Contents) -> list[Check]:
+        return list(dict.fromkeys(check for spec in contents.specs for check in self._check(spec)))
 
     async def delete(self, name: str, *, if_match: int | None) -> int:
         """Delete an app. Raises NotFound, Conflict, PreconditionFailed."""

@@ -115,7 +115,7 @@ class Gateway:
         self.webhooks = Webhooks(repeats, vault)
         self.servers = Servers(repeats, reads, own.explain)
         self.modules = Modules(state, writer, clock=clock, check=own.check_module)
-        self.apps = Apps(repeats, self._check_spec)
+        self.apps = Apps(repeats, self._check_spec, own.rooms)
         self.pipelines = Pipelines(repeats, reads.wait)
         self.retention = Retention(repeats, host)
         self.kv = KeyValues(repeats)

@@ -5,21 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-import msgspec
-
 from actors.core import schedule
 from actors.core.dag.carried import not_carried
-from actors.core.job.files import put_template, remove_template
-from actors.core.records.content import Change
-from actors.core.registration import deregister, registered_by, unregistered
+from actors.core.job.files import remove_template
+from actors.core.job_schedule import schedule_job
+from actors.core.registration import deregister, registered_by
 from actors.core.store.state import State
-from actors.core.store.txn import Txn, absent, at
+from actors.core.store.txn import Txn, with_checks
 from actors.core.trigger.start import Refused
 from actors.errors import Conflict, InvalidInput
 from actors.model import keys
 from actors.model.cause import Cause
-from actors.model.spec import JobSpec, Trigger
-from actors.model.target import Target
+from actors.model.spec import JobSpec
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import RequestKey, Written
 from jobd.api.gateway.refusal import refusal
@@ -63,32 +60,8 @@ class Schedules:
 
     def _definition(self, spec: JobSpec, principal: str) -> Txn:
         """The schedule and the template of its jobs, in one transaction; no ops when it is so."""
-        named = (*self._check(spec), unregistered(self._state, spec.name))
-        recurrence, now_ms = spec.trigger.recurrence, self._clock.now_ms()
-        assert recurrence is not None, "the spec has a recurring trigger"
-        held, put = self._template(msgspec.structs.replace(spec, trigger=Trigger()))
-        checks, ops, events = schedule.define_schedule(
-            self._state,
-            spec.name,
-            recurrence,
-            Target("job", spec.name),
-            now_ms=now_ms,
-            principal=principal,
-            takes_over=bool(put),
-        )
-        if self._state.get(keys.trigger(spec.name)) is not None:
-            raise Conflict(
-                f"{spec.name} is a trigger",
-                remedy="delete it first, or choose another name for the job",
-            )
-        free = absent(keys.trigger(spec.name))
-        return Txn((*checks, *held, free, *named), (*ops, *put), events, now_ms=now_ms)
-
-    def _template(self, spec: JobSpec) -> Change:
-        key = keys.template(spec.name)
-        entry = self._state.get(key)
-        checks, ops = put_template(self._state, spec.name, spec)
-        return Change((absent(key) if entry is None else at(key, entry.revision), *checks), ops)
+        checks, now_ms = self._check(spec), self._clock.now_ms()
+        return with_checks(schedule_job(self._state, spec, principal, now_ms), checks)
 
     async def delete(self, name: str, *, if_match: int | None) -> int:
         """Delete a schedule and the spec of its jobs. Raises NotFound, PreconditionFailed."""

@@ -13,12 +13,13 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.listing import check_path
-from actors.core.job.deployed import Deployed, filled_in, find_function
+from actors.core.job.deployed import Deployed, candidates_for, filled_in, first_fitting
 from actors.core.job.priority import URGENT
 from actors.core.python.tags import FILE, TAG
 from actors.core.python.variables import ARGUMENT_FILES
 from actors.core.security.sign_ins import continues
 from actors.core.security.succession import key_owner
+from actors.core.spec.job import parse_job
 from actors.core.store.state import State
 from actors.errors import Busy, Conflict, Forbidden, InvalidInput
 from actors.model import keys
@@ -26,11 +27,12 @@ from actors.model.app import AppCall
 from actors.model.idempotency import IdempotencyKey, hash_key
 from actors.model.job_files import FileSource
 from actors.model.keys import Key
+from actors.model.spec import JobSpec
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.reading import read_text
 from jobd.api.gateway import Submitted
 from jobd.api.history.callers import find_job
-from jobd.api.jobs.jobs import accepted, read_spec
+from jobd.api.jobs.jobs import accepted
 from jobd.api.jobs.outcome import outcome_of
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.grants import named
@@ -124,7 +126,7 @@ async def call_with_file(call: Call[FileCallQuery, AsyncIterator[bytes]]) -> Rep
     wait_seconds(call.query.wait)
     await catch_up_of_request().by(call.gateway.barrier)  # a body can't be read a second time
     calling = replace(cast("_Calling", call), body=body)
-    kind = _kind_of_file(_function_of(calling), parameter)
+    kind = first_fitting(_candidates(calling), partial(_kind_of_file, parameter=parameter))
     guard = Validity(call.gateway.view, call.principal, call.clock).guard
     narrow_token = call.principal.token_id if call.principal.is_narrow else ""
     packed = await files.take_argument(call.body, filename, guard, narrow_token)
@@ -151,20 +153,20 @@ def _kind_of_file(deployed: Deployed, parameter: str) -> str:
     return "file"
 
 
-def _function_of(call: _Calling) -> Deployed:
-    """Return the function of a call that its token may make. Raises Forbidden, NotFound."""
+def _candidates(call: _Calling) -> list[Deployed]:
+    """Return the versions of a function that a token may call. Raises Forbidden, NotFound."""
     body, app, name = call.body, call.path("name"), call.path("function")
     if call.principal.is_narrow and (body.labels or (body.priority or 0) >= URGENT):
         raise Forbidden(f"a narrow token can set neither labels nor a priority above {URGENT - 1}")
-    deployed = find_function(call.gateway.view, AppCall(app, name, body.queue or ""))
-    if deployed.function.private:
+    candidates = candidates_for(call.gateway.view, AppCall(app, name, body.queue or ""))
+    if any(each.function.private for each in candidates):
         raise Forbidden(f"{name} belongs to a schedule of the app {app}")
-    return deployed
+    return candidates
 
 
-async def _submit(call: _Calling) -> Submitted:
+def _spec_of(call: _Calling, key: str | None, now_ms: int, deployed: Deployed) -> JobSpec:
+    """Return the spec of a call in one version. It reads no view. Raises InvalidInput."""
     body, app, name = call.body, call.path("name"), call.path("function")
-    deployed = _function_of(call)
     times = {key: time for key, time in (("delay", body.delay), ("at", body.at)) if time}
     written = {
         "name": deployed.template.name,
@@ -176,13 +178,20 @@ async def _submit(call: _Calling) -> Submitted:
         "input": _arguments(name, deployed, body),
     }
     spec = replace(
-        await read_spec(msgspec.json.encode(written), call.clock()),
+        parse_job(msgspec.json.encode(written), now_ms=now_ms),
         app_call=AppCall(app, name, body.queue or "", body.priority),
         files=(FileSource(set=body.files, target=ARGUMENT_FILES),) if body.files else (),
-        idempotency_key=body.idempotency_key and _scoped_key(call),
+        idempotency_key=key,
     )
+    return filled_in(spec, deployed)
+
+
+async def _submit(call: _Calling) -> Submitted:
+    body, app, name = call.body, call.path("name"), call.path("function")
+    candidates = _candidates(call)
+    fill = partial(_spec_of, call, body.idempotency_key and _scoped_key(call), call.clock())
     made = await call.gateway.jobs.submit(
-        permitted(call, await read_text(lambda: filled_in(spec, deployed), len(call.raw))),
+        permitted(call, await read_text(lambda: first_fitting(candidates, fill), len(call.raw))),
         principal=call.principal.token_id,
         idempotency_key=call.idempotency_key,
         body_hash=hashlib.sha256(f"{app}/{name} ".encode() + call.raw).hexdigest(),

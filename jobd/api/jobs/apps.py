@@ -2,44 +2,36 @@
 
 from __future__ import annotations
 
-import re
 from functools import partial
-from typing import Annotated, Any, Final
+from typing import Any, Final
 
-import msgspec
-from msgspec import Meta
-
-from actors import limits
+from actors.core.deploy.contents import contents_of
 from actors.core.job.deployed import code_of, find_app
-from actors.core.job.redeploy import templates_of
-from actors.core.python.app_name import APP_NAME, FUNCTION_NAME
 from actors.core.security.expired_tokens import has_ended
 from actors.core.store.view import Entry
-from actors.errors import InvalidInput
 from actors.model import keys
-from actors.model.app import App, AppCode, Function
+from actors.model.app import App, AppCode
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp
+from jobd.api.jobs.deploys import EXAMPLE, Functions, deployed_name
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.principal import LOCAL
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import Route
+from jobd.api.view_builders.deploys import deploy_view, version_view
 from jobd.api.view_builders.health import health_view
 from jobd.api.views.app_views import AppPage, AppView
 
-_Name = Annotated[str, Meta(pattern=f"^{FUNCTION_NAME}$")]
 _ORPHANED: Final = "its token has ended, so its calls can't use JobD; deploy it again"
 
 
-class AppBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class AppBody(Functions, frozen=True, forbid_unknown_fields=True):
     """The functions of a new version. `bases` are the parts of job specs that they share.
 
     Set `checked` if a node has installed and imported this code.
     """
 
-    bases: Annotated[list[dict[str, Any]], Meta(max_length=limits.APP_FUNCTIONS)]
-    functions: Annotated[dict[_Name, Function], Meta(max_length=limits.APP_FUNCTIONS)]
     checked: bool = False
 
 
@@ -58,6 +50,8 @@ def _view(call: Call[Any, Any], name: str, entry: Entry[App]) -> AppView:
         if has_ended(view, app.principal, now_ms) and app.principal != LOCAL.token_id
         else None,
         health=health_view(view, keys.app(name)),
+        versions=[version_view(each) for each in app.versions],
+        deploy=deploy_view(view, name),
     )
 
 
@@ -74,19 +68,15 @@ async def get_app(call: Call[ReadQuery, None]) -> Reply:
 
 
 async def put_app(call: Call[ChangeQuery, AppBody]) -> Reply:
-    """Make a version of an app current. `jobctl app deploy` sends this request.
+    """Make a version of an app current at once, in place of any version that waits for a check.
 
     Queued calls move to the new version, and act as your token from then on. You also need the
     scope `run`. Supports `If-Match` and `If-None-Match: *`.
     """
-    call.principal.check_defines()
-    if not re.fullmatch(APP_NAME, name := call.path("name")):
-        raise InvalidInput("an app's name has up to 31 lowercase letters, digits, _ and -")
-    code = AppCode(call.body.bases, call.body.functions)
+    name, code = deployed_name(call), AppCode(call.body.bases, call.body.functions)
     revision = await call.gateway.apps.put(
         name,
-        code,
-        await read_text(lambda: templates_of(code), len(call.raw)),
+        await read_text(lambda: contents_of(code), len(call.raw)),
         principal=call.principal.token_id,
         is_checked=call.body.checked,
         if_match=call.if_match,
@@ -104,8 +94,6 @@ async def delete_app(call: Call[ChangeQuery, None]) -> Reply:
     """
     return Reply(revision=await call.gateway.apps.delete(call.path("name"), if_match=call.if_match))
 
-
-_EXAMPLE_FUNCTION: Final = {"name": "f", "type": "python", "code": "def f(): pass", "function": "f"}
 
 ROUTES: Final = (
     Route("GET", "/apps", "read", list_apps, "List apps", query=ListQuery, returns=AppPage),
@@ -126,7 +114,7 @@ ROUTES: Final = (
         put_app,
         "Deploy a version of an app",
         body=AppBody,
-        example={"bases": [_EXAMPLE_FUNCTION], "functions": {"f": {}}},
+        example=EXAMPLE,
         returns=AppView,
         errors=("invalid_spec", "not_found", "conflict"),
         etag=True,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -10,7 +11,9 @@ from typing import Final
 
 import click
 
+from actors.errors import Conflict
 from jobd.cli.base.complete import APP
+from jobd.cli.base.output import note
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.app_view import COLUMNS
@@ -35,34 +38,66 @@ _common.add_delete(
 @app.command("deploy")
 @click.argument("target", metavar="MODULE[:NAME]")
 @click.option("--prune", is_flag=True, help="Delete the schedules and servers that it has dropped.")
+@click.option("--now", is_flag=True, help="Skip the check, so that the version never waits.")
 @pass_session
-def deploy(session: Session, target: str, prune: bool) -> None:
+def deploy(session: Session, target: str, prune: bool, now: bool) -> None:
     """Make the code in this folder the current version of an app.
 
     NAME is the variable with a `jobd.App`, as in `shop.tasks:app`. For Django, MODULE has your
-    settings, and NAME is the alias of a task backend. The module is imported in your active virtual
+    settings, and NAME is the alias of a task backend. The module is imported in your active
     environment, or else in `.venv`.
 
     A node first installs and imports the code. If that fails, nothing changes. Otherwise all calls
-    that haven't started get the new version.
+    that haven't started get the new version. If no fitting node is awake, the version waits, and
+    the cluster checks it when such a node wakes.
     """
     given = {name: value for name, value in session.given._asdict().items() if value}
     variables = dict(os.environ)
     for name in _PLACES if given.keys() - {"token"} else ():
         variables.pop(f"JOBD_{name.upper()}", None)
     variables |= {f"JOBD_{name.upper()}": value for name, value in given.items()}
-    command = [_python(), "-m", "jobd.deploy_command", target, *(["--prune"] if prune else [])]
+    flags = [flag for flag, is_set in (("--prune", prune), ("--now", now)) if is_set]
+    command = [_python(), "-m", "jobd.deploy_command", target, *flags]
     raise SystemExit(subprocess.call(command, env=variables))  # noqa: S603
 
 
 def _python() -> str:
     """Return the project's Python if it has JobD, and otherwise that of jobctl."""
     folder = Path(os.environ.get("VIRTUAL_ENV") or ".venv")
-    for python in folder / "bin/python", folder / "Scripts/python.exe":
+    pythons = [folder / "bin/python", folder / "Scripts/python.exe"]
+    is_in_project = Path(sys.prefix).parent == Path.cwd()
+    if not is_in_project and (on_path := shutil.which("python")):  # as in a Conda environment
+        pythons.append(Path(on_path))
+    for python in pythons:
         probe = [str(python), "-c", "import jobd.deploy_command"]
         if python.exists() and not subprocess.call(probe, stderr=subprocess.DEVNULL):  # noqa: S603
             return str(python)
     return sys.executable
+
+
+@app.command("rollback")
+@click.argument("name", type=APP)
+@click.argument("version", type=click.IntRange(min=1), required=False)
+@pass_session
+def rollback(session: Session, name: str, version: int | None) -> None:
+    """Deploy an earlier version of an app again, with its classes and schedules.
+
+    VERSION is one of those that `jobctl app get` lists, by default the one before the current
+    version. It takes effect at once, under a new number, and its calls act as your token. A version
+    that waits for its check is discarded.
+    """
+    from jobd.client.apps import rolling_back
+
+    done = session.client.run(rolling_back(name, version))
+    current = done.version
+    commit = f", commit {current.commit[:12]}" if current.commit else ""
+    edits = " with edits" if current.has_edits else ""
+    source = f", a copy of version {current.restores}" if current.restores else ""
+    note(f"{name}: version {current.version} is current{source}{commit}{edits}")
+    for warning in done.warnings:
+        note(f"{name}: warning: {warning}")
+    if done.problem:
+        raise Conflict(done.problem)
 
 
 add_verbs(app, "app")

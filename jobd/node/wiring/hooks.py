@@ -89,6 +89,7 @@ def repairs_of(actors: PinnedActors) -> int:
             addresses.HOME,
             addresses.SCHEDULES,
             addresses.REGISTRATIONS,
+            addresses.DEPLOYS,
             addresses.RUNS,
             addresses.BROADCASTS,
             addresses.GROUPS,

@@ -29,6 +29,7 @@ from actors.files.spare_sets import SpareSets
 from actors.history.audit_trail import AuditTrail
 from actors.history.load_series import LoadSeries
 from actors.history.recorder import History
+from actors.homes.deploys import DeployHome
 from actors.homes.evictor import Evictor
 from actors.homes.health import HealthWatch
 from actors.homes.jobs import JobHome
@@ -129,6 +130,7 @@ class Node(NodeParts):
         self._start_execution(actors, state)
         start_pool_leases(actors, state, self.peers.node, self.config.execution.pools)
         start_broadcasts(actors, self.host, state, self.peers, self.history)
+        actors.spawn(addresses.DEPLOYS, lambda: DeployHome(state, self.peers, self.gateway.rooms))
         actors.spawn(addresses.LOAD_SERIES, lambda: LoadSeries(self.inspector.load))
         expose_metrics(self, self.gateway)
         self._follow_upgrades()

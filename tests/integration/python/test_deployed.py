@@ -76,10 +76,10 @@ def deploy(node, tmp_path):
     for name, text in files.items():
         (tmp_path / name).write_text(text)
 
-    def deploy(version, more="", code=0):
+    def deploy(version, more="", code=0, flags=()):
         (tmp_path / "store.py").write_text(_TASKS.format(version=version, more=more))
         env = os.environ | {"JOBD_DATA": str(node.data), "PYTHONDONTWRITEBYTECODE": "1"}
-        return Jobctl(env, tmp_path, MODULE)("app", "deploy", "store:app", code=code).err
+        return Jobctl(env, tmp_path, MODULE)("app", "deploy", "store:app", *flags, code=code).err
 
     yield deploy
     for name in "nightly", "slow":
@@ -120,8 +120,9 @@ def test_a_deploy_reaches_the_work_that_exists_unless_it_is_broken(deploy, admin
     )
     assert "'typo'" in deploy(2, "app.job(around='store:typo')(broken.__wrapped__)", 1)
     assert "functions.f.cache: expected" in deploy(2, "@app.job(cache=True)\ndef f(): ...", 1)
+    assert "--now" in deploy(2)
     assert admin.apps.get("store").version == 1
-    deploy(2)
+    deploy(2, flags=["--now"])
     gate.touch()
     admin.release(queued.id)
     assert queued.result(60)[-1] == 2

@@ -61,7 +61,7 @@ SCOPE_OF: Final = {
         "get_job_archive",
         "get_job_file",
         "get_job_source",
-        *("get_app", "list_apps"),
+        *("get_app", "get_deploy", "list_apps"),
         "get_map",
         "get_module",
         "get_node",
@@ -165,7 +165,7 @@ SCOPE_OF: Final = {
     "write": {
         "commit_offsets",
         "cordon_node",
-        *("delete_app", "put_app"),
+        *("delete_app", "deploy_app", "put_app", "roll_back_app"),
         "delete_group",
         "delete_hook",
         "delete_job",

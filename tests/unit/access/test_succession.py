@@ -13,7 +13,7 @@ from actors.core.security.job_token import job_token
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, Forbidden, NotFound, Unauthenticated
 from actors.model import keys
-from actors.model.codec import NOUNS, encode
+from actors.model.codec import NOUNS, SCHEMA, encode
 from actors.model.level import Level
 from actors.model.token import REVOKED_SCHEMA, hash_secret
 from jobd.api.routing.principal import Principal, authenticate, is_valid
@@ -224,8 +224,10 @@ def test_every_kind_of_record_that_names_a_token_is_listed_and_keeps_the_handove
     @play
     async def _(node):
         old, idle = await node.token("admin"), await node.token("admin")
+        node.commit(at_level(SCHEMA))
         for operation, body, name in (
             ("put_app", APP, "a"),
+            ("deploy_app", APP, "a"),
             ("put_schedule", NIGHTLY, "s"),
             ("put_pipeline", PIPELINE, "p"),
             ("put_trigger", {"event": "order:paid", "pipeline": "p"}, "t"),

@@ -974,6 +974,20 @@ async def put_app(a: Node, b: Node) -> None:
 
 
 @case
+async def deploy_app(a: Node, b: Node) -> None:
+    await a.ask("put_app", app_with("f"), name="shop")
+    assert (await b.ask("deploy_app", app_with("g"), name="shop")).value.version.version == 2
+
+
+@case
+async def roll_back_app(a: Node, b: Node) -> None:
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    for function in "fg":
+        await a.ask("put_app", app_with(function), name="shop")
+    assert (await b.ask("roll_back_app", {"version": 1}, name="shop")).value.version.version == 3
+
+
+@case
 async def delete_app(a: Node, b: Node) -> None:
     await a.ask("put_app", app_with("f"), name="shop")
     await b.ask("delete_app", name="shop")

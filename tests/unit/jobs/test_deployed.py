@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from actors import limits
 from actors.core import job
+from actors.core.deploy.contents import contents_of
+from actors.core.deploy.requests import delete_app, put_app
 from actors.core.files.references import is_referenced
 from actors.core.job.launch import ending
-from actors.core.job.redeploy import delete_app, put_app, templates_of
 from actors.core.spec.job import job_from_mapping
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import InvalidSpec
@@ -33,7 +35,7 @@ def deploy(given, code="1", name="f", principal="deployer", fixed=None, **own):
     base = {"name": "f", "type": "python", "function": "f", "code": code}
     app = AppCode([base], {name: Function(keys=own, fixed=fixed or {})})
     who = {"principal": principal, "is_checked": True, "now_ms": given.now}
-    if txn := put_app(given.state, "shop", app, templates_of(app), **who):
+    if txn := put_app(given.state, "shop", contents_of(app), **who):
         given.commit(txn)
 
 
@@ -144,6 +146,8 @@ def test_old_code_and_files_go_with_their_last_user(given):
     deploy(given, "1" * 5000, files=[{"set": A}])
     job_id = call(given, text="x" * 100_000)
     deploy(given, "2" * 5000, files=[{"set": B}])
+    for number in range(limits.APP_VERSIONS):
+        deploy(given, "2" * 5000, files=[{"set": B}], priority=number)
     assert is_referenced(given.state, A)
     assert started(given, job_id) == "2" * 5000
     assert not is_referenced(given.state, A)

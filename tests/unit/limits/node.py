@@ -10,6 +10,7 @@ from actors import addresses
 from actors.core.ownership.homes import Homes
 from actors.history.recorder import CatchUp, GetRecorded, Recorded
 from actors.homes.broadcasts import BroadcastHome
+from actors.homes.deploys import DeployHome
 from actors.homes.expiry import ExpiryHome
 from actors.homes.file_sets import FileSetHome
 from actors.homes.jobs import JobHome
@@ -77,6 +78,7 @@ class ControlledNode(Facade):
                 state, peers, rooms=lambda: node._now()[0], query=lambda *_: None
             ),
         )
+        actors.spawn(addresses.DEPLOYS, lambda: DeployHome(state, peers, node.gateway.rooms))
         start_pipelines(actors, host, state, peers, homes)
         start_groups(actors, state, peers)
 

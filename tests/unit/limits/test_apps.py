@@ -78,3 +78,20 @@ def test_an_app_says_that_its_token_has_ended(node):
     ]
     node.call("DELETE", f"/tokens/{made['id']}")
     assert "its token has ended" in node.call("GET", "/apps/a")["warning"]
+
+
+def test_a_call_that_fits_only_a_waiting_version_is_queued_until_a_rollback(node):
+    base = {"name": "f", "type": "python", "code": "new", "function": "f", "resources": {"gpu": 8}}
+    version = {"bases": [base], "functions": {"f": {"parameters": ["x", "y"]}}, "commit": "a1"}
+    node.call("PUT", "/apps/shop/deploy", version)
+    node.pass_time(0)
+    deploy = node.call("GET", "/apps/shop")["deploy"]
+    assert (deploy["state"], deploy["version"]["commit"]) == ("waiting", "a1")
+    old, new = call(node, args=[1]), call(node, args=[1, 2])
+    assert (code_of(node, old), code_of(node, new)) == ("old", "new")
+    with pytest.raises(Refused, match="can't take 3 positional"):
+        call(node, args=[1, 2, 3])
+    node.call("POST", "/apps/shop/rollback", {"version": 1})
+    node.pass_time(0)
+    assert node.call("GET", "/apps/shop/deploy")["state"] == "done"
+    assert code_of(node, new) == "old"

@@ -1,0 +1,68 @@
+"""Validate the contents of a version, and list the checks that it needs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+import msgspec
+
+from actors.core.job.deployed import read_spec, written_spec
+from actors.core.python.app_check import OF_IMPORT, constructed_class
+from actors.errors import InvalidSpec, Problem
+from actors.model.app import AppCode
+from actors.model.deploy import Check
+from actors.model.spec import JobSpec, Trigger
+
+
+class Contents(NamedTuple):
+    """A valid version, with all of its specs. Each check comes with the spec that it is for."""
+
+    code: AppCode
+    specs: list[JobSpec]
+    checks: list[tuple[Check, JobSpec]]
+
+
+def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:
+    """Read the specs of all functions, queues and definitions. Raises InvalidSpec, TooLarge."""
+    specs, checks = [], dict[object, tuple[Check, JobSpec]]()
+    for function, index, path in _places(code):
+        written = written_spec(code, function, index)
+        try:
+            spec = read_spec(code, function, index, is_stored=is_stored)
+        except InvalidSpec as error:
+            problems = [each._replace(path=path + each.path[1:]) for each in error.problems]
+            raise InvalidSpec(problems, remedy=error.remedy) from None
+        if expected := _misfit(spec, is_function=bool(function)):
+            raise InvalidSpec([Problem(path, 0, 0, f"expected {expected}")])
+        specs.append(spec)
+        if function or spec.trigger.serve:
+            checks.setdefault(_identity(written), (Check(function, index), spec))
+    return Contents(code, specs, list(checks.values()))
+
+
+def _places(code: AppCode) -> Iterator[tuple[str, int, str]]:
+    for name, function in code.functions.items():
+        for base in sorted({function.base, *function.queues.values()}):
+            if base >= len(code.bases):
+                raise InvalidSpec(
+                    [Problem(f"$.functions.{name}", 0, 0, f"there is no base {base}")]
+                )
+            yield name, base, f"$.functions.{name}"
+    for index in range(len(code.definitions or ())):
+        yield "", index, f"$.definitions[{index}]"
+
+
+def _misfit(spec: JobSpec, *, is_function: bool) -> str:
+    is_python = spec.type == "python" and "function" in spec.backend
+    if not is_function:
+        is_class = is_python and spec.trigger.serve and "methods" in spec.backend
+        return "" if is_class or spec.trigger.recurrence else "a warm class or a schedule"
+    is_call = is_python and not (spec.has_input or spec.fanned_out) and spec.trigger == Trigger()
+    return "" if is_call else "a Python function without `input`, `tasks` and `trigger`"
+
+
+def _identity(written: dict[str, Any]) -> object:
+    """Return what two specs must share for one check to stand for both."""
+    others = [written.get(key) for key in (*OF_IMPORT, "resources") if key != "code"]
+    return written.get("code"), constructed_class(written), msgspec.json.encode(others)

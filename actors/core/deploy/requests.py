@@ -1,0 +1,178 @@
+"""Deploy a version of an app, roll it back, or delete the app.
+
+Rules:
+Q1  The latest request wins: it replaces a version that is still being checked.
+Q2  A new version gets the number after the current one. Current contents keep their number.
+Q3  A version waits for a sleeping node only if it would replace another version.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container
+from typing import NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.deploy.contents import Contents
+from actors.core.deploy.definitions import store
+from actors.core.deploy.records import stored_app, with_current, write
+from actors.core.job.deployed import code_of, find_app, unchecked_deploy
+from actors.core.records.content import hold
+from actors.core.store.txn import Txn
+from actors.core.store.view import View
+from actors.errors import Busy, Conflict, NotFound
+from actors.model import keys
+from actors.model.app import Version
+from actors.model.deploy import Deploy
+from actors.model.origin import Origin
+
+
+class Wishes(NamedTuple):
+    """The options of a deploy. With `now`, it has no checks. `Deploy` describes the others."""
+
+    now: bool = False
+    prune: bool = False
+    trial: str = ""
+    python: str = ""
+    origin: Origin | None = None
+
+
+def put_app(
+    view: View, name: str, contents: Contents, *, principal: str, is_checked: bool, now_ms: int
+) -> Txn | None:
+    """Return the transaction that makes a version current at once, or None if nothing changes.
+
+    Raises TooLarge, NotFound for an unknown file set, and Busy.
+    """
+    version, held = _new_version(view, name, contents, principal, now_ms)
+    old = stored_app(view, name)
+    app = with_current(view, old, replace(version, is_checked=is_checked))
+    if app == old and view.get(keys.deploy(name)) is None:
+        return None
+    return write(view, name, app, None, now_ms, held)
+
+
+def begin_deploy(
+    view: View,
+    name: str,
+    contents: Contents,
+    wishes: Wishes,
+    *,
+    principal: str,
+    now_ms: int,
+    broken_pools: Container[str] = (),
+) -> Txn:
+    """Return the transaction that hands a version to the controller.
+
+    Raises like `put_app`, and Conflict if the name of a class or a schedule is taken.
+    """
+    latest, app = view.get(keys.deploy(name)), stored_app(view, name)
+    if latest is not None and latest.noun.state == "storing":
+        raise Busy(f"the last deploy of {name} is still storing its classes and schedules")
+    _try_definitions(view, name, contents, now_ms)
+    version, held = _new_version(view, name, contents, principal, now_ms)
+    checks = () if wishes.now else contents.checks
+    deploy = Deploy(
+        version=replace(version, is_checked=not wishes.now, origin=wishes.origin),
+        since_ms=now_ms,
+        checks=tuple(
+            replace(each, is_late=(spec.placement.pool or "") in broken_pools)
+            for each, spec in checks
+        ),
+        may_wait=app is not None and app.digest != version.digest,
+        trial=wishes.trial,
+        python=wishes.python,
+        prune=wishes.prune,
+    )
+    return write(view, name, app, deploy, now_ms, held)
+
+
+def kept_version(view: View, name: str, number: int) -> Version:
+    """Return a version that can be rolled back to. Raises NotFound."""
+    app = find_app(view, name).noun
+    if number == app.restores:  # a repeated request must find it, even if it was the oldest
+        return app.versions[0]
+    for each in app.versions:
+        if each.version == number:
+            return each
+    numbers = ", ".join(str(each.version) for each in app.versions)
+    raise NotFound(
+        f"the app {name} has no version {number}",
+        remedy=f"It keeps its last {limits.APP_VERSIONS} versions (APP_VERSIONS): {numbers}.",
+    )
+
+
+def roll_back(
+    view: View, name: str, number: int, contents: Contents, *, principal: str, now_ms: int
+) -> Txn:
+    """Return the transaction that deploys a kept version again. Raises NotFound, Conflict, Busy."""
+    old, kept = find_app(view, name).noun, kept_version(view, name, number)
+    _try_definitions(view, name, contents, now_ms)
+    again = replace(
+        kept, version=old.version + 1, deployed_ms=now_ms, principal=principal, restores=number
+    )
+    app, warnings = with_current(view, old, again), []
+    if dropped := unchecked_deploy(view, name):
+        warnings.append(f"the unchecked version {dropped.version.version} was discarded")
+    if contents.code.definitions is None and code_of(view, old).definitions:
+        warnings.append(
+            f"version {number} recorded no classes or schedules, so those stay as they are"
+        )
+    latest = view.get(keys.deploy(name))
+    is_repeat = latest is not None and latest.noun.state == "storing" and app.digest == old.digest
+    deploy = Deploy(
+        version=app.versions[0],
+        state="storing",
+        since_ms=now_ms,
+        undoes=latest.noun.undoes if latest and is_repeat else old.digest,
+        warnings=tuple(warnings),
+    )
+    return write(view, name, app, deploy, now_ms)
+
+
+def delete_app(view: View, name: str, now_ms: int) -> Txn:
+    """Return the transaction that deletes an app. Raises NotFound, Conflict."""
+    if unchecked_deploy(view, name) is None:
+        find_app(view, name)
+    calling = [
+        keys.last(key)
+        for key, entry in view.scan(keys.TEMPLATES)
+        if entry.noun.app_call is not None and entry.noun.app_call.app == name
+    ]
+    if calling:
+        raise Conflict(
+            f"the app {name} still has schedules: {', '.join(calling)}",
+            remedy=f"Delete them first, as with `jobctl schedule delete {calling[0]}`.",
+        )
+    return write(view, name, None, None, now_ms)
+
+
+def _new_version(
+    view: View, name: str, contents: Contents, principal: str, now_ms: int
+) -> tuple[Version, Txn]:
+    """Return a version, and the part of a transaction that holds its blob."""
+    app = stored_app(view, name)
+    if app is None and _other_apps(view, name) >= limits.APPS:
+        raise Busy(
+            f"the limit of {limits.APPS} apps has been reached (APPS)",
+            remedy="Delete the apps that you no longer need.",
+        )
+    digest, held = hold(view, keys.app(name), "the app", msgspec.json.encode(contents.code))
+    sets = tuple(sorted({each.set for spec in contents.specs for each in spec.files if each.set}))
+    number = 1 if app is None else app.version + (app.digest != digest)
+    return Version(number, digest, sets, now_ms, principal, is_checked=False), Txn(*held)
+
+
+def _other_apps(view: View, name: str) -> int:
+    """Count the apps, including those that have only a deploy so far."""
+    names = (keys.last(key) for key, _ in view.scan(keys.DEPLOYS))
+    return view.count("app") + sum(e != name and not view.get(keys.app(e)) for e in names)
+
+
+def _try_definitions(view: View, name: str, contents: Contents, now_ms: int) -> None:
+    """Raise the errors that storing the classes and schedules would have now."""
+    for spec in contents.specs:
+        if spec.trigger.defines:
+            store(view, name, spec, "", now_ms)

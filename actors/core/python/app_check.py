@@ -1,0 +1,80 @@
+"""The job with which a node tries a new version of an app.
+
+It is an ordinary job, so the environment is ready for the first call. It takes no GPU, because it
+must not wait behind a training.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from actors.core.python.variables import APP_ENTRY, DEPLOYER_PYTHON
+
+OF_IMPORT: Final = (
+    *("type", "module", "code", "dependencies", "python", "files", "setup", "around"),
+    *("environment", "cwd", "user", "isolated", "placement"),
+)
+_PRIORITY: Final = 89  # the highest that isn't urgent
+_FUNCTION: Final = "jobd_check_deploy"
+_CODE: Final = """
+
+
+def {function}():
+    import os, sys
+    {construction}
+    return ["%d.%d" % sys.version_info[:2], {trial}]
+"""
+
+
+def needs_gpu(spec: dict[str, Any]) -> bool:
+    """Return whether a written spec asks for a GPU."""
+    return bool((spec.get("resources") or {}).get("gpu"))
+
+
+def constructed_class(spec: dict[str, Any]) -> str:
+    """Return the class that a spec's check constructs, or ""."""
+    return spec["function"] if spec.get("methods") is not None and not needs_gpu(spec) else ""
+
+
+def check_of(app: str, spec: dict[str, Any], trial: str, python: str) -> dict[str, Any]:
+    """Return the check of a function or a class. It returns its Python, and the value of `trial`.
+
+    `python` is the deployer's version.
+    """
+    check, module = {key: spec[key] for key in OF_IMPORT if spec.get(key) is not None}, "__name__"
+    if "code" not in check:  # a large module travels as a file
+        module = repr(check["module"].removesuffix(".py").removesuffix("/__init__"))
+        module = module.replace("/", ".")
+        check |= {"module": f"{_FUNCTION}.py", "code": f"__import__({module})"}
+    construction = ""
+    if name := constructed_class(spec):
+        entry = f"os.environ[{APP_ENTRY!r}] = {module} + ':{name}'"
+        construction = f"{entry}; sys.modules[{module}].{name}()"
+    code = _CODE.format(function=_FUNCTION, construction=construction, trial=trial or None)
+    variables = {"CUDA_VISIBLE_DEVICES": ""} if needs_gpu(spec) else {}
+    variables |= {} if "python" in check else {DEPLOYER_PYTHON: python}
+    return check | {
+        "name": f"{app}-deploy",
+        "code": check["code"] + code,
+        "function": _FUNCTION,
+        "priority": _PRIORITY,
+        "environment": check.get("environment", {}) | variables,
+    }
+
+
+def other_python(own: str, deployer: str) -> str:
+    """Return the advice for a node whose Python isn't the deployer's, or ""."""
+    if deployer in ("", own):
+        return ""
+    return (
+        f"the app was deployed from Python {deployer}, but runs on Python {own}; to use the same "
+        f'version, give the app python="{deployer}"'
+    )
+
+
+def warnings_in(output: Any, deployer: str) -> list[str]:
+    """Return the warnings in a check's output. `deployer` is its `DEPLOYER_PYTHON`."""
+    match output:
+        case [str(own), str() | None as warning]:
+            return [each for each in (other_python(own, deployer), warning) if each]
+    return []

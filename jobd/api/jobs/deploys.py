@@ -1,0 +1,143 @@
+"""Handlers that deploy a version of an app after a check, or roll an app back."""
+
+from __future__ import annotations
+
+import re
+from typing import Annotated, Any, Final
+
+import msgspec
+from msgspec import Meta
+
+from actors import limits
+from actors.core.deploy.contents import contents_of
+from actors.core.deploy.requests import Wishes
+from actors.core.python.app_name import APP_NAME, FUNCTION_NAME
+from actors.errors import InvalidInput, NotFound
+from actors.model.app import AppCode, Function
+from actors.model.origin import Origin
+from jobd.api.base.reading import read_text
+from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.query import ChangeQuery, ReadQuery
+from jobd.api.routing.route import Route
+from jobd.api.view_builders.deploys import deploy_view
+from jobd.api.views.deploy_views import DeployView
+
+_Name = Annotated[str, Meta(pattern=f"^{FUNCTION_NAME}$")]
+_Specs = Annotated[list[dict[str, Any]], Meta(max_length=limits.APP_FUNCTIONS)]
+_FUNCTION: Final = {"name": "f", "type": "python", "code": "def f(): pass", "function": "f"}
+EXAMPLE: Final = {"bases": [_FUNCTION], "functions": {"f": {}}}
+
+
+class Functions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The functions of a version."""
+
+    bases: _Specs
+    functions: Annotated[dict[_Name, Function], Meta(max_length=limits.APP_FUNCTIONS)]
+
+
+class DeployBody(Functions, frozen=True, forbid_unknown_fields=True):
+    """A new version. `bases` are the parts of job specs that its functions share.
+
+    `definitions` are the specs of its classes and schedules, and `prune` deletes the app's others.
+    `now` skips the checks. Each check evaluates the Python expression `trial`, which may return a
+    warning, and compares its Python with your version `python`. The code comes from the Git
+    `commit`, with uncommitted changes if it `has_edits`.
+    """
+
+    definitions: _Specs = []
+    now: bool = False
+    prune: bool = False
+    trial: str = ""
+    python: Annotated[str, Meta(pattern=r"^([0-9]\.[0-9]{1,2})?$")] = ""
+    commit: Annotated[str, Meta(pattern="^[0-9a-f]{0,64}$")] = ""
+    has_edits: bool = False
+
+
+class RollbackBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """One of the app's `versions`."""
+
+    version: Annotated[int, Meta(ge=1, lt=2**53)]
+
+
+def deployed_name(call: Call[ChangeQuery, Any]) -> str:
+    """Return the app in a request's path, if its sender may deploy it."""
+    call.principal.check_defines()
+    if not re.fullmatch(APP_NAME, name := call.path("name")):
+        raise InvalidInput("an app's name has up to 31 lowercase letters, digits, _ and -")
+    return name
+
+
+async def deploy_app(call: Call[ChangeQuery, DeployBody]) -> Reply:
+    """Have the cluster check a version, and then make it current. `jobctl app deploy` sends this.
+
+    If no fitting node is awake, the version waits, unless it is the app's first. It replaces any
+    version that is still unchecked. Follow it with `GET /apps/{name}/deploy`. You also need the
+    scope `run`.
+    """
+    name, body = deployed_name(call), call.body
+    code = AppCode(body.bases, body.functions, body.definitions)
+    origin = Origin("", body.commit, body.has_edits) if body.commit else None
+    revision = await call.gateway.apps.deploy(
+        name,
+        await read_text(lambda: contents_of(code), len(call.raw)),
+        Wishes(body.now, body.prune, body.trial, body.python, origin),
+        principal=call.principal.token_id,
+    )
+    return Reply(_latest(call), revision=revision)
+
+
+async def get_deploy(call: Call[ReadQuery, None]) -> Reply:
+    """Return the latest deploy or rollback of an app."""
+    return Reply(_latest(call))
+
+
+async def roll_back_app(call: Call[ChangeQuery, RollbackBody]) -> Reply:
+    """Deploy an earlier version again, under a new number and without a check.
+
+    Its calls act as your token, and any unchecked version is discarded. The classes and schedules
+    that only the replaced version has are deleted. You also need the scope `run`.
+    """
+    name, principal = deployed_name(call), call.principal.token_id
+    revision = await call.gateway.apps.roll_back(name, call.body.version, principal=principal)
+    return Reply(_latest(call), revision=revision)
+
+
+def _latest(call: Call[Any, Any]) -> DeployView:
+    if (deploy := deploy_view(call.gateway.view, name := call.path("name"))) is None:
+        raise NotFound(f"there is no deploy of the app {name}")
+    return deploy
+
+
+ROUTES: Final = (
+    Route(
+        "PUT",
+        "/apps/{name}/deploy",
+        "write",
+        deploy_app,
+        "Check and deploy a version of an app",
+        body=DeployBody,
+        example=EXAMPLE,
+        returns=DeployView,
+        errors=("invalid_spec", "not_found", "conflict"),
+    ),
+    Route(
+        "GET",
+        "/apps/{name}/deploy",
+        "read",
+        get_deploy,
+        "Get the latest deploy of an app",
+        query=ReadQuery,
+        returns=DeployView,
+    ),
+    Route(
+        "POST",
+        "/apps/{name}/rollback",
+        "write",
+        roll_back_app,
+        "Roll an app back",
+        body=RollbackBody,
+        example={"version": 1},
+        returns=DeployView,
+        errors=("invalid_spec", "not_found", "conflict"),
+    ),
+)

@@ -1,0 +1,58 @@
+"""Build the views of an app's versions and of its latest deploy."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from actors.core.job.deployed import stored_spec
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.app import Version
+from actors.model.deploy import Deploy
+from jobd.api.base.stamp import stamp
+from jobd.api.views.deploy_views import DeployView, VersionView
+
+
+def version_view(version: Version) -> VersionView:
+    """Return the view of a version."""
+    origin = version.origin
+    return VersionView(
+        version=version.version,
+        digest=version.digest,
+        deployed_at=stamp(version.deployed_ms),
+        principal=version.principal,
+        checked=version.is_checked,
+        commit=(origin and origin.commit) or None,
+        has_edits=origin is not None and origin.has_edits,
+        restores=version.restores or None,
+    )
+
+
+def deploy_view(view: View, app: str) -> DeployView | None:
+    """Return an app's latest deploy, or None if it has none."""
+    if (entry := view.get(keys.deploy(app))) is None:
+        return None
+    deploy = entry.noun
+    version = version_view(deploy.version)
+    if deploy.state not in ("storing", "done"):
+        version = replace(version, checked=False)
+    return DeployView(
+        version=version,
+        state="waiting" if _is_waiting(view, deploy) else deploy.state,
+        since=stamp(deploy.since_ms),
+        unchecked=[
+            each.function or stored_spec(view, deploy.version, "", each.index).name
+            for each in deploy.checks
+        ],
+        job=next((each.job for each in deploy.checks if each.job), deploy.failed_job) or None,
+        problem=deploy.problem or None,
+        warnings=list(deploy.warnings),
+    )
+
+
+def _is_waiting(view: View, deploy: Deploy) -> bool:
+    """Return whether only late checks are left, and none of them runs."""
+    jobs = (view.get(keys.job(each.job)) for each in deploy.checks if each.job)
+    is_running = any(job and job.noun.state != "pending" for job in jobs)
+    is_late = deploy.may_wait and {each.is_late for each in deploy.checks} == {True}
+    return is_late and not is_running

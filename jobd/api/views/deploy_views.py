@@ -1,0 +1,44 @@
+"""The versions and deploys of apps."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+import msgspec
+
+from jobd.api.base.stamp import Stamp
+
+
+class VersionView(msgspec.Struct, frozen=True, kw_only=True):
+    """A version of an app. Versions with the same `digest` have the same contents.
+
+    It was deployed from the Git `commit`, with uncommitted changes if it `has_edits`. A rollback
+    `restores` an earlier version.
+    """
+
+    version: int
+    digest: str
+    deployed_at: Stamp
+    principal: str
+    checked: bool
+    commit: str | None = None
+    has_edits: bool = False
+    restores: int | None = None
+
+
+class DeployView(msgspec.Struct, frozen=True, kw_only=True):
+    """The latest deploy or rollback of an app.
+
+    Its version isn't current while nodes are `checking` it, while it is `waiting` for a fitting
+    node to wake, and after a check has `failed` or was `cancelled`. `job` is that check. Otherwise
+    the version is current, and the cluster is `storing` its classes and schedules, or is `done`.
+    `unchecked` names a function or a class for each check that is left.
+    """
+
+    version: VersionView
+    state: Literal["checking", "waiting", "storing", "done", "failed", "cancelled"]
+    since: Stamp
+    unchecked: list[str] = []
+    job: str | None = None
+    problem: str | None = None
+    warnings: list[str] = []

@@ -1,0 +1,59 @@
+"""Follow a deploy while the cluster advances it."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Final
+
+from actors.errors import Conflict, JobdError, NotFound
+from jobd.client import Client, DeployView
+from jobd.client.retry import REFUSALS, outlasting
+from jobd.files.sizes import some_of
+from jobd.functions.app_check import explained
+from jobd.functions.call import failure_of
+
+_FIRST_PAUSE_S: Final = 0.02
+_LONGEST_PAUSE_S: Final = 1.0
+
+
+def follow(client: Client, app: str, begun: DeployView, say: Callable[[str], None]) -> bool:
+    """Wait for a deploy, and return whether its version is current. Raises JobFailed, Conflict."""
+    deploy, job, pause_s = begun, None, _FIRST_PAUSE_S
+    try:
+        while deploy.state in ("checking", "storing"):
+            if deploy.job not in (None, job):
+                job = deploy.job
+                say(f"installing and importing the code in job {job}")
+            time.sleep(pause_s := min(pause_s * 1.2, _LONGEST_PAUSE_S))
+            deploy = _latest(client, app, begun)
+    except KeyboardInterrupt:
+        with suppress(JobdError):
+            if job := _latest(client, app, begun).job:
+                client.cancel(job)
+        raise
+    for warning in deploy.warnings:
+        say(f"warning: {warning}")
+    if deploy.state == "waiting":
+        say(
+            f"version {deploy.version.version} waits for its check, because no node that can run "
+            f"{some_of(deploy.unchecked)} is awake. The current version stays until that check has "
+            "passed. To skip it, deploy with --now or now=True."
+        )
+    elif deploy.job:
+        raise explained(app, failure_of(client, client.get_job(deploy.job)))
+    if deploy.problem:
+        outcome = "is current, but" if deploy.state == "done" else "can't be checked:"
+        raise Conflict(f"version {deploy.version.version} of {app} {outcome} {deploy.problem}")
+    return deploy.state == "done"
+
+
+def _latest(client: Client, app: str, begun: DeployView) -> DeployView:
+    with suppress(NotFound), outlasting(unless=REFUSALS):
+        if (latest := client.apps.get_deploy(app)).version.digest == begun.version.digest:
+            return latest
+    raise Conflict(
+        f"another deploy, a rollback or a deletion of {app} has replaced this deploy",
+        remedy=f"`jobctl app get {app}` shows the current version.",
+    )

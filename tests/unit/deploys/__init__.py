@@ -1,0 +1,1 @@
+"""Versions of apps, their checks and rollbacks."""

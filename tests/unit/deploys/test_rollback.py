@@ -1,0 +1,124 @@
+"""An app keeps its last versions, with their files, classes and schedules."""
+
+from __future__ import annotations
+
+import msgspec
+import pytest
+
+from actors.core.deploy.definitions import owned
+from actors.core.deploy.requests import put_app
+from actors.core.files.references import is_referenced
+from actors.core.server.starting import next_step
+from actors.core.server.status import find_server
+from actors.core.store.txn import Txn
+from actors.errors import Conflict, NotFound
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.origin import Origin
+from actors.model.spec import JobSpec
+from tests.unit.deploys.shop import PC, Shop, contents, schedule, warm_class
+from tests.unit.jobs.file_sets import A, store
+
+
+@pytest.fixture
+def shop():
+    return Shop()
+
+
+def put(shop, code):
+    who = {"principal": "old", "is_checked": False, "now_ms": shop.now}
+    shop.commit(put_app(shop.state, "shop", contents(code, None), **who))
+
+
+@pytest.mark.limits("APP_VERSIONS")
+def test_the_last_five_current_versions_are_kept_with_their_files(shop):
+    store(shop, A)
+    shop.deploy("1", functions={"mail": {"files": [{"set": A}]}}, now=True)
+    shop.begin("broken")
+    shop.run_check(1)
+    for code in "2345":
+        shop.deploy(code, now=True)
+    assert is_referenced(shop.state, A)
+    shop.deploy("6", now=True)
+    assert [each.version for each in shop.app.versions] == [6, 5, 4, 3, 2]
+    assert not is_referenced(shop.state, A)
+    with pytest.raises(NotFound, match="no version 1"):
+        shop.rollback(1)
+    for _ in range(2):  # a client may repeat its request
+        shop.rollback(2)
+        assert (shop.code, shop.app.version, shop.app.restores) == ("2", 7, 2)
+
+
+def test_a_commit_does_not_make_a_new_version(shop):
+    for origin in Origin("", "a1", True), Origin("", "b2"):
+        shop.deploy("1", origin=origin)
+        assert (shop.app.version, shop.app.origin) == (1, origin)
+
+
+def test_a_rollback_restores_classes_and_schedules_as_its_caller(shop):
+    shop.deploy("0", [schedule("undeclared")])
+    shop.deploy("1", [schedule("nightly"), warm_class("old")], origin=Origin("", "a1"))
+    shop.deploy("2", [schedule("nightly", "0 4 * * *"), schedule("new"), warm_class("new")])
+    request = {"awaited": "", "new_id": shop.new_id, "now_ms": shop.now, "caller": ""}
+    shop.commit(next_step(shop.state, find_server(shop.state, "shop-till"), **request))
+    shop.rollback(2, "colleague")
+    server, nightly = find_server(shop.state, "shop-till"), shop.get(keys.schedule("shop-nightly"))
+    assert list(owned(shop.state, "shop")) == ["shop-nightly", "shop-till", "shop-undeclared"]
+    assert (server.template.backend["code"], server.work.job.state) == ("old", "cancelled")
+    assert nightly.recurrence.cron == ("0 3 * * *",)
+    assert {shop.app.principal, nightly.principal, server.record.principal} == {"colleague"}
+    assert (shop.code, shop.app.origin.commit) == ("1", "a1")
+    shop.deploy("3", [schedule("nightly")], prune=True)
+    assert list(owned(shop.state, "shop")) == ["shop-nightly"]
+
+
+@pytest.mark.parametrize(("number", "current"), [(1, 3), (2, 2)])
+def test_a_rollback_discards_a_waiting_version(shop, number, current):
+    shop.deploy("1")
+    shop.deploy("2")
+    shop.stop_node(PC)
+    shop.deploy("3")
+    shop.rollback(number)
+    shop.start_node(PC)
+    shop.advance()
+    assert (shop.code, shop.app.version) == (str(number), current)
+    assert shop.latest.warnings == ["the unchecked version 3 was discarded"]
+
+
+def test_the_request_of_a_released_client_takes_effect_at_once(shop):
+    shop.deploy("1", [schedule("nightly")])
+    shop.begin("2")
+    check = shop.latest.job
+    put(shop, "3")
+    assert (shop.code, shop.latest, shop.job(check).state) == ("3", None, "cancelled")
+    shop.deploy("4", [schedule("nightly")])
+    shop.rollback(2)
+    assert shop.get(keys.schedule("shop-nightly")) and "recorded no" in shop.latest.warnings[0]
+
+
+def test_older_nodes_can_read_an_app_until_they_are_upgraded(shop):
+    shop.set_level(8)
+    put(shop, "1")
+    put(shop, "2")
+    assert encode(shop.app)[0] == 8 and shop.app.version == 2
+    as_released = b"\x08" + msgspec.msgpack.encode(msgspec.structs.astuple(shop.app)[:6])
+    shop.commit(Txn((), ((keys.app("shop"), as_released),)))
+    shop.set_level(9)
+    shop.deploy("3")
+    shop.rollback(2)
+    assert shop.code == "2"
+
+
+def test_a_name_that_is_taken_is_refused_or_else_reported(shop):
+    def take(name):
+        shop.commit(Txn((), ((keys.template(name), encode(JobSpec(name=name, type="command"))),)))
+
+    take("shop-taken")
+    with pytest.raises(Conflict, match="doesn't belong to the app"):
+        shop.begin("1", [schedule("taken")])
+    shop.begin("1", [schedule("later"), schedule("nightly")])
+    take("shop-later")
+    shop.run_check()
+    shop.run_check()
+    assert "shop-later can't be stored" in shop.latest.problem
+    assert list(owned(shop.state, "shop")) == ["shop-nightly"]

@@ -1,0 +1,171 @@
+"""A new version becomes current only after its checks, and may wait for a node to wake."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors import limits
+from actors.core import job
+from actors.core.cluster import session
+from actors.core.scheduling.explain import explain
+from actors.model import keys
+from actors.model.job import Output
+from actors.model.node import NodeRecord
+from tests.unit.deploys.shop import CLOUD, GPU, PC, Shop, schedule, warm_class
+from tests.unit.jobs.home import CARD, profile
+
+ONLY_TEXT = {"input_schema": {"properties": {"text": {}}, "additionalProperties": False}}
+
+
+@pytest.fixture
+def shop():
+    shop = Shop()
+    shop.deploy("1", functions={"mail": ONLY_TEXT})
+    return shop
+
+
+@pytest.fixture
+def asleep(shop):
+    shop.stop_node(PC)
+    return shop
+
+
+def why(shop, job_id):
+    return explain(shop.state, job_id, shop.rooms(), shop.now)["reasons"][0]["message"]
+
+
+@pytest.mark.parametrize(("exit_code", "code"), [(0, "2"), (1, "1")])
+def test_a_node_that_wakes_checks_the_version_before_it_takes_calls(asleep, exit_code, code):
+    shop, queued = asleep, asleep.call("embed")
+    shop.deploy("2", [schedule("nightly")])
+    assert (shop.latest.state, shop.latest.unchecked, shop.code) == ("waiting", ["embed"], "1")
+    assert shop.get(keys.schedule("shop-nightly")) is None
+    shop.update(queued)
+    shop.start_node(PC)
+    assert shop.try_start(queued, PC).reason == "version", "even before the controller has acted"
+    assert "check of version 2" in why(shop, queued)
+    shop.start_on(shop.call("mail"), CLOUD)
+    shop.advance()
+    shop.update(queued)
+    shop.run_check(exit_code)
+    assert job.due_at(shop.state, keys.job(queued)), "a new revision makes schedulers look again"
+    shop.start_on(queued, PC)
+    assert shop.spec(queued).backend["code"] == shop.code == code
+    assert bool(shop.get(keys.schedule("shop-nightly"))) == (code == "2")
+
+
+def test_calls_go_on_while_nodes_that_are_awake_check_a_version(shop):
+    shop.begin("2")
+    shop.start_on(queued := shop.call("embed"), PC)
+    assert shop.spec(queued).backend["code"] == "1"
+
+
+def test_only_a_failure_that_nobody_watches_raises_an_alert(shop):
+    shop.begin("2")
+    shop.run_check(1, detail="ImportError: torch")
+    shop.look("app/shop")
+    assert shop.latest.state == "failed" and not shop.deliver()
+    shop.stop_node(PC)
+    shop.deploy("2")
+    shop.start_node(PC)
+    shop.advance()
+    shop.run_check(1, detail="ImportError: torch")
+    for lines in [["App shop failed for a deploy on pc: version 2 failed its check, "]], []:
+        shop.look("app/shop")
+        assert [[e.partition("and")[0] for e in m.lines] for m in shop.deliver()] == lines
+    assert shop.latest.problem == "ImportError: torch"
+
+
+@pytest.mark.parametrize(("function", "arguments"), [("new", {}), ("mail", {"to": "ada"})])
+def test_a_call_that_fits_only_the_waiting_version_is_queued(asleep, function, arguments):
+    shop = asleep
+    shop.deploy("2", functions={"new": {}})
+    queued = shop.call(function, **arguments)
+    shop.update(queued)
+    assert "the current version can't run this call" in shop.try_start(queued, CLOUD).detail
+    shop.start_node(PC)
+    shop.advance()
+    shop.run_check(1)
+    shop.update(queued)
+    assert shop.job(queued).detail.startswith("it was queued for version 2 of shop, but")
+    shop.begin("3", functions={"new": {}})
+    who = {"now_ms": shop.now, "principal": "t1", "body_hash": ""}
+    shop.commit(job.retry_job(shop.state, queued, again := shop.new_id(), **who))
+    shop.run_check()
+    shop.run_check()
+    shop.start_on(again, CLOUD)
+    assert shop.spec(again).backend["code"] == "3"
+
+
+def test_a_first_deploy_the_same_code_and_now_do_not_wait():
+    shop = Shop()
+    shop.stop_node(PC)
+    shop.begin("1")
+    shop.run_check(1)
+    assert shop.app is None, "a node that is awake still checks a first version"
+    for code, now in ("1", False), ("1", False), ("2", True):
+        shop.deploy(code, now=now)
+        assert (shop.latest.state, shop.code, shop.app.is_checked) == ("done", code, False)
+    assert shop.app.version == 2
+
+
+def test_a_failed_first_deploy_leaves_nothing_behind():
+    shop = Shop()
+    shop.begin("1")
+    shop.run_check(1)
+    shop.now += 3_600_000
+    shop.advance()
+    assert shop.latest is None and not shop.state.count("content")
+
+
+def test_a_check_follows_the_gpu_but_takes_none(shop):
+    shop.begin("2")
+    first = shop.latest.job
+    spec = shop.spec(first)
+    assert (spec.gpu, spec.placement.node) == (None, PC)
+    assert spec.environment["CUDA_VISIBLE_DEVICES"] == ""
+    record = NodeRecord("attic", profile=profile(cards=[CARD], types=("python",)))
+    shop.commit(session.open_session(shop.state, "attic", 1, "attic", shop.now, record=record))
+    shop.stop_node(PC)
+    shop.advance()
+    assert shop.job(first).state == "cancelled"
+    assert shop.spec(shop.latest.job).placement.node == "attic"
+
+
+@pytest.mark.parametrize(("keys", "is_constructed"), [({}, True), (GPU, False)])
+def test_a_check_imports_every_class_and_constructs_those_without_a_gpu(shop, keys, is_constructed):
+    made = []
+    shop.begin("2", [warm_class("class Till:\n def __init__(self): made.append(1)", **keys)])
+    shop.run_check()
+    shop.run_check()
+    module = type(pytest)("till")
+    module.made = made
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setitem(__import__("sys").modules, "till", module)
+        patch.setenv("JOBD_APP_ENTRY", "")
+        exec(shop.spec(shop.latest.job).backend["code"], vars(module))
+        module.jobd_check_deploy()
+    assert bool(made) == is_constructed
+
+
+def test_a_cancelled_check_discards_its_version(shop):
+    shop.begin("2")
+    shop.commit(job.cancel(shop.state, shop.latest.job, "", shop.now))
+    shop.advance()
+    assert (shop.latest.state, shop.code) == ("cancelled", "1")
+
+
+@pytest.mark.limits("APP_CHECK_S")
+def test_a_check_that_hangs_fails(shop):
+    shop.begin("2")
+    assert shop.spec(shop.latest.job).timeout_ms == limits.APP_CHECK_S * 1000
+    shop.finish(shop.start_on(shop.latest.job, PC), "failed", "timeout")
+    shop.advance()
+    assert (shop.latest.state, shop.latest.problem, shop.code) == ("failed", "timeout", "1")
+
+
+def test_a_check_names_both_pythons(shop):
+    shop.begin("2", python="3.13")
+    shop.run_check(output=Output(b'["3.11",null]', 13))
+    (warning,) = shop.latest.warnings
+    assert "from Python 3.13, but runs on Python 3.11" in warning and 'python="3.13"' in warning
