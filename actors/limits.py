@@ -418,6 +418,8 @@ REUSED_WORKER_CALLS: Final = 10_000
 REUSED_WORKER_FREE_PERCENT: Final = 10
 # An idle worker that takes longer to exit is killed.
 REUSED_WORKER_EXIT_S: Final = 5
+# How long an idle worker keeps its GPU from jobs that a new call would overtake in the queue.
+GPU_WORKER_YIELD_S: Final = 10
 # Items of a function's `map` in one job. The rest go into other jobs.
 MAP_GROUP_ITEMS: Final = 10_000
 # The size of the items in one job of a `map`. A job always gets at least one item.

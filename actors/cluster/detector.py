@@ -28,7 +28,7 @@ from actors.core.timing.cluster_clock import ClusterClock
 from actors.execution.slot import CutOff
 from actors.model import keys
 from actors.model.devices import NodeDevices
-from actors.model.gpu import Card
+from actors.model.gpu import Card, GpuWorker
 from actors.model.keys import Key
 from actors.model.session import Session
 from actors.runtime import After, Context, Effect, Effects, Tell, handles
@@ -60,6 +60,7 @@ class NodeReport(NamedTuple):
     busy_servers: dict[str, str] = {}
     warm_servers: tuple[str, ...] = ()
     devices: NodeDevices = NodeDevices()
+    gpu_workers: tuple[GpuWorker, ...] = ()
 
 
 class Detector(StoreActor):
@@ -191,6 +192,7 @@ class Detector(StoreActor):
             zone_data=ZONE_DATA,
             devices=report.devices,
             gpus=report.gpus,
+            gpu_workers=report.gpu_workers,
             script_slots=report.offers["js"].slots if "js" in report.offers else 0,
             offers=report.offers,
             pools=report.pools,

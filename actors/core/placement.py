@@ -16,6 +16,8 @@ P7  A job that names a pool fits only on the pool's holder. It takes a slot of t
     of the node. The pool's free resources are not known: the pool itself makes the job wait.
 P8  A job fits only on a node that holds all of its datasets, and offers all of its devices.
 P9  A server for which a running job waits takes no slot, because its callers may hold them all.
+P10 A call with `reuse` can take over the GPUs of an idle worker of its kind, unless they are booked
+    for other work. Nodes that have such a worker rank first.
 
 With P5, if jobs finish within a time t, a large request starts within about 5t. Behind a job that
 never finishes, small requests wait at most half of the time. Planning ahead isn't possible, because
@@ -25,17 +27,18 @@ users don't know how long their jobs will run.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Container, Iterable, Mapping
+from collections.abc import Collection, Container, Iterable, Mapping
 from typing import Final, NamedTuple
 
 import msgspec
 from msgspec.structs import astuple, replace
 
 from actors.core.gpu.admission import CardRoom, beside, choose, keep, lack
+from actors.core.python.worker_settings import gpu_worker_kind
 from actors.core.supervisor.isolation import ISOLATED_JOBS
 from actors.core.supervisor.pools.settings import KINDS
 from actors.model.devices import NodeDevices
-from actors.model.gpu import GpuGrant
+from actors.model.gpu import GpuGrant, GpuWorker
 from actors.model.resources import Resources
 from actors.model.spec import JobSpec
 from actors.model.trigger import ServerJob
@@ -172,7 +175,7 @@ class NodeRoom(NamedTuple):
 
     `own_slots` are by executor (P2), and the `pools` that it holds are by name (P7). Its
     `conditions` are by name too, each with its message. `lacked` has the digests of the file sets
-    that only other nodes hold (P8).
+    that only other nodes hold (P8). `cards` counts the grants of the idle `workers` too (P10).
     """
 
     capacity: NodeCapacity
@@ -182,6 +185,7 @@ class NodeRoom(NamedTuple):
     conditions: Mapping[str, str] = {}
     lacked: Container[str] = ()
     devices: NodeDevices = NodeDevices()
+    workers: tuple[GpuWorker, ...] = ()
 
     @property
     def node(self) -> str:
@@ -201,7 +205,21 @@ class NodeRoom(NamedTuple):
         in_pools = sum([pool.free for pool in self.pools.values()])
         return max(self.capacity.slots_free, 0) + own + in_pools
 
-    def less(self, spec: JobSpec, gpus: Iterable[GpuGrant], slots: int = 1) -> NodeRoom:
+    def workers_for(self, spec: JobSpec) -> list[GpuWorker]:
+        """Return the idle workers that a job could take over, the most recently used last (P10)."""
+        kind = self.workers and gpu_worker_kind(spec)
+        return [each for each in self.workers if each.kind == kind]
+
+    def gpus_for(self, spec: JobSpec, among: Collection[str] = ()) -> tuple[GpuGrant, ...] | None:
+        """Return a job's grants, or None if it must wait. `among` restricts them to some GPUs."""
+        if (request := spec.local_gpu) is None:
+            return ()
+        for worker in reversed(self.workers_for(spec)):
+            if not among or all(grant.uuid in among for grant in worker.gpus):
+                return worker.gpus
+        return choose(request, [e for e in self.cards if not among or e.card.uuid in among])
+
+    def less(self, spec: JobSpec, gpus: Collection[GpuGrant], slots: int = 1) -> NodeRoom:
         """Return the room that is left after one more attempt."""
         if (name := spec.placement.pool) is not None:
             pool = self.pools[name]
@@ -211,15 +229,31 @@ class NodeRoom(NamedTuple):
         if used := own.get(spec.type):
             own, slots = {**own, spec.type: Slots(used.total, used.free - slots)}, 0
         left = now.with_free(now.slots_free - slots, now.free - spec.resources)
+        cards, workers = self._beside(spec, gpus)
         return NodeRoom(
             left,
-            beside(self.cards, gpus),
+            cards,
             own,
             self.pools,
             self.conditions,
             self.lacked,
             self.devices,
+            workers,
         )
+
+    def _beside(
+        self, spec: JobSpec, gpus: Collection[GpuGrant]
+    ) -> tuple[tuple[CardRoom, ...], tuple[GpuWorker, ...]]:
+        """Return the GPUs and the available workers that are left after a job's grants (P10)."""
+        if not gpus:
+            return self.cards, self.workers
+        for own in reversed(self.workers_for(spec)):
+            if own.is_for(own.kind, gpus):
+                return self.cards, tuple([each for each in self.workers if each is not own])
+        cards = beside(self.cards, gpus)
+        needed = {e.card.uuid for e in cards if e.is_overbooked} & {grant.uuid for grant in gpus}
+        spared = (e for e in self.workers if needed.isdisjoint(grant.uuid for grant in e.gpus))
+        return cards, tuple(spared)
 
 
 class Reason(NamedTuple):
@@ -268,7 +302,7 @@ def feasible(spec: JobSpec, room: NodeRoom) -> list[Reason]:
         text = f"needs {asked.text(kind)} {kind}, {free.text(kind)} free"
         reasons.append(Reason(kind, text, kind in asked.beyond(node.total)))
     lacking = lack(spec.gpu, room.cards) if spec.gpu is not None else None
-    if lacking is not None:
+    if lacking is not None and not room.workers_for(spec):
         reasons.append(Reason("gpu", lacking.text, lacking.permanent))
     return reasons
 
@@ -287,7 +321,7 @@ def fits(spec: JobSpec, room: NodeRoom) -> bool:
         or (room.conditions and _out_of_space(spec, room))
     ):
         return False
-    return spec.gpu is None or choose(spec.gpu, room.cards) is not None
+    return spec.gpu is None or room.gpus_for(spec) is not None
 
 
 def rank(spec: JobSpec, nodes: Iterable[NodeRoom], tie: str) -> list[NodeRoom]:
@@ -345,8 +379,10 @@ def place(
         ranked = rank(candidate.spec, fitting, candidate.job_id) if len(fitting) > 1 else fitting
         if near := candidate.near:
             ranked.sort(key=lambda room: room.node not in near)
-        best, asked = ranked[0], candidate.spec
-        gpus = (choose(gpu, best.cards) if (gpu := asked.local_gpu) is not None else None) or ()
+        if (asked := candidate.spec).gpu is not None:
+            ranked.sort(key=lambda room: not room.workers_for(asked))
+        best = ranked[0]
+        gpus = best.gpus_for(asked) or ()
         free[best.node] = best.less(asked, gpus)
         open_slots -= 1
         names = tuple([room.node for room in ranked])
@@ -422,6 +458,7 @@ def shape_of(spec: JobSpec) -> Shape:
         spec.preempt and spec.priority,
         spec.checkpoint is None,
         spec.isolated,
+        spec.gpu and gpu_worker_kind(spec),
         *where,
     )
 

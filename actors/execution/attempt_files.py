@@ -32,9 +32,10 @@ from actors.core.job.artifacts import (
 from actors.core.job.finish import LOST, Ending, unmoved
 from actors.core.job.launch import with_checkpoint
 from actors.core.job.moves import awaited_by, keeps_copies
-from actors.core.job.reuse import without_worker_files, worker_files
+from actors.core.job.reuse import without_worker_files
 from actors.core.job.value_files import may_have_result_files
 from actors.core.job.work import load
+from actors.core.python.worker_settings import worker_files
 from actors.core.store.view import View
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import ExitRecord, WorkerFiles

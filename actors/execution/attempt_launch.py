@@ -93,7 +93,7 @@ class LaunchBuilder:
             environment = made.environment | {"JOBD_PORT": str(claim.noun.port)}
             made = replace(made, environment=environment)
         if entry is not None:
-            made = with_reuse(made, self._view, spec, entry.noun.principal)
+            made = with_reuse(made, self._view, spec, entry.noun.principal, gpus)
         if entry is not None and self._workspaces is not None and is_call(spec):
             top = str(self._workspaces.store.path(attempt))
             made = with_value_folders(made, self._view, spec, entry.noun, top)

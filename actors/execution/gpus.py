@@ -7,10 +7,11 @@ The actor also records in a job that it doesn't use its GPU.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from actors import addresses
 from actors.core.cluster.gpu_pause import paused
@@ -22,13 +23,14 @@ from actors.core.gpu.owner import Running
 from actors.core.gpu.unused import UnusedGpus
 from actors.core.job.local_stops import LocalStops
 from actors.core.job.unused_gpu import record_unused_gpu
+from actors.core.scheduling.worker_calls import marked, with_workers
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.execution.scheduler import CardsChanged
 from actors.model import keys
 from actors.model.event import EventDraft
-from actors.model.gpu import Card, GpuGrant
+from actors.model.gpu import Card, GpuGrant, GpuWorker
 from actors.runtime import (
     After,
     Answered,
@@ -70,7 +72,8 @@ def _event_of(card: Card) -> str:
 class Gpus(LoopActor):
     """One per node. `cards` decides what a measurement means.
 
-    During an outage, an attempt stays in the view after it `has_ended`.
+    During an outage, an attempt stays in the view after it `has_ended`. `workers` returns the
+    node's GPU workers, each with its call.
     """
 
     def __init__(
@@ -82,6 +85,7 @@ class Gpus(LoopActor):
         local_stops: Callable[[], LocalStops] = LocalStops,
         has_ended: Callable[[str], bool] = lambda _: False,
         has_started: Callable[[str], bool] = lambda _: True,
+        workers: Callable[[], Mapping[GpuWorker, str]] = dict,
     ) -> None:
         super().__init__()
         self._view = view
@@ -93,6 +97,7 @@ class Gpus(LoopActor):
         self._has_started = has_started
         self._unused = UnusedGpus()
         self._recording: set[str] = set()  # the jobs with an undecided transaction
+        self._workers = workers
         self._told: dict[str, str] = {}  # the last event of each, empty: not taken
         self._announced: tuple[Card, ...] = ()
         self._measured_offset_s: float | None = None
@@ -137,8 +142,12 @@ class Gpus(LoopActor):
         if self._has_slept:
             self._announced = ()
         running, self._measured_offset_s = self._running(), self._clock_offset_s
-        self.meter.read(message.cards, running)
-        self._cards.measured(message, running, self.clock.now_ms())
+        calls = self._workers()
+        users = {each.pid: call or each.key for each, call in calls.items()}
+        idle = {each: call for each, call in calls.items() if not call}
+        self.meter.read(marked(message.cards, users), with_workers(running, idle))
+        message = replace(message, cards=marked(message.cards, {e.pid: e.key for e in calls}))
+        self._cards.measured(message, with_workers(running, calls), self.clock.now_ms())
         return [*self._changed(), *self._record_unused(message)]
 
     @handles(Unmeasured)

@@ -25,18 +25,21 @@ from actors.core.scheduling.plan_inputs import askers_on, tenancy_of
 from actors.core.scheduling.plan_reasons import Prospect, plan_reasons
 from actors.core.scheduling.planner import NoPlan, Plan, plan
 from actors.core.scheduling.precedence import lends_on
-from actors.core.scheduling.room import Taken, cordoned, room_beside
+from actors.core.scheduling.room import cordoned, room_beside
 from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.tenancy import STARTING, ServerUse, Tenancy, return_order
 from actors.core.scheduling.waiting import Asker
+from actors.core.scheduling.worker_calls import calls_of
+from actors.core.scheduling.worker_tenants import WorkerTenants
 from actors.core.server.chance import no_chance
 from actors.core.server.status import attempt_of, node_of
 from actors.core.store.state import State
 from actors.core.supervisor.isolation import offered
 from actors.execution.agent import ClaimsAllowed
 from actors.execution.slot_keeper import SlotKeeper
+from actors.model import keys
 from actors.model.devices import NodeDevices
-from actors.model.gpu import Card, GpuGrant
+from actors.model.gpu import Card, GpuGrant, GpuWorker
 from actors.model.spec import JobSpec
 
 
@@ -65,35 +68,46 @@ class RoomKeeper(SlotKeeper):
         self._conditions: dict[str, str] = {}  # by executor: why it can start nothing
         self._disk_conditions: dict[str, str] = {}
         self._devices = NodeDevices()
+        self._workers = WorkerTenants(state, total.node)
 
     # -- capacity
 
     @property
     def room(self) -> NodeRoom:
         """The node's total and free capacity."""
-        return self._room_beside(self._held.taken.values())
+        return self.room_without(())
 
-    def room_without(self, attempts: Collection[str]) -> NodeRoom:
-        """Return the node's capacity as it would be if these attempts were gone."""
+    @property
+    def gpu_workers(self) -> dict[GpuWorker, str]:
+        """The node's GPU workers, each with the attempt or claim that uses it, or with ""."""
+        if not self._workers.listed:
+            return {}
         held = self._held.taken.items()
-        return self._room_beside([taken for key, taken in held if key not in attempts])
+        calls = {key: e for key, e in held if keys.kind(key) != "attempt" or self.view.get(key)}
+        return calls_of(self._workers.listed, calls)
 
-    def _room_beside(self, taken: Collection[Taken]) -> NodeRoom:
+    @property
+    def _idle_workers(self) -> list[GpuWorker]:
+        return [worker for worker, call in self.gpu_workers.items() if not call]
+
+    def room_without(self, tenants: Collection[str]) -> NodeRoom:
+        """Return the node's capacity as it would be if these tenants were gone."""
+        taken = [each for key, each in self._held.taken.items() if key not in tenants]
+        idle = [each for each in self._idle_workers if each.key not in tenants]
         total = self._total._replace(
             executors=offered(self._claim_as or self._total.executors, self._total.executors),
             cordoned=cordoned(self.view, self._node),
             ready=self._may_claim,
         )
         held, lacked = self._held, LackedSets(self.view, self._node)
-        room = room_beside(
-            total, self._cards(), taken, held.offers, held.pools, self._disk_conditions, lacked
-        )
+        cards, conditions = self._cards(), self._disk_conditions
+        room = room_beside(total, cards, taken, held.offers, held.pools, conditions, lacked, idle)
         if self._devices.listed:
             room = room._replace(devices=self._devices)
         if not self._are_cards_withheld:
             return room
         whole = [GpuGrant(each.card.uuid, 0, exclusive=True) for each in room.cards]
-        return room._replace(cards=beside(room.cards, whole))
+        return room._replace(cards=beside(room.cards, whole), workers=())
 
     @property
     def conditions(self) -> tuple[str, ...]:
@@ -114,6 +128,7 @@ class RoomKeeper(SlotKeeper):
 
     def _tenancy(self, other: NodeRoom | None = None) -> Tenancy:
         """Return a snapshot of this node, or of another node."""
+        now_ms = self.clock.now_ms()
         if other is None or other.node == self._node:
             uses = self._server_uses()
             return tenancy_of(
@@ -123,6 +138,8 @@ class RoomKeeper(SlotKeeper):
                 holders=self._held.taken,
                 room_without=self.room_without,
                 use_of=lambda key: uses.get(key, STARTING),
+                workers=self._workers.tenants(self._idle_workers, now_ms),
+                now_ms=now_ms,
             )
         return tenancy_of(
             self.view,
@@ -131,6 +148,8 @@ class RoomKeeper(SlotKeeper):
             holders=self._room.attempts_on(other.node),
             room_without=partial(self._room.without, other.capacity),
             use_of=partial(self._reported_use, other.node),
+            workers=self._workers.tenants(self._room.idle_workers_on(other.node), now_ms),
+            now_ms=now_ms,
         )
 
     def _reported_use(self, node: str, attempt: str) -> ServerUse:

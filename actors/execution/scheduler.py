@@ -16,7 +16,7 @@ unless a waiting job could start (C7).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Final
 
@@ -27,7 +27,6 @@ from actors.core import job
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.peers import Peers
-from actors.core.gpu.admission import choose
 from actors.core.job.local_stops import LocalStops
 from actors.core.job.permits import hash_of, in_use
 from actors.core.placement import (
@@ -52,6 +51,7 @@ from actors.core.store.extension import ViewAfter
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import View
+from actors.core.supervisor.supervisor_protocol import Dismiss, GpuWorkers
 from actors.execution.agent import CardsWithheld, ClaimsAllowed, ClaimsForbidden
 from actors.execution.room_keeper import RoomKeeper
 from actors.execution.servers import MakeRoom, ServersLooked
@@ -69,6 +69,8 @@ from actors.store.replica_messages import ExtendTxn, SubmitTxn
 
 _WORK: Final[tuple[Key[Job | Task], ...]] = (keys.JOBS, keys.TASKS)
 _PREEMPTION: Final = "preemption"  # the entity of every change to a reservation
+_WORKERS_LINK: Final = addresses.supervisor("python")
+_LOOK_S: Final = 1.0  # between two plans for the whole queue, while there are GPU workers
 
 
 class CardsChanged(msgspec.Struct, frozen=True):
@@ -190,6 +192,16 @@ class Scheduler(RoomKeeper):
         """Plan for the whole queue, which is too expensive to do after every change."""
         yield from self.read_feed()
         yield from self.decide(with_queue=True)
+        if self._workers.listed:
+            yield After(_LOOK_S, message, key="workers")
+
+    @handles(GpuWorkers)
+    def workers_reported(self, message: GpuWorkers, context: Context) -> Iterator[Effect]:
+        """Take the list of GPU workers. Most lists only name a worker's next call."""
+        before = {(each.key, each.is_leaving) for each in self._workers.listed}
+        self._workers.report(message.workers)
+        if before != {(each.key, each.is_leaving) for each in self._workers.listed}:
+            yield from self.servers_looked(ServersLooked(), context)
 
     def decide(self, *, with_queue: bool = False) -> Iterator[Effect]:
         """Carry out the planner's plans, and claim the next work for each free slot."""
@@ -198,6 +210,9 @@ class Scheduler(RoomKeeper):
         if (bound_ms := self._waiting.unbind()) is not None:
             yield After(bound_ms / 1000, _Turn(), key="bound")
         backlog = self._waiting.backlog
+        if idle := self._idle_workers:
+            yield from self._dismiss(self._workers.unwanted(idle, self._cards()))
+            with_queue = with_queue or self._has_rival_of_workers()
         is_booked = self._waiting.has_booked_room
         if (
             not self._may_claim
@@ -232,7 +247,9 @@ class Scheduler(RoomKeeper):
         for each in plans:
             if each.step == "start":
                 yield from self._start(each)
-        yield from self._name_servers(servers_to_stop(node, plans))
+        victims = servers_to_stop(node, plans)
+        yield from self._dismiss([each.key for each in victims if each.is_worker])
+        yield from self._name_servers([each for each in victims if not each.is_worker])
         if not self.undecided(_PREEMPTION) and (
             change := next_reservation(node, plans, self.clock.now_ms())
         ):
@@ -243,6 +260,14 @@ class Scheduler(RoomKeeper):
         work, spec, gpus = planned.booking
         if work.key not in self._held and not self.undecided(work.key) and fits(spec, self.room):
             yield from self._claim(work.job_id, work.task_index, gpus)
+
+    def _has_rival_of_workers(self) -> bool:
+        """Return whether a job waits that may get an idle worker's GPUs before the next call."""
+        room, shapes = self.room, self._waiting.backlog.shapes()
+        return any(spec.local_gpu and not room.workers_for(spec) for spec, _ in shapes)
+
+    def _dismiss(self, workers: Collection[str]) -> list[Effect]:
+        return [Tell(_WORKERS_LINK, Dismiss(each)) for each in self._workers.dismiss(workers)]
 
     def _name_servers(self, victims: list[Tenant]) -> Iterator[Effect]:
         """Tell the servers which of them make room, unless exactly those are draining already."""
@@ -354,10 +379,9 @@ class Scheduler(RoomKeeper):
             yield Tell(addresses.supervisor(spec.executor), Wake())
             return  # it keeps its place until claims for the new supervisor are allowed
         gpus: tuple[GpuGrant, ...] | None = ()
-        if (asked := spec.local_gpu) is not None:
-            on = {grant.uuid for grant in placed}
-            cards = [card for card in self.room.cards if card.card.uuid in on]
-            gpus = choose(asked, cards if on else self._open_room.cards)
+        if spec.local_gpu is not None:
+            room = self.room if placed else self._open_room
+            gpus = room.gpus_for(spec, {grant.uuid for grant in placed})
         if gpus is None:
             return  # what this node took over has them
         txn = self._claim_in(self.view, job_id, index, spec, gpus)

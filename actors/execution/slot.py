@@ -27,9 +27,9 @@ from actors.core.job.artifacts import release_gpus
 from actors.core.job.finish import LOST
 from actors.core.job.launch import ending, in_pool, late_ending, output_to_file
 from actors.core.job.local_stops import LocalStops
-from actors.core.job.reuse import worker_files
 from actors.core.job.stop_reasons import NO_CHECKPOINT
 from actors.core.job.value_files import may_have_result_files
+from actors.core.python.worker_settings import worker_files
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View

@@ -15,6 +15,7 @@ from actors.core.cluster.pool_lease import attempts_in
 from actors.core.placement import (
     takes_slot,
 )
+from actors.core.python.worker_settings import gpu_worker_kind
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.room import ClaimTurns, Room, Taken
 from actors.core.scheduling.slot_table import SlotTable
@@ -223,4 +224,5 @@ class SlotKeeper(StoreActor):
 
 def taken_by(spec: JobSpec, gpus: tuple[GpuGrant, ...]) -> Taken:
     """Return the room that an attempt or a claim takes."""
-    return Taken(spec.resources, gpus, spec.executor, spec.placement.pool, takes_slot(spec))
+    kind = gpu_worker_kind(spec) if gpus else ""
+    return Taken(spec.resources, gpus, spec.executor, spec.placement.pool, takes_slot(spec), kind)

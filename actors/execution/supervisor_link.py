@@ -32,7 +32,9 @@ from actors.core.supervisor.supervisor_protocol import (
     Answer,
     Call,
     CgroupMode,
+    Dismiss,
     Exited,
+    GpuWorkers,
     Held,
     Kill,
     ListHeld,
@@ -190,6 +192,7 @@ class SupervisorLink(LoopActor):
         self._held: dict[str, Held] = {}
         self._followers: dict[str, str] = {}
         self._unfollowed: set[str] = set()  # reported to the agent, which waits for their exits
+        self._has_gpu_workers = False
 
     @property
     def is_silent(self) -> bool:
@@ -263,7 +266,8 @@ class SupervisorLink(LoopActor):
         self._ready = self._is_dormant = False
         self._held.clear()
         self._port.open()
-        return [Tell(addresses.SCHEDULER, Unreached(self._executor))]
+        lost = Tell(addresses.SCHEDULER, Unreached(self._executor))
+        return [lost, *self._tell_workers(GpuWorkers())]  # the idle workers end with the link
 
     @handles(Welcome)
     def welcome(self, message: Welcome, context: Context) -> Effects:
@@ -334,6 +338,15 @@ class SupervisorLink(LoopActor):
             return [Tell(slot, self._now(message.attempt))]
         return None
 
+    @handles(GpuWorkers)
+    def gpu_workers(self, message: GpuWorkers, context: Context) -> Effects:
+        """Tell the scheduler which workers hold GPUs."""
+        return self._tell_workers(message)
+
+    def _tell_workers(self, listed: GpuWorkers) -> list[Effect]:
+        had_workers, self._has_gpu_workers = self._has_gpu_workers, bool(listed.workers)
+        return [Tell(addresses.SCHEDULER, listed)] if had_workers or listed.workers else []
+
     @handles(Exited)
     def exited(self, message: Exited, context: Context) -> Iterator[Effect]:
         """Note that an attempt ended."""
@@ -397,9 +410,9 @@ class SupervisorLink(LoopActor):
             if attempt in self._held and not self.has_ended(attempt):
                 self._port.send(kill)
 
-    @handles(Start, SetTimeout, Answer, WorkerFiles)
+    @handles(Start, SetTimeout, Answer, WorkerFiles, Dismiss)
     def hand_over(
-        self, message: Start | SetTimeout | Answer | WorkerFiles, context: Context
+        self, message: Start | SetTimeout | Answer | WorkerFiles | Dismiss, context: Context
     ) -> Effects:
         """Pass a frame on. If the link loses it, the next link causes it to be sent again."""
         return self._send(message)

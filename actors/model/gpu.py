@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from collections.abc import Iterable
+from typing import Final, Literal
 
 import msgspec
 
 CardState = Literal["ok", "yielding", "cordoned", "lost"]
 GpuMode = Literal["shared", "exclusive"]
+WORKER_PREFIX: Final = "worker/"
 
 
 class GpuRequest(msgspec.Struct, frozen=True, array_like=True):
@@ -33,6 +35,21 @@ class GpuGrant(msgspec.Struct, frozen=True, array_like=True):
     uuid: str
     memory_bytes: int
     exclusive: bool = False
+
+
+class GpuWorker(msgspec.Struct, frozen=True, array_like=True):
+    """A reused worker that keeps the GPUs of its calls. It is reported, and never stored."""
+
+    key: str  # begins with `WORKER_PREFIX`
+    pid: int
+    kind: str  # a digest of the settings of its calls
+    gpus: tuple[GpuGrant, ...]
+    call: str  # the attempt that it runs, or ran last
+    is_leaving: bool = False  # it gets no further call
+
+    def is_for(self, kind: str, gpus: Iterable[GpuGrant]) -> bool:
+        """Return whether a call of a kind needs exactly this worker's room."""
+        return kind == self.kind and {e.uuid for e in gpus} == {e.uuid for e in self.gpus}
 
 
 class GpuProcess(msgspec.Struct, frozen=True, array_like=True):

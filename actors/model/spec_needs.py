@@ -15,6 +15,8 @@ from actors.model.type_keys import TYPE_KEYS
 
 # Earlier releases carry only a job's `files` and `artifacts` to a pool and back.
 POOL_FILES: Final = Requires(8, "pool_files")
+# Earlier releases would give the GPU of an idle worker to other jobs.
+_GPU_WORKER: Final = Requires(9)
 
 
 class DeclaredKey(NamedTuple):
@@ -87,6 +89,8 @@ def _needs(spec: JobSpec) -> Iterator[Requires]:
     yield from _of_record(_with_needs(JobSpec), spec, spec.type)
     if spec.placement.pool and (spec.secret_files or spec.datasets or spec.checkpoint):
         yield POOL_FILES
+    if spec.gpu is not None and spec.backend.get("reuse"):
+        yield _GPU_WORKER
     for name, key in _with_needs(TYPE_KEYS.get(spec.type)).items():
         if name in spec.backend:
             yield from _of_value(key, spec.backend[name], spec.type)

@@ -12,6 +12,7 @@ import pynvml
 
 from actors.backends.gpu.host import Host
 from actors.backends.gpu.processes import COMPUTE, GRAPHICS, listed
+from actors.backends.proc import lineage
 from actors.core.gpu.measurement import Measured, Process, Reading, unnamed
 
 _TOGETHER_S: Final = 0.1
@@ -140,9 +141,8 @@ class Driver:
         found = []
         for pid, size in used.items():
             name, mark = self._host.process(pid)
-            found.append(
-                Process(pid, name, size, mark, None if loads is None else loads.get(pid, 0))
-            )
+            load = None if loads is None else loads.get(pid, 0)
+            found.append(Process(pid, name, size, mark, load, tuple(lineage(pid) if mark else ())))
         return tuple(found)
 
 

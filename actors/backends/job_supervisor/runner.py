@@ -20,6 +20,7 @@ from actors.core.supervisor.supervisor_protocol import (
     CgroupMode,
     Configure,
     ExitReason,
+    GpuWorkers,
     PoolStatus,
     WorkerFiles,
 )
@@ -108,6 +109,15 @@ class WorkerRunner(Runner, Protocol):
 
     def take_files(self, frame: WorkerFiles) -> None:
         """Start the worker for which the node has unpacked files."""
+
+    def gpu_workers(self) -> GpuWorkers:
+        """Return the workers that hold GPUs."""
+
+    def dismiss(self, key: str) -> None:
+        """Let a GPU worker exit, as soon as it has no call."""
+
+    def kill_idle_gpu_workers(self) -> None:
+        """Free the GPUs of all idle workers at once."""
 
 
 MakeRunner = Callable[[Poller, Children], Runner]

@@ -5,6 +5,7 @@ Invariants
 2. A frame about an attempt goes to the supervisor that holds it, so no attempt is spawned twice.
 3. A `Listing` has the attempts of all supervisors, and no frame overtakes an older part of it.
 4. The node disconnects from a finishing supervisor once it is empty, which makes it exit.
+5. A finishing supervisor's GPU workers end with their calls, so the node needn't know of them.
 """
 
 from __future__ import annotations
@@ -19,7 +20,9 @@ from actors.backends.job_supervisor.client import SupervisorClient, record_seat
 from actors.backends.job_supervisor.endpoint import used_seats
 from actors.core.supervisor.supervisor_protocol import (
     Ack,
+    Dismiss,
     Exited,
+    GpuWorkers,
     Held,
     ListHeld,
     Listing,
@@ -125,6 +128,10 @@ class Seats:
             return  # the first listing has it, and is followed by the open calls
         if isinstance(frame, Listing):
             self._take_part(seat, frame.held)
+            return
+        if isinstance(frame, GpuWorkers) and seat != self._current:
+            for worker in frame.workers if seat in self._clients else ():
+                self._clients[seat].send(Dismiss(worker.key))
             return
         if isinstance(frame, Exited) and frame.attempt in self._finishing:
             self._exited.add(frame.attempt)

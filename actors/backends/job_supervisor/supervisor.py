@@ -35,7 +35,12 @@ from actors.backends.job_supervisor.peer import Peer
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.predecessors import MAKE_WAY
 from actors.backends.job_supervisor.removal import spawn_removal
-from actors.backends.job_supervisor.runner import InheritingRunner, MakeRunner, PoolRunner
+from actors.backends.job_supervisor.runner import (
+    InheritingRunner,
+    MakeRunner,
+    PoolRunner,
+    WorkerRunner,
+)
 from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spool, directory_name
 from actors.backends.job_supervisor.succession import boot_id, take_over
@@ -44,12 +49,14 @@ from actors.core.supervisor import attempt_registry as registry
 from actors.core.supervisor.report_batch import ReportBatch
 from actors.core.supervisor.supervisor_protocol import (
     Configure,
+    Dismiss,
     Exec,
     Hello,
     LetGo,
     ListHeld,
     NodeFrame,
     PoolStatus,
+    RunningContainer,
     SetTimeout,
     Start,
     WorkerFiles,
@@ -89,6 +96,7 @@ class Supervisor:
         runner = make_runner(self._poller, self._children)
         self._pool = runner if isinstance(runner, PoolRunner) else None
         self._heir = runner if isinstance(runner, InheritingRunner) else None
+        self._reuser = runner if isinstance(runner, WorkerRunner) else None
         self._registry = registry.AttemptRegistry(
             instance=os.urandom(8).hex(),
             boot_id=self._boot_id,
@@ -103,7 +111,7 @@ class Supervisor:
             self._spool,
             runner,
             self._shells,
-            on_started=lambda *started: self._do(self._registry.spawned(*started)),
+            on_started=self._started,
             on_waiting=lambda *waits: self._do(self._registry.waits(*waits)),
             on_called=lambda call: self._do(self._registry.called(call)),
             on_wrote=lambda *wrote: self._do(self._registry.wrote(*wrote)),
@@ -137,6 +145,7 @@ class Supervisor:
             registry.Abandon: self._abandon,
             SetTimeout: lambda e: self._attempts.set_timeout(e.attempt, e.timeout_ms),
             WorkerFiles: self._attempts.take_files,
+            Dismiss: lambda e: self._reuser.dismiss(e.worker) if self._reuser else None,
             Configure: self._configure,
             registry.Send: self._send,
             registry.Close: self._close,
@@ -160,10 +169,23 @@ class Supervisor:
         self._attempts.on_time(now)
         if now >= self._look_at:
             self._look(now)
+        self._report_workers()
         self._tell()
         if now >= self._collect_at:
             self._collect_at = now + COLLECT_EVERY_S
             collect()
+
+    def _started(
+        self, attempt: str, pid: int, ticks: int, now_ms: int, container: RunningContainer | None
+    ) -> None:
+        self._report_workers()
+        self._do(self._registry.spawned(attempt, pid, ticks, now_ms, container))
+
+    def _report_workers(self) -> None:
+        if self._reuser is not None:
+            if self._registry.owner is None:
+                self._reuser.kill_idle_gpu_workers()
+            self._do(self._registry.keeps(self._reuser.gpu_workers()))
 
     def _child_ended(self, wakeup: int) -> None:
         os.read(wakeup, 4096)
@@ -251,7 +273,7 @@ class Supervisor:
         if isinstance(frame, (Configure, LetGo)):
             if self._pool is None:
                 raise InvalidInput("this job supervisor holds no pool")
-        elif not isinstance(frame, (Hello, ListHeld)):
+        elif not isinstance(frame, (Hello, ListHeld, Dismiss)):
             directory_name(frame.attempt)  # what is not an attempt's key never becomes a path
         self._do(self._registry.receive(number, frame, time.time_ns() // 1_000_000))
         if isinstance(frame, Hello) and number == self._registry.owner:

@@ -12,7 +12,7 @@ import msgspec
 
 from actors.core.placement import NodeCapacity, Offer, PoolRoom
 from actors.model.devices import NodeDevices
-from actors.model.gpu import Card
+from actors.model.gpu import Card, GpuWorker
 
 # Conditions: what keeps a node from all that it could do.
 CLOCK_SKEW: Final = "clock_skew"  # its clock is off: it decides nothing that depends on time
@@ -59,6 +59,7 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     busy_servers: dict[str, str] = {}
     devices: NodeDevices = NodeDevices()
     warm_servers: tuple[str, ...] = ()
+    gpu_workers: tuple[GpuWorker, ...] = ()
 
     @property
     def all_offers(self) -> dict[str, Offer]:

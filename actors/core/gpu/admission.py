@@ -47,6 +47,11 @@ class CardRoom(NamedTuple):
         """Return the room of a card that no attempt holds."""
         return cls(card, card.memory_bytes - _used_bytes(card))
 
+    @property
+    def is_overbooked(self) -> bool:
+        """Whether its grants can't all be kept."""
+        return self.free_bytes < 0 or (self.is_exclusive and self.holders > 1)
+
     def less(self, grant: GpuGrant) -> CardRoom:
         """Return the room beside one more grant."""
         return CardRoom(

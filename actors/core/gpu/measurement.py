@@ -20,6 +20,7 @@ class Process(msgspec.Struct, frozen=True, array_like=True):
     memory_bytes: int
     mark: int = 0
     busy_percent: int | None = None
+    lineage: tuple[int, ...] = ()  # its pid and those of its ancestors, if it has a mark
 
 
 class Reading(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -49,6 +49,8 @@ class _Family(NamedTuple):
 def _sized(spec: JobSpec, gpu_bytes: int) -> JobSpec:
     """Return a spec that requests this much of each GPU, and neither CPU nor memory."""
     assert spec.gpu is not None, "it is of a family"
+    if spec.backend.get("reuse"):
+        return spec  # it may fit an idle worker, unlike any other size
     return replace(spec, resources=Resources(), gpu=replace(spec.gpu, memory_bytes=gpu_bytes))
 
 

@@ -504,7 +504,7 @@ def _until_gpus(view: View, spec: JobSpec, node: NodeRoom) -> tuple[str, dict[st
     assert spec.gpu is not None, "who lacks GPUs asked for them"
     found = outlook(spec.gpu, [room.card for room in node.cards], gpu_holders(view, node.node))
     if found is None or not found.jobs:
-        return "", {}
+        return " (an idle worker counts as a job)" if node.workers else "", {}
     data = {"due_ms": found.by_ms} if found.by_ms is not None else {}
     verb = "finishes" if len(found.jobs) == 1 else "finish"
     return f"; enough is freed when {_names(view, found.jobs)} {verb}", data

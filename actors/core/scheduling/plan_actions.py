@@ -47,7 +47,7 @@ def next_reservation(node: Tenancy, plans: Sequence[Plan], now_ms: int) -> Reser
 
 
 def servers_to_stop(node: Tenancy, plans: Sequence[Plan]) -> list[Tenant]:
-    """Return the servers that must make room now. Before `QUEUE_SCHEMA`, no job can reserve."""
+    """Return the servers and workers that must stop. Before `QUEUE_SCHEMA`, no job can reserve."""
     ready = (e for e in plans if _is_reserved(node, e) or level_of(node.view) < QUEUE_SCHEMA)
     return [victim for each in ready for victim in each.victims if victim.use is not None]
 

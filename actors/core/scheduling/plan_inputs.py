@@ -10,7 +10,7 @@ from actors.core.job.displace import takes_jobs
 from actors.core.job.work import Work
 from actors.core.placement import NodeRoom, fits
 from actors.core.scheduling.precedence import lends_on, may_borrow, may_displace, outranks
-from actors.core.scheduling.tenancy import Booking, ServerUse, Tenancy
+from actors.core.scheduling.tenancy import Booking, ServerUse, Tenancy, Tenant
 from actors.core.scheduling.waiting import Asker, WaitingWork
 from actors.core.store.view import View
 
@@ -23,6 +23,8 @@ def tenancy_of(
     holders: Iterable[str],
     room_without: Callable[[Collection[str]], NodeRoom],
     use_of: Callable[[str], ServerUse],
+    workers: Iterable[Tenant] = (),
+    now_ms: int = 0,
 ) -> Tenancy:
     """Return a snapshot of a node, with the reservations and loans of the waiting work."""
     reserved = [
@@ -32,7 +34,16 @@ def tenancy_of(
     ]
     reserved.sort(key=lambda each: (-each.work.job.priority, each.work.key))
     lenders = [each for each in waiting.displaced() if lends_on(view, each.work) == node]
-    return Tenancy(view, holders, room_without, use_of=use_of, reserved=reserved, lenders=lenders)
+    return Tenancy(
+        view,
+        holders,
+        room_without,
+        use_of=use_of,
+        reserved=reserved,
+        lenders=lenders,
+        workers=workers,
+        now_ms=now_ms,
+    )
 
 
 def askers_on(
@@ -60,7 +71,7 @@ def _entitled(node: Tenancy, waiting: WaitingWork) -> Iterator[Asker]:
         node, waiting, [e for e in present if e.spec.checkpoint or e.spec.server]
     )
     if lenders:
-        may_fit = partial(fits, room=node.soon(_idle_servers(node)))
+        may_fit = partial(fits, room=node.soon(_idle_tenants(node)))
         yield from waiting.dependents(
             lambda work: any(may_borrow(node.view, work, lender) for lender in lenders), may_fit
         )
@@ -85,11 +96,11 @@ def _preemptors(node: Tenancy, waiting: WaitingWork, rivals: list[Work]) -> Iter
 
 
 def _queue(node: Tenancy, waiting: WaitingWork) -> Iterator[Asker]:
-    """Yield the work for which idle servers might make room, in starting order."""
-    if idle := _idle_servers(node):
+    """Yield the work for which idle tenants might make room, in starting order."""
+    if idle := _idle_tenants(node):
         at_best = node.beside(node.soon(idle), node.loans, idle, ())
         yield from waiting.first_of_each_shape(waiting.backlog, partial(fits, room=at_best))
 
 
-def _idle_servers(node: Tenancy) -> list[str]:
+def _idle_tenants(node: Tenancy) -> list[str]:
     return [key for key, each in node.tenants.items() if each.is_idle]

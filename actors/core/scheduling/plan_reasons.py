@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
+from actors import limits
 from actors.core.job.display_name import named
 from actors.core.job.work import Work
 from actors.core.placement import fits
@@ -39,7 +40,7 @@ def _making_room(node: Tenancy, plan: Plan) -> dict[str, Any]:
         if use is not None and use.doing:
             return _about(node, "preempting", work, use.doing)
     leaving = plan.victims or [each for each in node.tenants.values() if each.key in node.leaving]
-    names = list(dict.fromkeys(named(node.view, each.work.job_id) for each in leaving))
+    names = list(dict.fromkeys(_name(node, each) for each in leaving))
     who = f"{names[0]} is" if len(names) == 1 else "other jobs are"
     name = node.room.capacity.name or node.room.node
     return {"code": "preempting", "message": f"{who} exiting to make room on node {name}"}
@@ -81,11 +82,20 @@ def _obstacles(node: Tenancy, answer: NoPlan) -> Iterator[dict[str, Any]]:
             yield _about(node, "lent", lender, f"was interrupted and continues first, {unless}")
         elif key in booked:
             yield _about(node, "reserved", booked[key].work, "gets the resources first")
-        elif (tenant := node.tenants[key]).use is not None:
+        elif (tenant := node.tenants[key]).is_worker:
+            text = f"{_name(node, tenant)} {_worker_text(tenant, answer.refusals[key])}"
+            yield {"code": "worker", "message": text, "job": tenant.work.job_id}
+        elif tenant.use is not None:
             yield _about(node, "server", tenant.work, _server_text(tenant, answer.refusals[key]))
         elif spec.preempt:
             text = f"can't be interrupted, because {_job_text(tenant.work, work)}"
             yield _about(node, "no_preemption", tenant.work, text)
+
+
+def _name(node: Tenancy, tenant: Tenant) -> str:
+    if tenant.is_worker:
+        return f"the idle worker of {tenant.work.job.name}"
+    return named(node.view, tenant.work.job_id)
 
 
 def _about(node: Tenancy, code: str, other: Work, text: str) -> dict[str, Any]:
@@ -112,6 +122,20 @@ def _server_text(server: Tenant, refusal: Refusal) -> str:
     if refusal == "warm":
         quiet = duration_text(work.spec.server.source.warm_ms)
         return f"gives way once it has been quiet for {quiet} (set `yield_after` to change that)"
+    return _urgent_text(work, refusal)
+
+
+def _worker_text(worker: Tenant, refusal: Refusal) -> str:
+    if refusal not in ("busy", "warm"):
+        return _urgent_text(worker.work, refusal)
+    quiet_s = limits.GPU_WORKER_YIELD_S if refusal == "busy" else limits.REUSED_WORKER_IDLE_S
+    return (
+        f"gives way once it has had no call for {duration_text(quiet_s * 1000)}, because its "
+        f"calls have a higher priority ({worker.work.job.priority})"
+    )
+
+
+def _urgent_text(work: Work, refusal: Refusal) -> str:
     whom = {
         "urgent": "this job",
         "front": "the job that is to start next",

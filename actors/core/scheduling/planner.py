@@ -14,6 +14,8 @@ E5  A warm server keeps its room from the job that it interrupted, and from the 
     job. And an interrupted job never stops a server that keeps its room from the interrupter.
 E6  A server that refuses a job which a user has moved to the front also refuses the jobs behind it,
     unless they can displace other work.
+E7  An idle GPU worker is an idle server, but for its first `GPU_WORKER_YIELD_S`: then it gives way
+    only to jobs that are ahead of it. So steady calls never keep a GPU from such a job.
 """
 
 from __future__ import annotations
@@ -23,10 +25,17 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, combinations, islice
 from typing import Final, Literal, NamedTuple
 
+from actors import limits
 from actors.core.job.permits import hash_of, in_use
 from actors.core.job.work import Work
 from actors.core.placement import NodeRoom, fits
-from actors.core.scheduling.precedence import keeps_room, may_displace, may_interrupt, outranks
+from actors.core.scheduling.precedence import (
+    is_ahead,
+    keeps_room,
+    may_displace,
+    may_interrupt,
+    outranks,
+)
 from actors.core.scheduling.room import overlap
 from actors.core.scheduling.tenancy import Booking, Tenancy, Tenant
 from actors.core.scheduling.waiting import Asker
@@ -95,7 +104,7 @@ class _Round:
         self._gone = set(node.leaving)
         self._booked: list[Booking] = []
         self._kept: set[str] = set()  # E6
-        claims = (each.work for each in node.tenants.values() if keys.kind(each.key) != "attempt")
+        claims = (e.work for e in node.tenants.values() if keys.kind(e.key) in ("job", "task"))
         self._permits = Counter(hash_of(key) for work in claims for key in work.spec.concurrency)
 
     def add(self, answer: Plan | NoPlan) -> None:
@@ -158,11 +167,13 @@ class _Round:
         """Return why a tenant doesn't give way to a job, or None if it does."""
         if tenant.use is None:
             return None if may_interrupt(asker, tenant.work) else "job"
-        if keeps_room(tenant.work, asker):
+        goes_first = tenant.is_worker and is_ahead(asker, tenant.work, self._node.now_ms)
+        if keeps_room(tenant.work, asker) and not goes_first:
             return "urgent"
         if outranks(asker, tenant.work):
             return None
-        if not tenant.is_idle:
+        is_recent = tenant.is_worker and tenant.use.idle_ms < limits.GPU_WORKER_YIELD_S * 1000
+        if not tenant.is_idle or (is_recent and not goes_first):
             return "busy"
         if tenant.key in self._kept and not self._could_displace(asker):
             return "front"

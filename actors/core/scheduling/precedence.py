@@ -8,6 +8,8 @@ X2  An urgent server keeps its room from work that isn't urgent, unless it could
 X3  A busy server makes room only for work with `preempt` and a higher priority.
 X4  An interrupted job only lends its room: to work that could have interrupted it, and to the jobs
     and servers that such work awaits. A hold ends the loan.
+X5  An idle worker counts as the next call that may come: a job is ahead of it if that call would
+    queue behind the job.
 """
 
 from __future__ import annotations
@@ -15,8 +17,9 @@ from __future__ import annotations
 from typing import Final
 
 from actors.core.job.end_causes import cause_of
-from actors.core.job.priority import URGENT
+from actors.core.job.priority import URGENT, rank_of
 from actors.core.job.work import Work, load_job
+from actors.core.scheduling.pending import GPU_PACE, Pending, order_at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import CALLERS, TERMINAL, Job
@@ -51,6 +54,14 @@ def may_displace(asker: Work, holder: Work) -> bool:
 def keeps_room(server: Work, asker: Work) -> bool:
     """Return whether a server keeps its room from a job even while it is idle (X2)."""
     return server.job.priority >= URGENT > asker.job.priority and not may_interrupt(server, asker)
+
+
+def is_ahead(asker: Work, last_call: Work, now_ms: int) -> bool:
+    """Return whether a waiting job would start before the next call of a worker (X5)."""
+    record, (priority, _) = asker.record, rank_of(asker.record, asker.job)
+    waiting = Pending("", 0, priority, min(record.place_ms or record.eligible_ms, now_ms), 0)
+    call = Pending("", 0, last_call.job.priority, now_ms, 1)
+    return order_at(waiting, now_ms, GPU_PACE) < order_at(call, now_ms, GPU_PACE)
 
 
 def lends_on(view: View, work: Work) -> str:

@@ -21,7 +21,7 @@ The table shows conflicts per 100 claims in the simulation, with three nodes of 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Container, Iterable, Mapping
+from collections.abc import Collection, Container, Iterable, Mapping, Sequence
 from typing import Final
 
 import msgspec
@@ -30,9 +30,10 @@ from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.admission import CardRoom, card_rooms
 from actors.core.placement import NodeCapacity, NodeRoom, Offer, Placed, PoolRoom, Slots
+from actors.core.scheduling.worker_calls import idle_among
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.gpu import Card, GpuGrant
+from actors.model.gpu import Card, GpuGrant, GpuWorker
 from actors.model.resources import Resources
 
 CLAIM_RANK_MS: Final = 200
@@ -53,6 +54,13 @@ class Taken(msgspec.Struct, frozen=True):
     executor: str = ""
     pool: str | None = None  # then it takes a slot of that pool, and nothing of the node
     slots: int = 1
+    worker_kind: str = ""  # of the worker that keeps its GPUs afterwards
+
+
+def is_usable(worker: GpuWorker, cards: Iterable[Card]) -> bool:
+    """Return whether a worker may get another call."""
+    ready = {card.uuid for card in cards if card.state == "ok"}
+    return not worker.is_leaving and all(grant.uuid in ready for grant in worker.gpus)
 
 
 def room_beside(
@@ -63,18 +71,21 @@ def room_beside(
     pools: Mapping[str, PoolRoom] = {},
     conditions: Mapping[str, str] = {},
     lacked: Container[str] = (),
+    idle: Sequence[GpuWorker] = (),
 ) -> NodeRoom:
-    """Return what a node has free beside what is held of it."""
+    """Return what a node has free beside what is held of it, and beside its `idle` workers."""
     free = total.total - Resources.sum([taken.resources for taken in held])
     grants = [grant for taken in held for grant in taken.gpus]
+    grants += [grant for worker in idle for grant in worker.gpus]
     executors = [taken.executor for taken in held if taken.slots]
     shared, own = total.slots_total - len(executors), {}
     for name, offer in offers.items():
         shared += (used := executors.count(name))
         own[name] = Slots(offer.slots, offer.slots - used)
-    return NodeRoom(
-        total.with_free(shared, free), card_rooms(cards, grants), own, pools, conditions, lacked
-    )
+    rooms = card_rooms(cards, grants)
+    usable = tuple([each for each in idle if is_usable(each, [room.card for room in rooms])])
+    capacity = total.with_free(shared, free)
+    return NodeRoom(capacity, rooms, own, pools, conditions, lacked, workers=usable)
 
 
 def settled(room: NodeRoom) -> NodeRoom:
@@ -97,6 +108,7 @@ def overlap(room: NodeRoom, other: NodeRoom) -> NodeRoom:
     return room._replace(
         capacity=a.with_free(min(a.slots_free, b.slots_free), free),
         cards=tuple(map(_card_overlap, room.cards, other.cards)),
+        workers=tuple([each for each in room.workers if each in other.workers]),
         own_slots={
             name: Slots(slots.total, min(slots.free, other.own_slots[name].free))
             for name, slots in room.own_slots.items()
@@ -162,12 +174,19 @@ class Room:
         """Return the attempts that hold room on another node."""
         return self._held.get(node, ())
 
-    def without(self, said: NodeCapacity, attempts: Container[str]) -> NodeRoom:
-        """Return another node's room as it would be if these attempts were gone."""
+    def idle_workers_on(self, node: str) -> list[GpuWorker]:
+        """Return the idle GPU workers of another node, by its last heartbeat."""
+        heartbeat = self._peers.heartbeat(node)
+        if heartbeat is None or not heartbeat.gpu_workers:
+            return []
+        return idle_among(heartbeat.gpu_workers, self._held.get(node, {}))
+
+    def without(self, said: NodeCapacity, tenants: Container[str]) -> NodeRoom:
+        """Return another node's room as it would be if these tenants were gone."""
         node = said.node
         heartbeat = self._peers.heartbeat(node)
         assert heartbeat is not None, "it brought the capacity"
-        held = [taken for key, taken in self._held.get(node, {}).items() if key not in attempts]
+        held = [taken for key, taken in self._held.get(node, {}).items() if key not in tenants]
         total = said._replace(cordoned=cordoned(self._view, node))
         return room_beside(
             total,
@@ -177,6 +196,7 @@ class Room:
             heartbeat.pools,
             heartbeat.details,
             LackedSets(self._view, node),
+            [each for each in self.idle_workers_on(node) if each.key not in tenants],
         )._replace(devices=heartbeat.devices)
 
 

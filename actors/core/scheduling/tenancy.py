@@ -14,7 +14,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import takewhile, zip_longest
 from typing import Final, Literal, NamedTuple
 
-from actors.core.gpu.admission import choose
 from actors.core.job.work import Work, load
 from actors.core.placement import NodeRoom, fits
 from actors.core.scheduling.precedence import may_borrow, may_displace
@@ -22,7 +21,7 @@ from actors.core.scheduling.room import overlap, settled
 from actors.core.scheduling.waiting import Asker, work_of
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.gpu import GpuGrant
+from actors.model.gpu import WORKER_PREFIX, GpuGrant
 from actors.model.job import Job
 from actors.model.spec import JobSpec
 
@@ -39,7 +38,7 @@ STARTING: Final = ServerUse("busy", "is still starting")
 
 
 class Tenant(NamedTuple):
-    """An attempt or a claim that holds room. Only a server has a `use`."""
+    """An attempt, a claim or an idle worker that holds room. A job has no `use`."""
 
     key: str
     work: Work
@@ -47,8 +46,13 @@ class Tenant(NamedTuple):
 
     @property
     def is_idle(self) -> bool:
-        """Whether it is a server that has had no work for `yield_after`."""
+        """Whether it is a worker, or a server that has had no work for `yield_after`."""
         return self.use is not None and self.use.state in ("idle", "warm")
+
+    @property
+    def is_worker(self) -> bool:
+        """Whether it is a reused worker between two calls. Its `work` is its last call."""
+        return self.key.startswith(WORKER_PREFIX)
 
 
 class Booking(NamedTuple):
@@ -61,8 +65,7 @@ class Booking(NamedTuple):
     @classmethod
     def of(cls, asker: Asker, room: NodeRoom) -> Booking:
         """Return the booking of a job that fits a room."""
-        gpus = asker.spec.gpu and choose(asker.spec.gpu, room.cards)
-        return cls(asker.work, asker.spec, gpus or ())
+        return cls(asker.work, asker.spec, room.gpus_for(asker.spec) or ())
 
 
 class Loan(NamedTuple):
@@ -85,8 +88,11 @@ class Tenancy:
         use_of: Callable[[str], ServerUse],
         reserved: Sequence[Booking],
         lenders: Iterable[Asker],
+        workers: Iterable[Tenant] = (),
+        now_ms: int = 0,
     ) -> None:
         self.view = view
+        self.now_ms = now_ms
         self.room = room_without(())
         self.reserved = reserved
         self.tenants: dict[str, Tenant] = {}
@@ -96,6 +102,10 @@ class Tenancy:
         self._rooms: dict[frozenset[str], NodeRoom] = {}
         for key in holders:
             self._add_holder(key, use_of)
+        for worker in workers:
+            self.tenants[worker.key] = worker
+            if not worker.is_idle:
+                self.leaving.add(worker.key)
         for lender in sorted(lenders, key=return_order):
             self._add_loan(lender)
 

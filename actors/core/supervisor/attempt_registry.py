@@ -36,8 +36,10 @@ from actors.core.supervisor.supervisor_protocol import (
     Call,
     CgroupMode,
     Configure,
+    Dismiss,
     Exited,
     ExitRecord,
+    GpuWorkers,
     Held,
     HeldState,
     Hello,
@@ -158,6 +160,7 @@ Effect = (
     | Configure
     | SetTimeout
     | WorkerFiles
+    | Dismiss
     | Abandon
 )
 
@@ -204,6 +207,7 @@ class AttemptRegistry:
         self._owner: Peer | None = None
         self._owner_answers = False
         self._status: PoolStatus | None = None
+        self._workers = GpuWorkers()
 
     def __len__(self) -> int:
         return len(self._held)
@@ -245,8 +249,9 @@ class AttemptRegistry:
             return self._kill(frame, now_ms)
         if isinstance(frame, ListHeld):
             status = [] if self._status is None else [Send(peer, self._status)]
-            return [Send(peer, self.listing()), *self._open_calls(peer), *status]
-        if isinstance(frame, Configure | SetTimeout | WorkerFiles):
+            workers = [Send(peer, self._workers)] if self._workers.workers else []
+            return [Send(peer, self.listing()), *self._open_calls(peer), *status, *workers]
+        if isinstance(frame, Configure | SetTimeout | WorkerFiles | Dismiss):
             return [frame]
         if isinstance(frame, LetGo):
             return [self._let_go()]
@@ -361,6 +366,11 @@ class AttemptRegistry:
         """The pool has been reached, or has a problem."""
         known, self._status = self._status, status
         return [] if status == known else self._tell(status)
+
+    def keeps(self, workers: GpuWorkers) -> list[Effect]:
+        """Note the workers that hold GPUs now."""
+        known, self._workers = self._workers, workers
+        return [] if workers == known else self._tell(workers)
 
     def wrote(self, attempt: str, next_seq: int) -> list[Effect]:
         """Note that an attempt's log records below `next_seq` can be read."""

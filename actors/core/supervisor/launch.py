@@ -11,6 +11,7 @@ from typing import Any, Final, Literal, NamedTuple
 import msgspec
 
 from actors.core.supervisor.container_rules import Injection
+from actors.model.gpu import GpuGrant
 
 LEAST_SHM_BYTES: Final = 2**30  # for a container without `shm_size`
 
@@ -106,6 +107,8 @@ class Reuse(msgspec.Struct, frozen=True, array_like=True):
     has_files: bool = False  # a new worker needs `WorkerFiles`
     has_cwd: bool = False  # the job has chosen its directory
     obstacle: str = ""  # the setting for which it needs a new process after all
+    gpu_kind: str = ""  # the kind of a `GpuWorker`, which keeps the `gpus`
+    gpus: tuple[GpuGrant, ...] = ()
 
 
 class Python(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -6,7 +6,7 @@ waits while the node is still recording the exits of the previous batch.
 
 Invariants
 1. No frame waits for longer than `DELAY_S`.
-2. Only starts wait, and the exits whose starts are in the same batch.
+2. Only starts and lists of workers wait, and the exits whose starts are in the same batch.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from __future__ import annotations
 import math
 from typing import Final
 
-from actors.core.supervisor.supervisor_protocol import Exited, Started
+from actors.core.supervisor.supervisor_protocol import Exited, GpuWorkers, Started
 
 DELAY_S: Final = 0.005
 
@@ -37,7 +37,7 @@ class ReportBatch:
         elif isinstance(frame, Exited) and frame.attempt in self._running:
             self._running.remove(frame.attempt)
             self._exited.add(frame.attempt)
-        else:
+        elif not isinstance(frame, GpuWorkers):
             self._is_urgent = True
 
     def acknowledged(self, attempt: str) -> None:

@@ -18,6 +18,8 @@ Rules
    from then on the connection carries the frames of `shell_frames.py`. A supervisor without the
    capability `exec` closes the connection.
 8. Outside a pool, `Waiting` is sent only for a launch with `Reuse`, and asks for `WorkerFiles`.
+9. `GpuWorkers` precedes the start of each call in such a worker, and follows a `Listing` unless it
+   is empty. Without a node, which watches the GPUs, the supervisor kills its idle GPU workers.
 """
 
 from __future__ import annotations
@@ -34,6 +36,7 @@ from actors.core.supervisor.launch import (
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.errors import InvalidInput, TooLarge
 from actors.limits import ENVELOPE_BYTES
+from actors.model.gpu import GpuWorker
 
 VERSION: Final = 1
 # What a job supervisor can do. One that lacks any of these is outdated, so a release that corrects
@@ -66,6 +69,7 @@ CAPABILITIES: Final = (
     "around",
     "seats",
     "isolation",
+    "gpu_workers",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer
@@ -190,6 +194,12 @@ class WorkerFiles(msgspec.Struct, frozen=True, array_like=True, tag=True):
     problem: str = ""
 
 
+class Dismiss(msgspec.Struct, frozen=True, array_like=True, tag=True):
+    """Let a GPU worker exit, as soon as it has no call."""
+
+    worker: str
+
+
 class ListHeld(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """Ask for a `Listing`."""
 
@@ -307,6 +317,12 @@ class PoolStatus(msgspec.Struct, frozen=True, array_like=True, tag=True):
     version: str = ""
 
 
+class GpuWorkers(msgspec.Struct, frozen=True, array_like=True, tag=True):
+    """All reused workers that hold GPUs, the most recently used last."""
+
+    workers: tuple[GpuWorker, ...] = ()
+
+
 class Output(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """New log records below `next_seq` can be read."""
 
@@ -352,9 +368,19 @@ NodeFrame = (
     | Configure
     | LetGo
     | WorkerFiles
+    | Dismiss
 )
 SupervisorFrame = (
-    Welcome | Listing | Started | Output | Exited | Call | Refused | Waiting | PoolStatus
+    Welcome
+    | Listing
+    | Started
+    | Output
+    | Exited
+    | Call
+    | Refused
+    | Waiting
+    | PoolStatus
+    | GpuWorkers
 )
 Frame = NodeFrame | SupervisorFrame
 

@@ -15,7 +15,7 @@ from actors.core.cluster.gpu_pause import UNTIL_RESUMED, paused
 from actors.core.gpu.admission import CardRoom
 from actors.core.gpu.meter import GpuMeter
 from actors.core.job.display_name import display_name
-from actors.core.placement import NodeCapacity, NodeRoom
+from actors.core.placement import NodeRoom
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.core.store.view import View
 from actors.errors import InvalidInput, JobdError
@@ -53,9 +53,9 @@ async def _gpus_of(call: Call[GpuQuery, None], room: NodeRoom) -> list[GpuView]:
     """Only a GPU's own node has its measurements. Without them, the last heartbeat must do."""
     gateway = call.gateway
     until_ms = gateway.stopping.pause_end_ms(room.node, call.clock())
-    gpus = [_shown(gateway.view, room.capacity, card, until_ms) for card in room.cards]
+    gpus = [_shown(gateway.view, room, card, until_ms) for card in room.cards]
     if room.node == gateway.node().id:
-        return [_measured(gpu, gateway.gpu_meter()) for gpu in gpus]
+        return [_measured(gpu, room, gateway.gpu_meter()) for gpu in gpus]
     query = (("node", room.node), ("min_revision", str(gateway.view.revision)))
     try:
         async with asyncio.timeout(limits.GPU_USE_WAIT_S):
@@ -67,13 +67,14 @@ async def _gpus_of(call: Call[GpuQuery, None], room: NodeRoom) -> list[GpuView]:
     return [measured.get(gpu.uuid, gpu) for gpu in gpus]
 
 
-def _measured(gpu: GpuView, meter: GpuMeter) -> GpuView:
+def _measured(gpu: GpuView, room: NodeRoom, meter: GpuMeter) -> GpuView:
     reading = next((each for each in meter.readings if each.uuid == gpu.uuid), None)
     if reading is None:
         return gpu
-    jobs = []
+    jobs, workers = [], {each.call: each.key for each in room.workers}
     for holder in gpu.jobs:
-        uses = gpu_uses(meter, keys.attempt(holder.job, holder.task, holder.attempt))
+        attempt = keys.attempt(holder.job, holder.task, holder.attempt)
+        uses = gpu_uses(meter, workers.get(attempt, attempt))
         jobs.append(replace(holder, use=next((u for u in uses if u.uuid == gpu.uuid), None)))
     return replace(
         gpu,
@@ -122,11 +123,11 @@ def _end_of(until_ms: int) -> str | None:
     return None if until_ms == UNTIL_RESUMED else stamp_or_none(until_ms)
 
 
-def _shown(view: View, node: NodeCapacity, room: CardRoom, until_ms: int) -> GpuView:
+def _shown(view: View, node: NodeRoom, room: CardRoom, until_ms: int) -> GpuView:
     card = paused(room.card, until_ms)  # the node's next heartbeat will say the same
     return GpuView(
         node=node.node,
-        node_name=node.name,
+        node_name=node.capacity.name,
         uuid=card.uuid,
         index=card.index,
         name=card.name,
@@ -141,7 +142,7 @@ def _shown(view: View, node: NodeCapacity, room: CardRoom, until_ms: int) -> Gpu
         state=card.state,
         reason=card.reason,
         since=stamp_or_none(card.since_ms),
-        jobs=list(_holders(view, node.node, card.uuid)),
+        jobs=list(_holders(view, node, card.uuid)),
         foreign=[ForeignProcess(p.pid, p.name, p.memory_bytes or None) for p in card.foreign],
         verdict=card.verdict,
         paused=bool(until_ms),
@@ -149,22 +150,24 @@ def _shown(view: View, node: NodeCapacity, room: CardRoom, until_ms: int) -> Gpu
     )
 
 
-def _holders(view: View, node: str, uuid: str) -> Iterator[GpuHolder]:
-    for key, entry in view.scan(keys.ATTEMPTS):
-        for grant in entry.noun.gpus if entry.noun.node == node else ():
-            if grant.uuid == uuid:
-                job_id, task, attempt = keys.attempt_parts(key)
-                job = view.get(keys.job(job_id))
-                name, shown = (job.noun.name, display_name(job.noun)) if job else ("", "")
-                yield GpuHolder(
-                    job_id,
-                    name,
-                    task,
-                    attempt,
-                    grant.memory_bytes,
-                    grant.exclusive,
-                    display_name=shown,
-                )
+def _holders(view: View, node: NodeRoom, uuid: str) -> Iterator[GpuHolder]:
+    attempts = ((key, entry.noun) for key, entry in view.scan(keys.ATTEMPTS))
+    held = [(key, each.gpus, False) for key, each in attempts if each.node == node.node]
+    for key, grants, is_idle in (*held, *((each.call, each.gpus, True) for each in node.workers)):
+        for grant in (each for each in grants if each.uuid == uuid):
+            job_id, task, attempt = keys.attempt_parts(key)
+            job = view.get(keys.job(job_id))
+            name, shown = (job.noun.name, display_name(job.noun)) if job else ("", "")
+            yield GpuHolder(
+                job_id,
+                name,
+                task,
+                attempt,
+                grant.memory_bytes,
+                grant.exclusive,
+                display_name=f"{name} (idle worker)".lstrip() if is_idle else shown,
+                idle_worker=is_idle,
+            )
 
 
 ROUTES: Final = (

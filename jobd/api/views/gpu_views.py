@@ -26,7 +26,10 @@ class GpuUse(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class GpuHolder(msgspec.Struct, frozen=True):
-    """An attempt that has reserved GPU memory. If `exclusive`, no other job may use the GPU."""
+    """An attempt that has reserved GPU memory. If `exclusive`, no other job may use the GPU.
+
+    An `idle_worker` keeps the reservation of this attempt, which has finished, for the next call.
+    """
 
     job: str
     name: str
@@ -36,6 +39,7 @@ class GpuHolder(msgspec.Struct, frozen=True):
     exclusive: bool
     use: GpuUse | None = None
     display_name: str = ""
+    idle_worker: bool = False
 
 
 class ForeignProcess(msgspec.Struct, frozen=True):

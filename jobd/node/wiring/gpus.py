@@ -13,8 +13,10 @@ from actors.core.spec.quantity import duration_ms
 from actors.core.store.view import View
 from actors.execution.assembly import Live
 from actors.execution.gpus import Gpus
+from actors.execution.scheduler import Scheduler
 from actors.execution.supervisor_link import SupervisorLink
 from actors.model import keys
+from actors.model.gpu import GpuWorker
 from actors.runtime import LoopHost
 from jobd.config import GpuSection
 from jobd.node.wiring.actors import PinnedActors
@@ -43,6 +45,9 @@ def start_gpus(
             ),
         )
 
+    def workers() -> dict[GpuWorker, str]:
+        return actors.get(addresses.SCHEDULER, Scheduler).gpu_workers
+
     stops, has_ended = partial(local_stops, actors), partial(has_ended_unrecorded, actors, view)
 
     def has_started(attempt: str) -> bool:
@@ -54,5 +59,5 @@ def start_gpus(
     return Live(
         actors.spawn,
         addresses.GPUS,
-        lambda: Gpus(view, node, probe, cards(), stops, has_ended, has_started),
+        lambda: Gpus(view, node, probe, cards(), stops, has_ended, has_started, workers),
     )

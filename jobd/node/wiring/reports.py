@@ -48,6 +48,7 @@ def heartbeat_report(parts: NodeParts) -> NodeReport:
         details=parts.inspector.details(),
         busy_servers=servers.busy,
         warm_servers=servers.warm,
+        gpu_workers=tuple(parts.inspector.scheduler.gpu_workers),
     )
 
 

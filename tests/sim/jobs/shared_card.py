@@ -1,4 +1,4 @@
-"""Jobs and two servers share a GPU, with keys, `next`, `hold` and games.
+"""Jobs, two servers and two reused functions share a GPU, with keys, `next`, `hold` and games.
 
 Run a campaign with `python -m tests.sim.jobs.shared_card SEEDS`. The checks add up GiB from the
 store, and use nothing of the planner.
@@ -9,7 +9,10 @@ S-c  only work that could have interrupted a job takes that job's room
 S-d  every job finishes once urgent work stops
 S-e  `job why` announces a start or an interruption only if the scheduler acts
 S-f  a server keeps its room from the job that it interrupted until it has been quiet for long
-S-g  the GPU is never overcommitted
+S-g  the GPU is never overcommitted, even by the workers that are idle or exiting
+S-h  no call takes over a worker while a job that is ahead of the call only lacks idle workers' room
+S-i  a worker ends only for a game, or for a job that can't run beside it
+S-j  no idle worker outlasts the start of a game
 """
 
 from __future__ import annotations
@@ -17,20 +20,22 @@ from __future__ import annotations
 import random
 import sys
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
+from functools import partial
 
 from actors.core import job
 from actors.core.job import steering
 from actors.core.job.permits import first_full
 from actors.core.job.work import Work, load_job
 from actors.errors import Conflict, Unavailable
+from actors.limits import REUSED_WORKER_IDLE_S
 from actors.model import keys
-from actors.model.gpu import GpuRequest
+from actors.model.gpu import GpuRequest, GpuWorker
 from actors.model.job import TERMINAL
 from actors.model.spec import Checkpoint, Concurrency
 from actors.model.trigger import ServeSource
-from tests.sim.jobs.serving_node import ServingNode
+from tests.sim.jobs.worker_node import WorkerNode
 from tests.sim.outcome import broken_by
 from tests.sim.violation import need
 from tests.unit.jobs.gpu_node import GIB
@@ -48,14 +53,20 @@ def _gib(works: Iterable[Work]) -> int:
     return sum(each.spec.gpu.memory_bytes // GIB or _CARD_GIB for each in works)
 
 
+def _is_call(work: Work) -> bool:
+    return "reuse" in work.spec.backend
+
+
 def _interrupts(asker: Work, holder: Work) -> bool:
     is_weaker = holder.job.priority < asker.job.priority
     return asker.spec.preempt and is_weaker and holder.spec.checkpoint is not None
 
 
 class SharedCard:
-    def __init__(self, seed: int) -> None:
-        self.node, self.rng = ServingNode(), random.Random(seed)
+    """Only a run `with_calls` has workers."""
+
+    def __init__(self, seed: int, *, with_calls: bool = False) -> None:
+        self.node, self.rng = WorkerNode(), random.Random(seed)
         self.seen = Counter[str]()
         self._jobs: dict[str, Work] = {}  # the unfinished jobs, as of the last commit
         self._steps_left: dict[str, int] = {}
@@ -65,6 +76,9 @@ class SharedCard:
         self.node.committed = self._committed
         self.node.define("chat", _SOURCE, gpu=self._share(), priority=90, preempt=True)
         self.node.define("embed", _SOURCE, gpu=self._share(), **self._rank())
+        names = ("caption", "rank") if with_calls else ()
+        self._functions = {name: {"gpu": self._share(), **self._rank()} for name in names}
+        self.node.dismissed = lambda worker: self._keep(partial(self._check_dismissal, worker))
 
     def run(self) -> None:
         events = {
@@ -73,6 +87,7 @@ class SharedCard:
             self._steer: 3,
             self._play: 1,
             self._restart: 1,
+            self._call: 16 if self._functions else 0,
         }
         for event in self.rng.choices(list(events), list(events.values()), k=_EVENTS):
             event()
@@ -82,7 +97,7 @@ class SharedCard:
             if work.job.is_held:
                 self.node.steer(work.job_id, steering.release)
         self._steps_left = dict.fromkeys(self._steps_left, 1)
-        for _ in range(200):
+        for _ in range(400):
             if self._jobs:
                 self._step()
         need(not self._jobs, "S-d", f"{list(self._jobs)} never finish")
@@ -107,6 +122,11 @@ class SharedCard:
             **self._rank(),
         )
         self._steps_left[job_id] = self.rng.randint(2, 16)
+
+    def _call(self) -> None:
+        name = self.rng.choice(list(self._functions))
+        for _ in range(self.rng.choice((1, 1, 3))):
+            self._steps_left[self.node.call(name, **self._functions[name])] = 1
 
     def _request(self) -> None:
         node, name = self.node, self.rng.choice(("chat", "embed"))
@@ -143,6 +163,14 @@ class SharedCard:
     def _step(self) -> None:
         node, given = self.node, self.node.given
         for job_id in node.running():
+            if _is_call(self._jobs[job_id]):
+                node.give_worker(job_id)
+        for worker in node.idle_workers:
+            need(worker.is_leaving or not self._is_gaming, "S-j", worker.key)
+            idle_ms = given.now - self._last_call(worker).job.since_ms
+            if (worker.is_leaving and self._chance(0.6)) or idle_ms > REUSED_WORKER_IDLE_S * 1000:
+                node.exit(worker)
+        for job_id in node.running():
             self._advance(self._jobs[job_id])
         if self._is_gaming and self._chance(0.4):
             node.measure("GPU-0", state="ok", evicts=False)
@@ -155,8 +183,13 @@ class SharedCard:
         self._check_waiting()
 
     def _advance(self, work: Work) -> None:
+        worker = self.node.give_worker(work.job_id) if _is_call(work) else None
+        if _is_call(work) and worker is None:
+            return
         if work.is_leaving or self._is_gaming:
             if self._chance(0.6):
+                if worker is not None:
+                    self.node.exit(worker)
                 self.node.obey(work.job_id)
         elif work.spec.server is None:
             self._steps_left[work.job_id] -= 1
@@ -167,6 +200,13 @@ class SharedCard:
 
     def _staying(self) -> list[Work]:
         return [e for e in self._jobs.values() if e.job.state == "running" and not e.is_leaving]
+
+    def _last_call(self, worker: GpuWorker) -> Work:
+        return load_job(self.node.given.state, keys.attempt_parts(worker.call)[0])
+
+    def _idle(self) -> list[Work]:
+        """The last calls of the idle workers that stay."""
+        return [self._last_call(each) for each in self.node.idle_workers if not each.is_leaving]
 
     def _reserving(self) -> list[Work]:
         return [e for e in self._jobs.values() if e.job.reservation and not e.job.is_held]
@@ -180,8 +220,11 @@ class SharedCard:
         return first_full(self.node.given.state, work.spec) is None
 
     def _committed(self, job_ids: list[str]) -> None:
+        self._keep(partial(self._check_commit, job_ids))
+
+    def _keep(self, check: Callable[[], None]) -> None:
         """Keep the first violation for later, because an exception would only restart an actor."""
-        broken = broken_by(lambda: self._check_commit(job_ids))
+        broken = broken_by(check)
         self._broken = self._broken if self._broken[0] else broken
 
     def _check_commit(self, job_ids: list[str]) -> None:
@@ -206,8 +249,14 @@ class SharedCard:
             self._check_victim(victim)
 
     def _check_start(self, work: Work) -> None:
-        running = (each for each in self._jobs.values() if each.job.state == "running")
-        need(_gib(running) <= _CARD_GIB, "S-g", work.job_id)
+        running = [each for each in self._jobs.values() if each.job.state == "running"]
+        workers = list(map(self._last_call, self.node.workers.values()))
+        used = _gib(each for each in running if not _is_call(each))
+        for name in self._functions:
+            used += max(_gib(e for e in of if e.spec.name == name) for of in (running, workers))
+        need(used <= _CARD_GIB, "S-g", work.job_id)
+        if any(each.spec.name == work.spec.name for each in self._idle()):
+            self._check_takeover(work, [each for each in running if each is not work])
         if work.job_id in self._lenders:
             self.seen["returned loan"] += 1
             return
@@ -216,11 +265,34 @@ class SharedCard:
             is_taken = used - _gib([work]) <= _CARD_GIB < used
             need(not is_taken, "S-c", f"{work.job_id} has the room of {lender.job_id}")
 
+    def _check_takeover(self, call: Work, running: list[Work]) -> None:
+        self.seen["reused worker"] += 1
+        if self._lenders or self._reserving() or call.job.front_ms or call.spec.preempt:
+            return
+        for work in (each for each in self._jobs.values() if not each.spec.concurrency):
+            job = work.job
+            is_ahead = (
+                job.priority >= call.job.priority and job.submitted_ms < call.job.submitted_ms
+            )
+            if is_ahead and job.state == "pending" and not job.is_held:
+                others = [e for e in self._idle() if e.job.priority > call.job.priority]
+                lacks_room = _gib([work, *running, *others]) > _CARD_GIB
+                is_beside = _gib([work, call, *running]) <= _CARD_GIB
+                need(lacks_room or is_beside, "S-h", f"{call.job_id} overtakes {work.job_id}")
+
+    def _check_dismissal(self, worker: GpuWorker) -> None:
+        self.seen["dismissed worker"] += 1
+        askers = self._reserving()
+        owed = [each for asker in askers for each in self._owed(asker)]
+        wanted = {each.job_id: each for each in (*self._staying(), *self._idle(), *askers, *owed)}
+        need(self._is_gaming or _gib(wanted.values()) > _CARD_GIB, "S-i", worker.key)
+
     def _check_victim(self, victim: Work) -> None:
         self.seen["stopped server" if victim.spec.server else "interrupted job"] += 1
         askers = self._reserving()
         owed = [each for asker in askers for each in self._owed(asker)]
-        wanted = {each.job_id: each for each in (victim, *self._staying(), *askers, *owed)}
+        present = (victim, *self._staying(), *self._idle())
+        wanted = {each.job_id: each for each in (*present, *askers, *owed)}
         need(not askers or _gib(wanted.values()) > _CARD_GIB, "S-b", victim.job_id)
         if askers and all(each.job.displaced_by == victim.job_id for each in askers):
             quiet_ms = self.node.monotonic_ms - self._used_ms.get(victim.job_id, -_KEEP_MS)
@@ -229,12 +301,14 @@ class SharedCard:
     def _check_waiting(self) -> None:
         node, staying = self.node, self._staying()
         drains = any(each.drains_since_ms is not None for each in node.served.values())
-        if self._is_gaming or drains or len(staying) < len(node.running()):
+        is_exiting = any(each.is_leaving for each in node.workers.values())
+        if self._is_gaming or drains or is_exiting or len(staying) < len(node.running()):
             return
         waiting = [e for e in self._jobs.values() if e.job.state != "running" and not e.job.is_held]
         for work in filter(self._has_key, waiting):
             firm = [each for each in staying if not _interrupts(work, each)]
-            could = firm != staying and _gib([work, *firm, *self._owed(work)]) <= _CARD_GIB
+            kept = [each for each in self._idle() if each.job.priority >= work.job.priority]
+            could = firm != staying and _gib([work, *firm, *kept, *self._owed(work)]) <= _CARD_GIB
             need(not could, "S-a", f"{work.job_id} waits")
         if waiting:
             self._check_explanation(self.rng.choice(waiting).job_id)
@@ -250,12 +324,12 @@ def main(seeds: int) -> bool:
     """Print the violations and the coverage of a campaign, and return whether it has failed."""
     seen, broken = Counter[str](), Counter[str]()
     for seed in range(seeds):
-        card = SharedCard(seed)
+        card = SharedCard(seed // 2, with_calls=seed % 2 == 1)
         letter, text = broken_by(card.run)
         seen += card.seen
         if letter:
             broken[letter] += 1
-            sys.stdout.write(f"seed {seed}: {text}\n")
+            sys.stdout.write(f"seed {seed // 2}, with_calls={seed % 2 == 1}: {text}\n")
     sys.stdout.write(f"{seeds} seeds, violations: {dict(broken)}, coverage: {dict(seen)}\n")
     return bool(broken)
 

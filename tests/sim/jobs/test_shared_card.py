@@ -4,7 +4,9 @@ import pytest
 
 from actors.core.scheduling import plan_inputs, planner
 from actors.core.scheduling.tenancy import Tenancy
+from actors.core.scheduling.worker_tenants import WorkerTenants
 from actors.execution import room_keeper
+from actors.execution.room_keeper import RoomKeeper
 from actors.model.trigger import ServeSource
 from tests.sim.jobs.shared_card import SharedCard
 from tests.sim.marks import slow_except
@@ -14,6 +16,29 @@ from tests.sim.outcome import broken_by
 @pytest.mark.parametrize("seed", slow_except([0, 158, 208, 376, 696, 968], 0))
 def test_jobs_and_servers_share_a_gpu(seed):
     SharedCard(seed).run()
+
+
+@pytest.mark.parametrize("seed", slow_except([0, 10, 40], 0))
+def test_reused_workers_share_it_too(seed):
+    card = SharedCard(seed, with_calls=True)
+    card.run()
+    assert card.seen["reused worker"] and card.seen["dismissed worker"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("where", "name", "bug", "letter"),
+    [
+        (RoomKeeper, "_idle_workers", [], "S-g"),
+        (planner, "is_ahead", lambda *_: False, "S-h"),
+        (WorkerTenants, "unwanted", lambda _, idle, cards: [each.key for each in idle], "S-i"),
+        (WorkerTenants, "unwanted", lambda *_: [], "S-j"),
+    ],
+)
+def test_a_planted_bug_of_workers_is_detected(where, name, bug, letter, monkeypatch):
+    monkeypatch.setattr(where, name, bug)
+    runs = (SharedCard(seed, with_calls=True).run for seed in range(60))
+    assert any(broken_by(run)[0] == letter for run in runs)
 
 
 # Few seeds find these bugs.

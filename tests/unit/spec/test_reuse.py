@@ -19,6 +19,7 @@ def spec_with(**keys):
     ("keys", "schema"),
     [
         ({"reuse": True}, 7),
+        ({"reuse": True, "resources": {"gpu": 1}}, 9),
         ({"setup": "a.b:c"}, 7),
         ({"around": "a:b.c"}, 8),
         ({"reuse": False}, 5),
@@ -31,7 +32,6 @@ def test_the_keys_need_a_newer_schema_unless_they_are_off(keys, schema):
 @pytest.mark.parametrize(
     ("keys", "cause"),
     [
-        ({"resources": {"gpu": 1}}, "GPU's memory"),
         ({"interactive": True}, "process of their own"),
         ({"setup": "django.setup"}, "MODULE:FUNCTION"),
         ({"around": "a:b", "methods": {}, "trigger": {"serve": {}}}, "to a warm class"),

@@ -15,6 +15,7 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.python.idle_workers import IdleWorkers
 from actors.backends.job_supervisor.python.spare_memory import spare_bytes
 from actors.backends.job_supervisor.python.worker import Worker
+from actors.core.supervisor.launch import Reuse
 from actors.limits import (
     REUSED_WORKER_CALLS,
     REUSED_WORKER_EXIT_S,
@@ -29,7 +30,7 @@ def held(tmp_path):
     """Like a worker, `cat` exits at the end of its input."""
 
     def add(*argv, calls=1):
-        worker = Worker("key", SimpleNamespace(directory=str(tmp_path)), has_cwd=False)
+        worker = Worker("key", SimpleNamespace(directory=str(tmp_path)), Reuse(b"key"))
         stack.enter_context(worker.channel)
         with worker.their_end as stdin:
             pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}

@@ -38,6 +38,9 @@ class IdleWorkers:
         self._since: dict[Worker, float] = {}  # the least recently used first
         self._kill_at: dict[Worker, float] = {}  # of those that were asked to exit
 
+    def __contains__(self, worker: Worker) -> bool:
+        return worker in self._since or worker in self._kill_at
+
     def add(self, worker: Worker) -> None:
         """Hold a worker whose pipes nobody watches."""
         now = self._since[worker] = time.monotonic()

@@ -7,6 +7,8 @@ Invariants
 1. A worker has one call at a time, and its pipes are emptied between two calls.
 2. A worker that was sent a signal gets no further call.
 3. A call goes to a second worker only if the first has died without reading it.
+4. The node grants GPUs once for a call and for the idle worker that it takes over. If that worker
+   can't run the call, a new worker starts only after it has exited.
 """
 
 from __future__ import annotations
@@ -26,7 +28,7 @@ from actors.backends.job_supervisor.commands.sandbox import Sandbox, has_orphans
 from actors.backends.job_supervisor.commands.spawn import Child, Plan, SpawnError
 from actors.backends.job_supervisor.forked.server import Waiting
 from actors.backends.job_supervisor.poller import Poller
-from actors.backends.job_supervisor.process_tree import kill_all
+from actors.backends.job_supervisor.process_tree import descendants_of, kill_all
 from actors.backends.job_supervisor.python.idle_workers import IdleWorkers
 from actors.backends.job_supervisor.python.runner import Pythons, packages_version
 from actors.backends.job_supervisor.python.worker import Worker
@@ -34,7 +36,7 @@ from actors.backends.job_supervisor.removal import spawn_removal
 from actors.backends.job_supervisor.shells.port import ShellListener
 from actors.core.python.worker_packets import CallEnd
 from actors.core.supervisor.launch import Python, Reuse
-from actors.core.supervisor.supervisor_protocol import Exec, ExitReason, WorkerFiles
+from actors.core.supervisor.supervisor_protocol import Exec, ExitReason, GpuWorkers, WorkerFiles
 
 _ADDRESSES: Final = ("JOBD_URL", "JOBD_ADDRESS")
 
@@ -47,6 +49,8 @@ class ReusingPythons(Pythons):
         self._idle = IdleWorkers(poller)
         self._busy: dict[str, Worker] = {}  # by attempt
         self._without_files: set[str] = set()  # the node is unpacking their workers' files
+        self._on_gpus: dict[str, Worker] = {}  # by name, the most recently used last
+        self._replacing: dict[str, Worker] = {}  # by the attempts that wait for their exits
 
     # -- finding a worker
 
@@ -80,11 +84,15 @@ class ReusingPythons(Pythons):
                 worker.is_spoiled = True
                 self._idle.add(worker)
             else:
+                self._note_call(worker)
                 self._adopt(attempt, worker.placed(plan), worker.child, worker.group)
                 return
         self._idle.make_room(attempt.launch.memory_bytes)
         self._waiting[attempt.key] = waiting
-        if reuse.has_files:
+        if (old := self._to_replace(reuse)) is not None:
+            self._replacing[attempt.key] = old
+            self._idle.dismiss(old)
+        elif reuse.has_files:
             self._without_files.add(attempt.key)
             attempt.explain_wait("the files of a new worker")
         else:
@@ -110,7 +118,7 @@ class ReusingPythons(Pythons):
         attempt, plan, _ = waiting
         _, reuse = _parts(attempt)
         try:
-            worker = Worker(self._key(reuse, plan), attempt, has_cwd=reuse.has_cwd)
+            worker = Worker(self._key(reuse, plan), attempt, reuse)
             self._busy[attempt.key] = worker
             if (isolation := attempt.launch.isolation) is not None:
                 volumes = self._shared_by_jobs(isolation)
@@ -128,6 +136,7 @@ class ReusingPythons(Pythons):
         if worker := self._busy.get(waiting.attempt.key):
             worker.child = child
             worker.their_end.close()
+            self._note_call(worker)
             self._poller.watch(worker.channel.fileno(), partial(worker.guard, self._listen, worker))
             waiting = waiting._replace(plan=worker.placed(worker.call[1]))
         super().forked(waiting, child)
@@ -135,12 +144,46 @@ class ReusingPythons(Pythons):
     def refused(self, waiting: Waiting, why: str, reason: str = "") -> None:
         """End an attempt that never had a process."""
         self._without_files.discard(waiting.attempt.key)
+        self._replacing.pop(waiting.attempt.key, None)
         if worker := self._busy.pop(waiting.attempt.key, None):
             self._clear_away(worker)
         super().refused(waiting, why, reason)
 
     def _withdraw(self, waiting: Waiting) -> bool:
-        return waiting.attempt.key in self._without_files or super()._withdraw(waiting)
+        key = waiting.attempt.key
+        return key in self._without_files or key in self._replacing or super()._withdraw(waiting)
+
+    # -- GPUs
+
+    def _note_call(self, worker: Worker) -> None:
+        if _parts(worker.call[0])[1].gpu_kind:
+            self._on_gpus.pop(worker.name, None)
+            self._on_gpus[worker.name] = worker
+
+    def _to_replace(self, reuse: Reuse) -> Worker | None:
+        """Return the idle worker whose GPUs a call has taken over."""
+        for each in reversed(self._on_gpus.values()):
+            is_free = each in self._idle and each not in self._replacing.values()
+            if is_free and each.with_gpus().is_for(reuse.gpu_kind, reuse.gpus):
+                return each
+        return None
+
+    def gpu_workers(self) -> GpuWorkers:
+        """Return the workers that hold GPUs."""
+        return GpuWorkers(tuple([each.with_gpus() for each in self._on_gpus.values()]))
+
+    def dismiss(self, key: str) -> None:
+        """Let a GPU worker exit, as soon as it has no call."""
+        if (worker := self._on_gpus.get(key)) is not None:
+            worker.is_spoiled = True
+            if worker in self._idle:
+                self._idle.dismiss(worker)
+
+    def kill_idle_gpu_workers(self) -> None:
+        """Free the GPUs of all idle workers at once."""
+        for worker in filter(self._idle.__contains__, self._on_gpus.values()):
+            self._idle.dismiss(worker)
+            kill_all([*descendants_of(worker.child.pid), worker.child.pid])
 
     # -- the end of a call
 
@@ -153,6 +196,7 @@ class ReusingPythons(Pythons):
     def discard(self, attempt: Attempt) -> bool:
         """Kill an attempt and its worker."""
         self._without_files.discard(attempt.key)
+        self._replacing.pop(attempt.key, None)
         is_gone = super().discard(attempt)
         if (worker := self._busy.get(attempt.key)) is not None:
             self._poller.forget(worker.channel.fileno())
@@ -251,8 +295,13 @@ class ReusingPythons(Pythons):
         for fd in worker.child[1:]:
             os.close(fd)
         self._clear_away(worker)
+        for key in [key for key, old in self._replacing.items() if old is worker]:
+            del self._replacing[key]
+            attempt, plan, _ = self._waiting.pop(key)
+            attempt.guard(self._place, attempt, plan)
 
     def _clear_away(self, worker: Worker) -> None:
+        self._on_gpus.pop(worker.name, None)
         self._poller.forget(worker.channel.fileno())
         worker.channel.close()
         worker.their_end.close()

@@ -23,7 +23,8 @@ from actors.core.files.work_port import FILES
 from actors.core.python.variables import WORKER
 from actors.core.python.worker_packets import CallEnd, WorkerCall
 from actors.core.supervisor.attempt_mark import mark_of
-from actors.core.supervisor.launch import Python
+from actors.core.supervisor.launch import Python, Reuse
+from actors.model.gpu import WORKER_PREFIX, GpuWorker
 
 _DECODER: Final = msgspec.msgpack.Decoder(CallEnd)
 _END_BYTES: Final = 64
@@ -35,9 +36,10 @@ class Worker:
     child: Child  # once it has been forked
     call: tuple[Attempt, Plan]  # the latest, with the plan that it would have without reuse
 
-    def __init__(self, key: Hashable, first: Attempt, *, has_cwd: bool) -> None:
+    def __init__(self, key: Hashable, first: Attempt, reuse: Reuse) -> None:
         self.key = key
         self.folder = Path(first.directory).with_name(WORKERS) / os.urandom(8).hex()
+        self.name = f"{WORKER_PREFIX}{self.folder.name}"
         self.sandbox: Sandbox | None = None
         self.group: Group | None = None
         self.calls = 0
@@ -46,9 +48,17 @@ class Worker:
         self.has_own_writers = False
         self.channel, self.their_end = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self.channel.setblocking(False)
-        self._has_cwd = has_cwd
+        self._has_cwd = reuse.has_cwd
+        self._first_use = reuse
         self._sources: dict[str, str | None] = {}  # by module
         self._cpu_s = 0.0  # of its finished calls
+
+    def with_gpus(self) -> GpuWorker:
+        """Describe it to the node, once it has been forked."""
+        first, call = self._first_use, self.call[0].key
+        return GpuWorker(
+            self.name, self.child.pid, first.gpu_kind, first.gpus, call, self.is_spoiled
+        )
 
     def make_folder(self, plan: Plan, files: str) -> None:
         """Create its folder, and move a directory of `files` into it. Raises OSError."""

@@ -16,13 +16,7 @@ def check_reuse(values: Values, problems: Problems) -> None:
             problems.add((key,), f"only a function can have `{key}`; name it in `function`")
     if own.get("around") and own.get("methods") is not None:
         problems.add(("around",), "doesn't apply to a warm class; use `with` in its methods")
-    if own.get("reuse") and (obstacle := _obstacle(values)):
-        problems.add(("reuse",), f"{obstacle}; set `reuse` to false")
-
-
-def _obstacle(values: Values) -> str:
-    if (values.get("resources") or {}).get("gpu"):
-        return "an idle worker would keep the GPU's memory, which only a warm class may do"
-    if values.get("interactive") or getattr(values.get("trigger"), "serve", None) is not None:
-        return "servers and interactive jobs need a process of their own"
-    return ""
+    is_server = getattr(values.get("trigger"), "serve", None) is not None
+    if own.get("reuse") and (is_server or values.get("interactive")):
+        text = "servers and interactive jobs need a process of their own; set `reuse` to false"
+        problems.add(("reuse",), text)

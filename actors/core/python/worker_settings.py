@@ -1,0 +1,63 @@
+"""The settings of a spec that decide which reused worker can run its call."""
+
+from __future__ import annotations
+
+import hashlib
+from typing import Final
+
+import msgspec
+
+from actors.core.python.variables import ARGUMENT_FILES, MARK_UNSET, OWN_PACKAGE, PROJECT
+from actors.model.job_files import FileSource
+from actors.model.spec import JobSpec
+
+_ENCODER: Final = msgspec.msgpack.Encoder(order="deterministic")
+_SHARED_KEYS: Final = ("setup", "around", "dependencies", "python")
+
+
+def obstacle_to_reuse(spec: JobSpec) -> str:
+    """Name the setting for which a call needs a directory or a standard input of its own."""
+    if spec.artifacts is not None:
+        return "artifacts"
+    if spec.is_resumable:
+        return "checkpoint.folder"
+    if spec.datasets:
+        return "a dataset"
+    if any(each.git or each.secret for each in spec.files):
+        return "files from Git or a secret"
+    if any(each.url and not each.sha256 for each in spec.files):
+        return "a URL without sha256"
+    return "stdin" if spec.stdin == "input" else ""
+
+
+def worker_files(spec: JobSpec) -> tuple[FileSource, ...]:
+    """Return the files that are unpacked once for a worker, instead of for each attempt."""
+    if not spec.files or not spec.backend.get("reuse") or obstacle_to_reuse(spec):
+        return ()
+    return tuple([each for each in spec.files if each.target != ARGUMENT_FILES])
+
+
+def settings_digest(spec: JobSpec, *more: object) -> bytes:
+    """Return a digest of the settings that all calls of a worker share, and of `more`."""
+    files = [(e.set, e.target, e.artifact, e.url, e.sha256) for e in worker_files(spec)]
+    shared = (
+        (files, [spec.backend.get(key) for key in _SHARED_KEYS], spec.durable, spec.secrets),
+        (spec.environment | {MARK_UNSET: ""}, spec.cwd, spec.user, spec.umask, spec.limits),
+        (spec.resources, spec.gpu, spec.isolated),
+        "" if files and _shares_modules(spec) else spec.backend.get("module"),
+    )
+    return hashlib.sha256(_ENCODER.encode((shared, more))).digest()
+
+
+def _shares_modules(spec: JobSpec) -> bool:
+    """The modules of a project share workers. So do those of a package, where GPUs are scarce."""
+    package = f"{OWN_PACKAGE}/{spec.backend.get('module', '').partition('/')[0]}"
+    has_package = spec.gpu is not None and any(each.target == package for each in spec.files)
+    return has_package or PROJECT in spec.environment
+
+
+def gpu_worker_kind(spec: JobSpec) -> str:
+    """Return the kind of the worker that keeps a call's GPUs, or "" if no worker does."""
+    if spec.gpu is None or not spec.backend.get("reuse") or obstacle_to_reuse(spec):
+        return ""
+    return settings_digest(spec, spec.app_call and spec.app_call.version)[:12].hex()

@@ -1,0 +1,118 @@
+"""Functions with `reuse` on a real node, whose worker holds a GPU between calls."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.integration.node_process import NodeProcess, until
+from tests.integration.python.jobs import submit_code
+from tests.support.jobctl import Jobctl
+from tests.support.nvml.machine import GIB, RTX_4090, Machine
+
+# The process stays for a while after it was asked to exit, as one with a large model does.
+_CODE = """
+import atexit, os, time
+atexit.register(time.sleep, 1)
+def run(old=0, until=""):
+    while until and not os.path.exists(until): time.sleep(0.01)
+    return {"pid": os.getpid(), "old_is_gone": not os.path.exists(f"/proc/{old}")}
+"""
+_APP = """
+import os, jobd
+app = jobd.App("shop", resources={"gpu": 1}, reuse=True)
+@app.job
+def embed(): return os.getpid()
+import shop.more
+"""
+_MORE = "import os\nfrom shop.tasks import app\n@app.job\ndef rank(): return os.getpid()\n"
+
+
+@pytest.fixture
+def node(tmp_path: Path, machine: Machine) -> Iterator[NodeProcess]:
+    machine.set(RTX_4090)
+    node = NodeProcess(tmp_path / "node")
+    node.environment = machine.environment | {"JOBD_CFG_EXECUTION__GPU__FOREIGN_AFTER": "1s"}
+    try:
+        node.start()
+        until(lambda: node.call("GET", "/gpus")["items"])
+        yield node
+    finally:
+        node.end()
+
+
+def submit(node, code=_CODE, **arguments):
+    return submit_code(node, code, input=arguments, reuse=True, resources={"gpu": 1})
+
+
+def output(node, job_id):
+    assert node.ended(job_id)["state"] == "succeeded", node.logs(job_id)
+    return node.call("GET", f"/jobs/{job_id}/output")
+
+
+def call(node, code=_CODE, **arguments):
+    return output(node, submit(node, code, **arguments))
+
+
+def card(node):
+    return node.call("GET", "/gpus")["items"][0]
+
+
+def is_gone(pid):
+    return not Path(f"/proc/{pid}").exists()
+
+
+def use(machine, pid, gib=20):
+    used = {"used": gib * GIB, "busy": 99, "graphics": f"{pid} {gib * GIB}", "load": f"{pid} 99"}
+    machine.set(RTX_4090 | used)
+
+
+def test_calls_share_a_worker_until_another_tenant_needs_the_gpu(node, machine, tmp_path):
+    pid = call(node)["pid"]
+    assert {output(node, each)["pid"] for each in [submit(node) for _ in range(5)]} == {pid}
+    jobctl = Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, tmp_path)
+    assert b"(idle worker) 23.2 GiB" in jobctl("gpu", "list", code=0).out
+
+    changed = call(node, f"{_CODE}# with the same settings", old=pid)
+    assert changed["old_is_gone"]
+    job = node.submit(shell=f"test ! -e /proc/{changed['pid']}", resources={"gpu": 1})
+    assert node.ended(job)["state"] == "succeeded"
+
+    pid = call(node)["pid"]
+    node.call("POST", f"/nodes/{card(node)['node']}/gpus/pause", {})
+    until(lambda: is_gone(pid))
+
+
+def test_a_worker_is_no_game_before_or_after_a_crash_of_its_node(node, machine, tmp_path):
+    pid = call(node)["pid"]
+    use(machine, pid)
+    until(lambda: (card(node)["jobs"][0]["use"] or {}).get("used_bytes") == 20 * GIB)
+    running = submit(node, until=str(tmp_path / "go"))
+    until(lambda: node.call("GET", f"/jobs/{running}")["state"] == "running")
+    until(lambda: (card(node)["jobs"][0]["use"] or {}).get("used_bytes") == 20 * GIB)
+    node.kill()
+    node.start()
+    until(lambda: [each for each in node.call("GET", "/gpus")["items"] if each["used_bytes"]])
+    (tmp_path / "go").touch()
+    assert output(node, running)["pid"] == pid
+    assert (card(node)["state"], card(node)["foreign"]) == ("ok", [])
+    assert not node.call("GET", "/events?types=jobd:gpu:*")["items"]
+    pid = call(node)["pid"]
+    node.kill()
+    until(lambda: is_gone(pid))
+
+
+def test_an_apps_functions_share_a_worker_until_the_next_deploy(node, tmp_path):
+    (package := tmp_path / "shop").mkdir()
+    for name, code in {"__init__": "", "tasks": _APP, "more": _MORE}.items():
+        (package / f"{name}.py").write_text(code)
+    jobctl = Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, tmp_path)
+    jobctl("app", "deploy", "shop.tasks:app", code=0)
+    deployed = (node.submit(type="python", deployed=f"shop/{each}") for each in ("embed", "rank"))
+    (pid,) = {output(node, each) for each in deployed}
+    (package / "more.py").write_text(f"{_MORE}# the next version\n")
+    jobctl("app", "deploy", "shop.tasks:app", code=0)
+    until(lambda: is_gone(pid))

@@ -1,0 +1,163 @@
+"""A reused worker keeps its GPU between calls, and is a tenant of the planner meanwhile."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors import limits
+from actors.core.cluster import node_state
+from actors.core.gpu.cards import Cards
+from actors.core.gpu.measurement import Measured, Process, Reading
+from actors.core.gpu.owner import Running
+from actors.core.job import steering
+from actors.core.job.work import put
+from actors.core.scheduling.worker_calls import marked, with_workers
+from actors.core.store.txn import Txn
+from actors.core.supervisor.attempt_mark import mark_of
+from actors.model import keys
+from actors.model.gpu import GpuGrant, GpuRequest, GpuWorker
+from actors.model.node import NodeRecord
+from actors.model.spec import Checkpoint
+from tests.sim.jobs.worker_node import WorkerNode
+from tests.unit.jobs.given import NODE
+from tests.unit.jobs.gpu_node import GIB
+
+WHOLE = GpuRequest()
+
+
+def share(gib: int) -> GpuRequest:
+    return GpuRequest(1, gib * GIB, "shared")
+
+
+def warm(**spec) -> WorkerNode:
+    node = WorkerNode()
+    node.answer(node.call(**spec))
+    return node
+
+
+def leaving(node: WorkerNode) -> list[GpuWorker]:
+    return [each for each in node.workers.values() if each.is_leaving]
+
+
+def test_a_queue_of_calls_takes_over_one_worker_without_a_plan():
+    node = warm()
+    calls = [node.call() for _ in range(3)]
+    for call in calls:
+        assert list(node.running()) == [call]
+        node.answer(call)
+    assert (node.loads, leaving(node)) == (1, [])
+
+
+def test_a_job_starts_only_after_the_worker_has_exited_and_no_call_slips_in():
+    node = warm()
+    job = node.submit(gpu=WHOLE)
+    node.call()
+    node.settle(3)
+    assert not node.running()
+    assert node.why(job)["preempting"].startswith("the idle worker of embed is exiting")
+    node.exit(*leaving(node))
+    assert list(node.running()) == [job]
+
+
+def test_a_job_that_fits_beside_a_worker_leaves_it_alone():
+    node = warm(gpu=share(8))
+    job, call = node.submit(gpu=share(16)), node.call(gpu=share(8))
+    assert (set(node.running()), leaving(node)) == ({job, call}, [])
+
+
+def test_only_the_worker_with_the_longest_idle_time_gives_way():
+    node = warm(function="old", gpu=share(8))
+    node.answer(node.call("new", gpu=share(8)))
+    node.submit(gpu=share(12))
+    assert [each.pid for each in leaving(node)] == [1]
+
+
+def test_queued_calls_keep_the_worker_only_until_it_is_a_jobs_turn():
+    node = WorkerNode()
+    first, second, job, third = node.call(), node.call(), node.submit(gpu=WHOLE), node.call()
+    node.answer(first)
+    node.answer(second)
+    node.exit(*leaving(node))
+    assert (list(node.running()), node.pending(), node.loads) == ([job], {third}, 1)
+
+
+def test_a_less_important_job_waits_for_a_gap_between_calls():
+    node = warm(priority=70)
+    job = node.submit(gpu=WHOLE)
+    for _ in range(3):
+        node.settle(limits.GPU_WORKER_YIELD_S - 2)
+        node.answer(node.call(priority=70))
+    assert node.why(job)["worker"].startswith("the idle worker of embed gives way once it has had")
+    assert not leaving(node)
+    node.settle(limits.GPU_WORKER_YIELD_S + 1)
+    assert leaving(node)
+
+
+@pytest.mark.parametrize("priority", [70, 95])
+def test_a_job_that_was_moved_to_the_front_waits_for_no_gap(priority):
+    node = warm(priority=priority)
+    job = node.submit(gpu=WHOLE)
+    assert not leaving(node)
+    node.steer(job, steering.move_to_front)
+    assert leaving(node)
+
+
+def test_a_worker_stays_warm_towards_the_job_that_its_call_interrupted():
+    node = WorkerNode()
+    training = node.submit(gpu=WHOLE, checkpoint=Checkpoint())
+    call = node.call(priority=90, preempt=True)
+    node.obey(training)
+    node.answer(call)
+    node.settle(60)
+    assert "has had no call for 5m" in node.why(training)["worker"]
+    node.answer(node.call(priority=90, preempt=True))
+    assert (node.loads, leaving(node)) == (1, [])
+    node.exit(*node.idle_workers)
+    assert list(node.running()) == [training]
+
+
+@pytest.mark.parametrize("state", ["yielding", "cordoned", "lost"])
+def test_a_gpu_that_takes_no_jobs_ends_a_worker_after_its_call(state):
+    node = warm()
+    call = node.call()
+    node.measure("GPU-0", state=state)
+    assert not leaving(node)
+    node.answer(call)
+    assert leaving(node)
+
+
+def test_a_drain_ends_an_idle_worker():
+    node = warm()
+    given = node.given
+    given.commit(Txn((), (put(keys.node(NODE), NodeRecord(name="pc")),), now_ms=given.now))
+    given.commit(node_state.drain(given.state, NODE, "finish", by_ms=0, now_ms=given.now))
+    node.settle()
+    assert leaving(node)
+
+
+@pytest.mark.parametrize("shows_processes", [True, False])
+def test_a_busy_worker_and_its_child_are_no_other_program(shows_processes):
+    cards, grants = Cards(headroom_bytes=0, foreign="evict"), (GpuGrant("GPU-0", 24 * GIB, True),)
+    for second in range(200):
+        call = keys.attempt(f"call{second}", 0, 1)
+        worker = GpuWorker("worker/1", 7, "kind", grants, call)
+        own = Process(7, "python", 10 * GIB, mark_of("a call that is over"), 90, (7, 1))
+        child = Process(8, "python", 10 * GIB, mark_of("its first call"), 9, (8, 7, 1))
+        processes = (own, child) if shows_processes else None
+        reading = Reading(
+            uuid="GPU-0",
+            index=0,
+            name="RTX",
+            memory_bytes=24 * GIB,
+            used_bytes=20 * GIB,
+            busy_percent=99,
+            processes=processes,
+        )
+        running = {mark_of(call): Running(call, grants)} if second % 2 else {}
+        cards.measured(
+            Measured("580", marked([reading], {7: worker.key})),
+            with_workers(running, {worker: call if running else ""}),
+            second * 1000,
+        )
+        (card,) = cards.present
+        assert (card.state, card.foreign_bytes, card.unreturned_bytes) == ("ok", 0, 0)
