@@ -32,7 +32,12 @@ from jobd.functions.results import read_result
 
 _AHEAD: Final = 8  # calls of a map beyond the server's threads; other callers wait behind them
 _PAUSE_S: Final = 1.0
+_CALL: Final = "the call"
 _UNKNOWN: Final = Annotations(lambda *args, **kwargs: None)
+
+
+def _is_in_job() -> bool:
+    return "JOBD_JOB_ID" in os.environ
 
 
 class RemoteServer:
@@ -79,9 +84,12 @@ class RemoteMethod:
         self._is_async = inspect.iscoroutinefunction(local)
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
-        """Call the method on the server, which starts if necessary."""
+        """Call the method on the server, which starts if necessary. A job waits for that."""
         arguments = self._encoded(args, kwargs)
-        return self._awaited(arguments) if self._is_async else self._result(self._begin(arguments))
+        if self._is_async:
+            return self._awaited(arguments)
+        future = self._begin(arguments)
+        return self._patiently(arguments, future, _CALL) if _is_in_job() else self._result(future)
 
     def map(
         self, items: Iterable[Any], *, return_exceptions: bool = False
@@ -97,7 +105,7 @@ class RemoteMethod:
                 if not window:
                     return
                 try:
-                    result = self._patiently(*window.popleft())
+                    result = self._patiently(*window.popleft(), "map")
                 except JobFailed as failed:
                     result = failed.of_item(index)
                     if not return_exceptions:
@@ -110,21 +118,27 @@ class RemoteMethod:
             for _, future in window:
                 future.cancel()
 
-    def _patiently(self, arguments: bytes, future: Future[bytes]) -> Any:
+    def _patiently(self, arguments: bytes, future: Future[bytes], who: str) -> Any:
         """Return a call's result, and wait for as long as its server is busy or can't start."""
         tries = 0
         while True:
             try:
                 return self._result(future)
             except (Busy, ServerUnavailable) as error:
-                if isinstance(error, ServerUnavailable) and (
-                    error.was_reached or not self._channel().may_recover()
-                ):
+                if not self._waits_after(error, tries, who):
                     raise
-                if tries == 1:  # the first error may be from before the server came back
-                    logging.getLogger("jobd.client").warning("map is waiting: %s", error)
             time.sleep(_PAUSE_S if tries else 0)
             future, tries = self._begin(arguments), tries + 1
+
+    def _waits_after(self, error: Busy | ServerUnavailable, tries: int, who: str) -> bool:
+        """Return whether a call hasn't run, and may succeed later. It asks the cluster."""
+        if isinstance(error, ServerUnavailable) and (
+            error.was_reached or not self._channel().may_recover()
+        ):
+            return False
+        if tries == 1:  # the first error may be from before the server came back
+            logging.getLogger("jobd.client").warning("%s is waiting: %s", who, error)
+        return True
 
     def _encoded(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bytes:
         def raw(conversion: Any, value: Any, name: str) -> msgspec.Raw:
@@ -152,7 +166,17 @@ class RemoteMethod:
         return self._decoded(future.result())
 
     async def _awaited(self, arguments: bytes) -> Any:
-        return self._decoded(await asyncio.wrap_future(self._begin(arguments)))
+        tries = 0
+        while True:
+            try:
+                return self._decoded(await asyncio.wrap_future(self._begin(arguments)))
+            except (Busy, ServerUnavailable) as error:
+                if not _is_in_job() or not await asyncio.to_thread(
+                    self._waits_after, error, tries, _CALL
+                ):
+                    raise
+            await asyncio.sleep(_PAUSE_S if tries else 0)
+            tries += 1
 
     def _decoded(self, text: bytes) -> Any:
         return self._annotated.result.decode(read_result(text, "the result"), "the result")

@@ -10,10 +10,21 @@ import jobd
 from tests.integration.node_process import running, until
 from tests.integration.python.classes import Model
 from tests.integration.python.deploying import as_default
+from tests.integration.python.jobs import log_of, submit_code
 from tests.support.nvml.machine import RTX_4090
 
+_CALLERS = (
+    "import jobd\ndef run(): return jobd.get_server('model').who()",
+    """
+import jobd
+class Model:
+    async def who(self): ...
+async def run(): return await jobd.get_server(Model, "model").who()
+""",
+)
 
-def test_a_map_waits_through_a_pause_and_a_call_does_not(machine, tmp_path, caplog):
+
+def test_a_map_and_a_job_wait_through_a_pause_and_other_calls_do_not(machine, tmp_path, caplog):
     machine.set(RTX_4090)
     with running(tmp_path / "node", environment=machine.environment) as node, as_default(node):
         (card,) = until(lambda: node.call("GET", "/gpus")["items"])
@@ -26,10 +37,13 @@ def test_a_map_waits_through_a_pause_and_a_call_does_not(machine, tmp_path, capl
             model.who()
         with ThreadPoolExecutor() as pool:
             rest = pool.submit(list, results)
+            jobs = [submit_code(node, code) for code in _CALLERS]
             try:
                 until(lambda: "map is waiting" in caplog.text)
+                until(lambda: all("the call is waiting" in log_of(node, each) for each in jobs))
             finally:
                 node.call("POST", f"/nodes/{card['node']}/gpus/resume")
+        assert [node.ended(each)["state"] for each in jobs] == ["succeeded"] * 2
         assert len(rest.result()) == 49
         assert rest.result()[-1][0] != first
 
