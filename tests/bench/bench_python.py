@@ -55,6 +55,7 @@ _COMPARISONS: Final[dict[str, Callable[[Bench], None]]] = {
     "by-name": calls.by_name,
     "django": calls.django,
     "torch": calls.torch,
+    "embed": calls.embed,
     "modules": calls.modules,
     "map": calls.map_,
     "fits": calls.fits,

@@ -36,6 +36,7 @@ class Bench(ExitStack):
         self.project = self._new_folder()
         self.workers = 8
         self.variables: dict[str, str] = {}
+        self.node_variables: dict[str, str] = {}
 
     @cached_property
     def node(self) -> NodeProcess:
@@ -50,7 +51,8 @@ class Bench(ExitStack):
 
     def new_node(self) -> NodeProcess:
         """Start another node."""
-        return self.enter_context(running(self._new_folder() / "n", f"--slots={self.workers}"))
+        data, slots = self._new_folder() / "n", f"--slots={self.workers}"
+        return self.enter_context(running(data, slots, environment=self.node_variables))
 
     def use_packages(self, name: str, packages: tuple[str, ...]) -> None:
         """Let all systems import the same installation of some packages, with one thread each."""

@@ -2,17 +2,29 @@
 
 from __future__ import annotations
 
+import subprocess
 from typing import Final
 
+from tests.bench.environments import interpreter
 from tests.bench.peers import COMMAND_TASK
 from tests.bench.processes import rss_mib
 from tests.bench.python import workloads
 from tests.bench.python.bench import Bench
 from tests.bench.python.workloads import EMPTY, FIT, MAP, TORCH, for_jobd, for_joblib, padded
+from tests.support.nvml.machine import RTX_4090, Machine
 
 _LIBRARIES: Final = ("libraries", ("django>=5.2,<6", "scikit-learn"))
 _MODULE: Final = padded(EMPTY, 20)
 _FITS: Final = 30
+_ONNX: Final = ("onnx", ("onnxruntime", "huggingface-hub", "tokenizers<1"))
+_DOWNLOAD: Final = """
+import os
+os.environ["HF_HUB_DISABLE_TELEMETRY"] = "1"
+from huggingface_hub import hf_hub_download
+for name in "onnx/model.onnx", "tokenizer.json":
+    path = hf_hub_download("Xenova/all-MiniLM-L6-v2", name)
+print(os.path.dirname(path))
+"""
 
 
 def calls(bench: Bench) -> None:
@@ -71,6 +83,24 @@ def torch(bench: Bench) -> None:
     }
     jobd, celery = bench.compare("PyTorch call", systems).values()
     bench.ratio("PyTorch call: JobD / Celery", jobd.cpu_s, celery.cpu_s, 1)
+
+
+def embed(bench: Bench) -> None:
+    """MiniLM on 16 sentences, in a deployed function whose worker holds the stand-in's GPU."""
+    bench.workers = 1
+    bench.use_packages(*_ONNX)
+    model = subprocess.check_output([interpreter(*_ONNX), "-c", _DOWNLOAD], text=True).strip()
+    bench.variables |= {"MODEL": model, "TOKENIZERS_PARALLELISM": "false"}
+    (machine := Machine(bench.directory)).set(RTX_4090)
+    bench.node_variables = machine.environment
+    app = f"app = jobd.App('shop', deployed=True, environment={bench.variables})"
+    code = for_jobd(workloads.EMBED, "app.job(resources={'gpu': 1}, reuse=True)", app)
+    systems = {
+        "JobD": bench.jobd(bench.module(f"{code}\napp.deploy()")),
+        "Celery": bench.peer("celery", bench.module(workloads.EMBED)),
+    }
+    jobd, celery = bench.compare("16 sentences", systems).values()
+    bench.ratio("16 sentences: JobD / Celery", jobd.cpu_s, celery.cpu_s, 1.2)
 
 
 def modules(bench: Bench) -> None:

@@ -22,6 +22,30 @@ def work(value: int) -> int:
     with torch.no_grad():
         return value + model(torch.ones(32, 256)).shape[1]
 """
+EMBED: Final = """
+from functools import cache
+
+TEXTS = [f"Order {n} has left our warehouse, and should arrive on Tuesday." for n in range(16)]
+
+@cache
+def model():
+    import onnxruntime, os, tokenizers
+
+    options = onnxruntime.SessionOptions()
+    options.intra_op_num_threads = 1
+    tokenizer = tokenizers.Tokenizer.from_file(os.environ["MODEL"] + "/tokenizer.json")
+    tokenizer.enable_padding()
+    file = os.environ["MODEL"] + "/onnx/model.onnx"
+    return tokenizer, onnxruntime.InferenceSession(file, options)
+
+def work(value: int) -> int:
+    import numpy
+
+    tokenizer, session = model()
+    ids = numpy.array([each.ids for each in tokenizer.encode_batch(TEXTS)])
+    inputs = {"input_ids": ids, "attention_mask": numpy.sign(ids), "token_type_ids": ids * 0}
+    return value + (session.run(None, inputs)[0].mean(axis=1).shape == (16, 384))
+"""
 FIT: Final = """
 from sklearn.datasets import make_classification
 from sklearn.ensemble import RandomForestClassifier
