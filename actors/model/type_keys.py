@@ -18,6 +18,13 @@ def _has_free_port(ports: list[str]) -> bool:
     return any(":" not in port for port in ports)
 
 
+class CommandKeys(msgspec.Struct, frozen=True):
+    """The keys of a command that has an environment. Its other keys are fields of the `JobSpec`."""
+
+    dependencies: Annotated[tuple[str, ...] | None, Requires(9, "packages")] = None
+    python: str = ""
+
+
 class ContainerKeys(msgspec.Struct, frozen=True):
     """The keys of a container job."""
 
@@ -80,6 +87,7 @@ class WasmKeys(msgspec.Struct, frozen=True):
 
 
 TYPE_KEYS: Final[dict[str, type[msgspec.Struct]]] = {
+    "command": CommandKeys,
     "container": ContainerKeys,
     "js": ScriptKeys,
     "python": PythonKeys,

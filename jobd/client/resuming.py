@@ -8,11 +8,13 @@ from pathlib import Path
 from typing import Any
 
 from actors.core.files.listing import read_page, read_root
-from actors.core.python.variables import PROJECT, PROJECT_CHOICES
+from actors.core.python.local_projects import BUILD_FILES
+from actors.core.python.variables import LOCAL_PROJECTS, OUTER_PROJECTS, PROJECT, PROJECT_CHOICES
 from actors.errors import InvalidInput
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow
 from jobd.client.operation import body_of
+from jobd.client.sent_again import StrPath, absolute, is_sent_by, sent_paths, with_fresh_copies
 from jobd.client.spec_changes import changed
 from jobd.files.spec_values import read_spec_values
 
@@ -27,9 +29,10 @@ def inherited_spec(job_id: str, keys: Mapping[str, Any]) -> Flow[dict[str, Any]]
             remedy="Upgrade it, or give the whole spec.",
         ) from None
     spec = dict(read_spec_values(reply["source"].encode()))
-    paths = {Path(each) for each in keys.get("files") or () if isinstance(each, str | os.PathLike)}
+    paths = [each for each in (*_local_paths(keys), keys.get("project")) if each]
     for entry in spec.get("files", ()):
-        if (source := Path(entry.get("source", ""))) in paths and source.is_file():
+        is_file = "set" in entry and absolute(source := entry.get("source", "")).is_file()
+        if is_file and any(is_sent_by(source, path) for path in paths):
             entry["name"] = yield from _name_in(entry["set"])
     return spec
 
@@ -43,14 +46,45 @@ def _name_in(digest: str) -> Flow[str]:
     return read_page(page)[0].path
 
 
+def _local_paths(keys: Mapping[str, Any]) -> list[StrPath]:
+    return [each for each in keys.get("files") or () if isinstance(each, str | os.PathLike)]
+
+
 def with_changes(old: dict[str, Any], keys: Mapping[str, Any]) -> dict[str, Any]:
     """Return an inherited spec with these keys, and without the keys that they make stale."""
-    if old["type"] == "python":
-        if "code" in keys:
-            old = _without_script_needs(old)
-        if "project" in keys:
-            old = _without_project(old)
-    return changed(old, keys)
+    if old["type"] == "python" and "code" in keys:
+        old = _without_script_needs(old)
+    if project := resent_project(old, keys):
+        from jobd.files.project import code_folder
+
+        old, keys = _without_project(old), {**keys, "project": project}
+        code = code_folder(Path(project)) if keys.get("type", old["type"]) == "python" else project
+        old["files"] = with_fresh_copies(old.get("files", []), code)
+    spec = changed(old, keys)
+    if sent_paths(old) and spec.get("files"):  # only `with_sent` reads the names
+        spec["files"] = [_without_name(each) for each in spec["files"]]
+    return spec
+
+
+def _without_name(entry: Any) -> Any:
+    return {k: v for k, v in entry.items() if k != "name"} if isinstance(entry, dict) else entry
+
+
+def resent_project(old: dict[str, Any], keys: Mapping[str, Any]) -> StrPath | None:
+    """Return the project to read again: that of `keys`, or the old one if they send its lists."""
+    if "project" in keys or not _has_project(old):
+        return keys.get("project")
+    from jobd.files.project import requirements_file, top_of
+
+    paths, sources = _local_paths(keys), [each["source"] for each in _project_entries(old)]
+    tops = sources[:1] if old["type"] == "command" else [top_of(Path(e)) for e in sources[::-1]]
+    if not any(os.path.isdir(top) for top in tops):  # noqa: PTH112 - it came from another machine
+        tops = [path for path in paths if absolute(path) == absolute(".")]
+    for top in sorted(tops, key=lambda top: absolute(top) not in map(absolute, paths)):
+        lists = [Path(top, name) for name in ("requirements.txt", "uv.lock", *BUILD_FILES)]
+        if requirements_file(Path(top)) and any(is_sent_by(e, p) for e in lists for p in paths):
+            return str(top)
+    return None
 
 
 def _without_script_needs(spec: dict[str, Any]) -> dict[str, Any]:
@@ -63,22 +97,35 @@ def _without_script_needs(spec: dict[str, Any]) -> dict[str, Any]:
     return spec | {"dependencies": own, "python": python}
 
 
-def _without_project(spec: dict[str, Any]) -> dict[str, Any]:
-    """Remove the pins and the code for which `project` stood (`jobd/files/project.py`)."""
+def _has_project(spec: dict[str, Any]) -> bool:
+    return not {PROJECT, LOCAL_PROJECTS}.isdisjoint(spec.get("environment", ()))
+
+
+def _project_entries(spec: dict[str, Any]) -> list[dict[str, Any]]:
+    """Return the entries of `files` for which `project` stood (`jobd/files/project.py`)."""
     from jobd.files.project import LOCK_LABEL
+
+    variables, files = spec["environment"], spec.get("files", ())
+    at_top = [each for each in files if "target" not in each and each.get("source")]
+    lock = [each for each in at_top if each["source"] == LOCK_LABEL]
+    if LOCAL_PROJECTS in variables:
+        outer = [e for e in files if e.get("target", "").startswith(f"{OUTER_PROJECTS}/")]
+        return [*at_top[:1], *outer, *lock]
+    sources = ((each, each["source"]) for each in at_top)
+    code = [e for e, path in sources if Path(path).is_absolute() and not os.path.isfile(path)]  # noqa: PTH113
+    return [*code, *lock]
+
+
+def _without_project(spec: dict[str, Any]) -> dict[str, Any]:
+    """Remove the pins and the code for which `project` stood."""
     from jobd.files.project_marks import own_values
 
-    def is_of_project(entry: dict[str, Any]) -> bool:
-        source = entry.get("source", "")
-        is_code = Path(source).is_absolute() and not os.path.isfile(source)  # noqa: PTH113
-        return "target" not in entry and (is_code or source == LOCK_LABEL)
-
-    variables = spec.get("environment", {})
-    if PROJECT not in variables:
-        return spec
+    if not _has_project(spec):
+        return dict(spec)
+    entries = _project_entries(spec)
     chosen: dict[str, list[str]] = {}
-    for option in variables.get(PROJECT_CHOICES, "").split():
+    for option in spec["environment"].get(PROJECT_CHOICES, "").split():
         kind, _, name = option.removeprefix("--").partition("=")
         chosen.setdefault(f"{kind}s", []).append(name)
-    files = [each for each in spec.get("files", ()) if not is_of_project(each)]
+    files = [each for each in spec.get("files", ()) if each not in entries]
     return spec | chosen | own_values(spec) | {"files": files}

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
-from pathlib import PurePath
 from typing import Any, Final, NamedTuple
 
 from actors.core.supervisor.volume import volumes_of
+from jobd.client.sent_again import with_sent
 
 # The key for which a mapping's short form stands: `cache: 7d` is `cache: {ttl: 7d}`.
 _SHORT_FOR: Final = {"artifacts": "paths", "cache": "ttl", "event": "type", "gpu": "count"}
@@ -53,11 +53,6 @@ def with_setting(
     return kept if value is None else kept | {key: value}
 
 
-def sent_paths(spec: Mapping[str, Any]) -> list[str]:
-    """Return the paths from which a stored spec's files were sent."""
-    return [each["source"] for each in spec.get("files", ()) if _is_sent(each)]
-
-
 def _merged(key: str, old: Any, new: Any) -> Any:
     if old is None or new is None or key in _WHOLE:
         return new
@@ -89,10 +84,10 @@ def _without_rivals(old: dict[str, Any], new: dict[str, Any]) -> dict[str, Any]:
 
 def _extended(key: str, old: list[Any], new: list[Any]) -> list[Any]:
     """Return the entries of both lists. A new entry overrides an old entry for the same thing."""
-    added = []
+    added: list[Any] = []
     for entry in new:
-        if key == "files" and (again := _sent_again(old, entry)) != old:
-            old = again
+        if key == "files" and isinstance(entry, str | os.PathLike):
+            old, added = with_sent([*old, *added], entry), []
             continue
         same = [each for each in old if _identity(key, each) == _identity(key, entry)]
         old = [each for each in old if each not in same]
@@ -109,35 +104,3 @@ def _identity(key: str, entry: Any) -> Any:
     if key == "files" and isinstance(entry, dict) and "dataset" in entry:
         return "dataset", entry.get("target") or entry["dataset"]
     return entry
-
-
-def _sent_again(files: list[Any], path: Any) -> list[Any]:
-    """Return `files` with a local path instead of each set that was sent from that path.
-
-    Later entries win, so the path moves behind sets that have older copies of the same files.
-    The entry of a single file may have its `name` in the job (`resuming.py`).
-    """
-    if not isinstance(path, str | os.PathLike):
-        return files
-    result: list[Any] = []
-    local, fresh = PurePath(path), None
-    for entry in files:
-        if _is_sent(entry) and PurePath(entry["source"]) == local:
-            target = f"{entry.get('target', '.')}/{entry.get('name', '')}"
-            fresh = {"source": os.fspath(path), "target": target}
-            result.append(fresh)
-        elif fresh and _is_sent(entry) and _overlaps(entry, local):
-            result.insert(result.index(fresh), entry)
-        else:
-            result.append(entry)
-    return result
-
-
-def _is_sent(entry: Any) -> bool:
-    return isinstance(entry, dict) and "set" in entry and isinstance(entry.get("source"), str)
-
-
-def _overlaps(entry: dict[str, Any], local: PurePath) -> bool:
-    source, target = PurePath(entry["source"]), PurePath(str(entry.get("target", "")))
-    is_in_place = target in (source, source.parent)  # the target of a file is its folder
-    return is_in_place and (source.is_relative_to(local) or local.is_relative_to(source))

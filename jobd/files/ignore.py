@@ -20,7 +20,7 @@ import re
 import sys
 import unicodedata
 from itertools import accumulate
-from pathlib import Path
+from pathlib import Path, PurePath
 from typing import Final, Literal, NamedTuple
 
 from jobd.files.ignore_files import IgnoreFile, excludes, read_ignore_file
@@ -93,6 +93,15 @@ class IgnoreRules:
             is_environment = name == "node_modules" or self._has(path, "pyvenv.cfg", "conda-meta")
             return ENVIRONMENT if is_environment else ""
         return ""
+
+    def leaves_out(self, path: PurePath) -> bool:
+        """Return whether a path inside the folder is left out, by itself or with a parent."""
+        return any(
+            self.reason_to_leave_out(
+                each.as_posix(), (self._top.joinpath(*self._names, each)).is_dir()
+            )
+            for each in (path, *path.parents[:-1])
+        )
 
     def _default_reason(self, rules: _Rules, path: str, is_folder: bool) -> str:
         name = path.rpartition("/")[2]

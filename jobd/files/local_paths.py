@@ -46,8 +46,9 @@ def env_files_of(job: dict[str, Any]) -> tuple[str, ...]:
 
 
 def has_project(job: dict[str, Any]) -> bool:
-    """Return whether a Python job names a local project."""
-    return job.get("type") == "python" and isinstance(job.get("project"), str | os.PathLike)
+    """Return whether a command or a Python job names a local project."""
+    is_path = isinstance(job.get("project"), str | os.PathLike)
+    return is_path and job.get("type") in ("command", "python")
 
 
 def unlisted_module(job: dict[str, Any]) -> str:

@@ -38,20 +38,23 @@ _LOCAL_REGISTRY: Final = re.compile(r'(?<=\{ registry = )"(?!\w+://)([^"]*)"')
 _PLACEHOLDER: Final = "0" * 64
 
 
-def locked_packages(lock: Path, owner: Path, choices: tuple[str, ...] = ()) -> Packages:
+def locked_packages(
+    lock: Path, owner: Path, choices: tuple[str, ...] = (), *, has_default_groups: bool = False
+) -> Packages:
     """Return the packages that are locked for a `pyproject.toml` or a script.
 
     `choices` are uv's options for extras and groups.
     """
+    if not (has_default_groups or "--group=dev" in choices):
+        choices += ("--no-dev",)
     return _locked(lock, owner, choices, (lock.stat().st_mtime_ns, owner.stat().st_mtime_ns))
 
 
 @lru_cache(maxsize=16)
 def _locked(lock: Path, owner: Path, choices: tuple[str, ...], _version: object) -> Packages:
     is_script = owner.name != "pyproject.toml"
-    dev = () if "--group=dev" in choices else ("--no-dev",)
-    options: tuple[str, ...] = () if is_script else ("--no-emit-project", *choices, *dev)
-    packages, _ = packages_in(_export(lock, owner, "--locked", *options), lock)
+    options: tuple[str, ...] = () if is_script else ("--no-emit-project", *choices)
+    packages = packages_in(_export(lock, owner, "--locked", *options), lock)
     entries = read_toml(lock).get("package", ())
     pins = {each.partition(" ")[0] for each in packages.requirements}
     registries = [
@@ -68,6 +71,8 @@ def _locked(lock: Path, owner: Path, choices: tuple[str, ...], _version: object)
     return packages._replace(
         indexes=locked_indexes(registries, (own, workspace)),
         pylock=_pylock(lock, owner, options) if pins else "",
+        has_jobd=any(each["name"] in OWN_DISTRIBUTIONS for each in entries),
+        is_locked=True,
         overrides=tuple(_overrides(workspace)),
     )
 

@@ -1,7 +1,8 @@
-"""Replace a Python job's `project` by pinned `dependencies` and the `files` with its code and lock.
+"""Replace a job's `project` by pinned `dependencies` and the `files` with its code and lock.
 
 A node sees only those ordinary keys. So the pins name the job's environment, an edit of the code
-installs nothing, and the cache key covers both. All functions raise InvalidInput.
+installs nothing, and the cache key covers both. A command gets the folder as it is, whereas a
+Python job gets the folders from which modules are imported. All functions raise InvalidInput.
 """
 
 from __future__ import annotations
@@ -29,7 +30,14 @@ from actors.core.python.variables import (
 )
 from actors.errors import InvalidInput
 from jobd.files.cache_files import cache_of, save
-from jobd.files.listed_packages import Packages, listed_packages, read_toml
+from jobd.files.command_project import command_keys, without_copy
+from jobd.files.listed_packages import (
+    Packages,
+    file_to_build,
+    listed_packages,
+    tables_of,
+    with_own_packages,
+)
 from jobd.files.locked_packages import locked_packages
 from jobd.files.project_marks import marks_of
 
@@ -37,12 +45,24 @@ _log: Final = logging.getLogger("jobd.client")
 _PYPROJECT: Final = "pyproject.toml"
 _REQUIREMENTS: Final = "requirements.txt"
 LOCK_LABEL: Final = "the list of its packages"
+_OTHER_LOCKS: Final = ("poetry.lock", "pdm.lock")
+_OTHER_LISTS: Final = {  # with the sections of their recipe
+    "environment.yml": "use-a-conda-environment",
+    "environment.yaml": "use-a-conda-environment",
+    "Dockerfile": "use-a-dockerfile",
+}
 _CHOSEN_INDEX: Final = frozenset(("UV_INDEX", "UV_DEFAULT_INDEX", "UV_INDEX_URL", "UV_FIND_LINKS"))
 
 
 def is_project(folder: Path) -> bool:
     """Return whether a folder is the top of a project."""
     return (folder / _PYPROJECT).is_file() or (folder / _REQUIREMENTS).is_file()
+
+
+def requirements_file(folder: Path) -> str | None:
+    """Return the name of the file from which a command gets a folder's packages, if it has one."""
+    names = ("uv.lock", _REQUIREMENTS, _PYPROJECT, "setup.py")
+    return next((name for name in names if (folder / name).is_file()), None)
 
 
 def nearest_project(file: Path) -> Path:
@@ -52,8 +72,9 @@ def nearest_project(file: Path) -> Path:
             return folder
     raise InvalidInput(
         f"there is no {_PYPROJECT} or {_REQUIREMENTS} in {file.parent} or above it",
-        remedy="Run `pip freeze > requirements.txt` in the project's folder, or set `project` to "
-        "another folder. If a job submits this function, give that job `project=True` too.",
+        remedy="List the packages that you import in requirements.txt, run `uv lock`, or set "
+        "`project` to another folder. If a job submits this function, give that job "
+        "`project=True` too.",
     )
 
 
@@ -61,6 +82,11 @@ def code_folder(project: Path) -> Path:
     """Return the folder from which a project's modules are imported."""
     src = project / "src"
     return src if any(src.rglob("*.py")) and not (src / "__init__.py").exists() else project
+
+
+def top_of(code: Path) -> Path:
+    """Return the project whose modules are imported from a folder."""
+    return code.parent if code.name == "src" and is_project(code.parent) else code
 
 
 def take_choices(job: dict[str, Any]) -> tuple[str, ...]:
@@ -84,13 +110,13 @@ def with_project(
             "directory",
             remedy="Leave out cwd.",
         )
-    job = dict(job)
-    folder = (start / job.pop("project")).resolve()
+    job, is_command = dict(job), job.get("type") == "command"
+    written = os.fspath(job.pop("project"))
+    folder = (start / os.path.expanduser(written)).resolve()  # noqa: PTH111 - never raises
     has_chosen = job.get("extras") is not None
     choices = take_choices(job)
-    packages = _packages_of(folder, choices)
-    tables = read_toml(folder / _PYPROJECT) if (folder / _PYPROJECT).is_file() else {}
-    about = tables.get("project", {})
+    packages = _packages_of(folder, choices, is_command=is_command)
+    tables = tables_of(folder)
     conflicts = tables.get("tool", {}).get("uv", {}).get("conflicts", ())
     variants = sorted({each["extra"] for among in conflicts for each in among if "extra" in each})
     if variants and not has_chosen:
@@ -98,17 +124,48 @@ def with_project(
             f"the job gets none of the project's extras {', '.join(variants)}. Choose with "
             "`extras` or --extra, or set `extras` to []."
         )
-    module, code = (start / str(job.get("module"))).resolve(), code_folder(folder)
-    if module.is_relative_to(code) and not start.resolve().is_relative_to(code):
-        job["module"] = module.relative_to(code).as_posix()  # src/shop/a.py is the module shop.a
-    keys = _keys_of(packages._replace(folders=(*packages.folders, folder)), job, send)
-    keys["environment"][PROJECT] = f"{about.get('name', '')}=={about.get('version', '')}"
-    if choices:
-        keys["environment"][PROJECT_CHOICES] = " ".join(choices)
-    keys["python"] = _python_of(folder, about)
+    if is_command:
+        job = without_copy(job, start, folder)
+        files, variables = command_keys(packages, folder, written)
+    else:
+        job = _with_imported_module(job, start, folder)
+        files, variables = _python_keys(packages, folder)
+    keys = _keys_of(packages, job, send)
+    keys["files"][:0] = files
+    keys["environment"] |= variables | ({PROJECT_CHOICES: " ".join(choices)} if choices else {})
+    keys["python"] = _python_of(folder, tables.get("project", {}))
     if job.get("checkpoint") is not None:  # other jobs can't be resumed
         keys["environment"][FROM_PROJECT] = marks_of(job, keys)
+    if is_command and job.get("dependencies") is None:
+        job["dependencies"] = []  # even without packages, it has an environment
     return with_defaults(job, keys)
+
+
+def _with_imported_module(job: dict[str, Any], start: Path, folder: Path) -> dict[str, Any]:
+    """Return a Python job in which src/shop/a.py is the module shop.a."""
+    module, code = (start / str(job.get("module"))).resolve(), code_folder(folder)
+    if code != folder and not job.get("function"):
+        _warn_once(
+            "a Python job gets only the contents of src/, as its working directory. To keep the "
+            "project's layout, run a command instead: `jobctl run --project . -- python SCRIPT`."
+        )
+    if module.is_relative_to(code) and not start.resolve().is_relative_to(code):
+        return job | {"module": module.relative_to(code).as_posix()}
+    return job
+
+
+def _python_keys(packages: Packages, folder: Path) -> tuple[list[dict[str, str]], dict[str, str]]:
+    """Return the entries of `files` and the variables for a Python job's project."""
+    for each in () if packages.is_locked else packages.folders:
+        if file := file_to_build(each):
+            _warn_once(
+                f"a Python job may lack dependencies of {each / file}, because its project isn't "
+                f"built. Add them to {_REQUIREMENTS}, or run `uv lock`."
+            )
+    about = tables_of(folder).get("project", {})
+    folders = dict.fromkeys(map(code_folder, (*packages.folders, folder)))
+    files = [{"source": str(each), "target": "."} for each in folders]
+    return files, {PROJECT: f"{about.get('name', '')}=={about.get('version', '')}"}
 
 
 def with_script_lock(job: dict[str, Any], script: Path) -> dict[str, Any]:
@@ -176,23 +233,50 @@ def with_defaults(job: dict[str, Any], keys: dict[str, Any]) -> dict[str, Any]:
     return merged
 
 
-def _packages_of(folder: Path, choices: tuple[str, ...]) -> Packages:
+def _packages_of(folder: Path, choices: tuple[str, ...], *, is_command: bool) -> Packages:
+    if not folder.is_dir():
+        raise InvalidInput(f"the project {folder} is not a folder", remedy="Use `.` for this one.")
     is_listed = (folder / _REQUIREMENTS).is_file()
-    if (folder / _PYPROJECT).is_file():
+    if (owner := folder / _PYPROJECT).is_file():
         for root in (folder, *(() if is_listed else folder.parents)):  # a workspace has one lock
-            if (root / "uv.lock").is_file():
-                return locked_packages(root / "uv.lock", folder / _PYPROJECT, choices)
-    if choices:
+            if (lock := root / "uv.lock").is_file():
+                return locked_packages(lock, owner, choices, has_default_groups=is_command)
+    extras = [each.removeprefix("--extra=") for each in choices if each.startswith("--extra=")]
+    is_declared = "project" in tables_of(folder) or file_to_build(folder)
+    if len(extras) < len(choices) or (extras and not is_declared):
         raise InvalidInput(
-            f"extras and groups need a uv.lock, but {folder} has none",
+            f"these extras and groups need a uv.lock, but {folder} has none",
             remedy="Run `uv lock` in your project, or list the packages in `dependencies`.",
         )
-    if is_listed:
+    if not (is_listed or is_declared):
+        _check_no_other_list(folder, is_command=is_command)
+    elif not is_listed and (
+        other := next(filter(Path.is_file, map(folder.joinpath, _OTHER_LOCKS)), None)
+    ):
+        _warn_once(
+            f"the job doesn't get the versions in {other.name}; export them to {_REQUIREMENTS}"
+        )
+    if is_listed and not (is_command or extras):
         return listed_packages(folder / _REQUIREMENTS)
-    raise InvalidInput(
-        f"{folder} has neither a {_PYPROJECT} with a uv.lock nor a {_REQUIREMENTS}",
-        remedy=f"Run `uv lock` in your project, or export its dependencies to {_REQUIREMENTS}.",
-    )
+    if not is_command and not is_listed and file_to_build(folder):
+        raise InvalidInput(
+            f"{folder} has neither a uv.lock nor a {_REQUIREMENTS}, and a Python job isn't built",
+            remedy="Run `uv lock`, or run a command: `jobctl run --project . -- python SCRIPT`.",
+        )
+    return with_own_packages(folder, extras)
+
+
+def _check_no_other_list(folder: Path, *, is_command: bool) -> None:
+    """Object to a project that doesn't list its packages in any way that JobD can read."""
+    problem = f"{folder} has no uv.lock, {_REQUIREMENTS}, {_PYPROJECT} or setup.py with packages"
+    remedy = f"List the packages that you import in {_REQUIREMENTS}"
+    for name, place in _OTHER_LISTS.items():
+        if (folder / name).is_file():
+            recipe = f"docs/recipes/build-image.md#{place}"
+            raise InvalidInput(problem, remedy=f"{remedy}, or use its {name} as in {recipe}.")
+    if not is_command:
+        raise InvalidInput(problem, remedy=f"{remedy}, or run `uv lock`.")
+    _warn_once(f"{problem}, so the job gets only Python. {remedy}.")
 
 
 def _python_of(folder: Path, about: dict[str, Any]) -> Any:
@@ -206,8 +290,7 @@ def _keys_of(
 ) -> dict[str, Any]:
     """Return the keys that bring a project's packages to a job."""
     variables, contents = _installer_inputs(packages, job)
-    folders = dict.fromkeys(map(code_folder, packages.folders))
-    files = [{"source": str(each), "target": "."} for each in folders]
+    files = []
     if contents:
         with TemporaryDirectory() as temporary:
             for name, data in contents.items():

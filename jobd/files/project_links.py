@@ -11,13 +11,13 @@ from pathlib import Path
 from actors import limits
 from actors.folders.packing import Found, walk
 from jobd.files.ignore import IgnoreRules
-from jobd.files.project import is_project
+from jobd.files.project import top_of
 from jobd.files.selection import Selection, select_folder
 
 
 def with_linked_files(folder: Path, selection: Selection) -> Selection:
     """Return the selection of a folder with those copies. Raises InvalidInput, TooLarge."""
-    if folder.name != "src" or not is_project(folder.parent):
+    if top_of(folder) == folder:
         return selection
 
     def copied(entries: Iterable[Found], chain: tuple[Path, ...]) -> Iterator[Found]:
@@ -46,9 +46,7 @@ def _outer_target(found: Found, chain: tuple[Path, ...]) -> Path | None:
     is_loop = any(folder.is_relative_to(target) for folder in chain)
     if is_loop or target.is_relative_to(chain[-1]) or not target.is_relative_to(project):
         return None
-    rules, path = IgnoreRules(project), target.relative_to(project)
-    is_left_out = not target.exists() or any(
-        rules.reason_to_leave_out(each.as_posix(), (project / each).is_dir())
-        for each in (path, *path.parents[:-1])
+    is_left_out = not target.exists() or IgnoreRules(project).leaves_out(
+        target.relative_to(project)
     )
     return None if is_left_out else target

@@ -1,7 +1,7 @@
 """Replace the local paths in a spec's `files` with the file sets that hold their contents.
 
 The module of a WebAssembly job counts as one of its files, and so does JavaScript that is too large
-for a spec, and the code of a Python job's `project`.
+for a spec, and the code of a job's `project`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""List and delete the environments of Python jobs, and uv's cache beside them."""
+"""List and delete the environments of jobs, and uv's cache beside them."""
 
 from __future__ import annotations
 
@@ -14,10 +14,11 @@ from typing import Final
 from actors import limits
 from actors.backends.disk_users.directories import size_of
 from actors.backends.python import READY
-from actors.backends.python.retention import has_process
+from actors.backends.python.environments.retention import has_process
 from actors.core.storage.disk_users import DiskItem, RunningJobs
 from actors.errors import Conflict
 from actors.folders.removing import remove_tree
+from actors.model.spec import JobSpec
 
 _CACHE: Final = "cache"
 _IN_USE: Final = "a job is using it"
@@ -32,7 +33,7 @@ class Environments:
 
     def _jobs(self) -> str:
         """Name the jobs that may be using an environment."""
-        jobs = [job for job, spec in self._running().items() if spec.type == "python"]
+        jobs = [job for job, spec in self._running().items() if _may_have_one(spec)]
         return " or ".join(f"job {job}" for job in jobs[:3])
 
     async def items(self) -> list[DiskItem]:
@@ -60,6 +61,10 @@ class Environments:
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
         """Delete an environment, unless a job has chosen it since it was listed."""
         await asyncio.to_thread(_delete, self._root / item.name, item.used_ms, bool(self._jobs()))
+
+
+def _may_have_one(spec: JobSpec) -> bool:
+    return spec.type == "python" or "dependencies" in spec.backend
 
 
 def _delete(path: Path, used_ms: int, has_jobs: bool) -> None:

@@ -24,7 +24,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.children import Children
-from actors.backends.job_supervisor.commands.runner import Commands
+from actors.backends.job_supervisor.commands.projects import ProjectCommands
 from actors.backends.job_supervisor.endpoint import (
     RUN_MODE,
     bind,
@@ -94,7 +94,7 @@ def _named(runner: str, title: str, poller: Poller, children: Children) -> Runne
 def serve(
     data: Path,
     linger_s: float = LINGER_S,
-    make_runner: MakeRunner = Commands,
+    make_runner: MakeRunner = ProjectCommands,
     engine: str = "",
     seat: int = 0,
 ) -> None:

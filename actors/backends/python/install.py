@@ -3,8 +3,9 @@
 It runs in the node's interpreter. uv's progress goes to standard error, and if the installation
 fails, the last line there is the reason.
 
-The environment gets the node's own `jobd` through links. The distribution `jobd` on PyPI is another
-project, so uv is told never to install it, not even for a package that requires it.
+The environment of a Python job gets the node's own `jobd` through links, and so does that of a
+command whose project requires JobD. The distribution `jobd` on PyPI is another project, so uv is
+told never to install it, not even for a package that requires it.
 """
 
 from __future__ import annotations
@@ -15,7 +16,6 @@ import importlib.util
 import os
 import re
 import shutil
-import subprocess
 import sys
 from collections.abc import Iterable
 from contextlib import suppress
@@ -23,19 +23,29 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.python import READY
-from actors.backends.python.retention import remove, remove_unused
+from actors.backends.python.environments.local_builds import install_local
+from actors.backends.python.environments.retention import remove, remove_unused
+from actors.backends.python.environments.uv import (
+    BUILD_TOOLS,
+    UvError,
+    configure_uv,
+    python_version,
+    run_uv,
+)
 from actors.backends.syncfs import sync_file_system
 from actors.core.python.distributions import OWN_DISTRIBUTIONS, name_of, own_metadata
+from actors.core.python.local_projects import LocalProject, projects_in
 from actors.core.python.pylock import LockSettings, settings_of, without_hashes
 from actors.core.python.variables import (
     CALLER_PACKAGES,
     HASHES,
     INSTALLER_FILES,
+    LOCAL_PROJECTS,
+    PROJECT_FOLDER,
     PYLOCK,
     REQUIREMENTS,
+    WITH_CLIENT,
 )
-from actors.folders.system_authorities import system_authorities
-from actors.folders.uv_program import find_uv
 
 _OWN: Final = ("jobd", "actors")
 # The packages that `jobd.client` imports, and the distribution of each.
@@ -57,31 +67,26 @@ _CALLER: Final = (
     *("aiohappyeyeballs", "aiohttp", "aiosignal", "attr", "click"),
     *("frozenlist", "idna", "multidict", "propcache", "yarl"),
 )
-_PYTHON_TOO_OLD: Final = re.compile(r"(requires|does not satisfy) Python ?>")
 _WITH_HASHES: Final = ("--requirement", INSTALLER_FILES[HASHES])
-_NEVER: Final = "".join(
-    f"{name}; sys_platform == 'never'\n" for name in ("jobd", *OWN_DISTRIBUTIONS)
-)
+_NEVER: Final = ("jobd", *OWN_DISTRIBUTIONS)
 
 
 def main(path: Path, python: str, requirements: list[str]) -> None:
     """Build the environment unless it exists. Raises SystemExit with the reason for a failure."""
-    os.environ.setdefault("UV_CACHE_DIR", str(path.with_name("cache")))
-    os.environ.setdefault("UV_PYTHON_INSTALL_DIR", str(path.with_name("interpreters")))
-    os.environ.setdefault("UV_PREVIEW_FEATURES", "pylock")  # or uv warns in the job's log
-    if certificates := system_authorities():  # uv ignores the system's by default
-        os.environ.setdefault("SSL_CERT_FILE", certificates)
+    configure_uv(path)
     with path.with_suffix(".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # an installer may have outlived its job supervisor
         if (path / READY).exists() and (path / "bin/python").exists():
             return
-        make_room(path.parent)
-        shutil.rmtree(path, ignore_errors=True)
         try:
+            make_room(path.parent)
+            shutil.rmtree(path, ignore_errors=True)
             _build(path, python, requirements)
-        except BaseException:
-            remove(path)
-            raise
+        except UvError as error:
+            raise SystemExit(error.reason(path)) from None
+        finally:
+            if not (path / READY).exists():
+                remove(path)
 
 
 def _build(path: Path, python: str, requirements: list[str]) -> None:
@@ -90,19 +95,11 @@ def _build(path: Path, python: str, requirements: list[str]) -> None:
         for variable, name in INSTALLER_FILES.items()
         if (file := os.environ.get(variable))
     }
-    is_own = python == sys.executable
-    try:
-        _uv("venv", "--no-project", "--python", python if is_own else f"{python},>=3.11", str(path))
-    except SystemExit as failure:
-        if is_own:
-            raise
-        raise SystemExit(  # the remedy comes first, because a long detail is cut off
-            f"the job needs Python {python}; install it on the node and put it first on the "
-            f"node's PATH, or let uv download it. {failure}"
-        ) from None
-    if not is_own:  # the node's compiled packages don't fit another version of Python
+    is_own, is_command = python == sys.executable, LOCAL_PROJECTS in os.environ
+    has_client = not is_command or bool(os.environ.get(WITH_CLIENT))
+    _create(path, python, ">=3.11" if has_client else "")
+    if has_client and not is_own:  # the node's compiled packages don't fit another Python
         requirements = [*requirements, *CLIENT_PACKAGES.values()]
-        _pin_interpreter(path / "bin/python")
     os.chdir(path)  # uv splits the paths in its options at spaces
     for name, data in files.items():
         Path(name).write_bytes(data)
@@ -115,15 +112,34 @@ def _build(path: Path, python: str, requirements: list[str]) -> None:
         _add_to_locked(settings, requirements)
     elif hashes:
         _resolve_hashed(requirements, hashes.splitlines())
-    else:
+    elif requirements or os.getenv(REQUIREMENTS):
         _resolve(requirements, ())
     (packages,) = path.glob("lib/*/site-packages")
-    _add_own(packages)
-    if is_own:
+    if is_command:
+        for project in projects_in(os.environ[LOCAL_PROJECTS]):
+            _add_declared(project, requirements)
+        _add_pip(packages)
+    if has_client:
+        _add_own(packages)
+    if has_client and is_own:
         (path / CALLER_PACKAGES).mkdir()
         _link(_CALLER, path / CALLER_PACKAGES)
     sync_file_system(path)  # or after a power loss, the mark could be there without the packages
     (path / READY).touch()
+
+
+def _create(path: Path, python: str, floor: str) -> None:
+    if python == sys.executable:
+        run_uv("venv", "--no-project", "--python", python, str(path))
+        return
+    try:
+        run_uv("venv", "--no-project", "--python", f"{python},{floor}".rstrip(","), str(path))
+    except UvError as error:
+        raise SystemExit(  # the remedy comes first, because a long detail is cut off
+            f"the job needs Python {python}; install it on the node and put it first on the "
+            f"node's PATH, or let uv download it. {error.reason(path)}"
+        ) from None
+    _pin_interpreter(path / "bin/python")
 
 
 def _pin_interpreter(link: Path) -> None:
@@ -141,7 +157,7 @@ def _install_locked(settings: LockSettings, hashes: str) -> None:
     first, second = (from_indexes, from_lock) if has_own_index else (from_lock, from_indexes)
     try:
         _install(*first)
-    except SystemExit as failure:
+    except UvError as failure:
         hashed = {line.partition("--hash")[0].strip() for line in hashes.splitlines()}
         if not has_own_index and not all(pin in hashed or " @ " in pin for pin in pins):
             raise  # an index could supply another build unnoticed
@@ -149,7 +165,7 @@ def _install_locked(settings: LockSettings, hashes: str) -> None:
         sys.stderr.write(f"Looking for the packages {place} instead\n")
         try:
             _install(*second)
-        except SystemExit:
+        except UvError:
             raise failure from None
 
 
@@ -168,7 +184,7 @@ def _resolve_hashed(requirements: list[str], hashed: list[str]) -> None:
     while True:
         try:
             _resolve(requirements, _WITH_HASHES)
-        except SystemExit as failure:
+        except UvError as failure:
             names = re.findall(r"Hash mismatch for `([\w.-]+)==", str(failure))
             lines = [line for line in hashed if name_of(line) in names]
             if not (lines and _install_from_any_index(lines)):
@@ -187,7 +203,7 @@ def _install_from_any_index(lines: list[str]) -> bool:
     others += [{"UV_FIND_LINKS": url} for url in links if url]
     for source in ({}, *others) if others else ():
         sys.stderr.write(f"Looking for {name_of(lines[0])} on another index\n")
-        with suppress(SystemExit):
+        with suppress(UvError):
             _install("--no-deps", "--requirement", "rebuilt.txt", variables=variables | source)
             return True
     return False
@@ -196,13 +212,68 @@ def _install_from_any_index(lines: list[str]) -> bool:
 def _resolve(
     requirements: list[str], options: Iterable[str], overrides: Iterable[str] = ()
 ) -> None:
-    Path("overrides.txt").write_text(_NEVER + "\n".join(overrides), "utf-8")
+    """Install requirements. A package that imports others while it builds comes after those."""
+    options, overrides, late = tuple(options), tuple(overrides), list[str]()
+    while True:
+        try:
+            tools = BUILD_TOOLS if late else ()
+            _install(*_arguments([*requirements, *tools], options, overrides, late))
+            break
+        except UvError as error:
+            if not error.lacks_module or error.built_package in ("", *late):
+                raise
+            late.append(error.built_package)
+            sys.stderr.write(f"Building {late[-1]} after the other packages instead\n")
+    if late:
+        options += tuple(f"--no-build-isolation-package={name}" for name in late)
+        _install(*_arguments(requirements, options, overrides))
+
+
+def _arguments(
+    requirements: list[str],
+    options: Iterable[str],
+    overrides: Iterable[str] = (),
+    left_out: Iterable[str] = (),
+) -> list[str]:
+    """Return uv's arguments for these requirements and the job's listed ones."""
+    never = [f"{name}; sys_platform == 'never'" for name in (*_NEVER, *left_out)]
+    Path("overrides.txt").write_text("\n".join((*never, *overrides)), "utf-8")
     listed = ("--requirement", INSTALLER_FILES[REQUIREMENTS]) if os.getenv(REQUIREMENTS) else ()
-    _install("--override", "overrides.txt", *listed, *options, "--", *requirements)
+    return ["--override", "overrides.txt", *listed, *options, "--", *requirements]
+
+
+def _add_declared(project: LocalProject, requirements: list[str]) -> None:
+    """Install the dependencies of a local project, if only its build can list them."""
+    if not project.declared_in:
+        return
+    folder = Path(os.environ[PROJECT_FOLDER], project.path)
+    options = [f"--requirement={folder / project.declared_in}"]
+    options += [f"--extra={name}" for name in project.extras]
+    try:
+        install_local(Path.cwd(), folder, _arguments(requirements, options))
+    except UvError:
+        if not project.is_optional:
+            raise
+        sys.stderr.write(
+            f"warning: the dependencies in {project.declared_in} can't be installed, so jobs get "
+            "only the packages in requirements.txt\n"
+        )
+
+
+def _add_pip(packages: Path) -> None:
+    """Add the tools that `python -m venv` would, without changing a package of the project."""
+    tools = ["pip"]
+    if python_version(Path.cwd()) in ("3.8", "3.9", "3.10", "3.11"):
+        tools.append("setuptools<81")  # later versions lack pkg_resources
+    if missing := [each for each in tools if not (packages / name_of(each)).exists()]:
+        try:
+            _install("--quiet", *missing)
+        except UvError:
+            sys.stderr.write("warning: pip isn't on the job's indexes, so use `uv pip` instead\n")
 
 
 def _install(*arguments: str, variables: dict[str, str] | None = None) -> None:
-    _uv("pip", "install", "--python", str(Path.cwd()), *arguments, variables=variables)
+    run_uv("pip", "install", "--python", str(Path.cwd()), *arguments, variables=variables)
 
 
 def _link(names: Iterable[str], packages: Path) -> None:
@@ -221,38 +292,11 @@ def _add_own(packages: Path) -> None:
         (packages / name).write_text(text)
 
 
-def _uv(*arguments: str, variables: dict[str, str] | None = None) -> None:
-    """Run uv, and pass on its output. Raises SystemExit with its error on one line."""
-    command = (_find_uv(), "--color", "never", *arguments)
-    lines: list[str] = []
-    with subprocess.Popen(  # noqa: S603
-        command, env=variables, stderr=subprocess.PIPE, encoding="utf-8", errors="replace"
-    ) as uv:
-        for line in uv.stderr or ():
-            if not line.startswith("Activate with"):
-                sys.stderr.write(line)
-            if len(lines) < 20 and (lines or line.lstrip().startswith(("error", "\u00d7"))):
-                lines.append(line.strip(" \n\u00d7\u2502\u251c\u2570\u2500\u25b6"))
-    if uv.returncode:
-        message = " ".join(lines).removeprefix("error: ") or f"it exited with code {uv.returncode}"
-        remedy = "set the job's `python` to a version that its packages support. "
-        raise SystemExit(f"{remedy if _PYTHON_TOO_OLD.search(message) else ''}uv failed: {message}")
-
-
-def _find_uv() -> str:
-    if found := find_uv():
-        return found
-    raise SystemExit(
-        "uv, which installs a job's dependencies, is missing from this node's environment; "
-        "install JobD on the node again, with its own dependencies"
-    )
-
-
 def make_room(folder: Path) -> None:
     """Delete unused environments, and uv's cache, which holds links to the same files."""
     cache = folder / "cache"
     if remove_unused(folder, cache) and os.environ["UV_CACHE_DIR"] == str(cache):
-        _uv("cache", "clean")
+        run_uv("cache", "clean")
 
 
 if __name__ == "__main__":

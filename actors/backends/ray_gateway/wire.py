@@ -36,7 +36,7 @@ PIECE_BYTES: Final = 256 * 1024
 PING_S: Final = 5.0
 NOT_A_FILE: Final = -1  # the `output_bytes` of an attempt whose $JOBD_OUTPUT is no regular file
 # The additions to a launch that a gateway must not ignore. Its `welcome` lists those that it knows.
-ESSENTIAL_KEYS: Final = ("secret_files", "datasets", "state")
+ESSENTIAL_KEYS: Final = ("secret_files", "datasets", "state", "packages")
 _LENGTHS: Final = struct.Struct(">II")
 _FRAME_BYTES: Final = 2 * ENVELOPE_BYTES  # a launch grows when it is written as JSON
 
@@ -51,6 +51,13 @@ class Python(TypedDict):
     code: str | None
     function: str | None
     args: list[str]
+    dependencies: list[str]
+    versions: str
+
+
+class Packages(TypedDict):
+    """The environment of a command, as in the job supervisor's protocol."""
+
     dependencies: list[str]
     versions: str
 
@@ -79,6 +86,7 @@ class _Additions(TypedDict, total=False):
     secret_files: dict[str, str]  # the values, by their paths
     datasets: list[Dataset]
     state: State | None
+    packages: Packages | None
 
 
 class Launch(_Additions):

@@ -2,7 +2,8 @@
 
 A step's key wins, in any of its spellings, and null removes a default. Mappings merge, and lists
 don't. A step gets only the keys of its job type, so gates and sub-pipelines get none. It gets
-`files` and `artifacts` only if it has a place for them.
+`files` and `artifacts` only if it has a place for them. If a pipeline has Python steps, the
+defaults for a project and its packages reach only those, as in every release.
 """
 
 from __future__ import annotations
@@ -17,6 +18,8 @@ from actors.core.pipeline_spec.files import without_place
 from actors.core.pipeline_spec.form import SECTIONS, STEP, job_type_of, steps_as_written
 from actors.core.spec.form import COMMON
 from actors.core.spec.job_types import JOB_TYPES
+from actors.core.spec.job_types.command import COMMAND
+from actors.core.spec.job_types.packages import PACKAGES
 from actors.core.spec.problems import Path, Problems, TooManyProblemsError
 from actors.core.spec.reading import TOO_REPETITIVE, VALUE_BYTES
 from actors.limits import SPEC_REPEATED_BYTES
@@ -54,10 +57,12 @@ def with_defaults(
         problems.add(("defaults",), f"the defaults {TOO_REPETITIVE}")
         return whole
     unused = set(defaults)
+    steps_of_all = [step for _, _, step in steps_as_written(pipeline)]
+    has_python = any(step.get("type", defaults.get("type")) == "python" for step in steps_of_all)
     for section, steps in sections.items():
         whole[section] = dict(steps)
         for name, step in steps.items():
-            if fitting := _fitting(defaults, step):
+            if fitting := _fitting(defaults, step, has_python):
                 removed = {key for key in fitting if step.get(key, MISSING) is None}
                 far, near = (level(_without(each, removed)) for each in (fitting, step))
                 whole[section][name] = _merged(far, near)
@@ -109,11 +114,13 @@ def written_at(pipeline: Any, path: Path) -> Path:
     return default if is_absent and follow(pipeline, default) is not MISSING else path
 
 
-def _fitting(defaults: dict[str, Any], step: Any) -> dict[str, Any]:
+def _fitting(defaults: dict[str, Any], step: Any, has_python: bool) -> dict[str, Any]:
     if type(step) is not dict or step.get("gate") is not None or step.get("pipeline"):
         return {}
     job_type = job_type_of(step.get("type", defaults.get("type")))
     foreign = _OF_SOME_TYPES - job_type.form.keys() if job_type else set()
+    if has_python and job_type is COMMAND:
+        foreign |= PACKAGES.keys()
     fitting = _without(defaults, foreign | STEP.keys())
     return _without(fitting, without_place(fitting | step, as_modules=True))
 

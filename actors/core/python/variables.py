@@ -19,6 +19,10 @@ INSTALLER_FILES: Final = {
 }
 PROJECT_CHOICES: Final = "JOBD_PROJECT_CHOICES"  # a variable with uv's --extra and --group options
 FROM_PROJECT: Final = "JOBD_FROM_PROJECT"  # a variable that marks the values from `project`
+LOCAL_PROJECTS: Final = "JOBD_LOCAL_PROJECTS"  # a variable of a command; see `local_projects.py`
+WITH_CLIENT: Final = "JOBD_WITH_CLIENT"  # a variable that is set if its project requires JobD
+PROJECT_FOLDER: Final = "JOBD_PROJECT_FOLDER"  # the installer's variable with its working directory
+OUTER_PROJECTS: Final = ".jobd-projects"  # the folder for local projects from outside its project
 OWN_PACKAGE: Final = ".jobd-package"  # the folder for a package that the job may have already
 CALLER_PACKAGES: Final = "jobd-caller"  # an environment's folder with packages for `get_server`
 METHODS: Final = "JOBD_METHODS"  # a variable with the `methods` of a warm class, as JSON

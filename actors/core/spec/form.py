@@ -44,7 +44,7 @@ ALSO: Final = {"javascript": "js"}  # other words for types
 # Keys whose plain YAML scalars stay text: nobody means a number by `VERSION: 1.10`.
 AS_WRITTEN: Final = frozenset(
     {"args", "cmd", "command", "cwd", "entrypoint", "environment", "image", "labels"}
-    | {"description", "module", "name", "ports", "shell", "user", "umask"}
+    | {"description", "module", "name", "ports", "python", "shell", "user", "umask"}
 )
 # The keys that say what a job runs. A new command replaces all of them.
 PROGRAM_KEYS: Final = frozenset(

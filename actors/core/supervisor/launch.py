@@ -123,6 +123,13 @@ class Python(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     reuse: Reuse | None = None
 
 
+class Packages(msgspec.Struct, frozen=True, array_like=True):
+    """The environment in which the command of a job with a project runs."""
+
+    dependencies: tuple[str, ...] = ()
+    versions: str = ""  # of Python, as a specifier
+
+
 class Work(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """The files that a container gets and leaves. Both directories are on the node."""
 
@@ -227,6 +234,7 @@ class Launch(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     folder: str = ""  # on the node: the working directory that the job's attempts share
     notes: tuple[str, ...] = ()  # sentences for the start of the log
     isolation: Isolation | None = None
+    packages: Packages | None = None
 
     @property
     def secret_files(self) -> dict[str, str]:

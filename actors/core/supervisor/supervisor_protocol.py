@@ -70,6 +70,7 @@ CAPABILITIES: Final = (
     "seats",
     "isolation",
     "gpu_workers",
+    "packages",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer

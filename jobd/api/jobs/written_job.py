@@ -68,10 +68,10 @@ def written_job(spec: JobSpec) -> dict[str, Any]:
 
 def _program(spec: JobSpec) -> dict[str, Any]:
     if script := script_in(spec.argv):
-        return {"shell": script}
+        return {"shell": script} | spec.backend
     if spec.argv:
         cmd, *args = spec.argv
-        return {"cmd": cmd, "args": args} if args else {"cmd": cmd}
+        return ({"cmd": cmd, "args": args} if args else {"cmd": cmd}) | spec.backend
     return spec.backend
 
 

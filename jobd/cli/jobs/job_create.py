@@ -34,6 +34,7 @@ from jobd.cli.jobs.job_exec import ShellCommand, interact
 from jobd.cli.jobs.job_files import before_get, get_after_end
 from jobd.cli.jobs.job_forward import FORWARD, Forward, check_forwards, forwarding_to, listening
 from jobd.cli.jobs.leaving import advising_on_signal, cancelling_on_interrupt, staying_with
+from jobd.cli.jobs.missing_packages import explain_missing_packages
 from jobd.cli.jobs.missing_program import explain_missing_program
 from jobd.cli.specs.documents import (
     Document,
@@ -44,7 +45,7 @@ from jobd.cli.specs.documents import (
     with_input,
 )
 from jobd.cli.specs.job_name import name_of
-from jobd.cli.specs.job_spec import ARGV, keys_of, make_spec, read_spec, spec_options
+from jobd.cli.specs.job_spec import ARGV, TYPED, keys_of, make_spec, read_spec, spec_options
 from jobd.cli.specs.working_directory import settle, settle_document
 from jobd.client.endpoints import Ops
 from jobd.client.operation import mint_key
@@ -184,9 +185,9 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
     With --image and no command, the container runs the image's default command. With -t python,
     the dependencies in the script's PEP 723 block are installed first.
 
-    Use --send to give the job your files, and --get to download its artifacts when it ends, even
-    if it failed. Without --name, the job is named after its script or program, and a --resumable
-    job after its make target.
+    Use --project to give the job a folder with its Python packages, --send for other files, and
+    --get to download its artifacts when it ends, even if it failed. Without --name, the job is
+    named after its script or program, and a --resumable job after its make target.
 
     jobctl exits with the job's exit code. Press Ctrl-C to cancel the job. Press it again to exit
     without waiting for the job to stop.
@@ -213,7 +214,8 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
         try:
             raise SystemExit(report_end(ended, was_followed=request.streams))
         finally:
-            explain_missing_program(session, words or argv or [""], ended)
+            if not explain_missing_packages(session.client, ended, ctx.meta[TYPED]):
+                explain_missing_program(session, words or argv or [""], ended)
 
 
 def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:
@@ -290,10 +292,15 @@ def _start(
             stack.enter_context(cancelling_on_interrupt(client, job_id))
         stack.enter_context(forwarding_to(client, job_id, listeners))
         ended = _see_end(client, job_id, request)
-    get_after_end(client, ended, before, options["send"])
+    get_after_end(client, ended, before, _sending_flags(options))
     if request.form != "table" and not request.streams:
         print_one(request.form, ended, name=f"job/{job_id}")
     return ended
+
+
+def _sending_flags(options: dict[str, Any]) -> list[str]:
+    project = ["--project", options["project"]] if options["project"] else []
+    return [*project, *(word for path in options["send"] for word in ("--send", path))]
 
 
 def _spec_to_run(

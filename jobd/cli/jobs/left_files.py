@@ -17,7 +17,10 @@ from jobd.files.sizes import files_text
 def mention_leftovers(
     client: Client, job_id: str, sent: Sequence[str], *, is_unmatched: bool
 ) -> None:
-    """Describe the files, the folder and the checkpoint of a job that has just finished."""
+    """Describe the files, the folder and the checkpoint of a job that has just finished.
+
+    `sent` are the flags that have sent its files.
+    """
     with suppress(JobdError):  # the job's exit code matters more
         if (job := client.call(Ops.get_job(job_id))).get("warning"):
             warn(job["warning"])
@@ -25,7 +28,7 @@ def mention_leftovers(
         if (is_unmatched or job["state"] == "failed") and not job.get("left_files"):
             mention_folder(client, job_id)
         if job["state"] != "succeeded" and job.get("checkpoints"):
-            flags = "".join(f" --send {shlex.quote(path)}" for path in sent)
+            flags = "".join(f" {shlex.quote(word)}" for word in sent)
             note(f"jobctl: to continue from the checkpoint: jobctl run --resume {job_id}{flags}")
 
 

@@ -24,6 +24,7 @@ from jobd.cli.specs.module_files import module_files, python_file, python_spec
 
 TYPES: Final = click.Choice(["command", "container", "js", "javascript", "python", "wasm"])
 ARGV: Final = "jobd.argv"  # in the context: the words behind `--`, None without it
+TYPED: Final = "jobd.typed"  # likewise: all arguments
 _F = TypeVar("_F", bound=Callable[..., Any])
 
 
@@ -201,8 +202,8 @@ _OPTIONS: Final = (
     click.option(
         "--project",
         metavar="DIR",
-        help="Give a Python job the code of this project, and the packages in its uv.lock or "
-        "requirements.txt.",
+        help="Send this folder, and run the job with the Python packages in its uv.lock, "
+        "requirements.txt, pyproject.toml or setup.py.",
     ),
     click.option(
         "--extra",
@@ -283,6 +284,7 @@ class SpecCommand(click.Command):
         if "--" in args:
             place = args.index("--")
             own, ctx.meta[ARGV] = args[:place], tuple(args[place + 1 :])
+        ctx.meta[TYPED] = tuple(args)
         left = super().parse_args(ctx, list(own))
         words = list(ctx.params.get("words") or ())
         if problem := _ambiguity(own, words, is_whole=ctx.meta[ARGV] is None):

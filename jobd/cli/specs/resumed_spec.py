@@ -13,8 +13,8 @@ from jobd.cli.base.output import note
 from jobd.cli.specs.job_spec import keys_of, what_runs
 from jobd.cli.specs.module_files import python_file, python_spec
 from jobd.cli.specs.settings import with_settings
-from jobd.client.resuming import inherited_spec, with_changes
-from jobd.client.spec_changes import sent_paths
+from jobd.client.resuming import inherited_spec, resent_project, with_changes
+from jobd.client.sent_again import is_sent_by, sent_paths
 from jobd.files.project import code_folder
 
 
@@ -40,10 +40,11 @@ def resumed_spec(
         script = Path(command[0]) if type_ == "python" else None
     elif image:
         keys["image"] = image
-    elif script := _sent_script(old, options):
+    elif script := _sent_script(old, keys, options["send"]):
         keys |= python_file(old["module"], script)
     if sent_paths(old) and not (options["send"] or options["project"]):
-        note("jobctl: the job keeps the files that were sent earlier; --send brings your changes")
+        flag = "--project" if resent_project(old, {"files": ["."]}) else "--send"
+        note(f"jobctl: the job keeps the files that were sent earlier; {flag} brings your changes")
     spec = {k: v for k, v in with_changes(old, keys).items() if v is not None or k == "input"}
     spec = with_settings(spec, options["settings"])
     return python_spec(spec, script) if script else spec
@@ -56,12 +57,14 @@ def artifact_paths(spec: dict[str, Any]) -> list[str]:
     return [each for each in paths if isinstance(each, str)]
 
 
-def _sent_script(old: dict[str, Any], options: dict[str, Any]) -> Path | None:
+def _sent_script(old: dict[str, Any], keys: dict[str, Any], sent: Sequence[str]) -> Path | None:
     """Return a Python job's script, which travels apart from its files, if a flag sends it."""
     module = Path(old.get("module", ""))
     if "code" not in old and str(module.absolute()) not in sent_paths(old):
         return None
-    places = [module] if any(module.is_relative_to(path) for path in options["send"]) else []
-    if options["project"]:
-        places += [code_folder(Path(options["project"])) / module, module]
+    project = resent_project(old, keys)
+    places = [code_folder(Path(project)) / module, module] if project else []
+    at_top = (each for each in old.get("files", ()) if "target" not in each)
+    copies = [module, *(Path(source, module) for source in sent_paths({"files": list(at_top)}))]
+    places += [each for each in copies if any(is_sent_by(each, path) for path in sent)]
     return next(filter(Path.is_file, places), None)

@@ -163,7 +163,11 @@ def _is_earlier_copy(entry: Any, files: list[dict[str, Any]]) -> bool:
 def _with_its_program(session: Session, step: dict[str, Any], start: Path) -> dict[str, Any]:
     """Return a step that can run its `cmd`, if that is a file such as `./check.sh` beside it."""
     cmd = str(step.get("cmd"))
-    if "cwd" in step or not cmd.startswith(("./", "../")) or not (start / cmd).is_file():
+    if (
+        step.keys() & {"cwd", "project"}
+        or not cmd.startswith(("./", "../"))
+        or not (start / cmd).is_file()
+    ):
         return step
     files = step.get("files") or []
     may_pin = not files and not step.get("cache")  # a cache key must cover the program

@@ -43,6 +43,14 @@ def run(served, jobctl, tmp_path, monkeypatch):
         ("--resumable --send . -t python t.py", "--send .", "--resumable --send . -t python t.py"),
         ("--resumable --send . ls", "--send ./", "--resumable --send ./ ls"),
         ("--resumable --project . -t python t.py", "--project .", None),
+        ("--resumable --project . make", "--project .", None),
+        ("--resumable --project . make", "--send .", None),
+        (
+            "--resumable --project . make",
+            "--send requirements.txt",
+            "--resumable --project . --send requirements.txt make",
+        ),
+        ("--resumable --send . make", "--project .", "--resumable --project . make"),
     ],
 )
 def test_a_resume_equals_the_whole_command(run, first, then, meant):
@@ -84,8 +92,56 @@ def test_a_project_without_marks_loses_its_pins_with_a_warning(run, caplog):
 def test_an_older_copy_of_a_file_never_hides_an_edit(run):
     run("--resumable --send . make train")
     run("--resume train --send t.py")
+    Path("t.py").write_text("edited")
     spec, _ = run("--resume train --send .", "job create")
-    assert [each["source"] for each in spec["files"]] == ["t.py", "."]
+    assert _sets(spec) == _sets(run("--send . --send t.py ls")[0])
+
+
+def _sets(spec):
+    return [(each["set"], each.get("target")) for each in spec["files"]]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("then", ["--send .", "--send src", "--project ."])
+def test_any_flag_replaces_the_modules_and_the_script_of_a_project(run, then):
+    Path("src").mkdir()
+    Path("requirements.txt").write_text("idna==1")
+    Path("src/t.py").write_text("VERSION = 1")
+    run(whole := "--name j --resumable --project . -t python src/t.py")
+    Path("src/t.py").write_text("VERSION = 2")
+    spec, expected = run(f"--resume j {then}")[0], run(whole)[0]
+    assert (spec["backend"], _sets(spec)[0]) == (expected["backend"], _sets(expected)[0])
+
+
+@pytest.mark.slow
+def test_a_single_module_replaces_its_copy_in_a_project(run):
+    Path("src/a").mkdir(parents=True)
+    Path("requirements.txt").touch()
+    Path("src/a/b.py").touch()
+    run("--name j --resumable --project . -t python t.py")
+    spec, _ = run("--resume j --send src/a/b.py")
+    assert [target for _, target in _sets(spec)] == [None, "a", "src/a"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("job", ["-t python t.py", "make"])
+def test_a_project_replaces_the_files_that_were_sent_since(run, job):
+    Path("requirements.txt").touch()
+    run(f"--name j --resumable --project . {job}")
+    run("--resume j --send t.py")
+    run("--resume j --send .")
+    Path("t.py").write_text("edited = True")
+    spec, _ = run("--resume j --project .")
+    assert set(_sets(spec)) == set(_sets(run("--send . --send t.py ls")[0]))
+
+
+@pytest.mark.slow
+def test_an_ignored_folder_is_not_sent_again_with_its_parent(run):
+    Path("data").mkdir()
+    Path(".jobdignore").write_text("data/")
+    first, _ = run("--resumable --send . --send data ls")
+    Path("data/new").touch()
+    assert _sets(run("--resume ls --send .")[0]) == _sets(first)
 
 
 @pytest.mark.slow

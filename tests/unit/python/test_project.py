@@ -10,6 +10,7 @@ from http.server import HTTPServer, SimpleHTTPRequestHandler
 
 import pytest
 
+from actors.core.python.local_projects import LocalProject, projects_in
 from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidInput, InvalidSpec
 from actors.folders.uv_program import find_uv
@@ -17,6 +18,7 @@ from jobd.cli.specs.module_files import with_module_files
 from jobd.files import project
 from jobd.files.listed_packages import Packages, listed_packages
 from jobd.files.sources import Source, prepare
+from tests.docs.pages import ROOT
 from tests.integration.python.conftest import write_wheel
 
 
@@ -53,7 +55,7 @@ def _project(name, *needs):
 
 
 def test_a_folder_without_a_list_of_packages_is_told_to_create_it(tmp_path):
-    with pytest.raises(InvalidInput, match=r"pip freeze > requirements\.txt"):
+    with pytest.raises(InvalidInput, match=r"that you import in requirements\.txt"):
         project.nearest_project(tmp_path / "manage.py")
 
 
@@ -165,7 +167,7 @@ def test_requirements_are_read_with_their_includes_and_indexes(tmp_path, write):
 )
 def test_the_line_of_jobd_is_skipped(tmp_path, write, line):
     write({"requirements.txt": line, "checkout/pyproject.toml": _project("jobd-cluster", "one")})
-    assert listed_packages(tmp_path / "requirements.txt") == Packages(())
+    assert listed_packages(tmp_path / "requirements.txt") == Packages((), has_jobd=True)
 
 
 def test_a_local_folder_brings_what_it_and_its_extras_require(tmp_path, write, caplog):
@@ -181,14 +183,16 @@ def test_a_local_folder_brings_what_it_and_its_extras_require(tmp_path, write, c
     packages = listed_packages(tmp_path / "requirements.txt")
     assert packages.folders == (tmp_path, tmp_path / "libs/old", tmp_path / "lib")
     assert (packages.requirements, packages.other_lines.split()) == (("one==1",), ["two", "torch"])
-    assert "extra gpu" in caplog.text
+    with_project({"project": "."}, tmp_path)
+    assert f"may lack dependencies of {tmp_path}/libs/old/setup.py" in caplog.text
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "cause"),
     [
-        ({"pyproject.toml": _project("a")}, "has neither"),
+        ({"setup.py": ""}, "has neither"),
+        ({"pyproject.toml": "[tool.ruff]"}, "has no uv.lock"),
         ({"pyproject.toml": _project("a"), "uv.lock": "<<<<"}, "can't be used"),
         ({"requirements.txt": "./a.whl"}, "can't install `./a.whl`"),
         ({"requirements.txt": "-e gone[a]"}, "can't install `gone"),
@@ -252,3 +256,64 @@ def test_a_project_that_no_client_has_replaced_is_an_unsent_path():
         {"name": "a", "type": "python", "module": "a.py", "project": "app"}, now_ms=0
     )
     assert [(each.source, each.set) for each in spec.files] == [("app", "")]
+
+
+def command(start, **keys):
+    job = with_project({"type": "command", "cmd": "make", "project": "."} | keys, start)
+    return job, projects_in(job["environment"]["JOBD_LOCAL_PROJECTS"])
+
+
+def test_a_command_gets_its_folder_once_and_as_it_is(tmp_path, write):
+    write({"requirements.txt": "one==1", "src/train.py": "", "configs/a.yaml": ""})
+    job, projects = command(tmp_path, files=["./", "configs"])
+    assert job["files"] == [{"source": ".", "target": "."}, "configs"]
+    assert (job["dependencies"], projects) == (["one==1"], [LocalProject(".", extras=[])])
+
+
+@pytest.mark.parametrize("line", ["../lib", "-e file://{}", "my-lib @ file://{}"])
+def test_a_library_beside_the_project_is_sent_in_every_spelling(tmp_path, write, line):
+    write({"app/requirements.txt": line.format(tmp_path / "lib"), "lib/setup.py": ""})
+    job, (library, _) = command(tmp_path / "app")
+    assert job["files"][1] == {"source": str(tmp_path / "lib"), "target": library.path}
+    assert (job["dependencies"], library.is_package, library.declared_in) == ([], True, "setup.py")
+    assert with_project({"project": "app"}, tmp_path)["files"][0]["source"] == str(tmp_path / "lib")
+
+
+def test_a_frozen_path_that_this_machine_lacks_gets_a_warning(tmp_path, write, caplog):
+    write({"requirements.txt": (line := "six @ file:///gone/six_17/work")})
+    assert command(tmp_path)[0]["dependencies"] == [line]
+    assert "takes six from /gone/six_17/work" in caplog.text
+
+
+def test_only_a_change_of_its_lists_renames_the_packages_of_a_setup_py(tmp_path, write):
+    write({"setup.py": "", "requirements/base.txt": "one", "train.py": ""})
+    first = command(tmp_path)[1]
+    write({"train.py": "print()"})
+    assert command(tmp_path)[1] == first
+    write({"requirements/base.txt": "two"})
+    assert command(tmp_path)[1] != first
+
+
+@pytest.mark.parametrize(
+    ("rest", "folder", "is_package"),
+    [
+        ("", "data", False),
+        ("", "src/my_app", True),
+        ("scripts = {fit = 'a:b'}", "data", True),
+        ("[build-system]", "data", True),
+        ("[build-system]\n[tool.uv]\npackage = false", "my_app", False),
+    ],
+)
+def test_a_folder_of_scripts_is_not_built(tmp_path, write, rest, folder, is_package):
+    write({"pyproject.toml": _project("my-app", "one") + rest, f"{folder}/a.py": ""})
+    job, (own,) = command(tmp_path)
+    assert (own.is_package, job["files"][-1]["set"]) == (is_package, "one")
+
+
+@pytest.mark.parametrize("name", ["environment.yml", "Dockerfile"])
+def test_another_kind_of_project_is_pointed_to_its_recipe(tmp_path, write, name):
+    write({name: ""})
+    with pytest.raises(InvalidInput) as refusal:
+        command(tmp_path)
+    page, _, section = refusal.value.remedy.split()[-1].removesuffix(".").partition("#")
+    assert f"## {section.replace('-', ' ')}\n" in (ROOT / page).read_text().lower()

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from actors.backends.python import install
+from actors.backends.python.environments.uv import uv_program
 from tests.docs.pages import ROOT
 
 
@@ -20,7 +21,7 @@ def test_the_lock_of_a_plain_installation_has_uv():
 
 def test_a_service_finds_uv_without_a_path(monkeypatch):
     monkeypatch.setenv("PATH", "")
-    assert Path(install._find_uv()) == Path(sys.prefix, "bin", "uv")
+    assert Path(uv_program()) == Path(sys.prefix, "bin", "uv")
 
 
 @pytest.mark.slow

@@ -18,7 +18,8 @@ SPEC = JobSpec(name="a", type="command")
 
 
 def isolation_of(spec, *, is_forced):
-    context = LaunchContext(spec, None, IsolationRules(PATHS, is_forced), str, "job", 1, "node")
+    keys = JOB_TYPES["command"].keys_of(spec)
+    context = LaunchContext(spec, keys, IsolationRules(PATHS, is_forced), str, "job", 1, "node")
     return JOB_TYPES["command"].launch(Launch(argv=("true",), user=spec.user), context).isolation
 
 

@@ -364,7 +364,7 @@ class Commands:
         if cwd is None:
             volumes += (Volume(work := f"{attempt.directory}/work", work),)
         sandbox = Sandbox(
-            isolation, attempt.directory, (*volumes, *self._shared_by_jobs(isolation))
+            isolation, attempt.directory, (*volumes, *self._volumes(attempt, isolation))
         )
         if (
             cwd is not None
@@ -377,8 +377,8 @@ class Commands:
             )
         return sandbox
 
-    def _shared_by_jobs(self, isolation: Isolation) -> tuple[Volume, ...]:
-        """Return the parts of the data directory that all isolated jobs of this type get."""
+    def _volumes(self, attempt: Attempt, isolation: Isolation) -> tuple[Volume, ...]:
+        """Return the further parts of the data directory that an isolated job of this type gets."""
         return ()
 
 

@@ -19,11 +19,11 @@ from actors.backends.fork_server.note import read_note
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.commands.cgroup import Group
+from actors.backends.job_supervisor.commands.helper import helper_plan
 from actors.backends.job_supervisor.commands.process import Process
-from actors.backends.job_supervisor.commands.runner import Commands
-from actors.backends.job_supervisor.commands.spawn import Child, Plan
-from actors.backends.job_supervisor.forked.helper import helper_plan
-from actors.backends.job_supervisor.forked.server import ForkServer, Request, Waiting
+from actors.backends.job_supervisor.commands.spawn import Plan
+from actors.backends.job_supervisor.commands.waiting import Delaying, Waiting
+from actors.backends.job_supervisor.forked.server import ForkServer, Request
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.core.supervisor.supervisor_protocol import ExitReason
@@ -43,28 +43,14 @@ class Program(NamedTuple):
     call: Any
 
 
-class Stop(NamedTuple):
-    """The arguments of a `terminate`."""
-
-    cause: ExitReason
-    reason: str
-    grace_s: float
-
-
-class Forked(Commands):
-    """Implements `Runner`. A subclass supplies `_prepare`, and the `_reasons` of its program."""
+class Forked(Delaying):
+    """Implements `Runner`. A subclass supplies its `_reasons`, and a `_prepare` that forks."""
 
     _reasons: ClassVar[tuple[str, ...]]
 
     def __init__(self, poller: Poller, children: Children) -> None:
         super().__init__(poller, children)
         self._servers: dict[Hashable, ForkServer] = {}  # the least recently used first
-        self._waiting: dict[str, Waiting] = {}
-        self._stops: dict[str, Stop] = {}  # for attempts that are being forked
-
-    def _prepare(self, waiting: Waiting) -> None:
-        """Call `_fork` or `refused` for an attempt, now or later."""
-        raise NotImplementedError
 
     def _withdraw(self, waiting: Waiting) -> bool:
         """Stop preparing an attempt. Return False if it is too late for that."""
@@ -74,8 +60,7 @@ class Forked(Commands):
         if plan.user is not None:
             with suppress(OSError):  # then the child reports that it can't enter its directory
                 Path(attempt.directory).parents[1].chmod(PASSABLE)
-        waiting = self._waiting[attempt.key] = Waiting(attempt, plan, group)
-        self._prepare(waiting)
+        super()._spawn(attempt, plan, group)
 
     def _fork(self, waiting: Waiting, program: Program) -> None:
         """Have the program's server fork an attempt."""
@@ -95,53 +80,18 @@ class Forked(Commands):
         self._servers[key] = server
         server.add(Request(waiting, own, program.call))
 
-    # -- what becomes of an attempt that waits
-
-    def forked(self, waiting: Waiting, child: Child) -> None:
-        """Treat a new child as a command."""
-        attempt = waiting.attempt
-        del self._waiting[attempt.key]
-        self._adopt(attempt, waiting.plan, child, waiting.group)
-        if (stop := self._stops.pop(attempt.key, None)) is not None:
-            self._terminate(attempt, *stop)
-
-    def refused(self, waiting: Waiting, why: str, reason: str = "") -> None:
-        """End an attempt that never had a process. Its reason is `spawn` unless you give one."""
-        attempt = waiting.attempt
-        del self._waiting[attempt.key]
-        if waiting.group is not None:
-            waiting.group.remove()
-        if (stop := self._stops.pop(attempt.key, None)) is not None:
-            attempt.blame(stop.cause, stop.reason)
-        attempt.ended("spawn", why, obstacle=reason)
-
     def terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
         """End an attempt, whether it has been forked or not."""
         for server in list(self._servers.values()):
             server.read()  # it may have started or exited just now
-        self._children.reap()
-        if attempt.key in self._running:
-            self._terminate(attempt, cause, reason, grace_s)
-        elif (waiting := self._waiting.get(attempt.key)) is not None:
-            self._stops.setdefault(attempt.key, Stop(cause, reason, grace_s))
-            if self._withdraw(waiting):
-                self.refused(waiting, "")
+        super().terminate(attempt, cause, reason, grace_s)
 
     def discard(self, attempt: Attempt) -> bool:
         """Kill an attempt. If it is being forked, wait for its process first."""
-        if (waiting := self._waiting.get(attempt.key)) is not None:
-            if any(server.is_forking(waiting) for server in self._servers.values()):
-                return False
-            del self._waiting[attempt.key]
-            self._withdraw(waiting)
-            self._discard_group(attempt, waiting.group)
-        self._stops.pop(attempt.key, None)
+        waiting = self._waiting.get(attempt.key)
+        if waiting and any(server.is_forking(waiting) for server in self._servers.values()):
+            return False
         return super().discard(attempt)
-
-    def signal(self, attempt: Attempt, number: int) -> None:
-        """Send a signal to its process group, if it has one yet."""
-        if attempt.key in self._running:
-            super().signal(attempt, number)
 
     def _take_results(self, process: Process) -> None:
         super()._take_results(process)

@@ -24,9 +24,9 @@ from typing import Any, Final, NamedTuple, Protocol
 import msgspec
 
 from actors.backends.fork_server.server import PACKET_BYTES
-from actors.backends.job_supervisor.attempt import NEVER, Attempt
+from actors.backends.job_supervisor.attempt import NEVER
 from actors.backends.job_supervisor.children import Children
-from actors.backends.job_supervisor.commands.cgroup import Group
+from actors.backends.job_supervisor.commands.helper import Helper
 from actors.backends.job_supervisor.commands.spawn import (
     Child,
     Plan,
@@ -34,21 +34,13 @@ from actors.backends.job_supervisor.commands.spawn import (
     explain,
     limits_of,
 )
-from actors.backends.job_supervisor.forked.helper import Helper
+from actors.backends.job_supervisor.commands.waiting import Waiting
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.process_tree import read_stat
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.limits import FORK_SERVER_IDLE_S, FORK_SERVER_SILENT_S
 
 _NO_USAGE: Final = struct_rusage((0,) * 16)
-
-
-class Waiting(NamedTuple):
-    """An attempt that has its files and its cgroup, but no process yet."""
-
-    attempt: Attempt
-    plan: Plan
-    group: Group | None
 
 
 class Request(NamedTuple):

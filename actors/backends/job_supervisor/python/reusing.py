@@ -26,7 +26,7 @@ from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.commands.process import Process
 from actors.backends.job_supervisor.commands.sandbox import Sandbox, has_orphans
 from actors.backends.job_supervisor.commands.spawn import Child, Plan, SpawnError
-from actors.backends.job_supervisor.forked.server import Waiting
+from actors.backends.job_supervisor.commands.waiting import Waiting
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.process_tree import descendants_of, kill_all
 from actors.backends.job_supervisor.python.idle_workers import IdleWorkers
@@ -121,7 +121,7 @@ class ReusingPythons(Pythons):
             worker = Worker(self._key(reuse, plan), attempt, reuse)
             self._busy[attempt.key] = worker
             if (isolation := attempt.launch.isolation) is not None:
-                volumes = self._shared_by_jobs(isolation)
+                volumes = self._volumes(attempt, isolation)
                 worker.sandbox = Sandbox(isolation, str(worker.folder), volumes)
             worker.make_folder(plan, files)
             worker.group = self._make_group(attempt.key, attempt.launch)

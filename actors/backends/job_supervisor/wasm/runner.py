@@ -15,8 +15,8 @@ from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.commands.cgroup import Group
 from actors.backends.job_supervisor.commands.process import Process
 from actors.backends.job_supervisor.commands.spawn import Plan
+from actors.backends.job_supervisor.commands.waiting import Waiting
 from actors.backends.job_supervisor.forked.runner import Forked, Program
-from actors.backends.job_supervisor.forked.server import Waiting
 from actors.backends.job_supervisor.process_tree import ATTEMPT_VARIABLE
 from actors.backends.wasm.call import Call, Reason, beginning_in
 from actors.core.supervisor.supervisor_protocol import ExitReason

@@ -22,7 +22,16 @@ from typing import Final
 
 from actors.backends.fork_server.failure import take_failure
 from actors.backends.job_supervisor.environment import base_environment
-from actors.backends.python import REASONS, installer_variables
+from actors.backends.python import REASONS
+from actors.backends.python.environments.choice import (
+    THIN,
+    Environment,
+    Needs,
+    Step,
+    environment_of,
+    installer_variables,
+    is_own_version,
+)
 from actors.backends.ray_gateway.wire import (
     NOT_A_FILE,
     PIECE_BYTES,
@@ -30,23 +39,24 @@ from actors.backends.ray_gateway.wire import (
     Channel,
     Launch,
     Message,
+    Packages,
     Python,
     cancel,
 )
-from actors.backends.ray_gateway.worker import own_packages, python_command
+from actors.backends.ray_gateway.worker import cache_folder, own_packages, python_command
 from actors.backends.ray_gateway.worker.home import Home
 from actors.backends.ray_gateway.worker.process import Process
-from actors.backends.ray_gateway.worker.python_environment import (
-    NO_UV,
-    environment_of,
-    lacks_msgspec,
-)
 from actors.backends.regular_copies import copy_regularly
+from actors.core.python.variables import CONVERT
 from actors.core.supervisor.machine_variables import machine_variables
 from actors.folders.uv_program import find_uv
 from actors.limits import PYTHON_INSTALL_S
 
 _PYTHON_JOB: Final = "actors.backends.ray_gateway.worker.python_job"
+_NO_UV: Final = (
+    "the Ray worker needs uv to install a job's dependencies; run `pip install uv` on the workers, "
+    "or install the packages there and leave `dependencies` out"
+)
 _OUTPUT_CHECK_S: Final = 1.0
 _STDERR: Final = 2
 
@@ -143,7 +153,7 @@ class Attempt:
     async def _run(self) -> None:
         launch = self._launch
         try:
-            argv = await self._python(launch["python"]) if launch["python"] else launch["argv"]
+            argv = await self._command()
             stdin = self._environment.get("JOBD_INPUT") if launch["stdin_input"] else None
             process = self._spawn(argv, self._environment, stdin or os.devnull)
         except _CannotStart as error:
@@ -190,28 +200,55 @@ class Attempt:
             return self._process
         raise _CannotStart(why, "")
 
-    async def _python(self, wanted: Python) -> list[str]:
-        """Return the command of a Python job, once its environment is installed."""
+    async def _command(self) -> list[str]:
+        """Return the job's command, once its environment is installed."""
+        launch = self._launch
         try:
-            job = [wanted, self._launch["secrets"], str(own_packages.folder())]
-            (self._home.path / "job.json").write_text(json.dumps(job))
-            environment = environment_of(wanted, self._environment)
-            is_ready = environment is None or environment.use()
-            if environment is not None:
-                environment.path.parent.mkdir(0o700, parents=True, exist_ok=True)
-        except OSError as error:
+            if launch["python"]:
+                return await self._python(launch["python"])
+            if packages := launch.get("packages"):
+                environment, thin = await self._environment_for(packages), self._home.path / THIN
+                assert environment is not None, "a command never uses Ray's packages"
+                self._home.in_use.callback(os.close, environment.hold())
+                await self._take(environment.thin(thin))
+                self._environment = environment.activated(thin, self._environment)
+        except Broken:
+            raise
+        except (OSError, ValueError) as error:
             why = f"the job's environment can't be created on the Ray worker: {error}"
             raise _CannotStart(why, "install") from None
-        if environment is not None and not is_ready:
-            if not find_uv():
-                raise _CannotStart(NO_UV, "install")
-            await self._install(environment.installer, environment.variables)
-        if lacks_msgspec(wanted, self._environment):
+        return launch["argv"]
+
+    async def _python(self, wanted: Python) -> list[str]:
+        job = [wanted, self._launch["secrets"], str(own_packages.folder())]
+        (self._home.path / "job.json").write_text(json.dumps(job))
+        if environment := await self._environment_for(wanted):
+            self._environment["PATH"] = environment.with_programs(self._environment["PATH"])
+        is_listed = any(each.startswith("msgspec") for each in wanted["dependencies"])
+        is_needed = CONVERT in self._environment and is_own_version(wanted["versions"])
+        if is_needed and not is_listed and not own_packages.has_msgspec():
             installer = python_command(sys.executable, own_packages.__name__)
             await self._install(installer, os.environ | installer_variables(self._environment))
         self._environment["JOBD_IN_POOL"] = "1"
-        interpreter = f"{environment.path}/bin/python" if environment else sys.executable
+        interpreter = environment.interpreter if environment else sys.executable
         return [*python_command(interpreter, _PYTHON_JOB), str(self._home.path / "job.json")]
+
+    async def _environment_for(self, wanted: Packages) -> Environment | None:
+        """Return the job's environment once it is installed, or None if Ray's own will do."""
+        variables, is_command = {**os.environ, **self._environment}, not self._launch["python"]
+        cwd, folder = str(self._home.cwd), cache_folder("environments")
+        needs = Needs(wanted["dependencies"], wanted["versions"], variables, cwd, is_command)
+        environment = environment_of(needs, folder)
+        if environment is not None and not environment.use():
+            if not find_uv():
+                raise _CannotStart(_NO_UV, "install")
+            folder.mkdir(0o700, parents=True, exist_ok=True)
+            await self._take(environment.installation())
+        return environment
+
+    async def _take(self, step: Step) -> None:
+        command = python_command(sys.executable, step.module)
+        await self._install([*command, str(step.path), *step.arguments], step.variables)
 
     async def _install(self, installer: list[str], variables: dict[str, str]) -> None:
         process = self._spawn(installer, variables, os.devnull)

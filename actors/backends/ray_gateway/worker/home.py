@@ -3,6 +3,7 @@
 <home>/
     work/                 the working directory, unless the job has a `cwd`
     checkpoint/           $JOBD_CHECKPOINT
+    environment/          the thin environment of a command with a project
     input.json, output    $JOBD_INPUT and $JOBD_OUTPUT
     .jobd-*/              the large arguments and results of a Python function
 """
@@ -38,7 +39,7 @@ class Home:
         self._work = path / WORK
         self._datasets = list(map(CachedDataset, launch.get("datasets", ())))
         self._secrets: list[Path] = []
-        self._in_use = ExitStack()
+        self.in_use = ExitStack()
 
     async def fill(self, given: bytes) -> None:
         """Write the job's input and files, and wait until the gateway lets the job start."""
@@ -59,7 +60,7 @@ class Home:
             moved = (work / ARGUMENT_FILES).rename(self.path / ARGUMENT_FILES)
             self.variables[ARGUMENTS] = str(moved)
         for dataset in self._datasets:
-            await dataset.place(channel, work, self._in_use)
+            await dataset.place(channel, work, self.in_use)
         for target, value in launch.get("secret_files", {}).items():
             self._write_secret(target, value)
         if archives_of(launch):
@@ -99,7 +100,7 @@ class Home:
             await pack_artifacts(self._channel, wanted)
 
     def remove(self) -> None:
-        """Delete the directory, and release the datasets."""
-        self._in_use.close()
+        """Delete the directory, and release the datasets and the environment."""
+        self.in_use.close()
         with suppress(OSError):
             remove_tree(self.path)

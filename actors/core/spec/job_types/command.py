@@ -3,20 +3,22 @@
 from __future__ import annotations
 
 import shlex
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
 from actors.core.spec.job_types.job_type import SUMMARY_CHARS, JobType, LaunchContext, Values
+from actors.core.spec.job_types.packages import PACKAGES, take_packages
 from actors.core.spec.job_types.process import CHECKPOINT, PROCESS, SHELL_LINE, USER
 from actors.core.spec.kinds import BOOLEAN, LINE, LINES, Field, list_of, record, text
 from actors.core.spec.problems import Problems
 from actors.core.spec.shebang import script_argv, script_in
 from actors.core.supervisor.cuda import cuda_variables
 from actors.core.supervisor.isolation import WITHOUT_USER, IsolationRules, isolated
-from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.launch import Launch, Packages
 from actors.limits import ARGV_BYTES, SPEC_BYTES
 from actors.model.spec import Checkpoint, JobSpec
+from actors.model.type_keys import CommandKeys
 
 _DIRECTORY: Final = text(r"/.*", "an absolute path (a node can't resolve a relative one)")
 _FORM: Final = {
@@ -27,6 +29,7 @@ _FORM: Final = {
         SHELL_LINE,
         "a script for `/bin/sh` or the interpreter in its `#!` line, instead of cmd and args",
     ),
+    **PACKAGES,
     "umask": Field(
         "umask",
         text(r"0?[0-7]{3}", 'octal text such as "077"'),
@@ -52,10 +55,6 @@ _FORM: Final = {
 }
 
 
-class _Keys(msgspec.Struct, frozen=True):
-    """A command stores no keys of its own: they become fields of the `JobSpec`."""
-
-
 def take_process_keys(values: Values, problems: Problems) -> None:
     """Convert and check the keys that Python jobs share with commands."""
     if "umask" in values:
@@ -77,6 +76,9 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
     elif cmd is not None:
         values["argv"] = (cmd, *(args or ()))
     take_process_keys(values, problems)
+    if not PACKAGES.keys().isdisjoint(values.keys() | values["backend"].keys()):
+        take_packages(written, values, problems)
+        values["backend"] = {"dependencies": []} | values["backend"]  # it has an environment
     if problems.clean("cmd", "args", "shell"):
         size = sum([len(item.encode()) + 1 for item in values.get("argv", ())])
         if size > ARGV_BYTES:
@@ -88,12 +90,18 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
             )
 
 
-def _summary(spec: JobSpec, keys: _Keys) -> str:
+def _summary(spec: JobSpec, keys: CommandKeys) -> str:
     return script_in(spec.argv) or shlex.join(spec.argv[:SUMMARY_CHARS])
 
 
-def _launch(launch: Launch, context: LaunchContext[_Keys, IsolationRules]) -> Launch:
-    """Isolate the command, and have CUDA show it only its own GPUs, numbered as by `nvidia-smi`."""
+def _launch(launch: Launch, context: LaunchContext[CommandKeys, IsolationRules]) -> Launch:
+    if (keys := context.keys).dependencies is not None:
+        launch = msgspec.structs.replace(launch, packages=Packages(keys.dependencies, keys.python))
+    return launch_process(launch, context)
+
+
+def launch_process(launch: Launch, context: LaunchContext[Any, IsolationRules]) -> Launch:
+    """Isolate the process, and have CUDA show it only its own GPUs, numbered as by `nvidia-smi`."""
     is_on_node = context.spec.placement.pool is None
     if is_on_node and (context.spec.isolated or context.rules.is_forced):
         launch = isolated(launch, context.rules)
@@ -106,7 +114,7 @@ COMMAND: Final = JobType(
     name="command",
     form=_FORM,
     needs=("cmd", "shell"),
-    keys=_Keys,
+    keys=CommandKeys,
     normalize=_normalize,
     summary=_summary,
     files="directory",

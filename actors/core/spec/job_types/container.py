@@ -80,6 +80,10 @@ def _port() -> Kind:
     return either(wanted, {int: Kind(number.schema, read), str: text(f"{mapping}|{_PORT}", wanted)})
 
 
+_NO_PROJECT: Final = (
+    "a container has the packages of its image; leave out the image to get those of the project, "
+    "or send the folder and install them as in docs/recipes/build-image.md#add-packages-to-an-image"
+)
 _FORM: Final = {
     "image": Field("image", text(r"[A-Za-z0-9][\w./:@-]*", "an image"), "an OCI image"),
     "command": Field(
@@ -269,7 +273,7 @@ CONTAINER: Final = JobType(
     name="container",
     form=_FORM,
     needs=("image",),
-    hints=COMPOSE_HINTS,
+    hints=COMPOSE_HINTS | {"project": _NO_PROJECT},
     keys=ContainerKeys,
     normalize=_normalize,
     summary=_summary,

@@ -2,26 +2,20 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, cast
+from typing import Final
 
 import msgspec
 
 from actors.core.python.preload import PRELOAD, trusted_packages
 from actors.core.python.variables import AROUND, CONVERT, METHODS, RETRY_FOR, SETUP
-from actors.core.spec.job_types.command import COMMAND, take_process_keys
+from actors.core.spec.job_types.command import COMMAND, launch_process, take_process_keys
 from actors.core.spec.job_types.deployed import DEPLOYED, take_deployed
 from actors.core.spec.job_types.durable import take_durable
 from actors.core.spec.job_types.job_type import JobType, LaunchContext, Values
-from actors.core.spec.job_types.requirements import (
-    Needs,
-    checked_dependencies,
-    checked_versions,
-    script_needs,
-)
+from actors.core.spec.job_types.packages import take_packages
 from actors.core.spec.job_types.reuse import check_reuse
 from actors.core.spec.kinds import (
     BOOLEAN,
-    LINE,
     LINES,
     Field,
     durations,
@@ -33,8 +27,6 @@ from actors.core.spec.kinds import (
 from actors.core.spec.problems import Problems
 from actors.core.supervisor.isolation import IsolationRules
 from actors.core.supervisor.launch import Launch, Python
-from actors.limits import PYTHON_DEPENDENCIES
-from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
 from actors.model.type_keys import PythonKeys
 
@@ -111,31 +103,6 @@ _FORM: Final = {
         "with `trigger.serve`, construct the class that `function` names, and serve its methods",
     ),
     "args": Field("args", list_of(LINES), "the arguments in `sys.argv`", "[]"),
-    "dependencies": Field(
-        "dependencies",
-        list_of(LINE, most=PYTHON_DEPENDENCIES),
-        "packages to install, such as `pillow>=11`, besides those in the script block of `code`",
-        "[]",
-    ),
-    "project": Field(
-        "project",
-        text(r".+", "the path of a folder, such as `.`", most=4096),
-        "a local folder with `uv.lock` or `requirements.txt`; a client sends its code as `files`, "
-        "and its packages as `dependencies`",
-    ),
-    "extras": Field("extras", list_of(LINE), "the extras of `project` to install", "[]"),
-    "groups": Field(
-        "groups",
-        list_of(LINE),
-        "the dependency groups of `project` to install",
-        "[]",
-    ),
-    "python": Field(
-        "python",
-        text(r".+", 'a version such as "3.12"', most=128),
-        'the version of Python, such as `"3.12"` or `">=3.12"`',
-        "that of the node",
-    ),
     **{key: field for key, field in COMMAND.form.items() if key in _OF_COMMANDS},
 }
 
@@ -158,32 +125,11 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
         problems.add(("retry_for",), "name an exception; to retry only on request, name jobd.Retry")
     if written.get("output_format") == "text" and written.get("function"):
         problems.add(("output_format",), "a function's output is its result; return a string")
-    for key in "extras", "groups":
-        if values.pop(key, None) and not written.get("project"):
-            problems.add(
-                (key,),
-                "needs `project`; for a package's extra, write NAME[EXTRA] in `dependencies`",
-            )
-    if project := values.pop("project", None):  # a node refuses an unsent path
-        values["files"] = (*(values.get("files") or ()), FileSource(source=project))
     if written.get("methods") is not None and problems.clean("trigger"):
         is_server = getattr(values.get("trigger"), "serve", None) is not None
         if not (is_server and written.get("function")):
             problems.add(("methods",), "a class needs `trigger.serve`, and its name in `function`")
-    if not problems.clean("code", "dependencies", "python"):
-        return
-    own, key = values["backend"], "code"
-    try:
-        block = script_needs(own.get("code", ""), values.get("environment"))
-        key = "dependencies"
-        listed = checked_dependencies(tuple(own.pop(key, ())))
-        key = "python"
-        versions = checked_versions(own.pop(key, ""))
-    except ValueError as error:
-        problems.add((key,), str(error))
-        return
-    needs = Needs(tuple(dict.fromkeys(block.dependencies + listed)), versions or block.python)
-    own |= needs.as_keys()
+    take_packages(written, values, problems)
 
 
 def _summary(spec: JobSpec, keys: PythonKeys) -> str:
@@ -206,7 +152,7 @@ def _launch(launch: Launch, context: LaunchContext[PythonKeys, IsolationRules]) 
         dependencies=keys.dependencies,
         versions=keys.python,
     )
-    as_command = COMMAND.launch(launch, cast(Any, context))  # which reads no keys
+    as_command = launch_process(launch, context)
     variables = as_command.environment | ({CONVERT: "1"} if keys.convert else {})
     if keys.retry_for:
         variables[RETRY_FOR] = " ".join(keys.retry_for)

@@ -38,8 +38,10 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
     pool = launch.pool or InPool()
     secrets = launch.secrets.by_variable
     python = msgspec.structs.asdict(launch.python) if launch.python is not None else None
+    packages = None if launch.packages is None else msgspec.structs.asdict(launch.packages)
     return {
         "argv": list(launch.argv),
+        "packages": cast("wire.Packages | None", packages),
         "python": cast("wire.Python | None", python),
         "environment": JOB_DEFAULTS | secrets | launch.environment | {"JOBD_ATTEMPT_KEY": key},
         "secrets": list(secrets),

@@ -1,0 +1,163 @@
+"""Install the environments that a node's attempts wait for, in `<data>/python/environments`.
+
+Each user has a folder there, so that no job can change the packages of another user's jobs, and
+isolated jobs have the folder `isolated`. Attempts that need the same environment wait for one
+installation, whose output goes to all their logs.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from actors.backends.job_supervisor.attempt import NEVER
+from actors.backends.job_supervisor.children import Children
+from actors.backends.job_supervisor.commands.helper import Helper, helper_plan
+from actors.backends.job_supervisor.commands.spawn import SpawnError
+from actors.backends.job_supervisor.commands.waiting import Waiting
+from actors.backends.job_supervisor.poller import Poller
+from actors.backends.job_supervisor.spool import PASSABLE
+from actors.backends.python.environments.choice import Environment, Needs, Step, environment_of
+from actors.core.supervisor.launch import Isolation, Volume
+from actors.core.supervisor.log_record import STDERR
+from actors.limits import PYTHON_INSTALL_S
+
+_FOLDER: Final = "python/environments"
+_Then = Callable[[], None]
+
+
+@dataclass
+class _Installation:
+    helper: Helper
+    first: str  # the attempt whose files the installer reads
+    waiting: dict[str, tuple[Waiting, _Then, Step]]  # each step names its own attempt's files
+    deadline: float
+    why_killed: str = ""
+
+
+def isolated_environments(isolation: Isolation) -> Volume:
+    """Return the folder with the environments of isolated jobs."""
+    return Volume(folder := f"{isolation.data}/{_FOLDER}/isolated", folder)
+
+
+class Installations:
+    """`refused` ends an attempt, and takes the cause and the attempt's reason."""
+
+    def __init__(
+        self, poller: Poller, children: Children, refused: Callable[[Waiting, str, str], None]
+    ) -> None:
+        self._poller = poller
+        self._children = children
+        self._refused = refused
+        self._running: dict[Path, _Installation] = {}
+
+    def provide(
+        self, waiting: Waiting, needs: Needs, data: Path, then: Callable[[Environment | None], None]
+    ) -> None:
+        """Call `then` with an attempt's environment once that is installed, or refuse it."""
+        user, isolation = waiting.plan.user, waiting.attempt.launch.isolation
+        folder = data / _FOLDER / str(user.pw_uid if user is not None else os.geteuid())
+        if isolation is not None:
+            folder = Path(isolated_environments(isolation).source)
+        try:
+            environment = environment_of(needs, folder, __file__)
+            if environment is not None and not environment.use():
+                folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+                if user is not None:
+                    os.chown(folder, user.pw_uid, user.pw_gid)
+                    for parent in folder.parents[:2]:
+                        parent.chmod(PASSABLE)
+                self.run(waiting, environment.installation(), partial(then, environment))
+                return
+        except (OSError, ValueError) as error:
+            self.refuse(waiting, error)
+        else:
+            self._proceed(waiting, partial(then, environment))
+
+    def run(self, waiting: Waiting, step: Step, then: _Then) -> None:
+        """Call `then` once a step has succeeded, or refuse the attempt."""
+        key = waiting.attempt.key
+        if (installation := self._running.get(step.path)) is not None:
+            waiting.attempt.log_note("another attempt is installing the same dependencies")
+            installation.waiting[key] = waiting, then, step
+            return
+        argv = (sys.executable, "-I", "-u", "-m", step.module, str(step.path), *step.arguments)
+        try:
+            helper = Helper(
+                helper_plan(waiting.plan, argv, step.variables),
+                self._poller,
+                self._children,
+                ended=partial(self._ended, step.path),
+                wrote=partial(self._progress, step.path),
+            )
+        except (OSError, SpawnError) as error:
+            self.refuse(waiting, error)
+        else:
+            deadline = time.monotonic() + PYTHON_INSTALL_S
+            waiters = {key: (waiting, then, step)}
+            self._running[step.path] = _Installation(helper, key, waiters, deadline)
+
+    def refuse(self, waiting: Waiting, error: Exception) -> None:
+        """End an attempt whose environment can't be prepared."""
+        self._refused(waiting, f"the job's environment can't be created: {error}", "install")
+
+    def _proceed(self, waiting: Waiting, then: _Then) -> None:
+        try:
+            then()
+        except (OSError, SpawnError) as error:
+            self.refuse(waiting, error)
+
+    def _progress(self, path: Path, data: bytes) -> None:
+        for waiting, *_ in self._running[path].waiting.values():
+            waiting.attempt.guard(waiting.attempt.wrote, STDERR, data)
+
+    def _ended(self, path: Path, code: int) -> None:
+        installation = self._running.pop(path)
+        is_abandoned = installation.first not in installation.waiting
+
+        def proceed(waiting: Waiting, then: _Then, own: Step) -> None:
+            if code == 0:
+                self._proceed(waiting, then)
+            elif is_abandoned and not installation.why_killed:
+                self.run(waiting, own, then)  # the cancellation may have caused the failure
+            else:
+                last_line = installation.helper.last_output.rpartition("\n")[2]
+                why = last_line if code > 0 else f"the installation was killed by signal {-code}"
+                self._refused(waiting, installation.why_killed or why, "install")
+
+        for waiter in list(installation.waiting.values()):
+            waiter[0].attempt.guard(proceed, *waiter)
+
+    def withdraw(self, waiting: Waiting) -> bool:
+        """Stop installing for an attempt. Return False if it doesn't wait for an installation."""
+        for installation in self._running.values():
+            if installation.waiting.pop(waiting.attempt.key, None):
+                if not installation.waiting:
+                    _abort(installation, "")
+                return True
+        return False
+
+    def due(self) -> float:
+        """Return when `on_time` has something to do."""
+        return min([each.deadline for each in self._running.values()], default=NEVER)
+
+    def on_time(self, now: float) -> None:
+        """End the installations that take too long."""
+        for installation in self._running.values():
+            if now >= installation.deadline:
+                limit = f"{PYTHON_INSTALL_S} s (PYTHON_INSTALL_S)"
+                remedy = "check that the node can reach the package index, and prefer wheels"
+                _abort(
+                    installation, f"installing the dependencies took more than {limit}; {remedy}"
+                )
+
+
+def _abort(installation: _Installation, why: str) -> None:
+    installation.deadline, installation.why_killed = NEVER, why
+    installation.helper.kill()

@@ -1,0 +1,56 @@
+"""Build a command's local projects in its working directory, as `pip install -e` does."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from actors.backends.python.environments.uv import BUILD_TOOLS, UvError, run_uv
+
+# The plugins that take a version from Git read these variables instead, since `.git` isn't sent.
+_VERSION_VARIABLES: Final = (
+    "PBR_VERSION",
+    "PDM_BUILD_SCM_VERSION",
+    "POETRY_DYNAMIC_VERSIONING_BYPASS",
+    "SETUPTOOLS_SCM_PRETEND_VERSION",
+    "UV_DYNAMIC_VERSIONING_BYPASS",
+)
+
+
+def install_local(environment: Path, project: Path, arguments: Sequence[str]) -> bool:
+    """Run an installation that builds a project. Return whether that has changed its files.
+
+    Raises UvError.
+    """
+    variables = os.environ | {"PYTHONDONTWRITEBYTECODE": "1"}
+    if "--no-deps" in arguments and not (project / ".git").exists():
+        variables |= dict.fromkeys(_VERSION_VARIABLES, "0.0.0")
+    install, before = ("pip", "install", "--python", str(environment)), _times(project)
+    try:
+        run_uv(*install, *arguments, variables=variables)
+    except UvError as error:
+        if not error.lacks_module:
+            raise
+        run_uv(*install, *BUILD_TOOLS)
+        run_uv(*install, "--no-build-isolation", *arguments, variables=variables)
+    finally:
+        for path in _times(project).keys() - before.keys():
+            if path.endswith(".egg-info/PKG-INFO"):  # it would count as a file that the job wrote
+                shutil.rmtree(Path(path).parent, ignore_errors=True)
+    return any(
+        before.get(path) != time_ns and ".egg-info/" not in path
+        for path, time_ns in _times(project).items()
+    )
+
+
+def _times(top: Path) -> dict[str, int]:
+    times = {}
+    for folder, _, names in os.walk(top):
+        for name in names:
+            with suppress(OSError):
+                times[f"{folder}/{name}"] = os.lstat(f"{folder}/{name}").st_mtime_ns
+    return times

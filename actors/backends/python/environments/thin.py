@@ -1,0 +1,149 @@
+"""`python -m actors.backends.python.environments.thin PATH CACHED`: build a command's environment.
+
+A thin environment imports the cached environment's packages, but has its own copies of their
+programs. So those programs see the job's project, and the job's `pip install` changes only this
+attempt. If the build fails, the last line of standard error is the reason.
+
+Every attempt waits for this program, so it imports little, and runs uv only for a project whose
+installed files it can't copy from an earlier attempt.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import shutil
+import sys
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from actors.core.python.local_projects import BUILD_FILES, LocalProject, projects_in
+from actors.core.python.variables import LOCAL_PROJECTS, PROJECT_FOLDER
+from actors.folders.uv_program import find_uv
+
+_SCRIPT_BYTES: Final = 2**20
+_THIN: Final = "\0thin\0"  # stands for this environment in the kept files of a project
+_PROJECT: Final = "\0project\0"
+
+
+def main(thin: Path, cached: Path) -> None:
+    """Build the environment in an empty or missing folder. Raises OSError."""
+    (cached_packages,) = cached.glob("lib/*/site-packages")
+    packages = thin / cached_packages.relative_to(cached)
+    packages.mkdir(parents=True, exist_ok=True)
+    shutil.copyfile(cached / "pyvenv.cfg", thin / "pyvenv.cfg")
+    if (cached / "lib64").is_symlink():
+        (thin / "lib64").symlink_to("lib")
+    for data in ("etc", "share"):  # programs such as Jupyter look for them below `sys.prefix`
+        if (cached / data).is_dir():
+            shutil.copytree(cached / data, thin / data, symlinks=True)
+    _add_programs(thin, cached)
+    # Python reads these files in the order of their names.
+    line = f"import site; site.addsitedir({str(cached_packages)!a})\n"
+    (packages / "0-jobd-packages.pth").write_text(line, "ascii")
+    folders = []
+    for project in projects_in(os.environ[LOCAL_PROJECTS]):
+        folder = Path(os.environ[PROJECT_FOLDER], project.path).resolve()
+        folders += [each for each in (folder / "src", folder) if each.is_dir()]
+        if project.is_package:
+            _add_package(project, folder, thin, cached)
+    (packages / "zz-jobd-projects.pth").write_bytes(b"".join(bytes(e) + b"\n" for e in folders))
+
+
+def _add_programs(thin: Path, cached: Path) -> None:
+    (thin / "bin").mkdir()
+    for program in (cached / "bin").iterdir():
+        copy = thin / "bin" / program.name
+        if program.is_symlink():
+            copy.symlink_to(program.readlink())
+        elif bytes(cached) in (script := _script_in(program)):
+            copy.write_bytes(script.replace(bytes(cached), bytes(thin)))
+            shutil.copymode(program, copy)
+        else:
+            copy.symlink_to(program)
+    if not (thin / "bin/uv").exists() and (uv := find_uv()):
+        (thin / "bin/uv").symlink_to(uv)
+
+
+def _script_in(program: Path) -> bytes:
+    """Return the text of a script, or nothing for any other file."""
+    if not program.is_file() or program.stat().st_size > _SCRIPT_BYTES:
+        return b""
+    text = program.read_bytes()
+    return b"" if b"\0" in text else text
+
+
+def _add_package(project: LocalProject, folder: Path, thin: Path, cached: Path) -> None:
+    """Install a project in place. It needs a new build only when its build files change."""
+    inputs = [(folder / name).read_bytes() for name in BUILD_FILES if (folder / name).is_file()]
+    kept = cached / "editables" / hashlib.sha256(repr((project.path, inputs)).encode()).hexdigest()
+    try:
+        files: dict[str, str] = json.loads(kept.read_bytes())
+    except (OSError, ValueError):
+        files = _build(folder, thin, cached)
+        with suppress(OSError):  # then the next attempt builds it again
+            if files:
+                kept.parent.mkdir(exist_ok=True)
+                kept.write_text(json.dumps(files), "ascii")
+        return
+    for name, text in files.items():
+        (file := thin / name).parent.mkdir(parents=True, exist_ok=True)
+        file.unlink(missing_ok=True)
+        file.touch(0o700 if name.startswith("bin/") else 0o600)
+        file.write_text(text.replace(_THIN, str(thin)).replace(_PROJECT, str(folder)), "utf-8")
+
+
+def _build(folder: Path, thin: Path, cached: Path) -> dict[str, str]:
+    """Install a project, and return its installed files if copies of them can replace a build."""
+    import csv
+
+    from actors.backends.python.environments.local_builds import install_local
+    from actors.backends.python.environments.uv import UvError, configure_uv
+
+    configure_uv(cached)
+    os.chdir(cached)  # as for its own installation, whose constraints are there
+    before = set(thin.glob("lib/*/site-packages/*.dist-info"))
+    try:
+        has_written = install_local(thin, folder, ("--no-deps", "--no-sources", "-e", str(folder)))
+    except UvError:
+        sys.stderr.write(
+            "warning: the project's own package can't be built, so the job can import its modules, "
+            "but lacks its entry points and compiled extensions\n"
+        )
+        return {}
+    added = set(thin.glob("lib/*/site-packages/*.dist-info")) - before
+    if has_written or len(added) != 1:
+        return {}
+    (about,) = added
+    with (about / "RECORD").open(encoding="utf-8", newline="") as record:
+        paths = [Path(os.path.normpath(about.parent / row[0])) for row in csv.reader(record)]
+    if not all(_only_points_to_code(path, about) for path in paths):
+        return {}
+    with suppress(UnicodeDecodeError):
+        return {
+            str(path.relative_to(thin)): path.read_text("utf-8")
+            .replace(str(thin), _THIN)
+            .replace(str(folder), _PROJECT)
+            for path in paths
+        }
+    return {}
+
+
+def _only_points_to_code(path: Path, about: Path) -> bool:
+    """Return False for an installed copy of a project's file, which an edit would outdate."""
+    if path.parent == about.parent:
+        return path.suffix == ".pth" or "editable" in path.name
+    with suppress(FileNotFoundError):
+        lines = (about / "entry_points.txt").read_text("utf-8").splitlines()
+        if path.parent.name == "bin":
+            return path.name in (line.partition("=")[0].strip() for line in lines)
+    return path.is_relative_to(about)
+
+
+if __name__ == "__main__":
+    try:
+        main(Path(sys.argv[1]), Path(sys.argv[2]))
+    except OSError as error:
+        sys.exit(f"the job's environment can't be created: {error}")

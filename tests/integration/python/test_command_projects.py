@@ -1,0 +1,171 @@
+"""Any command runs in its project's environment, which a node builds once."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import subprocess
+import tarfile
+
+import pytest
+
+from actors.folders.uv_program import find_uv
+from tests.integration.gpu.downloads import REACH
+from tests.integration.node_process import until
+from tests.integration.python.conftest import write_wheel
+from tests.support.jobctl import Jobctl
+
+pytestmark = pytest.mark.shares_node
+
+_SETUP = """\
+from setuptools import setup
+setup(name="shop", version="2", package_dir={"": "src"}, packages=["shop"], install_requires=%r,
+      extras_require={"more": ["three"]}, entry_points={"console_scripts": ["fit=shop:main"]})
+"""
+_SHOP = """\
+import importlib.metadata, one
+def main():
+    print(%r, importlib.metadata.version("shop"), open("configs/a.txt").read())
+"""
+
+
+@pytest.fixture(scope="module")
+def wheels(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("wheels")
+    for name in ("one", "two", "three"):
+        write_wheel(folder, name, "")
+    write_wheel(folder, "windows", "", tag="py3-none-win_amd64")
+    return folder
+
+
+class Project:
+    """A folder whose jobs get our wheels, and pip and setuptools from the usual index."""
+
+    def __init__(self, node, folder, wheels):
+        self.folder, self.jobctl = folder, Jobctl(node.data, folder)
+        own = {"UV_FIND_LINKS": wheels, "UV_CONSTRAINT": wheels.parent / "ours.txt"}
+        own["UV_CONSTRAINT"].write_text(
+            "".join(f"{each.name.split('-')[0]} @ {each.as_uri()}\n" for each in wheels.iterdir())
+        )
+        self.variables = REACH | own | {"UV_PYTHON_DOWNLOADS": "never"}
+        self.flags = [f"--env={name}={value}" for name, value in self.variables.items()]
+
+    def write(self, files):
+        for name, text in files.items():
+            (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.folder / name).write_text(text)
+
+    def run(self, line, code=0):
+        return self.jobctl("run", "--project", ".", *self.flags, *shlex.split(line), code=code)
+
+
+@pytest.fixture
+def project(node, tmp_path, wheels):
+    (tmp_path / "project").mkdir()
+    return Project(node, tmp_path / "project", wheels)
+
+
+def test_a_training_is_edited_and_resumed_with_a_new_requirement(project):
+    project.write(
+        {
+            "requirements.txt": "one",
+            "train.sh": "python src/train.py",
+            "src/model.py": "NAME = 'first'",
+            "src/train.py": "import one, model, src.model\nprint(model.NAME, file=open('w', 'a'))",
+        }
+    )
+    first = project.run("--name edited --resumable --get w -- sh train.sh")
+    assert "+ one==1.0" in first.err
+    project.write({"src/model.py": "NAME = 'second'"})
+    assert "one==" not in project.jobctl("run", "--resume", "edited", "--project=.", code=0).err
+
+    project.write({"requirements.txt": "one\nwindows", "src/model.py": "import two\nNAME = 3"})
+    failed = project.jobctl("run", "--resume", "edited", "--project=.")
+    reason = next(line for line in failed.err.splitlines() if "uv failed" in line)
+    assert "windows" in reason and "(with Python 3." in reason and "You have Python" in failed.err
+
+    project.write({"requirements.txt": "one\ntwo"})
+    project.jobctl("run", "--resume", "edited", "--send", ".", code=0)
+    assert (project.folder / "w").read_text().split() == ["first", "second", "3"]
+
+
+def test_a_package_is_built_once_and_follows_its_edits(project):
+    project.write({"setup.py": _SETUP % ["one"], "configs/a.txt": "a"})
+    project.write({"src/shop/__init__.py": _SHOP % "first"})
+    assert project.run("fit").text == "first 2 a\n"
+    project.write({"src/shop/__init__.py": _SHOP % "second"})
+    again = project.run("'fit; uv run fit; ls'")
+    assert again.text.split("\n")[:5] == [*["second 2 a"] * 2, "configs", "setup.py", "src"]
+    assert "Buil" not in again.err and "Installed" not in again.err
+    project.run("--extra more -- python -c 'import three'")
+
+
+def test_pip_in_a_job_changes_no_other_job(project, wheels):
+    project.write({"requirements.txt": "one"})
+    (two,) = wheels.glob("two-*")
+    script = f"pip install -q --no-index one {two} && pip uninstall -qy one; python -c 'import two'"
+    project.run(shlex.quote(script))
+    failed = project.run("-- python -c 'import one; import two'", code=1)
+    assert "No module named 'two'" in failed.err and "add it to requirements.txt" in failed.err
+
+
+def test_a_locked_project_gets_its_development_tools_and_uv_run_installs_nothing(project):
+    about = "[project]\nname = 'a'\nversion = '1'\nrequires-python = '>=3.11'\n"
+    project.write({"pyproject.toml": f"{about}dependencies = ['one']\n"})
+    variables = os.environ | {"UV_FIND_LINKS": str(project.variables["UV_FIND_LINKS"])}
+    command = [find_uv(), "add", "--no-index", "--no-sync", "--no-config", "--dev", "two"]
+    subprocess.run(command, cwd=project.folder, env=variables, check=True)
+    project.jobctl = Jobctl(variables | project.jobctl._environment, project.folder)
+    ran = project.run("\"uv run python -c 'import one, two'; test ! -e .venv\"")
+    assert ran.err.count("+ one==") == 1
+
+
+def test_a_dependency_may_import_another_while_it_builds(project, tmp_path):
+    project.write({"../late/setup.py": "import one, setuptools\nsetuptools.setup(name='late')"})
+    with tarfile.open(archive := tmp_path / "late-0.0.0.tar.gz", "w:gz") as source:
+        source.add(tmp_path / "late", "late-0.0.0")
+    project.write({"requirements.txt": f"one\nlate @ {archive.as_uri()}"})
+    assert "late" in project.run("pip list").text
+
+
+def test_a_shell_in_the_job_has_the_environment_and_keeps_it_from_the_cleaner(node, project):
+    project.write({"requirements.txt": "one"})
+    job = project.run("-d sleep 600").text.strip()
+    until(lambda: project.jobctl("exec", job, "--", "python", "-c", "import one").code == 0)
+    marks = list(node.data.glob("python/environments/*/*/ready"))
+    assert any(subprocess.run(["flock", "-n", e, "true"], check=False).returncode for e in marks)
+    project.jobctl("cancel", job, code=0)
+
+
+def test_a_step_and_a_schedule_have_their_project(project):
+    job = {"type": "command", "cmd": "./check.py", "project": "."}
+    job["environment"] = {name: str(value) for name, value in project.variables.items()}
+    project.write(
+        {
+            "requirements.txt": "one",
+            "check.py": "#!/usr/bin/env python\nimport one",
+            "jobs/p.json": json.dumps(
+                {"name": "p", "defaults": job | {"project": ".."}, "jobs": {"a": {}}}
+            ),
+            "s.json": json.dumps(job | {"name": "s", "trigger": {"cron": "0 0 29 2 *"}}),
+        }
+    )
+    (project.folder / "check.py").chmod(0o755)
+    project.jobctl("apply", "-f", "jobs/p.json", "-f", "s.json", code=0)
+    project.jobctl("pipeline", "trigger", "p", "--wait", code=0)
+    project.jobctl("schedule", "run", "s", "--wait", code=0)
+
+
+def test_a_command_without_its_project_is_told_the_line_that_works(project):
+    project.write({"requirements.txt": "one"})
+    failed = project.jobctl("run", *project.flags, "--send", ".", "python3 -c 'import one'", code=1)
+    program, *words = shlex.split(failed.err.splitlines()[-1])
+    assert (program, "--send" in words) == ("jobctl", False)
+    project.jobctl(*words, code=0)
+
+
+def test_a_python_job_finds_the_programs_of_its_environment_last(project):
+    code = "import os, sys; print(os.environ['PATH'].endswith(f':{sys.prefix}/bin'))"
+    project.write({"requirements.txt": "one", "t.py": code})
+    assert project.run("-t python t.py").text == "True\n"
