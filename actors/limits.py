@@ -815,6 +815,11 @@ FILE_SET_ENTRIES: Final = 100_000
 FILE_SET_BYTES: Final = 256 * 1024 * 1024 * 1024
 # The total size of a set's paths and digests. More is rejected with TooLarge (413).
 FILE_LISTING_BYTES: Final = 16 * 1024 * 1024
+# The size of a set's compressed modification times. The client rounds the older times until they
+# fit, and a node rejects more with TooLarge (413).
+FILE_TIMES_BYTES: Final = 32 * 1024
+# File sets that have modification times. A further set is sent without its times.
+FILE_TIMES: Final = 5_000
 # File sets in a cluster. A further set is rejected with Busy (429).
 FILE_SETS: Final = 100_000
 # The share of FILE_SETS above which the sets that have been unused longest are deleted early.

@@ -17,12 +17,13 @@ from actors.backends.disk import refusing
 from actors.backends.engine_folders import Connect, unlock
 from actors.backends.job_supervisor.checkpoint import keep_deletable
 from actors.backends.job_supervisor.spool import PASSABLE
-from actors.backends.job_supervisor.work_files import write_files
+from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
 from actors.backends.secret_files import delete_secret_files, write_secret_files
 from actors.backends.sent_files import SENT, SentFiles, read_sent, update
 from actors.backends.work_directories import WorkDirectories, hand_over
 from actors.core.files.listing import Read
 from actors.core.files.sending import Sending
+from actors.core.files.times import as_arriving
 from actors.core.files.work_port import FILES, Check
 from actors.folders.packing import is_folder, walk
 from actors.folders.removing import remove_tree
@@ -66,11 +67,15 @@ class JobDirectories:
         """Bring the working directory up to date with a job's files. `add` completes those."""
         directory = self._work.path(folder)
         with self._arriving(folder, check) as arriving:
-            write_files(sending.entries, arriving, read, check)
+            sent, now_ns = read_sent(directory), file_clock_ns()
+            entries = as_arriving(
+                sending.entries, now_ns, in_seconds=sending.is_for_pool, are_new=bool(sent.job_id)
+            )
+            write_files(entries, arriving, read, check)
             add(arriving)
             if sending.is_mounted:
                 _share(directory, arriving)
-            touched = {*read_sent(directory).files, *(each.path for each in sending.entries)}
+            touched = {*sent.files, *(each.path for each in entries)}
             touched = {FILES, *(f"{FILES}/{path}" for path in touched)}
             unlock(directory, self._connect, check, touched.__contains__)
             done = SentFiles(sources=sending.sources, job_id=sending.job_id)

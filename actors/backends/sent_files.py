@@ -25,7 +25,7 @@ from actors.backends.syncfs import sync_file_system
 from actors.core.files.layout import inside_work
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ENTRIES, FILES, PARTIAL, Check
-from actors.folders.archives import SET_MTIME_S
+from actors.folders.archives import time_in_archive
 from actors.folders.packing import is_folder, walk
 
 SENT: Final = "sent"
@@ -72,8 +72,8 @@ def read_sent(folder: Path) -> SentFiles:
         return msgspec.msgpack.decode((folder / SENT).read_bytes(), type=SentFiles)
     with suppress(FileNotFoundError, msgspec.DecodeError):
         entries = msgspec.msgpack.decode((folder / ENTRIES).read_bytes(), type=list[FileEntry])
-        time_ns = SET_MTIME_S * 10**9
-        return SentFiles({e.path: Stamp(e.size_bytes, time_ns) for e in inside_work(entries)})
+        inside = inside_work(entries)
+        return SentFiles({e.path: Stamp(e.size_bytes, time_in_archive(e) * 10**9) for e in inside})
     return SentFiles()
 
 
@@ -93,7 +93,7 @@ def update(
     new, sent, top = dict(_stamps(arrived, version_of, check)), read_sent(folder), folder / FILES
     sent = _expecting(sent, new)
     _commit(folder, sent)
-    unreplaced = set()
+    unreplaced, new_folders = set(), {}
     for path in sorted({*sent.files, *sent.arriving}, reverse=True):
         check()
         if (there := _stamp_at(top, path)) is None:
@@ -112,6 +112,10 @@ def update(
             unreplaced |= set() if _is_same(arrived / path, top / path) else {path}
         elif not _move_in(arrived, top, path):
             unreplaced.add(path)
+        elif stamp == _FOLDER:
+            new_folders[path] = (arrived / path).lstat().st_mtime_ns
+    for path, time_ns in new_folders.items():
+        os.utime(top / path, ns=(time_ns, time_ns), follow_symlinks=False)
     _commit(folder, replace(done, files=new, unreplaced=tuple(sorted(unreplaced))))
 
 

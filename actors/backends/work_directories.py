@@ -44,7 +44,7 @@ import msgspec
 from actors.backends.disk import NO_ROOM, refusing, sync_path
 from actors.backends.job_supervisor.spool import PASSABLE, attempt_of, directory_name
 from actors.backends.job_supervisor.succession import boot_id
-from actors.backends.job_supervisor.work_files import write_files
+from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
 from actors.backends.secret_files import (
     delete_secret_files,
     write_mounted_secrets,
@@ -54,6 +54,7 @@ from actors.backends.sent_files import note_sent
 from actors.core.files.kept import job_folder
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
+from actors.core.files.times import as_arriving
 from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, FOR_WORKER, Check, Stage
 from actors.core.python.variables import ARGUMENT_FILES, RESULT_FILES
 from actors.folders.archives import pack_tar
@@ -121,7 +122,7 @@ class WorkDirectories:
         """Write an attempt's working directory, which belongs to `user`. `add` completes it."""
         files = self._begin(attempt, check) / FILES
         files.mkdir(0o700)
-        write_files(entries, files, read, check)
+        write_files(as_arriving(entries, file_clock_ns()), files, read, check)
         add(files)
         if secrets:
             write_secret_files(files.parent, secrets)
@@ -142,7 +143,7 @@ class WorkDirectories:
         if files.exists():  # an earlier try was interrupted
             remove_tree(files, check)
         files.mkdir(0o700, parents=True)
-        write_files(entries, files, read, check)
+        write_files(as_arriving(entries, file_clock_ns()), files, read, check)
         if user is not None:
             hand_over(files, user, check)
 
@@ -155,6 +156,7 @@ class WorkDirectories:
         user: str | None = None,
     ) -> None:
         """Write the list of the files that an attempt's container gets."""
+        entries = as_arriving(entries, file_clock_ns(), in_seconds=True)
         (self._begin(attempt) / ENTRIES).write_bytes(msgspec.msgpack.encode(entries))
         if secrets:
             write_mounted_secrets(self.path(attempt), secrets, user)

@@ -24,7 +24,6 @@ from actors.core.job.artifacts import (
     is_uncollected,
     keeps_folder,
     may_forget_artifacts,
-    may_return_sent_files,
     with_artifacts,
     work_of,
     works_in_node_folder,
@@ -246,8 +245,7 @@ class AttemptFiles:
         """Return whether the finish has to wait for `keep`."""
         spec = self._spec
         may_stay = spec.checkpoint is not None or keeps_folder(spec, exit_, ending)
-        may_warn = may_forget_artifacts(spec, ending) or may_return_sent_files(spec, ending)
-        may_name = work_of(spec, exit_, ending) > 0 or may_warn
+        may_name = work_of(spec, exit_, ending) > 0 or may_forget_artifacts(spec, ending)
         return (may_stay or may_name) and not self._is_kept
 
     def keep(self, exit_: ExitRecord, ending: Ending) -> Iterator[Effect]:

@@ -12,8 +12,6 @@ from functools import partial
 from pathlib import Path
 from typing import Final, Protocol
 
-from msgspec.structs import replace
-
 from actors import limits
 from actors.core.files.kept import Selection, WrittenFile
 from actors.core.files.listing import Read
@@ -26,7 +24,6 @@ from actors.core.job.artifacts import (
     inherited,
     keeps_folder,
     may_forget_artifacts,
-    may_return_sent_files,
     own_files,
     work_of,
 )
@@ -34,7 +31,6 @@ from actors.core.job.checkpoint import lineage_of, resumed_on
 from actors.core.job.finish import Ending
 from actors.core.job.folders import job_folder_of, user_of
 from actors.core.job.leftovers import (
-    UNWRITTEN_WARNING,
     Tally,
     discarded_warning,
     stranded_warning,
@@ -217,29 +213,6 @@ class AttemptFolders:
         """Keep the folders of an attempt that has ended. Costly work waits for room to do that."""
         if awaited_by(self._view, attempt):
             return None
-        is_stale = may_return_sent_files(spec, ending) and await self._wrote_none(attempt, spec)
-        left = await self._keep(attempt, spec, exit_, ending)
-        if not is_stale:
-            return left
-        left = left or Leftovers()
-        return replace(left, warnings=(*left.warnings, UNWRITTEN_WARNING))
-
-    async def _wrote_none(self, attempt: str, spec: JobSpec) -> bool:
-        """Return whether no attempt of a task is known to have written any of its artifacts."""
-        assert spec.artifacts is not None, "they have been collected"
-        names = (attempt, self.job_folder_of(attempt)) if spec.checkpoint else (attempt,)
-        selections = [Selection(name, spec.artifacts.paths, is_artifacts=True) for name in names]
-
-        def search(worker: Worker) -> bool:
-            return not any(any(self.contents.written(each, worker.check)) for each in selections)
-
-        with suppress(JobdError):
-            return await self._threads.run_long("check", search)
-        return False
-
-    async def _keep(
-        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
-    ) -> Leftovers | None:
         work_ms = work_of(spec, exit_, ending)
         if not work_ms and may_forget_artifacts(spec, ending):
             is_own = own_files(spec, is_saved=False)

@@ -232,7 +232,8 @@ class Workspaces:
                 digest = source.set or await self._urls.set_of(source, files)
             in_use.enter_context(files.using(digest))
             await files.fetch(digest)
-            parts.append((replace(source, set=digest), await files.entries(digest)))
+            read = files.sent_entries if source.set and not source.job else files.entries
+            parts.append((replace(source, set=digest), await read(digest)))
         return parts
 
     async def prepare_worker(self, attempt: str, spec: JobSpec, files: NodeFiles) -> WorkerFiles:

@@ -29,6 +29,8 @@ from actors.core.files.listing import (
     read_root,
 )
 from actors.core.files.port import ChunkStore, Missing
+from actors.core.files.references import times_of
+from actors.core.files.times import with_times
 from actors.core.files.work_port import Check
 from actors.core.store.view import View
 from actors.errors import Busy, Corrupt, InvalidInput, NotFound
@@ -363,6 +365,11 @@ class NodeFiles:
         pages = [page for page, _ in read_root(digest, root).pages]
         listing.update(zip(pages, [data async for data in self.read(digest, pages)], strict=True))
         return await self.threads.run(read_listing, digest, listing.__getitem__)
+
+    async def sent_entries(self, digest: str) -> list[FileEntry]:
+        """Like `entries`, with the times with which the set was sent."""
+        entries, times = await self.entries(digest), times_of(self._view, digest)
+        return await self.threads.run(with_times, entries, times) if times else entries
 
     async def read(self, digest: str, chunks: Iterable[str]) -> AsyncGenerator[bytes, None]:
         """Yield verified chunks of a set in order, from this node or else from any holder.

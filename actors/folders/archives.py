@@ -26,7 +26,7 @@ from actors.folders.tar_reader import Readable, TarReader
 
 TAR_END: Final = bytes(2 * tarfile.BLOCKSIZE)
 _TYPES: Final = {"file": tarfile.REGTYPE, "directory": tarfile.DIRTYPE, "link": tarfile.SYMTYPE}
-SET_MTIME_S: Final = 946_684_800  # a set has no times, and zip can't store a time before 1980
+SET_MTIME_S: Final = 946_684_800  # for an entry without a time; zip can't store one before 1980
 _PADDING_BYTES: Final = 4 * 1024 * 1024  # tar pads an archive to a multiple of its record size
 _BUFFER_BYTES: Final = 64 * 1024
 _MALFORMED: Final = (tarfile.TarError, gzip.BadGzipFile, zlib.error, EOFError)
@@ -35,13 +35,18 @@ _MALFORMED: Final = (tarfile.TarError, gzip.BadGzipFile, zlib.error, EOFError)
 # -- writing
 
 
+def time_in_archive(entry: FileEntry) -> int:
+    """Return the modification time that an entry has in a container or a pool, in seconds."""
+    return entry.modified_ns // 10**9 if entry.modified_ns else SET_MTIME_S
+
+
 def tar_header(entry: FileEntry, *, prefix: str = "", world_writable: bool = False) -> bytes:
     """Return the header of an entry. `prefix` goes before its path, and ends with a slash."""
     member = tarfile.TarInfo(prefix + entry.path)
     member.type, member.size, member.linkname = _TYPES[entry.kind], entry.size_bytes, entry.target
     is_plain = entry.kind == "file" and not entry.is_executable
     member.mode = (0o666 if is_plain else 0o777) & ~(0 if world_writable else 0o022)
-    member.mtime = SET_MTIME_S
+    member.mtime = time_in_archive(entry)
     return member.tobuf(tarfile.PAX_FORMAT, "utf-8")
 
 

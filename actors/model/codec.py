@@ -24,7 +24,7 @@ from actors.model.client_key import ClientKey
 from actors.model.content import Content
 from actors.model.dataset import Dataset
 from actors.model.deploy import Deploy
-from actors.model.file_set import FileSet
+from actors.model.file_set import TIMES_SCHEMA, FileSet, FileTimes
 from actors.model.health import HEALTH_SCHEMA, SEPARATE_SCHEMA, HealthRecord
 from actors.model.hook import Delivery, HookRecord
 from actors.model.idempotency import IdempotencyKey
@@ -117,6 +117,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     ),
     Deploy: lambda _: VERSIONS_SCHEMA,
     FileSet: lambda _: 5,
+    FileTimes: lambda _: TIMES_SCHEMA,
     Grant: lambda _: 4,
     Group: lambda group: max(
         [6 if each.seat.rejoin_ms else 5 for each in group.members if each.seat], default=4
@@ -224,6 +225,7 @@ NOUNS: Final[dict[str, Any]] = {
     "deploy": Deploy,
     "fileref": bool,
     "fileset": FileSet,
+    "filetimes": FileTimes,
     "group": Group,
     "health": HealthRecord,
     "hook": HookRecord,

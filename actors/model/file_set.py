@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Final, Literal
 
 import msgspec
 
 Copies = Literal["none", "one", "majority"]
+TIMES_SCHEMA: Final = 9
 
 
 class FileSet(msgspec.Struct, frozen=True, array_like=True):
@@ -21,3 +22,9 @@ class FileSet(msgspec.Struct, frozen=True, array_like=True):
     holders: tuple[str, ...]
     copies: Copies = "none"
     idle_since_ms: int = 0
+
+
+class FileTimes(msgspec.Struct, frozen=True, array_like=True):
+    """`filetimes/<digest>`: the encoded modification times with which a set was last sent."""
+
+    data: bytes

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from actors.model.content import Content
     from actors.model.dataset import Dataset
     from actors.model.deploy import Deploy
-    from actors.model.file_set import FileSet
+    from actors.model.file_set import FileSet, FileTimes
     from actors.model.health import HealthRecord
     from actors.model.hook import Delivery, HookRecord
     from actors.model.idempotency import IdempotencyKey
@@ -283,6 +283,11 @@ def dataset(name: str) -> Key[Dataset]:
 def file_set(digest: str) -> Key[FileSet]:
     """The size and the holders of a file set."""
     return f"fileset/{digest}"
+
+
+def file_times(digest: str) -> Key[FileTimes]:
+    """The modification times of a file set's entries."""
+    return f"filetimes/{digest}"
 
 
 def file_reference(digest: str, owner: str) -> Key[bool]:

@@ -230,6 +230,7 @@ class Ops:
 
     upload_archive = Endpoint("POST /filesets", "safe", _BYTES)
     put_file_set = Endpoint("PUT /filesets/{digest}", "safe", takes_s=5.0)
+    put_file_times = Endpoint("PUT /filesets/{digest}/times", "safe", _BYTES)
     add_chunks = Endpoint("POST /filesets/{digest}/chunks", "safe", _BYTES)
     get_listing_chunk = Endpoint("GET /filesets/{digest}/listing/{chunk}", "read")
     list_datasets = Endpoint("GET /datasets", "read")

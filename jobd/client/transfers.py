@@ -72,10 +72,10 @@ def _send(call: Call, uploads: bool, source: Source) -> str:
     for reason, paths in prepared.left_out.items():
         say = _log.info if reason == IGNORED else _warn_once
         say("left out of %s (%s): %s", source.written, reason, ", ".join(paths[:20]))
-    for warning in prepared.warnings:
-        _warn_once("%s", warning)
     if uploads:
         upload(SetUploads(call), prepared)
+    for warning in prepared.warnings:
+        _warn_once("%s", warning)
     return prepared.packed.summary.digest
 
 
@@ -94,3 +94,7 @@ class SetUploads:
         """Send chunks. If the set isn't pinned at this node, do nothing."""
         with suppress(Conflict):
             self._call(Ops.add_chunks(digest, body=bundle))
+
+    def put_times(self, digest: str, times: bytes) -> None:
+        """Replace the modification times of a stored set."""
+        self._call(Ops.put_file_times(digest, body=times))

@@ -16,6 +16,7 @@ from stat import S_ISREG
 from typing import Any, Final, NamedTuple
 
 from actors.core.files.links import Links
+from actors.core.files.times import encode_times
 from actors.core.python.variables import ARGUMENT_FILES, OWN_PACKAGE
 from actors.errors import InvalidInput
 from actors.folders.first_line import has_windows_line_ending
@@ -53,6 +54,7 @@ class Prepared(NamedTuple):
     packed: Packed
     left_out: dict[str, list[str]]
     warnings: list[str]
+    times: bytes = b""  # encoded
 
 
 def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
@@ -183,7 +185,11 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
             f"jobs get a copy of the database {some_of(databases)}, so their writes won't reach "
             "yours; use a database server, or leave the file out with .jobdignore"
         )
-    return Prepared(source, packed, selection.left_out, selection.warnings)
+    prepared = Prepared(source, packed, selection.left_out, selection.warnings)
+    if source.is_temporary or source.is_own_package:
+        return prepared
+    times = {each.path: each.stat.st_mtime_ns for each in selection.found}
+    return prepared._replace(times=encode_times([times[each.path] for each in packed.entries]))
 
 
 def _is_sqlite(file: Found) -> bool:

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any, Final, Protocol
 
 from actors.core.files.bundle import Chunk, batches, bundle
+from actors.core.files.listing import digest_of
 from actors.errors import Unavailable
 from actors.folders.packing import FileChanged, Packed
 from jobd.files.digest_cache import DigestFile
@@ -17,13 +18,16 @@ _FRUITLESS_ROUNDS: Final = 5  # after which a node evidently doesn't keep what i
 
 
 class UploadPort(Protocol):
-    """The two operations of an upload. Both are safe to repeat, and to call from any thread."""
+    """The operations of an upload. All are safe to repeat, and to call from any thread."""
 
     def put_set(self, digest: str) -> Mapping[str, Any]:
         """Pin a set, and return its state with the chunks that are missing."""
 
     def add_chunks(self, digest: str, bundle: bytes) -> None:
         """Send chunks. If the set isn't pinned at this node, do nothing."""
+
+    def put_times(self, digest: str, times: bytes) -> None:
+        """Replace the modification times of a stored set."""
 
 
 def upload(port: UploadPort, prepared: Prepared, progress: Progress | None = None) -> int:
@@ -46,7 +50,21 @@ def upload(port: UploadPort, prepared: Prepared, progress: Progress | None = Non
             )
         before = state["missing"]
         sent += _send_missing(port, prepared, state, progress)
+    if prepared.times:
+        _send_times(port, prepared, state.get("times"))
     return sent
+
+
+def _send_times(port: UploadPort, prepared: Prepared, stored: str | None) -> None:
+    """Send a set's times unless the cluster has them, or add a warning if it can't take them."""
+    if stored is not None:
+        if stored != digest_of(prepared.times):
+            port.put_times(prepared.packed.summary.digest, prepared.times)
+    elif any(each.path.lower().endswith("makefile") for each in prepared.packed.entries):
+        prepared.warnings.append(
+            "the files lose their times, so `make` may miss a change; the cluster has older nodes "
+            "or has reached FILE_TIMES, or your token has no scopes"
+        )
 
 
 def _send_missing(

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
@@ -18,6 +20,7 @@ from actors.folders.archives import tar_pieces
 from actors.folders.unpacking import unpack_new
 
 _BLOCK_BYTES: Final = 4096  # the least that a file takes on a disk
+_TICK_NS: Final = 10_000_000  # the clock for the times of files lags by up to this much
 
 
 def entries_of(work: Work) -> list[FileEntry]:
@@ -42,6 +45,15 @@ def write_files(entries: Sequence[FileEntry], top: Path, read: Read, check: Chec
 
     check_room(top.parent, sum(entry.size_bytes for entry in entries))
     unpack_new(entries, top, read, progress)
+    for entry in entries:
+        if entry.modified_ns:
+            check()
+            os.utime(f"{top}/{entry.path}", ns=(entry.modified_ns,) * 2, follow_symlinks=False)
+
+
+def file_clock_ns() -> int:
+    """Return a present time that no file written from now on can precede."""
+    return time.time_ns() - _TICK_NS
 
 
 def archive_of(

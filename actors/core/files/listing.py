@@ -52,6 +52,7 @@ class FileEntry(msgspec.Struct, frozen=True, gc=False):
     chunks: tuple[str, ...] = ()
     is_executable: bool = False
     target: str = ""
+    modified_ns: int | msgspec.UnsetType = msgspec.UNSET  # no part of a listing; see `times.py`
 
     def pieces(self) -> Iterator[tuple[str, int]]:
         """Yield the digest and the size of each chunk (L4)."""

@@ -22,12 +22,13 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.cluster.lacked_sets import is_member
 from actors.core.records.content import Change
-from actors.core.store.txn import Check, Op, Txn, at
+from actors.core.store.level import level_of
+from actors.core.store.txn import Check, Op, Txn, at, exists
 from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.file_set import FileSet
+from actors.model.file_set import TIMES_SCHEMA, FileSet, FileTimes
 
 
 def no_such_set(digest: str) -> NotFound:
@@ -105,6 +106,26 @@ def holders_of(view: View, digest: str) -> tuple[str, ...]:
     return tuple(node for node in holders if is_member(view, node))
 
 
+# -- times
+
+
+def times_of(view: View, digest: str) -> bytes | None:
+    """Return a set's encoded times. They are empty if it has none, and None if it can't get any."""
+    if (entry := view.get(keys.file_times(digest))) is not None:
+        return entry.noun.data
+    has_room = level_of(view) >= TIMES_SCHEMA and view.count("filetimes") < limits.FILE_TIMES
+    return b"" if has_room else None
+
+
+def put_times(view: View, digest: str, data: bytes, now_ms: int) -> Txn | None:
+    """Return the transaction that replaces a set's times, if it can get any. Raises NotFound."""
+    if view.get(key := keys.file_set(digest)) is None:
+        raise no_such_set(digest)
+    if times_of(view, digest) in (None, data):
+        return None
+    return Txn((exists(key),), ((keys.file_times(digest), encode(FileTimes(data))),), now_ms=now_ms)
+
+
 # -- expiry
 
 
@@ -145,4 +166,7 @@ def expire(view: View, digest: str, now_ms: int, *, is_early: bool = False) -> T
         value = encode(replace(entry.noun, idle_since_ms=0))
     elif not entry.noun.idle_since_ms:
         value = encode(replace(entry.noun, idle_since_ms=now_ms))
-    return Txn((at(key, entry.revision),), ((key, value),), now_ms=now_ms)
+    ops: list[Op] = [(key, value)]
+    if value is None and level_of(view) >= TIMES_SCHEMA:  # this view may not show them yet
+        ops.append((keys.file_times(digest), None))
+    return Txn((at(key, entry.revision),), tuple(ops), now_ms=now_ms)

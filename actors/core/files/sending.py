@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from pathlib import PurePosixPath
 
 import msgspec
+from msgspec.structs import replace
 
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, digest_of
@@ -39,13 +40,14 @@ class Sending:
         self.sources = sources_of(job_id, spec)
         self.entries = entries
         self.is_mounted = is_mounted
+        self.is_for_pool = spec.placement.pool is not None
         self._by_path = {entry.path: entry for entry in entries}
         self._datasets = spec.datasets
 
     def version_of(self, path: str) -> str:
         """Identify the contents of an entry, or of a file of a dataset."""
         if (entry := self._by_path.get(path)) is not None:
-            return digest_of(msgspec.msgpack.encode(entry))
+            return digest_of(msgspec.msgpack.encode(replace(entry, modified_ns=msgspec.UNSET)))
         return "".join(
             e.set for e in self._datasets if PurePosixPath(path).is_relative_to(e.folder)
         )

@@ -177,13 +177,6 @@ def may_forget_artifacts(spec: JobSpec, ending: Ending) -> bool:
     return is_program and is_one_way and ending.outcome == "succeeded" and has_own_folder(spec)
 
 
-def may_return_sent_files(spec: JobSpec, ending: Ending) -> bool:
-    """Return whether the artifacts of a success could be those that an earlier run returned."""
-    has_files = spec.artifacts is not None and bool(ending.artifacts and ending.artifacts.files)
-    is_sent = bool(spec.files) and works_in_node_folder(spec)
-    return ending.outcome == "succeeded" and has_files and is_sent
-
-
 def secret_places(spec: JobSpec) -> tuple[str, ...]:
     """Return the paths of a job's secret files. A container leaves an empty file at each."""
     return tuple(e.secret_path.removeprefix(f"/{CONTAINER_WORK}/") for e in spec.secret_files)

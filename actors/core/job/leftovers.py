@@ -19,10 +19,6 @@ from actors.model.spec import JobSpec
 _NAMED: Final = 5  # files
 _PATH_CHARS: Final = 120
 _ENTRIES: Final = 4  # in a record
-UNWRITTEN_WARNING: Final = (
-    "the job wrote none of its artifacts, so they are the files that it was sent; sent files lose "
-    "their times, which can hide a change from `make`, so list earlier results in .jobdignore"
-)
 
 
 class Tally:

@@ -9,9 +9,10 @@ import msgspec
 
 from actors import limits
 from actors.core.files.holders import record_of
-from actors.core.files.listing import is_digest, read_root
+from actors.core.files.listing import digest_of, is_digest, read_root
 from actors.core.files.port import Missing
-from actors.core.files.references import no_such_set
+from actors.core.files.references import no_such_set, times_of
+from actors.core.files.times import with_times
 from actors.errors import InvalidInput, NotFound
 from actors.files.holdings import Guard
 from jobd.api.routing.call import Call, Reply
@@ -36,6 +37,9 @@ class FileSetView(msgspec.Struct, frozen=True, kw_only=True):
 
     While it is `incomplete`, `missing` lists the chunks to send next, and `missing_bytes` counts
     all that are known to be missing. While it is `copying`, other voters have `copied_bytes` of it.
+
+    `times` is the digest of a stored set's modification times, and is empty if it has none. It is
+    null if you can't send any, as in a cluster with older nodes.
     """
 
     set: str
@@ -46,6 +50,7 @@ class FileSetView(msgspec.Struct, frozen=True, kw_only=True):
     missing_bytes: int = 0
     copied_bytes: int = 0
     skipped: list[SkippedFile] = []
+    times: str | None = None
 
 
 def _digest(call: Call[Any, Any]) -> str:
@@ -82,6 +87,7 @@ async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
     record = record_of(call.gateway.view, digest)
     if record is None:
         raise no_such_set(digest)
+    times = times_of(call.gateway.view, digest) if call.principal.scopes else None
     return Reply(
         FileSetView(
             set=digest,
@@ -89,6 +95,7 @@ async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
             files=record.files,
             size_bytes=record.size_bytes,
             copied_bytes=record.size_bytes if copy.task.done() else copy.done_bytes,
+            times=None if times is None else digest_of(times) if times else "",
         )
     )
 
@@ -115,6 +122,18 @@ async def add_chunks(call: Call[ChangeQuery, bytes]) -> Reply:
     """
     narrow_token = call.principal.token_id if call.principal.is_narrow else ""
     await call.gateway.files.add(_digest(call), call.body, narrow_token)
+    return Reply()
+
+
+async def put_file_times(call: Call[ChangeQuery, bytes]) -> Reply:
+    """Replace the modification times that jobs find on the files of a stored set.
+
+    The body is a MessagePack array, compressed with zlib. For each entry of the listing, it has the
+    difference from the previous entry's time in nanoseconds. The first counts from 1970.
+    """
+    digest, gateway = _digest(call), call.gateway
+    await gateway.files.threads.run(with_times, await gateway.files.entries(digest), call.body)
+    await gateway.put_file_times(digest, call.body)
     return Reply()
 
 
@@ -196,6 +215,17 @@ ROUTES: Final = (
         counted=True,
         errors=("conflict",),
         subject=any_app,
+    ),
+    Route(
+        "PUT",
+        "/filesets/{digest}/times",
+        "run",
+        put_file_times,
+        "Set the modification times of a file set",
+        body=bytes,
+        accepts=(_BYTES,),
+        body_limit="FILE_TIMES_BYTES",
+        status=204,
     ),
     Route(
         "GET",

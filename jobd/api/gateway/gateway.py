@@ -7,6 +7,7 @@ from contextlib import suppress
 from typing import Any
 
 from actors.core.cluster.peers import Peers
+from actors.core.files.references import put_times
 from actors.core.job.files import check_sent
 from actors.core.scheduling.pool_report import why_never
 from actors.core.security.sealing import Vault
@@ -190,6 +191,15 @@ class Gateway:
         """Wait until a job has reached `until` or is gone, or until the timeout."""
         states = {*TERMINAL, "running"} if until == "running" else TERMINAL
         await self.reads.wait_for_state(job_id, states, timeout_s)
+
+    # -- files
+
+    async def put_file_times(self, digest: str, times: bytes) -> None:
+        """Replace the modification times of a file set. Raises NotFound."""
+        state, now_ms = self._state, self._clock.now_ms
+        await self._writer.write(
+            lambda: put_times(state, digest, times, now_ms()) or state.revision
+        )
 
     # -- events
 

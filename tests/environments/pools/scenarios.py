@@ -8,6 +8,7 @@ from actors.backends.copy_report import read_report
 from jobd.api.base.stamp import stamp
 from tests.environments.pools.pool_node import POOL
 from tests.integration.job_files.conftest import artifacts, fetch, succeeded, upload
+from tests.integration.job_files.sent_times import READS_TIMES, SENT_TIMES, send_with_times
 from tests.integration.node_process import until
 
 FOREVER = "while :; do sleep 0.1; done 2>/dev/null"  # a shell reports the death of its `sleep`
@@ -105,6 +106,13 @@ class Jobs:
         succeeded(node, job)
         assert artifacts(node, job) == {"out/data": data}
         assert json.loads(fetch(node, f"/jobs/{job}/output")[2]) == list(range(100001))
+
+    def test_sent_files_keep_their_times(self, node, tmp_path):
+        sent = send_with_times(node, tmp_path, apart_s=0.05)
+        jobs = [
+            node.run(READS_TIMES, **sent | keys) for keys in ({}, {"checkpoint": {"folder": True}})
+        ]
+        assert [artifacts(node, succeeded(node, job)) for job in jobs] == [SENT_TIMES] * 2
 
     def test_a_scheduled_pipeline_passes_outputs_and_retries(self, node):
         def step(script, **keys):

@@ -64,7 +64,6 @@ PROGRAMS = (
         "echo new > input; echo old > output; touch -d yesterday output",
         start="make",
         proof="Terminated",
-        known_failure="sent files lose their times, so make takes an old target for up to date",
     ),
     Program(
         name="ffmpeg",

@@ -11,6 +11,7 @@ from tests.integration.job_files.conftest import (
     upload,
     work_directories,
 )
+from tests.integration.job_files.sent_times import READS_TIMES, SENT_TIMES, send_with_times
 from tests.integration.node_process import NodeProcess, until
 
 RESUMABLE = {"folder": True}
@@ -62,16 +63,13 @@ class FolderScenarios:
         assert (left(node, job_id), node.job(job_id)["file_warnings"]) == ({}, [])
         until(lambda: len(work_directories(node, job_id)) == 1)
 
-    def test_a_job_warns_if_it_only_returns_the_files_that_were_sent(self, node):
-        spec = {"files": [upload(node, {"model/best": b"old\n"})], "artifacts": ["model"]}
-        jobs = {
-            self.submit(node, script, **spec | keys): is_stale
-            for script, is_stale in (("true", True), ("echo old >model/best", False))
-            for keys in ({}, {"checkpoint": {}}, {"checkpoint": RESUMABLE})
-        }
-        for job_id, is_stale in jobs.items():
-            warnings = node.job(succeeded(node, job_id))["file_warnings"]
-            assert ["wrote none of its artifacts" in each for each in warnings] == [True] * is_stale
+    def test_sent_files_keep_their_times_and_still_count_as_sent(self, node, tmp_path):
+        sent = send_with_times(node, tmp_path)
+        for checkpoint in ({}, RESUMABLE):
+            job_id = self.submit(node, READS_TIMES, checkpoint=checkpoint, **sent)
+            assert artifacts(node, succeeded(node, job_id)) == SENT_TIMES
+            written = [path for each in node.job(job_id)["left_files"] for path in each["paths"]]
+            assert written == ["now"]
 
     def test_artifacts_of_a_failed_attempt_stay_in_its_folder(self, node):
         script = "mkdir m; echo $JOBD_ATTEMPT >m/last; test $JOBD_ATTEMPT = 2 || ! echo x >m/best"

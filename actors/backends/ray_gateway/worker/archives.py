@@ -63,8 +63,10 @@ async def receive_archive(channel: Channel, digest: str, unpack: Unpack) -> None
     await asyncio.to_thread(receive)
 
 
-def extract(archive: tarfile.TarFile, top: Path, *, is_state: bool = False) -> None:
-    """Write an archive of the node, in which nothing lies below a link. State keeps its times."""
+def extract(
+    archive: tarfile.TarFile, top: Path, *, is_state: bool = False, has_times: bool = True
+) -> None:
+    """Write an archive of the node, in which nothing lies below a link."""
     archive.extraction_filter = lambda member, _: member
     stamped, folders = [], {name: top / name for name in (CHECKPOINT, WORK)}
     while (member := archive.next()) is not None:
@@ -73,7 +75,7 @@ def extract(archive: tarfile.TarFile, top: Path, *, is_state: bool = False) -> N
         archive.extract(member, top, set_attrs=False)
         if member.isreg():
             (top / member.name).chmod(member.mode)
-        stamped += [member] * is_state
+        stamped += [member] * has_times
         archive.members.clear()  # type: ignore[attr-defined]  # a dataset may have millions
     for member in stamped:
         os.utime(top / member.name, (member.mtime, member.mtime), follow_symlinks=False)

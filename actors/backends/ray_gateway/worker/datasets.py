@@ -74,7 +74,7 @@ class CachedDataset:
         make_room(self._top.parent, size_bytes)
         try:
             self._files.mkdir()
-            extract(archive, self._files)
+            extract(archive, self._files, has_times=False)
             set_modes(self._files, 0o555)
             sync_file_system(self._files)
             _, self._seal = fingerprint(self._files)

@@ -29,7 +29,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import MOUNTED
 from actors.core.supervisor.launch import Launch, Work
 from actors.errors import JobdError
-from actors.folders.archives import SET_MTIME_S
+from actors.folders.archives import time_in_archive
 from actors.folders.collecting import artifacts_in, stand_in
 from actors.folders.packing import Skipped
 from actors.limits import CRI_FILE_MOUNTS
@@ -88,7 +88,8 @@ def file_mounts(
             share(top / entry.path)
         elif entry.kind == "file":
             (top / entry.path).chmod(0o777 if entry.is_executable else 0o666)
-        os.utime(top / entry.path, (SET_MTIME_S,) * 2, follow_symlinks=False)  # marks it as sent
+        time_s = time_in_archive(entry)  # marks it as sent
+        os.utime(top / entry.path, (time_s, time_s), follow_symlinks=False)
     return [Mount(f"/{path}", str(top / path), selinux_relabel=True) for path in paths]
 
 

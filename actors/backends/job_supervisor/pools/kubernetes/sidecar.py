@@ -170,6 +170,7 @@ class Sidecars:
             header = tar_header(FileEntry(INPUT, "file", size_bytes=len(given)), prefix=ROOT)
             head = header + given + tar_padding(len(given))
         members = [replace(entry, path=ROOT + entry.path) for entry in entries]
+        members += [e for e in members if e.kind == "directory" and e.modified_ns]  # for its time
         for path in mount_points(launch):  # or only root could write to their folders
             above = PurePosixPath(path).parents[-2::-1]
             members += [FileEntry(f"{ROOT}{CONTAINER_WORK}/{each}", "directory") for each in above]
