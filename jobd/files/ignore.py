@@ -2,7 +2,7 @@
 
 The first of these rules that applies to a path decides:
 I1  A match in a `.jobdignore` sends it or leaves it out. A pattern that also matches ordinary
-    names, such as `!data/**`, doesn't override I3.
+    names, such as `!data/**`, doesn't override I3. `!data/` also sets aside Git's outer rules.
 I2  It is left out if Git ignores it: it isn't tracked, and an ignore rule matches it or its folder.
 I3  It is left out if it usually holds credentials, or if no job needs it. Where Git's rules are
     overridden, a name such as `creds.json` is enough for that.
@@ -159,12 +159,7 @@ class IgnoreRules:
         place, start, rules = self._top / folder, 0, _Rules([], [])
         if folder:
             start, rules = len(_spelled(folder)) + 1, self._rules_in(folder.rpartition("/")[0])
-            is_chosen = excludes(rules.of_jobd, _spelled(folder), True) is False
-            is_excluded = _git_excludes(rules, folder, True)
-            rules = rules._replace(
-                is_ignored=is_excluded and not is_chosen,
-                is_overridden=rules.is_overridden or (is_excluded and is_chosen),
-            )
+            rules = _inherited(rules, folder)
         files = [place / GITIGNORE]
         if is_repository(place):
             repository = read_repository(place, "" if folder else "/".join(self._names))
@@ -186,6 +181,17 @@ def private_part(path: str) -> str:
         if _HISTORY.fullmatch(name) or _CREDENTIALS.fullmatch(name):
             return "/".join(names[:count])
     return ""
+
+
+def _inherited(rules: _Rules, folder: str) -> _Rules:
+    """Return the rules that a folder gets from the folder around it."""
+    is_excluded, spelled = _git_excludes(rules, folder, True), _spelled(folder)
+    if excludes(rules.of_jobd, spelled, True) is not False:
+        return rules._replace(is_ignored=is_excluded)
+    others = [file.without_inclusions_of([spelled]) for file in rules.of_jobd]
+    if excludes(others, spelled, True):  # as after `/*`, the `!` only undoes that exclusion
+        return rules._replace(is_ignored=False, is_overridden=rules.is_overridden or is_excluded)
+    return rules._replace(of_git=[], is_ignored=False, is_overridden=True)
 
 
 def _without_outer_patterns(rules: _Rules, folders: list[str], above: Above) -> _Rules:

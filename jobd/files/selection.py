@@ -15,7 +15,6 @@ from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import Found, is_folder, walk
 from jobd.files.ignore import ENVIRONMENT, GITIGNORE, IGNORED, JOBDIGNORE, Above, IgnoreRules
-from jobd.files.sizes import some_of
 
 _NAMED: Final = 3  # of the largest folders, in an error
 # The files that keep an otherwise ignored folder in Git.
@@ -33,14 +32,17 @@ class Selection(NamedTuple):
     warnings: list[str]
 
 
-def select_folder(folder: Path) -> Selection:
-    """Return the contents of a folder without the ignored paths. Raises InvalidInput, TooLarge."""
+def select_folder(folder: Path, *, is_addition: bool = False) -> Selection:
+    """Return the contents of a folder without the ignored paths. Raises InvalidInput, TooLarge.
+
+    A folder `is_addition` if one around it is sent too, so it was named for its ignored files.
+    """
     if Path(os.path.realpath(os.path.expanduser("~"))).is_relative_to(folder):  # noqa: PTH111
         raise InvalidInput(
             f"{folder} is your home directory or contains it, so it was not sent",
             remedy="Change to your project's folder, or name the files that the job needs.",
         )
-    found, left_out, _ = selection = _select_named(folder)
+    found, left_out, _ = selection = _select_named(folder, is_addition)
     if environments := sorted(left_out.get(ENVIRONMENT, ())):
         raise InvalidInput(
             f"{folder} contains installed packages, which are large and rarely work on another "
@@ -78,23 +80,27 @@ def select_modules(package: Path) -> Selection:
     return Selection(found, {"a link, or not readable": unusable} if unusable else {}, [])
 
 
-def _select_named(folder: Path) -> Selection:
+def _select_named(folder: Path, is_addition: bool) -> Selection:
     """Select a folder, which the rules above it must not leave empty. Raises InvalidInput."""
     usual = _select(folder, "all")
-    if _has_more_than(_PLACEHOLDER_OR_README, usual) or IGNORED not in usual.left_out:
+    if IGNORED not in usual.left_out:
+        return usual
+    if is_addition:
+        whole = _select(folder, "none")
+        if len(whole.found) > len(usual.found) and ENVIRONMENT not in whole.left_out:
+            return whole
+    if _has_more_than(_PLACEHOLDER_OR_README, usual):
         return usual
     if _has_more_than(_PLACEHOLDER_OR_README, whole := _select(folder, "specific")):
         return whole
     if _has_more_than(_PLACEHOLDER, usual):
         return usual
-    remedy = f"To send its files, add the line `!*` to {folder / JOBDIGNORE}"
-    if _has_more_than(_PLACEHOLDER, _select(folder, "none")):
-        raise InvalidInput(
-            f"{folder} was not sent, because rules outside of it ignore all of its files: "
-            f"{some_of(usual.left_out[IGNORED])}",
-            remedy=f"{remedy}, or name each file that the job needs.",
-        )
-    usual.warnings.append(f"the contents of {folder} are ignored. {remedy}")
+    if _has_more_than(_PLACEHOLDER, whole := _select(folder, "none")):
+        return whole
+    usual.warnings.append(
+        f"the contents of {folder} are ignored. To send its files, add the line `!*` to "
+        f"{folder / JOBDIGNORE}"
+    )
     return usual
 
 

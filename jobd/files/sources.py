@@ -12,17 +12,18 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path, PurePath
-from stat import S_ISREG
+from stat import S_ISLNK, S_ISREG
 from typing import Any, Final, NamedTuple
 
 from actors.core.files.links import Links
 from actors.core.files.times import encode_times
 from actors.core.python.variables import ARGUMENT_FILES, OWN_PACKAGE
 from actors.errors import InvalidInput
-from actors.folders.first_line import has_windows_line_ending
-from actors.folders.packing import Found, Packed, pack, walk
+from actors.folders.first_line import SHELL_SUFFIXES, has_windows_line_ending
+from actors.folders.packing import Found, Packed, link_of, pack, walk
 from actors.folders.script_modules import read_modules
 from jobd.files.digest_cache import DigestFile
+from jobd.files.ignore import JOBDIGNORE
 from jobd.files.large_script import with_modules_sent
 from jobd.files.local_paths import has_project, map_files, map_jobs, map_sources, unlisted_module
 from jobd.files.project import with_project
@@ -45,6 +46,7 @@ class Source(NamedTuple):
     is_temporary: bool = False  # JobD wrote it, so nothing is left out or remembered
     has_modules: bool = False  # a JavaScript job gets it
     is_own_package: bool = False  # it goes with a function unasked, so its data stays behind
+    is_addition: bool = False  # the job also gets a folder around it
 
 
 class Prepared(NamedTuple):
@@ -75,19 +77,32 @@ def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
     map_sources(spec, lambda written, target: _locate(written, target, start))
     digests: dict[Source, str] = {}
 
-    def replace(has_modules: bool, written: str, target: str | None) -> dict[str, str]:
+    def replace(job: dict[str, Any], written: str, target: str | None) -> dict[str, str]:
         source, folder = _locate(written, target, start)
         if folder == ARGUMENT_FILES:
             return {"set": send_made("the arguments", source.path), "target": folder}
         source = source._replace(
-            has_modules=has_modules, is_own_package=folder.startswith(f"{OWN_PACKAGE}/")
+            has_modules=job.get("type") == "js",
+            is_own_package=folder.startswith(f"{OWN_PACKAGE}/"),
+            is_addition=_is_addition(job, source.path, folder, start),
         )
         if (key := source._replace(written="")) not in digests:
             digests[key] = send(source)
         return {"set": digests[key], "source": written} | ({"target": folder} if folder else {})
 
-    spec = map_jobs(spec, lambda job: map_files(job, partial(replace, job.get("type") == "js")))
+    spec = map_jobs(spec, lambda job: map_files(job, partial(replace, job)))
     return map_jobs(spec, lambda job: with_modules_sent(job, send_made))
+
+
+def _is_addition(job: dict[str, Any], path: Path, place: str, start: Path) -> bool:
+    """Return whether another entry, which may have been sent earlier, brings the same folder."""
+    for entry in job["files"] if place and not place.startswith("/") else ():
+        given = entry if isinstance(entry, dict) else {"source": entry}
+        if isinstance(source := given.get("source"), str | os.PathLike):
+            top = Path(os.path.realpath(_named(os.fspath(source), start)))
+            if path == top / place:
+                return True
+    return False
 
 
 def _with_module(job: dict[str, Any], start: Path, has_shared_files: bool) -> dict[str, Any]:
@@ -159,10 +174,13 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     elif source.is_own_package:
         selection = select_modules(source.path)
     else:
-        selection = with_linked_files(source.path, select_folder(source.path))
+        selection = with_linked_files(
+            source.path, select_folder(source.path, is_addition=source.is_addition)
+        )
     if source.has_modules:
         files = ((each.path, Path(each.source)) for each in selection.found)
         list(read_modules((name, file) for name, file in files if file.is_file()))
+    _check_links(selection.found)
     cache = DigestFile(source.path)
     total = sum(each.stat.st_size for each in selection.found)
     packed = pack(selection.found, cache=cache, progress=counting(progress, "reading", total))
@@ -174,6 +192,7 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     if dangling := Links(packed.entries).dangling():
         selection.warnings.append(f"the targets of these links aren't sent: {some_of(dangling)}")
     executable = {entry.path for entry in packed.entries if entry.is_executable}
+    executable |= {entry.path for entry in packed.entries if entry.path.endswith(SHELL_SUFFIXES)}
     programs = (each for each in selection.found if each.path in executable)
     if scripts := [each.path for each in programs if has_windows_line_ending(Path(each.source))]:
         selection.warnings.append(
@@ -190,6 +209,18 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
         return prepared
     times = {each.path: each.stat.st_mtime_ns for each in selection.found}
     return prepared._replace(times=encode_times([times[each.path] for each in packed.entries]))
+
+
+def _check_links(found: list[Found]) -> None:
+    for link in (each for each in found if S_ISLNK(each.stat.st_mode)):
+        try:
+            link_of(link)
+        except InvalidInput as error:
+            raise InvalidInput(
+                error.message,
+                remedy=f"Add the line `/{link.path}` to {JOBDIGNORE}. If the job needs the link's "
+                f"target, also name the link, as in `--send {link.path}`.",
+            ) from None
 
 
 def _is_sqlite(file: Found) -> bool:

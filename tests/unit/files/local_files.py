@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 
 from jobd.files.selection import select_folder
+from jobd.files.sources import prepare, with_sets
 
 
 def fail_links(monkeypatch, number):
@@ -23,3 +24,19 @@ def write(top, files):
 
 def sent(top):
     return sorted(each.path for each in select_folder(top).found if Path(each.source).is_file())
+
+
+def landed(spec, start):
+    """Return the paths that a job would find in its working directory."""
+    sets = {}
+
+    def send(source):
+        packed = prepare(source).packed
+        sets[packed.summary.digest] = [e.path for e in packed.entries if e.kind == "file"]
+        return packed.summary.digest
+
+    return sorted(
+        os.path.join(entry.get("target", ""), path)  # noqa: PTH118
+        for entry in with_sets(spec, start, send)["files"]
+        for path in sets[entry["set"]]
+    )

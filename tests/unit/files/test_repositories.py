@@ -4,35 +4,18 @@ from __future__ import annotations
 
 import os
 import random
-import shutil
-import subprocess
 from pathlib import Path
 
 import pytest
 
 from actors.errors import InvalidInput
+from actors.model.origin import Origin
+from jobd.files.origin import origin_of
 from jobd.files.selection import select_folder
-from tests.unit.files.local_files import sent, write
+from tests.unit.files.local_files import landed, sent, write
+from tests.unit.files.repositories import commit, git, needs_git, repository
 
-GIT = shutil.which("git")
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(GIT is None, reason="Git isn't installed")]
-
-
-def git(folder, *arguments):
-    identity = ["-c", "user.name=a", "-c", "user.email=a@example.com"]
-    command = [GIT, "-C", folder, *identity, "-c", "protocol.file.allow=always", *arguments]
-    return os.fsdecode(subprocess.run(command, check=True, capture_output=True).stdout)
-
-
-def commit(folder, *paths):
-    git(folder, "--literal-pathspecs", "add", "--force", "--", *paths)
-    git(folder, "commit", "--message", "files")
-
-
-def repository(folder, files):
-    write(folder, files)
-    git(folder, "init", "--template=")
-    return folder
+pytestmark = [pytest.mark.slow, needs_git]
 
 
 @pytest.fixture(autouse=True)
@@ -281,12 +264,15 @@ def test_a_folder_of_which_git_lists_some_files_is_sent_as_git_lists_it(top):
     assert (sent(top / "docs"), select_folder(top / "docs").warnings) == (["README"], [])
 
 
-def test_a_folder_that_rules_above_it_leave_empty_is_refused_with_a_remedy_that_works(top):
+def test_a_folder_that_rules_above_it_would_leave_empty_is_sent_without_credentials(top):
     write(top, {".gitignore": "*.csv\n*.json", "data/d/a.csv": "", "data/creds.json": ""})
-    with pytest.raises(InvalidInput, match=r"ignore all of its files: .*d/a.csv") as refused:
-        sent(top / "data")
-    write(top, {"data/.jobdignore": refused.value.remedy.split("`")[1]})
-    assert sent(top / "data") == [".jobdignore", "d/a.csv"]
+    assert sent(top / "data") == ["d/a.csv"]
+
+
+def test_a_folder_that_is_named_besides_its_project_brings_its_ignored_files(top):
+    write(top, {".gitignore": "*.bin\n*.json", "exp/a.bin": "", "b.bin": ""})
+    assert landed({"files": ["exp"]}, top) == ["exp/train.py"]
+    assert {*landed({"files": [".", "exp"]}, top)} == {".gitignore", "exp/a.bin", "exp/train.py"}
 
 
 def test_a_folder_that_its_own_rules_leave_empty_is_sent_with_a_warning(top):
@@ -304,3 +290,34 @@ def test_a_broad_pattern_sends_no_credentials(top, rule):
     assert [path for path in sent(top) if path.startswith("data/")] == wanted
     write(top, {".jobdignore": f"!*.pem\n!creds.json\n{rule}\n!data/.env"})
     assert set(private) & set(sent(top)) == set(private[:3])
+
+
+def committed(tmp_path):
+    top = repository(tmp_path / "top", {"cats/a.py": "1", "dogs/a.py": "1"})
+    commit(top, ".")
+    return top, git(top, "rev-parse", "HEAD").strip()
+
+
+def test_only_changed_tracked_files_in_the_folder_are_edits(tmp_path):
+    top, head = committed(tmp_path)
+    write(top, {"cats/model": "", "dogs/a.py": "2"})
+    os.utime(top / "cats/a.py", (1, 1))
+    assert origin_of(top / "cats") == Origin(str(top / "cats"), head)
+    assert origin_of(top / "dogs") == Origin(str(top / "dogs"), head, has_edits=True)
+
+
+def test_a_folder_has_no_commit_unless_git_can_tell_one(tmp_path, monkeypatch):
+    top, _ = committed(tmp_path)
+    for folder in (tmp_path, tmp_path / "gone", repository(tmp_path / "new", {"a": ""})):
+        assert origin_of(folder) == Origin(str(folder))
+    monkeypatch.setenv("PATH", "")
+    assert origin_of(top) == Origin(str(top))
+
+
+def test_no_filter_of_the_repository_is_run(tmp_path):
+    top, head = committed(tmp_path)
+    write(top, {".gitattributes": "* filter=own", "cats/a.py": "2"})
+    git(top, "config", "filter.own.clean", f"touch {top}/ran")
+    git(top, "config", "filter.own.required", "true")
+    assert origin_of(top) == Origin(str(top), head, has_edits=True)
+    assert not (top / "ran").exists()

@@ -14,7 +14,7 @@ from actors.folders import packing
 from jobd.files.local_paths import has_local_paths
 from jobd.files.selection import select_folder
 from jobd.files.sources import Source, prepare, with_sets
-from tests.unit.files.local_files import sent, write
+from tests.unit.files.local_files import landed, sent, write
 
 
 @pytest.fixture
@@ -22,22 +22,6 @@ def top(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     (tmp_path / "top").mkdir()
     return tmp_path / "top"
-
-
-def landed(spec, start):
-    """Return the paths that a job would find in its working directory."""
-    sets = {}
-
-    def send(source):
-        packed = prepare(source).packed
-        sets[packed.summary.digest] = [e.path for e in packed.entries if e.kind == "file"]
-        return packed.summary.digest
-
-    return sorted(
-        os.path.join(entry.get("target", ""), path)  # noqa: PTH118
-        for entry in with_sets(spec, start, send)["files"]
-        for path in sets[entry["set"]]
-    )
 
 
 @pytest.mark.parametrize(
@@ -167,3 +151,27 @@ def test_scripts_with_windows_line_endings_get_a_warning(top, monkeypatch):
     (warning,) = prepare(Source(".", top, "")).warnings
     assert "CR LF" in warning
     assert warning.endswith(": a.sh")
+
+
+def test_a_shell_script_needs_no_first_line_for_that_warning(top):
+    write(top, {"train.sh": "mkdir model\r\n", "train.py": "pass\r\n"})
+    (warning,) = prepare(Source(".", top, "")).warnings
+    assert warning.endswith(": train.sh")
+
+
+def test_a_link_to_another_disk_is_refused_with_a_remedy_that_works(top):
+    write(top.parent, {"disk/a": "", "top/train.py": ""})
+    (top / "data").symlink_to(top.parent / "disk")
+    with pytest.raises(InvalidInput, match="outside") as refused:
+        landed({"files": ["."]}, top)
+    _, line, _, flag, _ = refused.value.remedy.split("`")
+    write(top, {".jobdignore": line})
+    assert landed({"files": [".", flag.split()[1]]}, top) == [".jobdignore", "data/a", "train.py"]
+
+
+def test_a_folder_that_jobdignore_names_is_sent_whole_unless_that_only_undoes_a_rule(top):
+    write(top, {".gitignore": "*.bin", "b.bin": "", "data/a.bin": "", "data/creds.json": ""})
+    write(top, {".jobdignore": ".*\n!data/"})
+    assert sent(top) == ["data/a.bin"]
+    write(top, {".jobdignore": "/*\n!data/"})
+    assert sent(top) == ["data/creds.json"]
