@@ -189,7 +189,7 @@ def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:
             *(spec.artifacts.paths if spec.artifacts is not None and is_saved else ()),
             *secret_places(spec),
             RESULT_FILES,
-            "**/__pycache__",
+            *(f"**/{name}" for name in ("__pycache__", ".venv", "venv", "node_modules")),
         )
     )
     return lambda path: not elsewhere.covers(path)
