@@ -25,9 +25,9 @@ def schedule_spec(client: Client, wanted: dict[str, Any]) -> tuple[str, dict[str
     recurrence = dict(known["recurrence"])
     if "anchor_ms" not in wanted["trigger"]["recurrence"]:
         recurrence.pop("anchor_ms", None)  # the node's own, of when the interval began
-    spec = dict(known["spec"])
+    spec = known["spec"] | {"trigger": {"recurrence": recurrence}}
     ordered = {key: spec.pop(key) for key in wanted if key in spec}
-    return f"schedule/{wanted['name']}", ordered | spec | {"trigger": {"recurrence": recurrence}}
+    return f"schedule/{wanted['name']}", ordered | spec
 
 
 def _defined(detail: dict[str, Any]) -> tuple[Any, ...]:
