@@ -85,6 +85,9 @@ ASK_TIMEOUT_S: Final = 30
 KEY_BYTES: Final = 512
 # The size of a value in the store. A larger value is rejected with TooLarge.
 VALUE_BYTES: Final = 64 * 1024
+# The header that names the folder from which work is sent. A client leaves out a longer header, and
+# a node rejects it with InvalidInput.
+ORIGIN_BYTES: Final = 2048
 # The size of a job spec without its input. A larger spec is rejected with TooLarge (413).
 SPEC_BYTES: Final = 48 * 1024
 # The module of a submitted Python function, as JSON. It doesn't count toward SPEC_BYTES. The

@@ -37,6 +37,7 @@ from actors.model.level import Level
 from actors.model.login import Login
 from actors.model.module import Module
 from actors.model.node import SETTINGS_SCHEMA, NodeRecord
+from actors.model.origin import ORIGIN_SCHEMA
 from actors.model.pipeline import Definition, Pipeline
 from actors.model.pool import PoolLease
 from actors.model.provider import Provider
@@ -108,6 +109,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Dataset: lambda _: 6,
     Definition: lambda head: max(
         head.schema,
+        ORIGIN_SCHEMA if head.origin else 1,
         6 if head.needs_schema_6 else 5 if head.has_newer_steps else 2 if head.is_packed else 1,
     ),
     Delivery: lambda delivery: (

@@ -10,6 +10,8 @@ from typing import Any, Literal
 
 import msgspec
 
+from actors.model.origin import Origin
+
 
 class Gate(msgspec.Struct, frozen=True, array_like=True):
     """A step that waits for a person's approval. A `timeout_ms` of 0 waits forever."""
@@ -109,3 +111,4 @@ class Definition(msgspec.Struct, frozen=True, array_like=True):
     needs_schema_6: bool = False  # likewise
     # An older node may drop this field. That is harmless, because the level never falls.
     schema: int = 1  # the version that its steps need
+    origin: Origin | None = None  # which the jobs of its steps get

@@ -18,6 +18,7 @@ from actors.model.cache_lookup import CacheLookup
 from actors.model.gpu import GpuRequest
 from actors.model.job_files import Artifacts, FileSource, without_origins
 from actors.model.key_facts import UNCACHED, CachePart, Requires
+from actors.model.origin import ORIGIN_SCHEMA, Origin
 from actors.model.recurrence import Recurrence
 from actors.model.resources import Resources
 from actors.model.topic import Batch
@@ -252,6 +253,8 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     description: Annotated[str, Requires(7), UNCACHED] = ""
     app_call: Annotated[AppCall | None, Requires(APP_SCHEMA), UNCACHED] = None
     isolated: Annotated[bool, Requires(8)] = False
+    # added by the node from a header, so that no digest of a request includes it
+    origin: Annotated[Origin | None, Requires(ORIGIN_SCHEMA), UNCACHED] = None
 
     @property
     def executor(self) -> str:

@@ -49,7 +49,7 @@ from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
 from jobd.client.operation import Operation, Spec
 from jobd.client.output_writer import Destination, Writer, read_output
-from jobd.client.sent_files import sent_values, with_spec
+from jobd.client.sent_files import sent_values, with_origin, with_spec
 from jobd.client.verb import Verbs, listing, verb
 
 C = TypeVar("C")
@@ -125,10 +125,10 @@ class JobVerbs(Verbs[C]):
         self, specs: Iterable[Mapping[str, Any]], *, idempotency_key: str | None = None
     ) -> Flow[list[BatchItem]]:
         """Submit up to 500 jobs at once. Each result has either an id or a problem."""
-        body = json_of((yield from sent_values({"jobs": with_durations(list(specs))})))
-        answer: list[BatchItem] = (
-            yield Ops.submit_batch(body=body).with_key(idempotency_key).into_items(BatchReply)
-        )
+        batch = {"jobs": with_durations(list(specs))}
+        body = json_of((yield from sent_values(batch)))
+        submit = yield from with_origin(Ops.submit_batch(body=body), batch)
+        answer: list[BatchItem] = yield submit.with_key(idempotency_key).into_items(BatchReply)
         return answer
 
     @verb

@@ -26,8 +26,20 @@ def with_spec(operation: Operation[T], spec: Spec, *, uploads: bool = True) -> F
     if has_local_paths(values := _values(spec)):
         start = Path(spec).absolute().parent if isinstance(spec, os.PathLike) else Path()
         spec = yield from sent_values(values, start, uploads=uploads)
+        operation = (yield from with_origin(operation, values, start)) if uploads else operation
     result: T = yield operation.with_body(_document(spec))
     return result
+
+
+def with_origin(operation: Operation[T], values: Any, start: Path = Path()) -> Flow[Operation[T]]:
+    """Return an operation that says where its spec comes from, if that spec has local paths."""
+    if not has_local_paths(values):
+        return operation
+    from jobd.api.base.origin_header import origin_headers
+    from jobd.files.origin import origin_of, sending_folder
+
+    origin = yield Work(lambda _: origin_of(sending_folder(values, start)))
+    return operation.with_headers(origin_headers(origin))
 
 
 def lost_warnings(pipeline: Spec) -> list[Problem]:

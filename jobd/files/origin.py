@@ -6,11 +6,12 @@ import os
 import re
 from contextlib import suppress
 from functools import partial
-from pathlib import Path
+from pathlib import Path, PurePath
 from subprocess import SubprocessError
-from typing import Final
+from typing import Any, Final
 
 from actors.model.origin import Origin
+from jobd.files.local_paths import map_files, map_jobs
 from jobd.files.repository import is_repository, run_git
 
 _TIMEOUT_S: Final = 5  # work is sent without its commit rather than late
@@ -35,6 +36,22 @@ def origin_of(folder: Path) -> Origin:
             if commit := _COMMIT.search(status := _status(folder)):
                 return Origin(name, commit[1], has_edits=bool(_CHANGE.search(status)))
     return Origin(name)
+
+
+def sending_folder(spec: Any, start: Path) -> Path:
+    """Return the folder that a spec sends as its project or working directory, or else `start`."""
+    found: list[Any] = []
+
+    def note(source: str, target: str | None) -> None:
+        found.extend([source] if PurePath(target or source) == PurePath() else [])
+
+    def look(job: dict[str, Any]) -> dict[str, Any]:
+        found.append(job.get("project"))
+        return map_files(job, note)
+
+    map_jobs(spec, look)
+    named = (start / os.path.expanduser(e) for e in found if isinstance(e, str | os.PathLike))  # noqa: PTH111
+    return Path(os.path.realpath(next(filter(os.path.isdir, named), start)))
 
 
 def _status(folder: Path) -> str:

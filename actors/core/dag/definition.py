@@ -26,6 +26,7 @@ from actors.core.store.view import View
 from actors.errors import TooLarge
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.origin import Origin
 from actors.model.pipeline import Definition, PipelineSpec
 from actors.model.run import Run
 
@@ -52,7 +53,7 @@ class Plan(NamedTuple):
 _plans: OrderedDict[str, Plan] = OrderedDict()
 
 
-def define(spec: PipelineSpec) -> tuple[str, tuple[Op, ...]]:
+def define(spec: PipelineSpec, origin: Origin | None = None) -> tuple[str, tuple[Op, ...]]:
     """Return a definition's digest, and the ops that store the definition. Raises TooLarge."""
     data = _encoded(spec)
     if len(data) > limits.PIPELINE_BYTES:
@@ -66,7 +67,7 @@ def define(spec: PipelineSpec) -> tuple[str, tuple[Op, ...]]:
     is_packed = size > _PLAIN_BYTES
     chunks = tuple(content.chunked(key, zlib.compress(data, 1) if is_packed else data))
     head = Definition(spec.name, len(chunks), size, is_packed, schema=schema_of_pipeline(spec))
-    return digest, ((key, encode(head)), *chunks)
+    return digest, ((key, encode(replace(head, origin=origin))), *chunks)
 
 
 def _encoded(spec: PipelineSpec) -> bytes:

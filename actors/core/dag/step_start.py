@@ -47,6 +47,7 @@ from actors.core.spec.job import job_from_mapping
 from actors.core.spec.problems import shown
 from actors.core.store.level import level_of, too_new
 from actors.errors import Busy, Conflict, InvalidSpec, NotFound, TooLarge
+from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.pipeline import StepSpec
 from actors.model.run import Run, Step
@@ -331,9 +332,10 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
     try:
         files = with_jobs(draft.view, draft.run_id, draft.steps, spec.files)
         files = with_datasets(draft.view, run, files)
+        head = draft.view.get(keys.definition(run.definition))
         accepted = accept(
             draft.view,
-            msgspec.structs.replace(spec, files=files),
+            msgspec.structs.replace(spec, files=files, origin=head.noun.origin if head else None),
             job_id,
             now_ms=now_ms,
             principal=run.principal,

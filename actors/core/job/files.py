@@ -78,12 +78,12 @@ def drop_files(view: View, owner: keys.Key[JobSpec]) -> tuple[Op, ...]:
 def put_template(view: View, name: str, spec: JobSpec) -> Change:
     """Return the change that stores the spec of a schedule, trigger or hook with its files.
 
-    It has no operations if that spec is stored already. Raises InvalidSpec, NotFound.
+    It has no operations if that spec is stored, with any origin. Raises InvalidSpec, NotFound.
     """
     key = keys.template(name)
     spec, kept = keep_files(view, key, spec)
     entry = view.get(key)
-    if entry is not None and entry.noun == spec:
+    if entry is not None and replace(entry.noun, origin=spec.origin) == spec:
         return Change()
     ops = dict((*drop_files(view, key), *kept.ops, (key, encode(spec))))
     return Change(kept.checks, tuple(ops.items()))

@@ -28,6 +28,7 @@ from actors.errors import Busy, Conflict, Forbidden, NotFound
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
+from actors.model.origin import Origin
 from actors.model.pipeline import Pipeline
 from actors.model.run import RUN_TERMINAL, Run
 from actors.model.target import Target
@@ -70,10 +71,11 @@ class Pipelines:
         principal: str,
         if_match: int | None = None,
         if_none_match: bool = False,
+        origin: Origin | None = None,
     ) -> int:
         """Put a pipeline; the same content changes nothing. Raises PreconditionFailed, TooLarge."""
         spec, key = read.spec, keys.pipeline(read.spec.name)
-        digest, ops = dag.define(spec)
+        digest, ops = dag.define(spec, origin)
         warnings = tuple([f"{warning.path}: {warning.message}" for warning in read.warnings])
 
         def decide() -> Txn | int:

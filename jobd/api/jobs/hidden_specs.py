@@ -22,5 +22,5 @@ def shown_to(reader: Principal, job: _View) -> _View:
     if isinstance(job, JobDetail):
         is_own = "app_call" in job.spec and job.run is None
         own = {key: job.spec[key] for key in _OF_CALLER if is_own and key in job.spec}
-        return replace(job, command="", spec=own, addresses=[])
-    return replace(job, command="")
+        return replace(job, command="", spec=own, addresses=[], origin=None)
+    return replace(job, command="", origin=None)

@@ -32,7 +32,12 @@ from jobd.api.jobs.written_job import written_job
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery
 from jobd.api.routing.route import Route
-from jobd.api.view_builders.comparison import comparison_of, numbers_in, parameters_of
+from jobd.api.view_builders.comparison import (
+    comparison_of,
+    numbers_in,
+    origin_values,
+    parameters_of,
+)
 from jobd.api.view_builders.jobs import find_job, progress_of
 from jobd.api.view_builders.metrics import metric_views
 from jobd.api.views.comparison_views import ComparedJob, Comparison
@@ -124,7 +129,7 @@ def _is_only_item(view: View, row: ComparedJob) -> bool:
 def _rows(view: View, job_id: str, warnings: set[str]) -> Iterator[ComparedJob]:
     job, spec = find_job(view, job_id).noun, with_shared_code(view, spec_of(view, job_id))
     labels = {k: v for k, v in spec.labels.items() if k not in (RANGE, REPEATS, TOTAL)}
-    written = written_job(replace(spec, labels=labels))
+    written = written_job(replace(spec, labels=labels)) | origin_values(spec.origin)
     parameters = parameters_of(written)
     for task in range(job.tasks):
         progress, stored = progress_of(view, job_id, task), output_of(view, job_id, task)

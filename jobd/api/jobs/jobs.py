@@ -54,7 +54,7 @@ from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.query import ChangeQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON, Route
-from jobd.api.routing.submitter import permitted, submitter_of
+from jobd.api.routing.submitter import permitted, submitter_of, with_origin
 from jobd.api.view_builders.jobs import detail_of, find_job
 from jobd.api.views.job_views import (
     Accepted,
@@ -121,12 +121,15 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
     With `trigger`, the job counts as a run of that trigger, and with `retry_of` as a retry of that
     job. Its result then affects the health of the definition.
 
+    To record where the job comes from, send a header such as
+    `JobD-Origin: folder=/src/cats&commit=1a2b3c4&edits=true`, with URL-encoded values.
+
     When you call the API from inside a job, send the value of `JOBD_JOB_ID` in the `JobD-Job`
     header. Your job is then recorded as the cause of the jobs, runs and events that the request
     creates. jobctl and the Python client do this automatically.
     """
     spec, found, body_hash, base = await _read(call)
-    spec = permitted(call, with_source(call.gateway.view, spec, call.body))
+    spec = permitted(call, with_origin(call, with_source(call.gateway.view, spec, call.body)))
     warnings = [Place(*warning) for warning in found + fit_warnings(call.gateway, spec)]
     if spec.trigger.defines:
         return await _define(call, spec, warnings)
@@ -182,7 +185,7 @@ async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
     bodies = [msgspec.json.encode(job) for job in call.body.jobs]
     now_ms = call.clock()
     specs, warnings = await read_text(lambda: _parse_all(bodies, now_ms), len(call.raw))
-    specs = [permitted(call, spec) for spec in specs]
+    specs = [permitted(call, with_origin(call, spec)) for spec in specs]
     key, cause = call.idempotency_key, await submitter_of(call)
     batch = hashlib.sha256(call.raw).hexdigest()
     ids, replayed = call.gateway.jobs.ordered_ids(len(specs)), 0

@@ -32,7 +32,7 @@ from jobd.api.routing.cursor import page_of
 from jobd.api.routing.grants import named
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
-from jobd.api.routing.submitter import submitter_of
+from jobd.api.routing.submitter import origin_in, submitter_of
 from jobd.api.view_builders.fires import cron_preview
 from jobd.api.view_builders.runs import find_pipeline, pipeline_detail, pipeline_view
 from jobd.api.views.run_views import (
@@ -90,6 +90,7 @@ async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
         principal=call.principal.token_id,
         if_match=call.if_match,
         if_none_match=call.if_none_match,
+        origin=origin_in(call),
     )
     body = PipelinePut(
         name=name,

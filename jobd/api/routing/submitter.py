@@ -1,7 +1,8 @@
-"""Identify the job that sent a request, as the cause of the jobs and events that it creates.
+"""Identify the job or the folder from which a request comes, for the work that it creates.
 
 A process inside a job names that job in the `JobD-Job` header, which `jobctl` and the client
 library set automatically. Like `traceparent`, the header is taken on trust and grants no access.
+The same holds for `JobD-Origin`.
 """
 
 from __future__ import annotations
@@ -9,15 +10,20 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
+from msgspec.structs import replace
+
 from actors.core.job import job_span, within
 from actors.core.job.isolated_children import as_isolated_child
+from actors.core.store.level import level_of
 from actors.errors import JobdError
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.ids import is_id
+from actors.model.origin import ORIGIN_SCHEMA, Origin
 from actors.model.spec import JobSpec
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.base.catch_up import catch_up_of_request
+from jobd.api.base.origin_header import ORIGIN_HEADER, read_origin
 from jobd.api.routing.call import Call
 
 
@@ -34,6 +40,17 @@ def permitted(call: Call[Any, Any], spec: JobSpec) -> JobSpec:
     if not call.principal.is_isolated:
         return spec
     return as_isolated_child(call.gateway.view, spec, calling_job(call))
+
+
+def origin_in(call: Call[Any, Any]) -> Origin | None:
+    """Return a request's origin, if the cluster can store it. Raises InvalidInput."""
+    text = call.headers.get(ORIGIN_HEADER)
+    return read_origin(text) if text and level_of(call.gateway.view) >= ORIGIN_SCHEMA else None
+
+
+def with_origin(call: Call[Any, Any], spec: JobSpec) -> JobSpec:
+    """Return a spec with its request's origin. Raises InvalidInput."""
+    return replace(spec, origin=origin) if (origin := origin_in(call)) else spec
 
 
 async def submitter_of(call: Call[Any, Any]) -> Cause | None:

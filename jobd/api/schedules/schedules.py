@@ -25,7 +25,7 @@ from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
-from jobd.api.routing.submitter import submitter_of
+from jobd.api.routing.submitter import submitter_of, with_origin
 from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.schedules.schedule_views import detail_of, view_of
 from jobd.api.views.schedule_views import Backfilled, Fired, ScheduleDetail, SchedulePage
@@ -91,7 +91,7 @@ async def put_schedule(call: Call[ChangeQuery, bytes]) -> Reply:
     _check_put(name, spec)
     call.principal.check_defines()
     revision = await call.gateway.schedules.put(
-        with_source(call.gateway.view, spec, call.body),
+        with_origin(call, with_source(call.gateway.view, spec, call.body)),
         principal=call.principal.token_id,
         if_match=call.if_match,
         if_none_match=call.if_none_match,

@@ -13,7 +13,9 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.metrics.names import better_end, importance
+from actors.core.text.commits import commit_text
 from actors.errors import InvalidInput
+from actors.model.origin import Origin
 from jobd.api.views.comparison_views import ComparedJob, Comparison
 
 _SWEPT: Final = "labels.sweep."
@@ -38,6 +40,15 @@ def parameters_of(spec: dict[str, Any]) -> dict[str, str]:
         text = value if isinstance(value, str) else msgspec.json.encode(value).decode()
         found.setdefault(name, []).append(text)
     return {name: " ".join(texts) for name, texts in found.items()}
+
+
+def origin_values(origin: Origin | None) -> dict[str, Any]:
+    """Return an origin as values for `parameters_of`. Long paths differ at their ends."""
+    if origin is None:
+        return {}
+    folder, commit = origin.folder, commit_text(origin.commit, origin.has_edits)
+    folder = folder if len(folder) <= _TEXT_CHARS else f"…{folder[1 - _TEXT_CHARS :]}"
+    return {"origin": {"folder": folder} | ({"commit": commit} if commit else {})}
 
 
 def numbers_in(output: Any) -> dict[str, int | float | str]:

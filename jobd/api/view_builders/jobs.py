@@ -37,6 +37,7 @@ from actors.model.ids import is_id
 from actors.model.job import TERMINAL, Attempt, Job, JobState, Summary, Task
 from actors.model.job_files import Artifacts
 from actors.model.leftovers import LeftFiles
+from actors.model.origin import Origin
 from actors.model.spec import JobSpec
 from actors.model.topic import Batch
 from actors.model.trigger import ServeSource
@@ -52,6 +53,7 @@ from jobd.api.views.job_views import (
     JobDetail,
     JobView,
     LeftFilesView,
+    OriginView,
 )
 
 _TASKS_WITH_FILES: Final = 10
@@ -282,7 +284,17 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
         "revision": entry.revision,
         "command": _command(spec.noun) if spec is not None else "",
         "pool": spec.noun.placement.pool if spec is not None else None,
+        "origin": origin_view(spec.noun.origin) if spec is not None else None,
     }
+
+
+def origin_view(origin: Origin | None) -> OriginView | None:
+    """Return an origin as the API shows it."""
+    if origin is None:
+        return None
+    return OriginView(
+        folder=origin.folder, commit=origin.commit or None, has_edits=origin.has_edits
+    )
 
 
 def cause_view(cause: Cause | None) -> CauseView | None:
@@ -376,6 +388,7 @@ def normal_form(struct: msgspec.Struct) -> dict[str, Any]:
             shown[field.name] = value if field.type is Any else _plain(value)
     if isinstance(struct, JobSpec):
         shown.pop("source", None)  # it has a route of its own
+        shown.pop("origin", None)  # it must not make two specs differ
         shown.pop("cache_lookup", None)  # the explanation of the job shows it
     elif isinstance(struct, Artifacts) and shown.pop("keeps_a_week", False):
         shown["keep_ms"] = struct.keep_ms

@@ -37,6 +37,14 @@ class BatchView(msgspec.Struct, frozen=True, kw_only=True):
     end: int
 
 
+class OriginView(msgspec.Struct, frozen=True, kw_only=True):
+    """The folder from which work was sent. `has_edits` says if its files differed from `commit`."""
+
+    folder: str
+    commit: str | None
+    has_edits: bool
+
+
 class JobView(msgspec.Struct, frozen=True, kw_only=True):
     """A job, as it appears in a list. Times are RFC 3339, or null if they haven't happened yet.
 
@@ -89,6 +97,7 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     metrics: dict[str, MetricView] = {}
     display_name: str = ""
     sentence: str = ""
+    origin: OriginView | None = None
 
 
 class QueuedJob(JobView, frozen=True, kw_only=True):

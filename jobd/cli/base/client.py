@@ -26,6 +26,7 @@ T = TypeVar("T")
 TIMEOUT_S: Final = 90.0  # above the longest wait of the API
 PATIENCE_S: Final = 60.0  # how long a node that was there may be away
 QUIET_S: Final = 3.0  # a shorter outage isn't mentioned
+_WITH_ORIGIN: Final = ("submit_job", "submit_batch", "put_schedule", "put_pipeline")
 
 
 class Client(Runner):
@@ -33,6 +34,13 @@ class Client(Runner):
 
     def __init__(self, locate: Callable[[], Found], *, timeout_s: float = TIMEOUT_S) -> None:
         super().__init__(Nodes(locate, _Notes()), Patience(PATIENCE_S, timeout_s))
+        self.origin_headers: dict[str, str] = {}  # of the spec that is being sent
+
+    def call(self, asked: Operation[T]) -> T:
+        """Perform an operation."""
+        if self.origin_headers and asked.request.operation in _WITH_ORIGIN:
+            asked = asked.with_headers(self.origin_headers)
+        return super().call(asked)
 
     @property
     def url(self) -> str:

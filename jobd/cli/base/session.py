@@ -9,21 +9,23 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
+from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 import click
 from click.core import ParameterSource
 
+from actors import limits
 from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, is_short_id
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
 from jobd.cli.base.job_text import display_name, filters_for, short_sentence
 from jobd.cli.base.namesakes import missing_job_remedy, other_kind_remedy, peek
-from jobd.cli.base.output import age, items_of, note
+from jobd.cli.base.output import age, items_of, note, warn
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.job_names import without_namesake_steps
 from jobd.client.short_ids import id_with_end, id_with_part
@@ -54,6 +56,8 @@ class Session:
         self.data = given.data
         self.is_dry_run = False  # whether the command must leave the cluster as it is
         self.needs_quorum = True  # or else a node that is cut off may resolve names
+        self.inherits_code = False  # whether a spec's `code` is that of a resumed job
+        self.origins: dict[Path, dict[str, str]] = {}  # the headers for each folder that was sent
         self.listed: dict[str, dict[str, Any]] = {}  # by id, as they were when found by name
 
     @cached_property
@@ -106,20 +110,22 @@ class Session:
             exit_code=NOT_FOUND,
         )
 
-    def one_job(self, reference: str, *, ended: bool | None = None, resume: bool = False) -> str:
+    def one_job(
+        self, reference: str, *, ended: bool | None = None, resume_in: Sequence[str | Path] = ()
+    ) -> str:
         """Resolve a reference to exactly one job, for a command that changes the job.
 
         `ended` restricts a name to finished or to unfinished jobs. If several jobs match, they are
         listed and Failure is raised. If none matches, the result is the newest job of that name, so
-        that the node can report its state. For a `resume`, older jobs that have succeeded or have
-        no checkpoint don't count.
+        that the node can report its state. A resume prefers the jobs that were sent from the
+        folders `resume_in`, and ignores older jobs that have succeeded or have no checkpoint.
         """
         if "/" in reference:
             find_run = self.run_id if ended else self.one_run
             return self._id_at("job", reference, partial(find_run, ended=ended))
         if is_id(reference) or not reference:
             return self.job_id(reference)
-        return self._only("job", reference, ended, resume=resume) or self.job_id(reference)
+        return self._only("job", reference, ended, resume_in) or self.job_id(reference)
 
     def one_run(self, reference: str, *, ended: bool | None = None) -> str:
         """Resolve a reference to exactly one run, as `one_job` does for jobs."""
@@ -185,7 +191,7 @@ class Session:
         return not self.current.call(Ops.get_job(job["id"])).get("checkpoints")
 
     def _only(
-        self, noun: str, name: str, ended: bool | None, *, resume: bool = False
+        self, noun: str, name: str, ended: bool | None, resume_in: Sequence[str | Path] = ()
     ) -> str | None:
         states = STATES.get((noun, ended))
         named = filters_for(name) if noun == "job" else {"pipeline": name}
@@ -198,7 +204,11 @@ class Session:
             found += page["items"]
         if noun == "job":
             found = self.client.run(without_namesake_steps(found, name, states))
-        if resume:
+        if resume_in:
+            if page["next_cursor"]:  # another project may have run often since
+                many = self.current.call(listed.with_query(limit=limits.LIST_ITEMS))["items"]
+                found = self.client.run(without_namesake_steps(many, name, states))
+            found = _preferring(found, list(map(os.path.realpath, resume_in)))[:LISTED]
             found[1:] = [job for job in found[1:] if not self._is_settled(job)]
         item = only_of(noun, found, ended, f"are named {name!r}")
         return self._remember(item) if item else None
@@ -280,6 +290,23 @@ class Session:
         return (child, rest) if child else None
 
 
+def _preferring(jobs: list[dict[str, Any]], folders: list[str]) -> list[dict[str, Any]]:
+    """Return the jobs that were sent from these folders, or else all jobs, with a warning."""
+    if own := [job for job in jobs if _folder_of(job) in folders]:
+        return own
+    if jobs and (other := _folder_of(jobs[0])):
+        warn(
+            f"no finished job of that name comes from {folders[0]}; the newest was sent from "
+            f"{other}, so its checkpoint may be another project's"
+        )
+    return jobs
+
+
+def _folder_of(job: dict[str, Any]) -> str:
+    """Return the folder from which a job was sent, or an empty text."""
+    return str((job.get("origin") or {}).get("folder", ""))
+
+
 def only_of(
     noun: str, found: list[dict[str, Any]], ended: bool | None, what: str
 ) -> dict[str, Any] | None:
@@ -289,7 +316,7 @@ def only_of(
     for item in found:
         since = age(item.get("submitted_at") or item["created_at"])
         how = f"{display_name(item)}  {short_sentence(item)}" if noun == "job" else item["state"]
-        note(f"{noun}/{item['id']}  {how}  {since}")
+        note(f"{noun}/{item['id']}  {how}  {since}  {_folder_of(item)}".rstrip())
     count = f"{LISTED} or more" if len(found) >= LISTED else len(found)
     which = {None: "", False: " that have not finished", True: " that have finished"}[ended]
     raise Failure(

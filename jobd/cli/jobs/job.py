@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import click
 
+from actors.core.text.commits import commit_text
 from jobd.cli.base.complete import JOB, RUN
 from jobd.cli.base.gpu_text import use_text
 from jobd.cli.base.job_text import beyond_state, display_name
@@ -101,6 +102,9 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
         for each in job.get("copies", ())
     )
     names |= {"progress": progress_text(job), "metrics": last_values(job)}
+    if origin := job.get("origin"):
+        commit = commit_text(origin["commit"] or "", origin["has_edits"])
+        names["origin"] = origin["folder"] + f", commit {commit}" * bool(commit)
     if display_name(job) == job["name"]:
         names["display_name"] = ""
     if "gpu" in job.get("spec", ()) and job["node"]:

@@ -244,7 +244,9 @@ def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:
         )
     if request.resume is None:
         return request
-    job_id = ctx.ensure_object(Session).one_job(request.resume, ended=True, resume=True)
+    beside_file = [Path(request.file).parent] if request.file else []
+    places = [options["project"]] if options["project"] else [Path(), *beside_file]
+    job_id = ctx.ensure_object(Session).one_job(request.resume, ended=True, resume_in=places)
     if job_id != request.resume:
         note(f"jobctl: resuming job {job_id}")
     return request._replace(resume=job_id)
@@ -362,6 +364,7 @@ def _resumed(
     assert request.resume is not None, "only a resume inherits"
     if ctx.get_parameter_source("type_") is ParameterSource.DEFAULT:
         options["type_"] = None
+    ctx.ensure_object(Session).inherits_code = not (words or argv or options["module"])
     spec = resumed_spec(ctx.ensure_object(Session).client, request.resume, words, argv, options)
     spec = _completed(spec | ({"name": name} if name else {}), request, options)
     options["get"] = artifact_paths(spec)

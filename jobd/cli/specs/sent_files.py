@@ -7,12 +7,15 @@ from pathlib import Path
 from typing import Any
 
 from actors.core.text.sizes import size_text
+from jobd.api.base.origin_header import origin_headers
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.client.ignored_lock import ignored_lock_warning
 from jobd.client.transfers import SetUploads
 from jobd.files.env_files import with_env_files
+from jobd.files.local_paths import has_local_paths
+from jobd.files.origin import origin_of, sending_folder
 from jobd.files.sizes import files_text, some_of
 from jobd.files.sources import Prepared, Source, prepare, with_sets
 from jobd.files.upload import upload
@@ -23,12 +26,21 @@ def send_files(session: Session, spec: Any, start: Path) -> Any:
 
     In a dry run, the sets are computed but not uploaded.
     """
+    if has_local_paths(spec) or ("code" in spec and not session.inherits_code):
+        _note_origin(session, sending_folder(spec, start))
     with transferring("files"):
         spec = with_env_files(spec, start, warn)
         sent = with_sets(spec, start, partial(_send, session))
     if not session.is_dry_run and (warning := ignored_lock_warning(sent, session.client.call)):
         warn(warning)
     return sent
+
+
+def _note_origin(session: Session, folder: Path) -> None:
+    if not session.is_dry_run:
+        if folder not in session.origins:  # a sweep sends the same folder many times
+            session.origins[folder] = origin_headers(origin_of(folder))
+        session.client.origin_headers = session.origins[folder]
 
 
 def _send(session: Session, source: Source) -> str:

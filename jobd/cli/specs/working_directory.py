@@ -49,6 +49,7 @@ def settle(session: Session, spec: dict[str, Any], start: Path) -> dict[str, Any
 
 def settle_document(session: Session, document: Document) -> Document:
     """Return a document with its modules, and without relative paths. Raises Failure."""
+    session.client.origin_headers = {}  # those of the previous document
     if not any(key in document.text for key in _LOCAL):  # most need no reading
         return document
     try:

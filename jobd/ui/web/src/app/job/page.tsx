@@ -102,6 +102,10 @@ function JobFacts({ job }: { job: JobDetail }) {
         Results: job.tasks > 1 && (
           <Link href={pageOfComparison({ job: [job.id] })}>Compare the tasks</Link>
         ),
+        "Sent from": job.origin?.folder,
+        Commit:
+          job.origin?.commit &&
+          `${job.origin.commit.slice(0, 7)}${job.origin.has_edits ? " with edits" : ""}`,
         "Step of": job.run && <Subject of={`run/${job.run}`} />,
         "Part of": map && <Subject of={`map/${map}`} />,
         Records: job.batch && (

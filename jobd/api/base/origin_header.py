@@ -1,0 +1,34 @@
+"""The header that says where work comes from. Older nodes ignore it, unlike a key of a spec."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+from urllib.parse import parse_qsl, urlencode
+
+from actors import limits
+from actors.errors import InvalidInput
+from actors.model.origin import Origin
+
+ORIGIN_HEADER: Final = "JobD-Origin"
+_COMMIT: Final = re.compile("[0-9a-f]{0,64}")
+
+
+def origin_headers(origin: Origin) -> dict[str, str]:
+    """Return the headers that state an origin, unless its folder can't be shown."""
+    values = {"folder": origin.folder, "commit": origin.commit, "edits": "true" * origin.has_edits}
+    text = urlencode(values, safe="/")
+    is_valid = len(text) <= limits.ORIGIN_BYTES and origin.folder.isprintable()
+    return {ORIGIN_HEADER: text} if is_valid else {}
+
+
+def read_origin(text: str) -> Origin:
+    """Parse the header's value. Raises InvalidInput."""
+    values = dict(parse_qsl(text)) if len(text) <= limits.ORIGIN_BYTES else {}
+    folder, commit = values.get("folder", ""), values.get("commit", "")
+    if not (folder and folder.isprintable() and _COMMIT.fullmatch(commit)):
+        raise InvalidInput(
+            f"{ORIGIN_HEADER} must look like folder=/src/cats&commit=1a2b3c4&edits=true, and "
+            f"have at most {limits.ORIGIN_BYTES} bytes (ORIGIN_BYTES)"
+        )
+    return Origin(folder, commit, has_edits=values.get("edits") == "true")

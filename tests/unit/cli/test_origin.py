@@ -1,0 +1,175 @@
+"""A job knows where it came from, and `--resume NAME` prefers this folder's job."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import shutil
+from pathlib import Path
+
+import pytest
+import yaml
+
+from actors import limits
+from actors.core.files.references import drop, expire
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.level import Level
+from jobd.api.base.origin_header import ORIGIN_HEADER
+from tests.unit.cli.jobs import spec_of
+from tests.unit.files.local_files import write
+from tests.unit.files.repositories import commit, git, needs_git, repository
+
+JOB = {"name": "j", "type": "command", "shell": "make", "files": ["."]}
+
+
+@pytest.fixture(autouse=True)
+def cats(served, tmp_path, monkeypatch):
+    set_schema(served, SCHEMA)
+    write(
+        tmp_path,
+        {f"{pet}/{file}": pet for pet in ("cats", "dogs") for file in ("t.py", "makefile")},
+    )
+    monkeypatch.chdir(tmp_path / "cats")
+    return tmp_path / "cats"
+
+
+@pytest.fixture
+def run(served, jobctl, tmp_path):
+    """Run a job from a folder until it fails, and return its id and the messages."""
+
+    def call(folder, line):
+        os.chdir(tmp_path / folder)
+        ran = jobctl("run", "-d", *shlex.split(line), code=0)
+        served.do(lambda: served.node.run(ran.text.strip(), code=1))
+        return ran.text.strip(), ran.err
+
+    return call
+
+
+def set_schema(served, schema):
+    served.do(served.node.commit, Txn((), ((keys.LEVEL, encode(Level(schema))),)))
+
+
+def origin(served, job_id):
+    return served.api("GET", f"/jobs/{job_id}").json["origin"]
+
+
+def move_to_a_copy(folder):
+    """Go to a folder with the same contents, but another path and other times."""
+    copy = shutil.copytree(folder, folder.with_name("copy"))
+    for each in copy.iterdir():
+        os.utime(each, (10**9, 10**9))
+    os.chdir(copy)
+
+
+@pytest.mark.slow
+@needs_git
+def test_get_and_compare_show_the_folder_the_commit_and_edits(jobctl, run, cats):
+    commit(repository(cats, {}), ".")
+    head = git(cats, "rev-parse", "HEAD")[:7]
+    clean, _ = run("cats", "--send . make")
+    write(cats, {"t.py": "edited"})
+    edited, _ = run("dogs", f"""--set 'files=[{{source: "{cats}", target: .}}]' make""")
+    other, _ = run("dogs", "--send . make")
+    assert f"{cats}, commit {head}\n" in jobctl("job", "get", clean, code=0).text
+    assert f"{cats}, commit {head} with edits\n" in jobctl("get", edited, code=0).text
+    table = json.loads(jobctl("job", "compare", clean, edited, other, "-o", "json", code=0).text)
+    rows = [each["parameters"] for each in table["items"]]
+    assert [row["origin.folder"][-4:] for row in rows] == ["cats", "cats", "dogs"]
+    assert [row.get("origin.commit") for row in rows] == [head, f"{head} with edits", None]
+
+
+@pytest.mark.parametrize("what", ["--send . make", "-t python t.py"])
+def test_a_resume_prefers_the_job_of_its_folder(served, run, cats, monkeypatch, what):
+    monkeypatch.setattr("jobd.cli.base.session.LISTED", 2)
+    own, _ = run("cats", f"--name train --resumable {what}")
+    for _ in range(3):
+        run("dogs", f"--name train --resumable {what}")
+    resumed, said = run("cats", "--resume train")
+    assert f"resuming job {own}" in said and "warning" not in said
+    assert origin(served, resumed)["folder"] == str(cats)
+
+
+@pytest.mark.parametrize("what", ["--send . make", "-t python t.py"])
+def test_a_resume_warns_before_it_takes_the_job_of_another_folder(served, run, cats, what):
+    run("cats", f"--name train --resumable {what}")
+    unchanged, said = run("dogs", "--resume train")
+    assert f"the newest was sent from {cats}" in said
+    assert origin(served, unchanged)["folder"] == str(cats)
+    sent, said = run("dogs", f"--resume {unchanged} --send .")
+    assert "was sent from" not in said
+    assert origin(served, sent)["folder"].endswith("dogs")
+
+
+def test_origins_and_times_count_for_no_id_of_a_file_set(served, run, cats):
+    first, _ = run("cats", "--send . make")
+    move_to_a_copy(cats)
+    second, _ = run("copy", "--send . make")
+    assert spec_of(served, first) == spec_of(served, second)
+    assert origin(served, first) != origin(served, second)
+
+
+def test_origins_and_times_count_for_no_idempotency_check(jobctl, cats):
+    words = ["run", "-d", "--idempotency-key", "k", "--send", ".", "make"]
+    first = jobctl(*words, code=0).text
+    move_to_a_copy(cats)
+    assert jobctl(*words, code=0).text == first
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [
+        JOB,
+        JOB | {"trigger": {"cron": "0 3 * * *"}},
+        {"name": "p", "files": ["."], "jobs": {"a": {"type": "command", "shell": "make"}}},
+    ],
+)
+def test_origins_and_times_count_for_no_apply(jobctl, cats, spec):
+    Path("spec.json").write_text(json.dumps(spec))
+    assert "created" in jobctl("apply", "-f", "spec.json", code=0).text
+    move_to_a_copy(cats)
+    jobctl("diff", "-f", "spec.json", code=0)
+    assert "unchanged" in jobctl("apply", "-f", "spec.json", code=0).text
+
+
+def test_a_spec_without_local_files_does_not_get_the_origin_of_the_previous_spec(served, jobctl):
+    plain = {"name": "plain", "type": "command", "shell": "true"}
+    Path("specs.yaml").write_text(yaml.safe_dump_all([JOB, plain]))
+    jobctl("apply", "-f", "specs.yaml", code=0)
+    jobs = served.api("GET", "/jobs").json["items"]
+    assert {job["name"]: bool(job["origin"]) for job in jobs} == {"j": True, "plain": False}
+
+
+def test_a_half_upgraded_cluster_takes_the_job_without_origin_and_times(served, run):
+    set_schema(served, 8)
+    job_id, said = run("cats", "--send . make")
+    assert origin(served, job_id) is None and "`make` may miss a change" in said
+
+
+@pytest.mark.limits(FILE_TIMES=1)
+def test_a_set_gets_times_again_once_another_has_expired(served, run):
+    job_id, said = run("cats", "--send . make")
+    assert "may miss" not in said and "may miss" in run("dogs", "--send . make")[1]
+    digest = spec_of(served, job_id)["files"][0]["set"]
+
+    def delete_set():
+        served.node.commit(Txn((), drop(keys.spec(job_id), [digest])))
+        for now_ms in (1, 2**50):
+            if txn := expire(served.node.state, digest, now_ms):
+                served.node.commit(txn)
+
+    served.do(delete_set)
+    assert "may miss" not in run("dogs", "--send . make")[1]
+
+
+@pytest.mark.limits("ORIGIN_BYTES")
+@pytest.mark.parametrize(
+    "text", ["x", "folder=/a%1b", "folder=/a&commit=main", "folder=" + "a" * limits.ORIGIN_BYTES]
+)
+def test_a_malformed_origin_is_rejected(served, text):
+    spec = {"name": "j", "type": "command", "shell": "true"}
+    answer = served.api("POST", "/jobs", spec, headers={ORIGIN_HEADER: text})
+    assert answer.status == 400 and ORIGIN_HEADER in answer.json["detail"]
