@@ -73,7 +73,7 @@ def test_jobs_schedules_and_steps_of_the_library_get_times_and_an_origin(node, c
     jobs.append(client.schedules.fire("stat").id)
     node.call("DELETE", "/schedules/stat")
     client.pipelines.put("stat", {"name": "stat", "jobs": {"a": STAT}})
-    run_id = node.call("POST", "/pipelines/stat/runs", {})["id"]
+    run_id = node.call("POST", "/pipelines/stat/trigger", {})["run_id"]
     jobs.append(until(lambda: node.call("GET", f"/runs/{run_id}")["graph"][0]["job"]))
     for job_id in jobs:
         assert (output(node, job_id), node.job(job_id)["origin"]["folder"]) == (10**9, str(top))

@@ -139,7 +139,7 @@ SCOPE_OF: Final = {
         *("get_folder_archive", "list_folder_files", "open_job_folder", "read_folder_chunks"),
         *("begin_push", "offer_chunks", "push_chunks", "finish_push"),
         *("put_dataset", "delete_dataset", "read_dataset_chunks"),
-        "add_chunks",
+        *("add_chunks", "put_file_times"),
         "answer_gate",
         "backfill_schedule",
         "call_and_wait",
