@@ -114,6 +114,9 @@ CALL_UPLOADS: Final = 64
 APP_VERSIONS: Final = 5
 # The time for one check of a new version, with its installation. A longer check fails the deploy.
 APP_CHECK_S: Final = 2 * 3600
+# The compressed settings that a deployed app's jobs carry for their children, and less with over 64
+# functions. With more, a deploy warns, and children may get the settings in the code instead.
+APP_SETTINGS_BYTES: Final = 8 * 1024
 # The unfinished calls of a narrow token. A further call is rejected with Busy (429).
 CALLS_PER_NARROW_TOKEN: Final = 10_000
 # What a narrow token has uploaded to one node for calls that haven't finished. A further upload is

@@ -15,7 +15,7 @@ from actors.errors import Conflict, InvalidInput, NotFound
 from jobd.django.entry import entry_function
 from jobd.django.framework import BaseTaskBackend, missing_result, signals
 from jobd.django.in_tests import is_testing, run_in_test, test_results
-from jobd.django.task_call import call_of, ready_result
+from jobd.django.task_call import call_of, entry_of, ready_result
 from jobd.django.transactions import uncommitted
 from jobd.functions.app_keys import AppKeys
 from jobd.functions.function import JobFunction
@@ -74,6 +74,7 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
     @property
     def _app(self) -> AppKeys:
         app: AppKeys = _entry(self._keys)._keys[APP]
+        app.members.setdefault(entry_of(self.alias), {})
         return app
 
     @property

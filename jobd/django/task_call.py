@@ -16,6 +16,7 @@ from django.utils.crypto import salted_hmac
 from django.utils.module_loading import import_string
 
 from actors.core.python.failures import class_name
+from actors.core.python.variables import APP_ENTRY, DEPLOYED
 from jobd.django.framework import HAS_METADATA, SUCCESSFUL, base, signals
 
 
@@ -98,8 +99,15 @@ def update(result: Any, status: str, **fields: Any) -> None:
         object.__setattr__(result, name, value)
 
 
+def entry_of(alias: str) -> str:
+    """Return the member of its app that a backend's tasks run as. All backends share a function."""
+    return f"django:{alias}"
+
+
 def run_call(call: dict[str, Any]) -> Any:
     """Run an attempt of a task, and send Django's signals."""
+    if DEPLOYED in os.environ:
+        os.environ[APP_ENTRY] = entry_of(call["backend"])
     task, now = task_of(call), timezone.now()
     if warning := _key_warning(call.get("key_mark")):
         sys.stderr.write(f"warning: {warning}\n")

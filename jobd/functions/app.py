@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, overload
 from actors.core.python.app_name import APP, APP_NAME
 from actors.core.python.inlined import inlined
 from actors.core.python.loading import loading
-from jobd.functions.app_keys import APP_VARIABLE, AppKeys
+from jobd.functions.app_keys import APP_VARIABLE, AppKeys, member_name
 from jobd.functions.function import JobDecorator, JobFunction
 from jobd.functions.server import server
 from jobd.functions.spec_keys import name_for
@@ -44,12 +44,16 @@ class App:
             raise ValueError(
                 f"{name!r} can't name an app; use up to 31 lowercase letters, digits, _ and -"
             )
-        self.name = name
         self._keys = AppKeys(name, deployed=deployed)
         self._defaults = {**defaults, APP: self._keys}
         self._functions: dict[tuple[str, str], JobFunction[..., Any, Any]] = {}
         self._schedules: dict[str, dict[str, Any]] = {}
         self._servers: dict[str, type] = {}
+
+    @property
+    def name(self) -> str:
+        """The app's name. In a job of a deployed version, it is the name of that deployment."""
+        return self._keys.name
 
     def __repr__(self) -> str:
         return f"<jobd.App {self.name}>"
@@ -72,7 +76,8 @@ class App:
         if function is None:
             return lambda decorated: self.job(decorated, **keys)
         made: Any = JobFunction(function, {})  # which checks the function
-        made._keys = self._keys.merged(self._defaults, {"name": name_for(made)} | keys)
+        own = self._keys.members[member_name(made)] = {"name": name_for(made)} | keys
+        made._keys = self._keys.merged(self._defaults, own)
         self._functions[made.__module__, made.__name__] = made
         inlined.functions[self.name, made.__name__] = made
         return made
@@ -87,7 +92,8 @@ class App:
         """Do the same as `jobd.server`, with those of the app's defaults that suit a server."""
         if cls is None:
             return lambda decorated: self.server(decorated, **keys)
-        keys = self._keys.of_server(self._defaults, {"name": name_for(cls)} | keys)
+        own = self._keys.members[member_name(cls)] = {"name": name_for(cls)} | keys
+        keys = self._keys.of_server(self._defaults, own)
         if repr(known := self._servers.get(keys["name"], cls)) != repr(cls):
             raise ValueError(f"{known} is already named {keys['name']}; give {cls} another `name`")
         self._servers[keys["name"]] = server(cls, **keys)
@@ -135,9 +141,9 @@ class App:
             for name, cls in self._servers.items():
                 inlined.cluster.server(name, cls)
             return []
-        from jobd.functions.app_deployment import deploy_app
+        from jobd.functions.app_deployment import Declared, deploy_app
         from jobd.functions.app_version import DeployOptions
 
-        functions = [each._definition for each in self._functions.values()] if by_name else None
-        wishes = DeployOptions(**options)
-        return deploy_app(self._keys, functions, self._schedules, self._servers, wishes)
+        functions = list(self._functions.values()) if by_name else None
+        declared = Declared(self._defaults, functions, self._schedules, self._servers)
+        return deploy_app(self._keys, declared, DeployOptions(**options))

@@ -14,16 +14,18 @@ from jobd.client import Client
 from jobd.client.durations import with_durations
 from jobd.client.sent_files import sent_values
 from jobd.files.sizes import some_of
-from jobd.functions.app_keys import AppKeys
+from jobd.functions.app_keys import AppKeys, member_name
+from jobd.functions.app_settings import DEFAULTS
 from jobd.functions.app_version import DeployOptions, Version
 from jobd.functions.clients import blocking_client
-from jobd.functions.definition import Definition
-from jobd.functions.deployment import delete_server, server_spec
+from jobd.functions.deployment import delete_server, server_definition, server_spec
+from jobd.functions.function import JobFunction
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.server import declaration_of
 from jobd.functions.snapshots import with_app_version
 
 Kind = Literal["app", "schedule", "server"]
+_TRIAL: Final = "getattr(sys.modules.get('jobd.functions.app_keys'), 'import_warning', str)()"
 _PRUNING: Final = "delete it with --prune or prune=True"
 
 
@@ -40,15 +42,18 @@ class _Stored(NamedTuple):
     definition: object
 
 
-def deploy_app(
-    app: AppKeys,
-    functions: list[Definition] | None,
-    schedules: dict[str, dict[str, Any]],
-    servers: dict[str, Any],
-    options: DeployOptions,
-) -> list[Change]:
+class Declared(NamedTuple):
+    """The parts of an app. It has `functions` only if it is deployed as a version."""
+
+    defaults: dict[str, Any]
+    functions: list[JobFunction[..., Any, Any]] | None
+    schedules: dict[str, dict[str, Any]]
+    servers: dict[str, Any]
+
+
+def deploy_app(app: AppKeys, parts: Declared, options: DeployOptions) -> list[Change]:
     """Implement `App.deploy`. Each change is printed at once, because the next one may fail."""
-    client = blocking_client(None)
+    client, (defaults, functions, schedules, servers) = blocking_client(None), parts
     declared: list[tuple[Kind, str]] = [("server", name) for name in servers]
     declared += [("schedule", name) for name in schedules]
     before = {each: _own(client, app, *each) for each in declared}
@@ -56,8 +61,9 @@ def deploy_app(
     before |= {each: _stored(client, *each) for each in undeclared}
     version = None if functions is None else Version(client, app.name, partial(say, app.name))
     if version is not None:
-        for definition in functions or ():
-            version.add_function(definition)
+        for function in functions or ():
+            version.add_function(function._definition)
+            version.add_settings(member_name(function), function._keys, function._definition.root)
         uploaded = partial(_uploaded, client, app)
         schedules = {name: version.add_schedule(each, uploaded) for name, each in schedules.items()}
     specs = [_checked(client, app, spec) for spec in schedules.values()]
@@ -74,12 +80,15 @@ def deploy_app(
 
     if version is not None:
         for server in servers.values():
-            version.add_definition(
-                server_spec(*declaration_of(server), client, check=options.check)
-            )
+            cls, loaded, keys = declaration_of(server)
+            definition = server_definition(cls, loaded, keys)
+            version.add_definition(server_spec(definition, cls, check=options.check))
+            version.add_settings(member_name(cls), keys, definition.root)
+        with suppress(InvalidInput):  # for an `env_file` that every function replaces
+            version.add_settings(DEFAULTS, defaults, version.root)
         for spec in specs:
             version.add_definition(client.run(sent_values(with_durations(spec))))
-        if (stored := store_version(app.name, version, options, others=undeclared)) is None:
+        if (stored := store_version(app.name, version, options, _TRIAL, undeclared)) is None:
             return []
         changes += stored
     for name, server in servers.items():
@@ -102,7 +111,7 @@ def deploy_app(
 
 
 def store_version(
-    app: str, version: Version, options: DeployOptions, trial: str = "", others: Sized = ()
+    app: str, version: Version, options: DeployOptions, trial: str, others: Sized = ()
 ) -> list[Change] | None:
     """Deploy a version, and print and return the change, or None if it waits. Raises JobdError.
 

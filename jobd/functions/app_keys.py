@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+import sys
+from collections.abc import Iterable, Mapping
+from functools import reduce
 from typing import Any, Final
 
 from actors.core.python.app_name import APP
-from actors.core.python.variables import DEPLOYED
+from actors.core.python.variables import APP_ENTRY, APP_SETTINGS, DEPLOYED
 
 APP_VARIABLE: Final = "JOBD_APP"
 _NAME_CHARS: Final = 63
@@ -24,14 +26,52 @@ _OF_CALLS: Final = (
     "idempotency",
     "node_lost",
 )
+_declared_names: Final = set[str]()  # of all apps in this process
 
 
 class AppKeys:
-    """The part of an app that its functions know. A decorator's keys have it under `APP`."""
+    """The part of an app that its functions know. A decorator's keys have it under `APP`.
+
+    `members` has the keys that each function and class has been given, by its `member_name`.
+    """
 
     def __init__(self, name: str, *, deployed: bool = False) -> None:
-        self.name = name
+        self.declared_name = name
         self.deployed = deployed
+        self.members: dict[str, dict[str, Any]] = {}
+        _declared_names.add(name)
+
+    @property
+    def name(self) -> str:
+        """The app's name. In a job of a stored version, that is the name of the stored app."""
+        return os.environ[APP_VARIABLE] if self.is_running else self.declared_name
+
+    @property
+    def is_running(self) -> bool:
+        """Whether this process is a job of a stored version of this app, under whichever name."""
+        if (entry := os.getenv(APP_ENTRY)) is None or not (stored := os.getenv(APP_VARIABLE)):
+            return False
+        return stored == self.declared_name if stored in _declared_names else entry in self.members
+
+    def as_stored(
+        self, member: Any, keys: dict[str, Any], options: Iterable[dict[str, Any]] = ()
+    ) -> dict[str, Any]:
+        """Return the keys of a function or a class, which has had `options`, for its own job."""
+        if not self.is_running:
+            return keys
+        from jobd.functions import app_settings
+
+        settings = app_settings.unpacked(text) if (text := os.getenv(APP_SETTINGS)) else {}
+        own = self.members.get(name := member_name(member), {})
+        if name in settings:
+            keys = app_settings.with_local_files(settings[name], keys)
+        elif own and app_settings.DEFAULTS in settings:  # the deploy hasn't imported it
+            merge = self.of_server if isinstance(member, type) else self.merged
+            keys = app_settings.with_local_files(merge(settings[app_settings.DEFAULTS], own), keys)
+        elif "name" in own:
+            keys = self.merged(keys, {"name": own["name"]})
+        keys = reduce(self.merged, options, keys)
+        return app_settings.with_settings(keys, settings) if settings else keys
 
     @property
     def calls_by_name(self) -> bool:
@@ -62,6 +102,26 @@ class AppKeys:
         )
         own = {"labels": {APP: self.name}, "environment": {APP_VARIABLE: self.name}}
         return _merged(own | ({"reuse": True} if can_reuse else {}), keys)
+
+
+def member_name(member: Any) -> str:
+    """Return `MODULE:NAME` of a function or a class, as it is in a job."""
+    module = member.__module__
+    if module == "__main__":
+        module = os.path.basename(getattr(sys.modules[module], "__file__", "")).removesuffix(".py")  # noqa: PTH119
+    return f"{module}:{member.__name__}"
+
+
+def import_warning() -> str:
+    """Return a warning if a check has imported its app under another name, or else ""."""
+    if not _declared_names or (stored := os.getenv(APP_VARIABLE)) in _declared_names:
+        return ""
+    names = ", ".join(sorted(_declared_names))
+    return (
+        f"on the node, your code declares {names} instead of {stored}. Its functions and classes "
+        f"stay in {stored}, but its other code lacks your variables; add them to the app's "
+        "`environment`"
+    )
 
 
 def _merged(old: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str, Any]:

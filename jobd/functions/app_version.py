@@ -9,19 +9,25 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
+from actors import limits
 from actors.core.python.variables import DEPLOYED, MARK_UNSET
 from actors.model.app import VERSIONS_SCHEMA, Function
 from jobd.client import Client
 from jobd.client.json_value import json_of
 from jobd.files.origin import origin_of
 from jobd.functions.app_check import OWN_PYTHON, check_app
+from jobd.functions.app_keys import APP_VARIABLE
 from jobd.functions.app_progress import follow
+from jobd.functions.app_settings import DEFAULTS, Settings, packed, portable, with_settings
 from jobd.functions.definition import Definition
 from jobd.functions.left_out import left_out_of
+from jobd.functions.spec_keys import with_class_names
 
 _CODE_KEYS: Final = ("type", "module", "code", "dependencies", "python", "files")
 _CHOSEN_BY_SCHEDULE: Final[tuple[str, ...]] = ("name", "labels", "trigger", "input")
+_ALL_SETTINGS_BYTES: Final = limits.CONTENT_BYTES // 2  # each function has its own copy
 _DERIVED: Final = ("input_schema", "output_schema", "tagged_input")
 
 
@@ -53,6 +59,7 @@ class Version:
         self._functions: dict[str, Function] = {}
         self._specs: dict[Definition, dict[str, Any]] = {}
         self._definitions: list[dict[str, Any]] = []
+        self._settings: Settings = {}
         self.takes_definitions = client.cluster().level >= VERSIONS_SCHEMA
 
     def add_function(self, definition: Definition) -> None:
@@ -111,6 +118,15 @@ class Version:
         """Record the uploaded spec of a class or a schedule."""
         self._definitions.append(spec)
 
+    def add_settings(self, member: str, keys: dict[str, Any], root: Path) -> None:
+        """Record the keys with which a function or a class was declared."""
+        self._settings[member] = portable(with_class_names(keys), root)
+
+    @property
+    def root(self) -> Path:
+        """The folder of its code."""
+        return next((each.root for each in self._specs), Path())
+
     @property
     def is_empty(self) -> bool:
         """Whether it has no functions, classes or schedules."""
@@ -125,17 +141,36 @@ class Version:
             self._say(left_out)
         client, app = self._client, self._app
         bases = [msgspec.json.decode(text) for text in self._bases]
+        settings = self._fitting_settings()
+
+        def carrying(keys: dict[str, Any]) -> dict[str, Any]:
+            is_own = settings and (keys.get("environment") or {}).get(APP_VARIABLE) == app
+            return with_settings(keys, settings) if is_own else keys
+
+        functions = {name: replace(f, keys=carrying(f.keys)) for name, f in self._functions.items()}
         if not self.takes_definitions:
             specs = self._specs.values()
             checked = not options.now and check_app(client, app, specs, trial, self._say)
-            client.apps.put(app, bases, self._functions, checked=checked)
+            client.apps.put(app, bases, functions, checked=checked)
             return True
-        origin = origin_of(next((each.root for each in self._specs), Path()))
-        body: dict[str, Any] = {"bases": bases, "functions": self._functions}
-        body |= {"definitions": self._definitions}
+        origin = origin_of(self.root)
+        body: dict[str, Any] = {"bases": bases, "functions": functions}
+        body |= {"definitions": list(map(carrying, self._definitions))}
         body |= {"now": options.now, "prune": options.prune, "trial": trial, "python": OWN_PYTHON}
         body |= {"commit": origin.commit, "has_edits": origin.has_edits}
         return follow(client, app, client.apps.deploy(app, body), self._say)
+
+    def _fitting_settings(self) -> Settings:
+        """Return as many of the settings as each job can carry."""
+        room = min(limits.APP_SETTINGS_BYTES, _ALL_SETTINGS_BYTES // (len(self._functions) + 1))
+        if len(packed(self._settings)) <= room:
+            return self._settings
+        self._say(
+            "warning: the settings are too large to travel with each job (APP_SETTINGS_BYTES), so "
+            "the children of maps and durable functions may get those that the code has on the node"
+        )
+        defaults = {name: each for name, each in self._settings.items() if name == DEFAULTS}
+        return defaults if len(packed(defaults)) <= room else {}
 
 
 def _marked(spec: dict[str, Any]) -> dict[str, Any]:

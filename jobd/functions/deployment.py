@@ -29,7 +29,7 @@ def deploy(
     cls: type, loaded: LoadedModule, keys: dict[str, Any], channel: Channel, *, check: bool
 ) -> None:
     """Define the server, and stop a job with older code. Raises TypeError and JobdError."""
-    definition = _definition(cls, loaded, keys)
+    definition = server_definition(cls, loaded, keys)
     if inlined.cluster is not None:
         return
     called, url = channel.cluster()
@@ -46,19 +46,17 @@ def deploy(
         definition.submit(definition.keys())
 
 
-def server_spec(
-    cls: type, loaded: LoadedModule, keys: dict[str, Any], client: Client, *, check: bool
-) -> dict[str, Any]:
+def server_spec(definition: Definition, cls: type, *, check: bool) -> dict[str, Any]:
     """Upload the code of an app's class, and return its spec. `check` is as for `deploy`."""
-    RemoteServer(keys["name"], cls)  # which checks the methods
-    definition = _definition(cls, loaded, keys)
-    spec = definition.prepared(definition.keys(), client)
+    spec = definition.prepared(definition.keys())
+    RemoteServer(spec["name"], cls)  # which checks the methods
     if check:
-        _try_out(client, spec)
+        _try_out(definition.client, spec)
     return spec
 
 
-def _definition(cls: type, loaded: LoadedModule, keys: dict[str, Any]) -> Definition:
+def server_definition(cls: type, loaded: LoadedModule, keys: dict[str, Any]) -> Definition:
+    """Return the definition of a class with its decorator's keys. Raises TypeError."""
     try:
         signature_of(cls).bind()
     except TypeError:

@@ -124,7 +124,10 @@ class JobFunction(Generic[P, R, Returned]):
 
         now = self._current()
         if now._cached is None or now._cached.code != now._loaded.text():
-            keys = with_class_names(now._keys)
+            keys = now._keys
+            keys = with_class_names(
+                keys[APP].as_stored(now, keys, now._options) if APP in keys else keys
+            )
             now._cached = Definition(now._function, now._loaded, keys, now._client)
         warn_of_changed_constants(now._loaded.module, now._cached.code)
         return now._cached

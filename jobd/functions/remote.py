@@ -48,6 +48,7 @@ class RemoteServer:
             raise InvalidInput(f"{name!r} is not the name of a server")
         self._name = name
         self._class = cls
+        self._stored_name: Callable[[], str] | None = None
         self._variables = tuple(each for each in os.environ.items() if each[0].startswith("JOBD_"))
         for key, method in (public_methods(cls, self) if cls else {}).items():
             setattr(self, key, RemoteMethod(self._channel, key, method))
@@ -61,13 +62,18 @@ class RemoteServer:
         return f"<server {self._name}>"
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return RemoteServer, (self._name, self._class)
+        return RemoteServer, (self._resolved(), self._class)
+
+    def _resolved(self) -> str:
+        if (find := self._stored_name) is not None:
+            self._name, self._stored_name = find(), None
+        return self._name
 
     def _channel(self) -> Channel:
         loading.stop()
         if inlined.cluster is not None:
             return cast("Channel", inlined.cluster.server(self._name, self._class))
-        return channel_to(self._name, self._variables)
+        return channel_to(self._resolved(), self._variables)
 
 
 class RemoteMethod:

@@ -22,6 +22,7 @@ from typing import (
     overload,
 )
 
+from actors.core.python.app_name import APP
 from actors.core.python.loading import loading
 from actors.core.python.variables import CALLER_PACKAGES
 from jobd.functions.function import Mappable
@@ -115,7 +116,10 @@ def get_server(wanted: str | type, /, name: str = "") -> Any:
 
     if isinstance(wanted, str):
         return RemoteServer(wanted)
-    return RemoteServer(name or _declared(wanted).keys["name"], wanted)
+    handle = RemoteServer(name or _declared(wanted).keys["name"], wanted)
+    if not name and APP in _declared(wanted).keys:  # a job knows its app only after its import
+        handle._stored_name = lambda: declaration_of(wanted)[2]["name"]
+    return handle
 
 
 def _add_caller_packages() -> None:
@@ -129,7 +133,8 @@ def _add_caller_packages() -> None:
 def declaration_of(cls: type) -> tuple[type, LoadedModule, dict[str, Any]]:
     """Return a server's class after any reload, with its module and its decorator's keys."""
     declared = _declared(current := _current(cls))
-    return current, declared.loaded, declared.keys
+    app = declared.keys.get(APP)
+    return current, declared.loaded, app.as_stored(current, declared.keys) if app else declared.keys
 
 
 def _current(cls: type) -> type:

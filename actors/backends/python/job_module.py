@@ -21,7 +21,17 @@ from actors.backends.python.boundary import imported
 from actors.backends.python.module_files import ModuleFiles
 from actors.backends.python.preloading import is_installed, preload
 from actors.core.python.loading import LoadingStopped, loading
-from actors.core.python.variables import AROUND, OWN_PACKAGE, PROJECT, PROJECT_ROOT, SETUP, WORKER
+from actors.core.python.variables import (
+    APP_ENTRY,
+    APP_SETTINGS,
+    AROUND,
+    DEPLOYED,
+    OWN_PACKAGE,
+    PROJECT,
+    PROJECT_ROOT,
+    SETUP,
+    WORKER,
+)
 
 _KEPT: Final = ("__main__", "actors")  # they run the job
 
@@ -153,6 +163,8 @@ class JobModule:
             self.load()
         if not callable(found := getattr(self._module, name, None)):
             raise AttributeError(f"{self.path} has no function {name!r}")
+        if APP_SETTINGS in os.environ or DEPLOYED in os.environ:
+            os.environ[APP_ENTRY] = f"{getattr(found, '__module__', '')}:{name}"
         is_decorated = type(found).__module__ == "jobd.functions.function"
         return getattr(found, "__wrapped__", found) if is_decorated else found
 

@@ -33,6 +33,7 @@ RETRY_FOR: Final = "JOBD_RETRY_FOR"  # a variable with the names in `retry_for`,
 PROJECT_ROOT: Final = "JOBD_PROJECT_ROOT"  # a variable with a subfolder to import modules from
 DEPLOYED: Final = "JOBD_DEPLOYED"  # a variable that is set in a call by name
 DEPLOYER_PYTHON: Final = "JOBD_DEPLOYER_PYTHON"  # a variable of a check, with a version like 3.13
+APP_SETTINGS: Final = "JOBD_APP_SETTINGS"  # a variable with the settings of a stored version
 APP_ENTRY: Final = "JOBD_APP_ENTRY"  # a variable with the MODULE:NAME that an app's job is running
 WORKER: Final = "JOBD_REUSED_WORKER"  # a variable with the folder of a reused worker
 ARGUMENT_FILES: Final = ".jobd-arguments"  # the target of the files with a call's large arguments
