@@ -42,7 +42,8 @@ def follow(client: Client, app: str, begun: DeployView, say: Callable[[str], Non
             "passed. To skip it, deploy with --now or now=True."
         )
     elif deploy.job:
-        raise explained(app, failure_of(client, client.get_job(deploy.job)))
+        check = client.get_job(deploy.job)
+        raise explained(app, failure_of(client, check), check.spec)
     if deploy.problem:
         outcome = "is current, but" if deploy.state == "done" else "can't be checked:"
         raise Conflict(f"version {deploy.version.version} of {app} {outcome} {deploy.problem}")

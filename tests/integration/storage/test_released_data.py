@@ -249,6 +249,10 @@ def test_its_deployed_app_runs_the_queued_call_and_a_new_call(opened):
     new = node.call("POST", "/apps/texts/functions/measure", {"args": [["new"]]})["id"]
     for call, lengths in ((opened.ids["call"], [6]), (new, [3])):
         assert node.call("GET", f"/jobs/{succeeded(node, call)}/output") == lengths
+    node.call("PUT", "/apps/texts", {"bases": [], "functions": {}})
+    assert node.call("POST", "/apps/texts/rollback", {"version": 1})["version"]["restores"] == 1
+    again = node.call("POST", "/apps/texts/functions/measure", {"args": [["again"]]})["id"]
+    assert node.call("GET", f"/jobs/{succeeded(node, again)}/output") == [5]
 
 
 @since("0.5.0")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import sys
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -10,6 +11,7 @@ import pytest
 
 import jobd
 from actors.core.python.variables import APP_ENTRY, APP_SETTINGS
+from jobd.cli.jobs.app import _python
 from jobd.functions.app_keys import member_name
 from jobd.functions.app_settings import DEFAULTS, packed, portable, unpacked, with_settings
 from jobd.functions.app_version import Version
@@ -64,3 +66,14 @@ def test_settings_that_are_too_large_are_left_out_with_a_warning():
     version.add_settings("a:f", {"description": random.Random(0).randbytes(9000).hex()}, Path())
     assert version._fitting_settings() == {DEFAULTS: STAGING}
     assert "APP_SETTINGS_BYTES" in said[0]
+
+
+def test_a_deploy_imports_the_app_in_the_python_on_the_path(tmp_path, monkeypatch):
+    (python := tmp_path / "python").write_text("#!/bin/sh\n")
+    python.chmod(0o755)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("VIRTUAL_ENV", raising=False)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    assert _python() == str(python)
+    python.write_text("#!/bin/sh\nexit 1")  # it lacks JobD
+    assert _python() == sys.executable

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import sys
+from types import ModuleType
+
 import pytest
 
 from actors import limits
+from actors.backends.python.tracebacks import describe
 from actors.core import job
 from actors.core.cluster import session
 from actors.core.scheduling.explain import explain
@@ -138,10 +142,10 @@ def test_a_check_imports_every_class_and_constructs_those_without_a_gpu(shop, ke
     shop.begin("2", [warm_class("class Till:\n def __init__(self): made.append(1)", **keys)])
     shop.run_check()
     shop.run_check()
-    module = type(pytest)("till")
+    module = ModuleType("till")
     module.made = made
     with pytest.MonkeyPatch.context() as patch:
-        patch.setitem(__import__("sys").modules, "till", module)
+        patch.setitem(sys.modules, "till", module)
         patch.setenv("JOBD_APP_ENTRY", "")
         exec(shop.spec(shop.latest.job).backend["code"], vars(module))
         module.jobd_check_deploy()
@@ -169,3 +173,12 @@ def test_a_check_names_both_pythons(shop):
     shop.run_check(output=Output(b'["3.11",null]', 13))
     (warning,) = shop.latest.warnings
     assert "from Python 3.13, but runs on Python 3.11" in warning and 'python="3.13"' in warning
+    shop.finish(shop.start_on(shop.latest.job, CLOUD), "failed", "install", detail="uv failed")
+    shop.advance()
+    assert shop.latest.problem.endswith('from Python 3.13, which python="3.13" selects')
+
+
+def test_a_check_that_raises_names_both_pythons(monkeypatch):
+    monkeypatch.setenv("JOBD_DEPLOYER_PYTHON", "3.99")
+    line, _ = describe(SyntaxError("invalid syntax"))
+    assert f"from Python 3.99, but runs on Python 3.{sys.version_info.minor}" in line
