@@ -47,7 +47,7 @@ from jobd.api.jobs import (
     queue,
     tunnels,
 )
-from jobd.api.overview import changes, series, sources, why
+from jobd.api.overview import app_status, changes, series, sources, why
 from jobd.api.pipelines import pipelines, runs
 from jobd.api.routing.route import Route
 from jobd.api.schedules import schedule_preview, schedules
@@ -89,6 +89,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *apps.ROUTES,
     *deploys.ROUTES,
     *app_calls.ROUTES,
+    *app_status.ROUTES,
     *outcome.ROUTES,
     *modules.ROUTES,
     *file_sets.ROUTES,

@@ -9,6 +9,7 @@ from typing import Any, Final, TypeVar
 import msgspec
 
 from actors.errors import NotFound
+from jobd.api.views.app_status_views import AppStatus, RetriedCalls
 from jobd.api.views.app_views import AppPage, AppView
 from jobd.api.views.deploy_views import DeployView
 from jobd.client.endpoints import Ops
@@ -58,6 +59,16 @@ class Apps(Section[C]):
     def get(self, name: str) -> Operation[AppView]:
         """Return the current version of an app. Raises NotFound."""
         return Ops.get_app(name).into(AppView)
+
+    @verb
+    def status(self, name: str, *, function: str | None = None) -> Operation[AppStatus]:
+        """Return the waiting and failed calls of an app, and its classes and schedules."""
+        return Ops.get_app_status(name, function=function).into(AppStatus)
+
+    @verb
+    def retry(self, name: str, *, function: str | None = None) -> Operation[RetriedCalls]:
+        """Retry the failed calls of an app that haven't been retried. Raises NotFound."""
+        return Ops.retry_app_calls(name, function=function).into(RetriedCalls)
 
     @listing
     def list(self) -> Items[AppView]:

@@ -27,6 +27,7 @@ from jobd.api.views.access_views import (
     SessionView,
     TokenView,
 )
+from jobd.api.views.app_status_views import AppStatus, FunctionStatus, RetriedCalls
 from jobd.api.views.app_views import AppView
 from jobd.api.views.audit_views import AuditView, VerdictView
 from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastView, NodeResult
@@ -174,6 +175,7 @@ __all__ = [
     "ActorRow",
     "ActorView",
     "ApiReply",
+    "AppStatus",
     "AppView",
     "ArtifactView",
     "AsyncClient",
@@ -228,6 +230,7 @@ __all__ = [
     "Fired",
     "FolderView",
     "ForeignProcess",
+    "FunctionStatus",
     "Gap",
     "GpuHolder",
     "GpuPause",
@@ -303,6 +306,7 @@ __all__ = [
     "Redriven",
     "ResultView",
     "RetentionView",
+    "RetriedCalls",
     "RunBegun",
     "RunDetail",
     "RunStory",

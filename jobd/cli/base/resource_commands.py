@@ -52,8 +52,14 @@ class ResourceCommands:
             note_warnings(file, document.placed_in_file(stored.get("warnings", ())))
             click.echo(stored["revision"])
 
-    def add_list(self, list_: Endpoint, columns: Sequence[Column], text: str) -> None:
-        """Add `list` with this help text."""
+    def add_list(
+        self,
+        list_: Endpoint,
+        columns: Sequence[Column],
+        text: str,
+        more: Callable[[Session, Any], Any] = lambda _, item: item,
+    ) -> None:
+        """Add `list` with this help text. `more` completes an item with further requests."""
 
         @self._group.command("list", help=text)
         @limit_option
@@ -62,6 +68,7 @@ class ResourceCommands:
         @pass_session
         def _(session: Session, limit: int, cursor: str | None, form: str) -> None:
             page = session.client.call(list_(limit=limit, cursor=cursor))
+            page["items"] = [more(session, item) for item in page["items"]]
             print_items(form, page, kind=self._kind, columns=columns, key="name")
 
     def add_delete(self, delete: Endpoint, text: str) -> None:

@@ -16,7 +16,7 @@ from jobd.cli.base.complete import APP
 from jobd.cli.base.output import note
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.jobs.app_view import COLUMNS
+from jobd.cli.jobs.app_view import COLUMNS, with_status
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
@@ -29,7 +29,7 @@ def app() -> None:
 
 
 _common = ResourceCommands(app, APP)
-_common.add_list(Ops.list_apps, COLUMNS, "List the deployed apps.")
+_common.add_list(Ops.list_apps, COLUMNS, "List the deployed apps.", with_status)
 _common.add_delete(
     Ops.delete_app, "Delete an app.\n\nIts running calls finish, and its waiting calls fail."
 )

@@ -1,23 +1,181 @@
-"""How `jobctl` shows deployed apps."""
+"""Show a deployed app with its calls, print their logs, and retry those that have failed."""
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any, Final
 
+from actors.core.python.app_name import APP
+from actors.errors import NotFound
+from jobd.cli.base.failure import NOT_FOUND, Failure
 from jobd.cli.base.health_columns import health_text
-from jobd.cli.base.output import Column, age, print_one
+from jobd.cli.base.output import (
+    Column,
+    age,
+    field_lines,
+    note,
+    number_column,
+    print_lines,
+    print_one,
+    table_lines,
+    time_until,
+)
 from jobd.cli.base.session import Session
+from jobd.cli.base.stdio import outlive_output
+from jobd.cli.jobs.job_details import logs_among
+from jobd.cli.jobs.starting import stay_with_job
 from jobd.client.endpoints import Ops
 
+_Item = dict[str, Any]
+
+
+def with_status(session: Session, app: _Item) -> _Item:
+    """Add the calls, classes and schedules to an app, unless its node is too old to know them."""
+    with suppress(NotFound):
+        return app | {"status": session.client.call(Ops.get_app_status(app["name"]))}
+    return app
+
+
+def _functions(app: _Item) -> list[_Item]:
+    return app["status"]["functions"] if "status" in app else []
+
+
+def _health(app: _Item) -> str:
+    """Say which functions need attention, even if the app's latest call has succeeded."""
+    failing = ", ".join(each["name"] for each in _functions(app) if each["failed"])
+    own = f"failed calls of {failing}" if failing else health_text(app)
+    return "; ".join(filter(None, (app["warning"], _deploy(app), own)))
+
+
+def _deploy(app: _Item) -> str:
+    if not (deploy := app.get("deploy")) or deploy["state"] in ("storing", "done"):
+        return ""
+    words = {"checking": "is being checked", "waiting": "waits for a node to check it"}
+    words |= {"failed": "failed its check", "cancelled": "was cancelled"}
+    return f"version {deploy['version']['version']} {words[deploy['state']]}"
+
+
+def _total(field: str) -> Column:
+    def text(app: _Item) -> str:
+        return str(sum(each[field] for each in _functions(app))) if "status" in app else ""
+
+    return field.upper(), text
+
+
+def _version(item: _Item) -> str:
+    restores = f" (copy of {item['restores']})" if item.get("restores") else ""
+    return f"{item['version']}{restores}{'' if item['checked'] else ' (unchecked)'}"
+
+
+def _commit(version: _Item) -> str:
+    return (version["commit"] or "")[:12] + (" with edits" if version["has_edits"] else "")
+
+
+_NAME: Final[Column] = ("NAME", lambda item: item["name"])
+_DEPLOYED: Final[Column] = ("DEPLOYED", lambda item: age(item["deployed_at"]))
+_STATE: Final[Column] = ("STATE", lambda item: item["state"])
 COLUMNS: Final[tuple[Column, ...]] = (
-    ("NAME", lambda item: item["name"]),
-    ("VERSION", lambda item: f"{item['version']}{'' if item['checked'] else ' (unchecked)'}"),
+    _NAME,
+    ("VERSION", _version),
     ("FUNCTIONS", lambda item: str(len(item["functions"]))),
-    ("DEPLOYED", lambda item: age(item["deployed_at"])),
-    ("HEALTH", lambda item: item["warning"] or health_text(item)),
+    _DEPLOYED,
+    _total("waiting"),
+    _total("failed"),
+    ("HEALTH", _health),
+)
+_FUNCTIONS: Final[tuple[Column, ...]] = (
+    ("FUNCTION", _NAME[1]),
+    *(number_column(field.upper(), field) for field in ("waiting", "running", "failed")),
+)
+_CALLS: Final[tuple[Column, ...]] = (
+    ("FUNCTION", lambda call: call["function"]),
+    ("CALL", lambda call: call["which"]),
+    ("ID", lambda call: call["id"]),
+    ("SINCE", lambda call: age(call["since"])),
+    ("STATE", lambda call: call["detail"] if call["finished_at"] else call["sentence"]),
+)
+_SCHEDULES: Final[tuple[Column, ...]] = (
+    ("SCHEDULE", _NAME[1]),
+    _STATE,
+    ("NEXT", lambda item: item["next_at"] and time_until(item["next_at"])),
+    ("HEALTH", health_text),
 )
 
 
 def show(session: Session, name: str, *, form: str) -> None:
-    """Show the current version of an app, and its functions."""
-    print_one(form, session.client.call(Ops.get_app(name)), name=f"app/{name}")
+    """Show an app's versions, the calls of each function, and its classes and schedules."""
+    app = with_status(session, session.client.call(Ops.get_app(name)))
+    if form not in ("table", "wide") or "status" not in app:
+        print_one(form, app, name=f"app/{name}")
+        return
+    status, deploy = app["status"], app["deploy"] or {}
+    facts = {"name": name, "version": _version(app), "health": _health(app)}
+    if deploy.get("problem") or _deploy(app):
+        facts |= {"problem": deploy["problem"], "check": deploy["job"]}
+    print_lines(field_lines("table", facts))
+    calls = [
+        each[field] | {"function": each["name"], "which": field.replace("_", " ")}
+        for each in status["functions"]
+        for field in ("first_waiting", "last_failed")
+        if each[field]
+    ]
+    by: Column = ("BY", lambda item: status["deployers"].get(item["principal"], item["principal"]))
+    _print_table(_FUNCTIONS, status["functions"])
+    _print_table(_CALLS, calls)
+    _print_table((("CLASS", _NAME[1]), _STATE), status["classes"])
+    _print_table(_SCHEDULES, status["schedules"])
+    _print_table((("VERSION", _version), _DEPLOYED, by, ("COMMIT", _commit)), app["versions"])
+    if any(each["failed"] for each in status["functions"]):
+        note(
+            "",
+            f"`jobctl app logs {name}` shows why, and `jobctl app retry {name}` retries them.",
+        )
+
+
+def _print_table(columns: Sequence[Column], items: list[_Item]) -> None:
+    if items:
+        print_lines(["", *table_lines(columns, items)])
+
+
+def logs(session: Session, name: str, *, follow: bool, since: str | None, tail: int | None) -> None:
+    """Print the log of each function's last failed call, or else that of the newest call.
+
+    Write APP/FUNCTION for a single function. A call that has been retried doesn't count as failed.
+    """
+    app, _, function = name.partition("/")
+    status = session.client.call(Ops.get_app_status(app, function=function or None))
+    failed = (each for each in status["functions"] if each["last_failed"])
+    titles = {
+        each["last_failed"]["id"]: f"the last failed call of {each['name']}" for each in failed
+    }
+    for job_id, title in (titles or {_newest(session, app, function): "the newest call"}).items():
+        logs_among(session, job_id, title, follow=follow, since=since, tail=tail)
+
+
+def _newest(session: Session, app: str, function: str) -> str:
+    for job in session.client.call(Ops.list_jobs(label=f"{APP}={app}", limit=200))["items"]:
+        called = session.client.call(Ops.get_job(job["id"]))["spec"].get("app_call")
+        if called and function in ("", called["function"]):
+            return str(job["id"])
+    raise Failure(
+        f"{function or app} has no recent calls",
+        remedy=f"`jobctl job list --label {APP}={app}` lists the app's jobs.",
+        exit_code=NOT_FOUND,
+    )
+
+
+def retry(session: Session, name: str, *, wait: bool, follow: bool) -> None:
+    """Retry all failed calls that haven't been retried, on the app's current version.
+
+    Write APP/FUNCTION for a single function. A failed call's id then leads its caller to the retry.
+    """
+    app, _, function = name.partition("/")
+    done = session.client.call(Ops.retry_app_calls(app, function=function or None))
+    note(f"{name}: retried {len(done['retries'])} of {done['failed']} failed calls")
+    if problem := done["problem"]:
+        raise Failure(problem.get("detail") or problem["title"], remedy=problem.get("remedy", ""))
+    if wait or follow:
+        outlive_output()
+        codes = [stay_with_job(session.client, each, follow=follow) for each in done["retries"]]
+        raise SystemExit(next(filter(None, codes), 0))

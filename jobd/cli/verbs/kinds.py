@@ -35,7 +35,11 @@ KINDS: Final = {
     "schedule": {"get": "jobd.cli.triggers.schedule:show"},
     "trigger": {"get": "jobd.cli.triggers.trigger:show"},
     "hook": {"get": "jobd.cli.triggers.hook:show"},
-    "app": {"get": "jobd.cli.jobs.app_view:show"},
+    "app": {
+        "get": "jobd.cli.jobs.app_view:show",
+        "logs": "jobd.cli.jobs.app_view:logs",
+        "retry": "jobd.cli.jobs.app_view:retry",
+    },
     "alert": {"get": "jobd.cli.triggers.alert:show"},
     "node": {"get": "jobd.cli.cluster.node:show", "logs": "jobd.cli.cluster.node:logs"},
     "pool": {"get": "jobd.cli.cluster.pool:show"},

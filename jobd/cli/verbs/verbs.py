@@ -53,7 +53,10 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
         (tuple(KINDS), output_option),
     ),
     "logs": (
-        ((*WORK, "node"), _flag("-f", "--follow", text="Keep printing new lines until the end.")),
+        (
+            (*WORK, "node", "app"),
+            _flag("-f", "--follow", text="Keep printing new lines until the end."),
+        ),
         (
             ("job",),
             click.option(
@@ -71,7 +74,7 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
             ),
         ),
         (
-            WORK,
+            (*WORK, "app"),
             click.option(
                 "--since",
                 metavar="TIME|DURATION",
@@ -79,7 +82,7 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
             ),
         ),
         (
-            (*WORK, "node"),
+            (*WORK, "node", "app"),
             click.option(
                 "-n", "--tail", type=click.IntRange(1), metavar="N", help="Only the last N lines."
             ),
@@ -138,7 +141,8 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
         ),
         (("run",), _flag("--latest", text="Give the run its pipeline's current definition.")),
         (("run",), no_cache_option),
-        *((("job", "run"), each) for each in (input_option, wait_option, follow_option)),
+        (("job", "run"), input_option),
+        *((("job", "run", "app"), each) for each in (wait_option, follow_option)),
         (("job", "run"), output_option),
     ),
     "cancel": (
@@ -150,11 +154,11 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
 }
 _FOR_ANY_KIND: Final = {
     "get": "Show a job, a run or a definition.",
-    "logs": "Print the logs of a job, a run or a node.",
+    "logs": "Print the logs of a job, a run, an app or a node.",
     "wait": "Wait for jobs or runs to finish.\n\nThe command waits for all of them, and exits with "
     "the code of the first in your list that did not succeed.",
-    "retry": "Repeat a finished job or run.\n\nFor the details, see `jobctl job retry --help` and "
-    "`jobctl runs rerun --help`.",
+    "retry": "Repeat a finished job or run, or the failed calls of an app.\n\nFor the details, "
+    "see `jobctl job retry --help` and `jobctl runs rerun --help`.",
     "cancel": "Cancel jobs or runs.\n\nIf a name fits several that are unfinished, they are listed "
     "and nothing is cancelled. No definition is changed.",
 }

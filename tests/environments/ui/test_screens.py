@@ -29,6 +29,7 @@ SCREENS = {
     "Pipelines": ("failed", "report", "Steps over time"),
     "Runs": ("failed", "report", MARKUP),
     "Broadcasts": ("failed", "everywhere", "node1"),
+    "Apps": ("1 app", "shop", "Versions"),
     "Servers": ("There are no servers",),
     "Schedules": ("Calendar", "yearly", "has not run yet"),
     "Triggers": ("last input rejectedwebhook orders", "orders", "Last rejected"),
@@ -88,6 +89,9 @@ def one_of_everything(node: NodeProcess) -> None:
     node.call("PUT", "/triggers/orders", {"webhook": webhook, "emit": "order:made"})
     with contextlib.suppress(Refused):
         node.call("POST", "/webhooks/orders", {}, {"Authorization": "Bearer wrong"})
+    base = {"name": "run", "type": "python", "code": code, "function": "run"}
+    node.call("PUT", "/apps/shop", {"bases": [base], "functions": {"run": {}}})
+    node.call("POST", "/apps/shop/call/run", {})
     node.call("PUT", "/hooks/react", {"on": "order:made", "pipeline": "report"})
     node.call("PUT", "/modules/page.js", {"code": f"export const run = () => '{MARKUP}';"})
     node.call("PUT", "/kv/pages/home", MARKUP)

@@ -207,6 +207,6 @@ def test_functions_call_each_other_with_code_and_by_name(node, parent, tmp_path)
     for server in "walled-vault", "other-model", "missing":
         assert "only the isolated classes of its own app" in result("ask", server)
     code = "import jobd\njobd.get_server('walled-model').twice(1)"
-    forged = submit_code(parent[1], code, labels={"app": "walled"})
+    forged = submit_code(parent[1], code, labels={"jobd.app": "walled"})
     assert node.ended(forged)["state"] == "failed"
     assert "only the isolated classes" in log_of(node, forged)

@@ -233,6 +233,7 @@ def test_the_commands_that_start_work_have_the_same_flags():
         if shared & flags(command) or path.rpartition(" ")[2] in starting
     }
     assert lacking.pop("stream redrive") == ["--input"]  # the records are the input
+    assert lacking.pop("app retry") == ["--input"]  # each call has its own
     del lacking["why run"]  # here, run is a noun
     assert len(shared) == 3
     assert {path: flags for path, flags in lacking.items() if flags} == {}

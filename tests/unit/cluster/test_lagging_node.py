@@ -1017,6 +1017,13 @@ async def call_with_file(a: Node, b: Node) -> None:
     assert (await asked).value.id
 
 
+@case
+async def retry_app_calls(a: Node, b: Node) -> None:
+    await a.ask("put_app", app_with("f"), name="shop")
+    a.run((await a.ask("call_function", {}, name="shop", function="f")).value.id, code=1)
+    assert (await b.ask("retry_app_calls", name="shop")).value.retries
+
+
 async def ticker(node: Node) -> dict[str, str]:
     """Return a registration for the module of a new job."""
     job = await node.ask("submit_job", {"name": "j", "type": "js", "code": "function tick() {}"})

@@ -20,6 +20,7 @@ import {
   ListOrdered,
   Lock,
   Network,
+  Package,
   Pause,
   Pencil,
   Play,
@@ -48,6 +49,7 @@ const SCREENS: Record<string, LucideIcon> = {
   "/pipelines": Workflow,
   "/runs": CirclePlay,
   "/broadcasts": RadioTower,
+  "/apps": Package,
   "/servers": Server,
   "/schedules": CalendarClock,
   "/triggers": Zap,
@@ -70,7 +72,7 @@ const SCREENS: Record<string, LucideIcon> = {
 /** The first pattern that matches an action's label decides. */
 const ACTIONS: [RegExp, LucideIcon][] = [
   [/^(Edit|Update)| with changes$/, Pencil],
-  [/^(Run again|Rerun|Reset)/, RotateCw],
+  [/^(Run again|Rerun|Reset|Retry)/, RotateCw],
   [/^Run next/, ArrowUpToLine],
   [/^(Run|Release)/, Play],
   [/^Resume/, StepForward],

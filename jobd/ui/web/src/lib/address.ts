@@ -26,6 +26,7 @@ const KEYS = {
   map: "id",
   run: "id",
   broadcast: "id",
+  app: "name",
   pipeline: "name",
   schedule: "name",
   trigger: "name",

@@ -73,6 +73,7 @@ function JobFacts({ job }: { job: JobDetail }) {
   const namesakes = useApi("/jobs/summary", { name: job.name, since: "30d" }).data?.groups[0];
   const nodeName = useNodeName();
   const map = mapOf(job);
+  const app = (job.spec.app_call as { app: string } | undefined)?.app;
   const timeoutMs = job.spec.timeout_ms as number | undefined;
   return (
     <Facts
@@ -106,6 +107,7 @@ function JobFacts({ job }: { job: JobDetail }) {
         Commit:
           job.origin?.commit &&
           `${job.origin.commit.slice(0, 7)}${job.origin.has_edits ? " with edits" : ""}`,
+        "Call of": app && <Subject of={`app/${app}`} />,
         "Step of": job.run && <Subject of={`run/${job.run}`} />,
         "Part of": map && <Subject of={`map/${map}`} />,
         Records: job.batch && (
@@ -115,6 +117,7 @@ function JobFacts({ job }: { job: JobDetail }) {
           <Link href={pageOfGroup(job.batch.topic, job.batch.group)}>{job.batch.group}</Link>
         ),
         "Rerun of": job.retry_of && <Subject of={`job/${job.retry_of}`} />,
+        "Retried by": job.retried_by && <Subject of={`job/${job.retried_by}`} />,
         "Checkpoint on": job.checkpoints?.map(({ node }) => nodeName(node)).join(", "),
         "Resumed by": job.resumed_by && <Subject of={`job/${job.resumed_by}`} />,
         "Latest results": namesakes && namesakes.last.length > 1 && (

@@ -20,7 +20,7 @@ const STILL = { live: false };
 
 /** Return all objects of a list. An object without a page of its own leads to the list's screen. */
 function useNames(
-  path: `/${"pipeline" | "schedule" | "stream" | "trigger" | "hook" | "module" | "dataset" | "server" | "secret"}s`,
+  path: `/${"app" | "pipeline" | "schedule" | "stream" | "trigger" | "hook" | "module" | "dataset" | "server" | "secret"}s`,
   kind: string,
   enabled = true,
 ) {
@@ -90,6 +90,7 @@ function useMatches(text: string): { label: string; href: string; hint: ReactNod
     ...useNames("/hooks", "hook"),
     ...useNames("/modules", "module"),
     ...useNames("/datasets", "dataset"),
+    ...useNames("/apps", "app"),
     ...useNames("/servers", "server"),
     ...nodes.map(({ id, name }) => ({ label: name, href: pageOf("node", id), hint: "node" })),
     ...pools.map(({ name }) => ({ label: name, href: "/pools", hint: "pool" })),

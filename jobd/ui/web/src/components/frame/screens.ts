@@ -10,6 +10,7 @@ export const SCREENS: Record<string, string>[] = [
     Pipelines: "/pipelines",
     Runs: "/runs",
     Broadcasts: "/broadcasts",
+    Apps: "/apps",
     Servers: "/servers",
   },
   {
@@ -30,6 +31,7 @@ const ONE = { limit: 1 };
 /** The lists that tell whether a cluster uses a screen. */
 const CONTENTS: Record<string, () => Promise<{ items: unknown[] }>> = {
   "/broadcasts": () => get("/broadcast", ONE),
+  "/apps": () => get("/apps", ONE),
   "/servers": () => get("/servers", ONE),
   "/triggers": () => get("/triggers", ONE),
   "/hooks": () => get("/hooks", ONE),

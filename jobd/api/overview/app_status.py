@@ -1,0 +1,179 @@
+"""Handlers that show the work of a deployed app, and retry its failed calls."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from typing import Any, Final
+
+from actors.core.deploy.definitions import owned
+from actors.core.job.deployed import code_of, find_app
+from actors.core.job.work import part_of
+from actors.core.server.status import find_server
+from actors.core.store.view import Entry
+from actors.core.text.spelling import did_you_mean
+from actors.errors import InFlight, JobdError, NotFound
+from actors.model import keys
+from actors.model.job import TERMINAL, Job
+from jobd.api.base.catch_up import catch_up_of_request
+from jobd.api.base.problem import problem_of
+from jobd.api.jobs.job_filter import SCAN_CHUNK
+from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.query import ChangeQuery, ReadQuery
+from jobd.api.routing.route import Route
+from jobd.api.schedules.schedule_views import view_of
+from jobd.api.triggers.servers import server_view
+from jobd.api.view_builders.jobs import job_view
+from jobd.api.views.app_status_views import AppStatus, FunctionStatus, RetriedCalls
+from jobd.api.views.job_views import JobView
+
+_SHOWN_CALLS: Final = 100
+_FAILED: Final = ("failed", "expired")
+
+
+class StatusQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """`function` leaves out the calls of the app's other functions."""
+
+    function: str | None = None
+
+
+class RetryCallsQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """With `function`, only the calls of that function are retried."""
+
+    function: str | None = None
+
+
+async def _open_calls(call: Call[Any, None]) -> AsyncIterator[tuple[str, str, Entry[Job]]]:
+    """Yield the function, the id and the job of each unfinished or unretried call, oldest first.
+
+    A call of a durable function or of a pipeline is left to its parent once it has failed.
+    """
+    view, index = call.gateway.view, call.gateway.job_index
+    for number, key in enumerate(sorted((*index.calls(), *index.failed())), 1):
+        if number % SCAN_CHUNK == 0:
+            await asyncio.sleep(0)
+        job_id, entry = keys.last(key), view.get(key)
+        if entry is None or not (job := entry.noun).caller:
+            continue
+        is_settled = (
+            job.state not in _FAILED or job.parent or part_of(job) or index.retried_by(job_id)
+        )
+        if job.state in TERMINAL and is_settled:
+            continue
+        called = (spec := view.get(keys.spec(job_id))) and spec.noun.app_call
+        if called and called.app == call.path("name"):
+            function = called.function
+            if call.query.function in (None, function):
+                yield function, job_id, entry
+
+
+def _functions(call: Call[Any, None], *, has_calls: bool) -> list[str]:
+    """Return the current functions that a request is about. Raises NotFound."""
+    view, app, wanted = call.gateway.view, call.path("name"), call.query.function
+    functions = code_of(view, find_app(view, app).noun).functions
+    if wanted is None:
+        return [name for name, each in functions.items() if not each.private]
+    if wanted not in functions and not has_calls:
+        raise NotFound(
+            f"the app {app} has no function {wanted}" + did_you_mean(wanted, list(functions))
+        )
+    return [wanted]
+
+
+async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
+    """Return the waiting, running and failed calls of an app, and its classes and schedules."""
+    view, app = call.gateway.view, call.path("name")
+    calls = [each async for each in _open_calls(call)]
+    functions = {
+        name: FunctionStatus(name=name) for name in _functions(call, has_calls=bool(calls))
+    }
+    waiting: dict[str, str] = {}
+    failed: dict[str, str] = {}
+    for name, job_id, entry in calls:
+        status = functions.setdefault(name, FunctionStatus(name=name))
+        if entry.noun.state in _FAILED:
+            status.failed, failed[name] = status.failed + 1, job_id
+        elif entry.noun.state == "running":
+            status.running += 1
+        else:
+            status.waiting += 1
+            waiting.setdefault(name, job_id)
+
+    def shown(job_id: str | None) -> JobView | None:
+        entry = view.get(keys.job(job_id)) if job_id else None
+        return job_view(view, job_id, entry) if job_id and entry else None
+
+    for name, status in functions.items():
+        status.first_waiting, status.last_failed = shown(waiting.get(name)), shown(failed.get(name))
+    names = list(owned(view, app))
+    deployers = {each.principal for each in find_app(view, app).noun.versions}
+    return Reply(
+        AppStatus(
+            functions=[functions[name] for name in sorted(functions)],
+            calls=[job for _, id_, _ in calls[::-1][:_SHOWN_CALLS] if (job := shown(id_))],
+            classes=[server_view(view, found) for n in names if (found := find_server(view, n))],
+            schedules=[
+                view_of(view, n, stored) for n in names if (stored := view.get(keys.schedule(n)))
+            ],
+            deployers={
+                id_: token.noun.name for id_ in deployers if (token := view.get(keys.token(id_)))
+            },
+        )
+    )
+
+
+async def retry_app_calls(call: Call[RetryCallsQuery, None]) -> Reply:
+    """Retry all failed calls of an app that haven't been retried, on its current version."""
+    await catch_up_of_request().by(call.gateway.barrier)  # another node may have retried some
+    failed = [id_ async for _, id_, entry in _open_calls(call) if entry.noun.state in _FAILED]
+    _functions(call, has_calls=bool(failed))
+    retries, errors = list[str](), list[JobdError]()
+
+    async def retry(job_id: str) -> str:
+        if call.gateway.job_index.retried_by(job_id):
+            return ""
+        try:
+            made = await call.gateway.jobs.retry(
+                job_id,
+                principal=call.principal.token_id,
+                idempotency_key=f"retry/{job_id}",  # in case of two requests at the same time
+            )
+        except (NotFound, InFlight):
+            return ""
+        except JobdError as error:
+            errors.append(error)
+            return ""
+        return "" if made.replayed else made.job_id
+
+    for start in range(0, len(failed), SCAN_CHUNK):
+        retries += filter(
+            None, await asyncio.gather(*map(retry, failed[start : start + SCAN_CHUNK]))
+        )
+        if any(error.retryable for error in errors):
+            break
+    if errors and not retries:
+        raise errors[0]
+    return Reply(RetriedCalls(len(failed), retries, problem_of(errors[0]) if errors else None))
+
+
+ROUTES: Final = (
+    Route(
+        "GET",
+        "/apps/{name}/status",
+        "read",
+        get_app_status,
+        "Get the calls, classes and schedules of an app",
+        query=StatusQuery,
+        returns=AppStatus,
+    ),
+    Route(
+        "POST",
+        "/apps/{name}/retry",
+        "run",
+        retry_app_calls,
+        "Retry the failed calls of an app",
+        query=RetryCallsQuery,
+        returns=RetriedCalls,
+        errors=("conflict",),
+    ),
+)

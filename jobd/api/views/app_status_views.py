@@ -1,0 +1,45 @@
+"""The calls, classes and schedules of a deployed app."""
+
+from __future__ import annotations
+
+import msgspec
+
+from jobd.api.base.problem import ProblemDetails
+from jobd.api.views.job_views import JobView
+from jobd.api.views.schedule_views import ScheduleView
+from jobd.api.views.trigger_views import ServerView
+
+
+class FunctionStatus(msgspec.Struct, kw_only=True):
+    """The calls of a function. `failed` counts those that can be retried, and haven't been.
+
+    `first_waiting` is the oldest waiting call, and `last_failed` the newest of the `failed` calls.
+    """
+
+    name: str
+    waiting: int = 0
+    running: int = 0
+    failed: int = 0
+    first_waiting: JobView | None = None
+    last_failed: JobView | None = None
+
+
+class AppStatus(msgspec.Struct, frozen=True, kw_only=True):
+    """The work of an app. `calls` are the newest of the calls that its `functions` count.
+
+    `deployers` has the names of the tokens that deployed its versions, by their ids.
+    """
+
+    functions: list[FunctionStatus]
+    calls: list[JobView]
+    classes: list[ServerView]
+    schedules: list[ScheduleView]
+    deployers: dict[str, str]
+
+
+class RetriedCalls(msgspec.Struct, frozen=True):
+    """The number of `failed` calls, and the ids of their `retries`. A `problem` stopped others."""
+
+    failed: int
+    retries: list[str]
+    problem: ProblemDetails | None = None

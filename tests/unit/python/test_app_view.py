@@ -1,0 +1,90 @@
+"""`jobctl` shows the calls of each function of an app, and retries those that have failed."""
+
+from __future__ import annotations
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+import pytest
+
+from actors.model.codec import SCHEMA
+from tests.integration.node_process import until
+from tests.support.jobctl import InProcess
+from tests.unit.http.members import set_level
+from tests.unit.limits.node import ControlledNode
+
+pytestmark = pytest.mark.slow
+_BASE = {
+    "name": "f",
+    "type": "python",
+    "code": "pass",
+    "function": "f",
+    "labels": {"jobd.app": "shop"},
+}
+
+
+@pytest.fixture
+def node(monkeypatch):
+    with closing(ControlledNode()) as made:
+        set_level(made, SCHEMA)
+        for i, app in enumerate(("shop", "shop", "other")):
+            body = {"bases": [_BASE | {"code": str(i)}], "functions": {"embed": {}, "send": {}}}
+            made.call("PUT", f"/apps/{app}", body)
+        monkeypatch.setenv("JOBD_URL", made.url)
+        monkeypatch.setenv("JOBD_TOKEN", made.token)
+        yield made
+
+
+@pytest.fixture
+def jobctl(node, capsysbinary):
+    return InProcess(capsysbinary)
+
+
+def call(node, function, code=None, app="shop"):
+    job_id = node.call("POST", f"/apps/{app}/functions/{function}", {})["id"]
+    if code is not None:
+        node.run(job_id, code)
+    node.pass_time(1)
+    return job_id
+
+
+def counts(node, app="shop"):
+    functions = node.call("GET", f"/apps/{app}/status")["functions"]
+    return {each["name"]: (each["waiting"], each["failed"]) for each in functions}
+
+
+def test_a_success_does_not_hide_the_failures_of_another_function(node, jobctl):
+    failed = [call(node, "send", 1) for _ in range(2)]
+    newest = call(node, "embed", 0)
+    assert f"the newest call (job/{newest})" in jobctl("logs", "app/shop/embed", code=0).err
+    waiting = call(node, "embed")
+    assert "failed calls of send" in jobctl("app", "list", code=0).text
+    rows = [line.split() for line in jobctl("get", "app/shop", code=0).text.splitlines()]
+    assert ["embed", "1", "0", "0"] in rows and ["send", "0", "0", "2"] in rows
+    calls = [row[:4] for row in rows]
+    assert ["send", "last", "failed", failed[1]] in calls
+    assert ["embed", "first", "waiting", waiting] in calls
+    name = node.call("GET", "/tokens")["items"][0]["name"]
+    assert [(row[0], row[-2]) for row in rows[-2:]] == [("2", name), ("1", name)]
+    shown = json.loads(jobctl("app", "get", "shop", "-o", "json").text)
+    assert [each["id"] for each in shown["status"]["calls"]] == [waiting, *failed[::-1]]
+    assert f"failed call of send (job/{failed[1]})" in jobctl("logs", "app/shop", code=0).err
+    assert "did you mean" in jobctl("app", "logs", "shop/sent", code=66).err
+
+
+def test_each_failed_call_is_retried_once(node, jobctl):
+    by_hand, *_ = [call(node, function, 1) for function in ("send", "send", "send", "embed")]
+    call(node, "send", 1, app="other")
+    node.call("POST", f"/jobs/{call(node, 'send')}/cancel")
+    node.run(node.call("POST", f"/jobs/{by_hand}/retry")["id"])
+    assert "retried 1 of 1" in jobctl("retry", "app/shop/embed", code=0).err
+    with ThreadPoolExecutor() as threads:
+        done = list(threads.map(lambda _: node.call("POST", "/apps/shop/retry"), range(3)))
+    assert sum(len(each["retries"]) for each in done) == 2
+    assert counts(node) == {"embed": (1, 0), "send": (2, 0)}
+    node.run_pending(code=1)
+    with ThreadPoolExecutor(1) as thread:
+        thread.submit(lambda: until(lambda: counts(node)["send"][0] == 2) and node.run_pending(3))
+        assert "retried 2 of 2" in jobctl("app", "retry", "shop/send", "--wait", code=3).err
+    assert counts(node, "other")["send"] == (0, 1)
