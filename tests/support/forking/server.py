@@ -89,8 +89,9 @@ class _Server:
     def _forget(self, connection: socket.socket) -> None:
         self._forks.pop(connection).link.unlink(missing_ok=True)
         connection.shutdown(socket.SHUT_RD)
-        while connection.recv(1):  # an unread signal would reset the connection
-            pass
+        with suppress(ConnectionResetError):  # the stand-in was killed before it read the exit code
+            while connection.recv(1):  # an unread signal would reset the connection
+                pass
         connection.close()
 
 
