@@ -2,14 +2,18 @@
 
 import os
 import signal
+import socket
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
+from actors.backends.job_supervisor.environment import base_environment
 from tests.integration.node_process import until
 from tests.support.forking.commands import forked, pid_of_fork
+from tests.support.forking.server import _Fork, _Server
 
 REPORT = """
 import os, sys
@@ -52,6 +56,21 @@ def test_a_signal_ends_both_the_fork_and_its_stand_in(tmp_path, victim, number):
         until(lambda: not Path(f"/proc/{fork}").exists())
 
 
+def test_a_server_survives_a_stand_in_that_leaves_its_exit_code_unread(tmp_path):
+    ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
+    with ours, theirs:
+        ours.send(b"-9")
+        theirs.close()
+        server = SimpleNamespace(_forks={ours: _Fork(1, tmp_path / "link")})
+        _Server._forget(server, ours)
+        assert not server._forks and ours.fileno() == -1
+
+
 def test_a_variable_that_only_a_new_interpreter_reads_causes_a_real_start():
     command = [sys.executable, "-m", "jobd"]
     assert forked(command, {"LD_PRELOAD": "x.so"}) == command != forked(command, {})
+
+
+def test_a_job_supervisor_is_forked_with_the_variables_that_a_node_gives_it():
+    command = [sys.executable, "-I", "-m", "actors.backends.job_supervisor"]
+    assert forked(command, base_environment(os.environ)) != command

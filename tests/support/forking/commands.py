@@ -87,14 +87,16 @@ def forked(command: Sequence[str], environment: Mapping[str, str], server: str =
     match command:
         case [sys.executable, "-m" | "-c", module, *_] | [sys.executable, "-I", "-m", module, *_]:
             server = server or module
-            if sockets and server in IMPORTS and _starts_like_the_servers(environment):
+            if sockets and server in IMPORTS and _starts_like_the_servers(command, environment):
                 stand_in = [sys.executable, "-I", "-S", str(_HERE / "stand_in.py")]
                 return [*stand_in, str(sockets / server), *command]
     return list(command)
 
 
-def _starts_like_the_servers(environment: Mapping[str, str]) -> bool:
+def _starts_like_the_servers(command: Sequence[str], environment: Mapping[str, str]) -> bool:
     names = (name for name in environment if name.startswith(_READ_AT_START))
+    if command[1] == "-I":  # this option makes Python ignore its own variables
+        names = (name for name in names if not name.startswith("PYTHON"))
     return all(environment[name] == _SERVERS_VARIABLES.get(name) for name in names)
 
 
