@@ -32,6 +32,8 @@ from actors.core.storage.log_format import (
 )
 from actors.errors import Corrupt, DataDirectory
 
+_ZEROS: Final = bytes(16 * PAGE)
+
 
 class Action(StrEnum):
     """What is done about a case."""
@@ -205,7 +207,7 @@ def _judge(
     """Return the case where valid records stop, the slot to repair from, the tail's bytes."""
     if index == next_first:
         return _decide("next segment"), None, 0
-    tail = len(image[at:].rstrip(b"\0"))
+    tail = _written_end(image, at) - at
     holding = next((s for s in slots if s and s.first <= index <= s.last), None)
     later = holding is None and (
         next_first is not None
@@ -214,6 +216,15 @@ def _judge(
     )
     found = "other bytes" if tail else "zeros"
     return _decide(found, mirrored=holding is not None, later=later), holding, tail
+
+
+def _written_end(image: bytes, at: int) -> int:
+    """Return where the final zeros begin, from `at` on. `rstrip` is slow, so it gets one block."""
+    end = len(image)
+    while image.endswith(_ZEROS, at, end):
+        end -= len(_ZEROS)
+    start = max(at, end - len(_ZEROS))
+    return start + len(image[start:end].rstrip(b"\0"))
 
 
 def _group_after(image: bytes, header: SegmentHeader, at: int, end: int, index: int) -> bool:
