@@ -15,6 +15,8 @@ from actors.core.python.distributions import own_metadata
 from jobd.release.build import CHECKOUT
 from jobd.release.client_wheel import build_client_wheel
 
+pytestmark = pytest.mark.slow
+
 _IMPORT_ALL = """
 import importlib, pkgutil, actors, jobd
 for name in "client", "files", "functions", "testing", "transport":
@@ -43,7 +45,6 @@ def run(site, code):
     return subprocess.run(command, cwd=site, capture_output=True, text=True, check=False)
 
 
-@pytest.mark.slow
 def test_the_client_needs_only_what_it_declares(site):
     done = run(site, _IMPORT_ALL)
     assert (done.stdout, done.stderr) == (f"{jobd.__version__}\n", "")
@@ -61,7 +62,6 @@ def test_a_client_without_the_packages_of_a_node_skips_local_listeners(site):
     )
 
 
-@pytest.mark.slow
 def test_both_wheels_get_a_warning_but_the_names_that_a_node_supplies_do_not(site, tmp_path):
     for package in "jobd", "actors":
         (tmp_path / package).symlink_to(site / package)

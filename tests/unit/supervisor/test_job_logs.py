@@ -234,7 +234,7 @@ def test_segments_are_begun_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     logs.close()
 
 
-@pytest.mark.parametrize("lines", [1, 3_000, 10_000, 150_000])
+@pytest.mark.parametrize("lines", [1, 3_000, 10_000, pytest.param(150_000, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("place", [".", "containers"])
 def test_a_log_is_whole_where_its_end_is_known(tmp_path: Path, lines: int, place: str) -> None:
     directory = spooled(tmp_path / place, "j", b"line\n" * lines)
