@@ -27,6 +27,7 @@ from typing import Final
 
 from tests.bench.processes import cpu_s, rss_mib
 from tests.bench.report import Report
+from tests.bench.sshd import sshd
 from tests.cluster.namespaces import Namespaces, namespaces
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.service.three_machines import home_bytes, networks, set_up, throttled
@@ -79,7 +80,7 @@ def _rsync(place: Path, prefix: Sequence[str], *arguments: str) -> float:
 @contextmanager
 def machines(place: Path, rate: str) -> Iterator[Machines]:
     """Start the remote machine, and log the laptop in."""
-    with namespaces([_NODE]) as network, _sshd(place, network.prefix(_NODE)):
+    with namespaces([_NODE]) as network, sshd(place, network.prefix(_NODE)):
         network.limit_rate(_NODE, rate)
         node = NodeProcess(place / "data")
         node.prefix = network.prefix(_NODE)
@@ -97,25 +98,6 @@ def machines(place: Path, rate: str) -> Iterator[Machines]:
             yield both
         finally:
             node.end()
-
-
-@contextmanager
-def _sshd(place: Path, prefix: Sequence[str]) -> Iterator[None]:
-    subprocess.run(["ssh-keygen", "-q", "-ted25519", "-N", "", f"-f{place}/key"], check=True)
-    Path("/run/sshd").mkdir(exist_ok=True)
-    options = [f"AuthorizedKeysFile={place}/key.pub", "StrictModes=no", "PidFile=none"]
-    command = [
-        "/usr/sbin/sshd",
-        "-D",
-        "-f/dev/null",
-        f"-h{place}/key",
-        *(f"-o{o}" for o in options),
-    ]
-    with subprocess.Popen([*prefix, *command]) as server:
-        try:
-            yield
-        finally:
-            server.terminate()
 
 
 def large_file(report: Report, both: Machines, gib: float) -> None:
@@ -248,7 +230,7 @@ def push_at_home(report: Report, place: Path, gib: float, rate: str) -> None:
     folder, file_bytes = place / "dataset", round(gib * 1024 / 10) * _MIB
     with (
         networks(at_home=True) as inside,
-        _sshd(place, inside["pc"]),
+        sshd(place, inside["pc"]),
         set_up(inside, place, "--local-network") as home,
         throttled(inside["router"], "wan", "20mbit"),
         throttled(inside["laptop"], "wan", rate, burst="512kb"),

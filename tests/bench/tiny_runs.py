@@ -14,6 +14,7 @@ TINY_RUNS = {
     "consensus": "writes failover --rounds 1 --clients 1",
     "containers": "--rounds 1",
     "curves": "--hours 0.1",
+    "edit": "--files 20 --rounds 1",
     "events": "10",
     "files": "--gib 0.02 --files 20 --dataset-files 20",
     "gpu": "",
