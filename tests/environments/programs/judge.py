@@ -2,7 +2,8 @@
 
 The same files must exist. A file must have the same contents if the shell's runs agree on them,
 and the row's `load` command must print the same. All programs run in the container engine's
-network, which has no route, so their telemetry and update checks reach nobody.
+network, which has no route, so their telemetry and update checks reach nobody. Commands get
+their Python packages through `--project`, from wheels of the shell's versions.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from typing import NamedTuple
 
 from tests.environments.programs.table import PROGRAMS, Program
 from tests.environments.programs.ways import Jobs, Shell, env_flags
+from tests.environments.programs.wheels import wheels_of
 from tests.integration.containers.engines import Docker
 from tests.integration.containers.local_images import import_image
 from tests.integration.containers.offline_node import offline_node
@@ -47,15 +49,18 @@ class Judge:
     """Runs one program. Each run gets its own copy of the project."""
 
     def __init__(
-        self, program: Program, folder: Path, node: NodeProcess, image: str, path: str
+        self, program: Program, folder: Path, node: NodeProcess, image: str, python: Path | None
     ) -> None:
-        self._program, self._folder = program, folder
+        self._program, self._folder, self._python = program, folder, python
         (folder / "home").mkdir()
-        environment = _SETTINGS | {"PATH": path, "HOME": str(folder / "home")}
-        self._shell = Shell(environment)
+        home = {"HOME": str(folder / "home")}
+        path = f"{python.parent}:{os.defpath}" if python else os.defpath
+        self._shell = Shell(_SETTINGS | home | {"PATH": path})
+        index = {"UV_FIND_LINKS": str(wheels_of(python)), "UV_OFFLINE": "1"} if python else {}
+        flags, is_project = env_flags(_SETTINGS | index | {"PATH": os.defpath}), bool(python)
         self._jobs = {
-            "command": Jobs(node, *env_flags(environment)),
-            "isolated": Jobs(node, "--isolated", *env_flags(_SETTINGS | {"PATH": path})),
+            "command": Jobs(node, *flags, *env_flags(home), is_project=is_project),
+            "isolated": Jobs(node, "--isolated", *flags, is_project=is_project),
             "container": Jobs(node, "--image", image),
         }
 
@@ -79,6 +84,8 @@ class Judge:
         if source.exists():
             shutil.copytree(source, project, dirs_exist_ok=True)
         shutil.copy(_PROJECTS / "halfway", project)
+        if self._python:
+            shutil.copy(wheels_of(self._python) / "requirements.txt", project)
         self._shell.call(self._program.prepare, project)
         return project
 
@@ -121,12 +128,10 @@ def judging(program: Program, engine: Docker, folder: Path) -> Iterator[Judge]:
     tools = [Path("/usr/bin", name) for name in debian]
     need("programs", all(map(Path.exists, tools)), f"apt install {' '.join(debian)}")
     python = Path(program.python()) if program.python else None
-    path = f"{python.parent}:{os.defpath}" if python else os.defpath
     image = "-".join([python.parents[1].name if python else "debian", *debian]) + ":test"
     if image not in engine.images():
         import_image(engine, image, tools, python=python, environment=_SETTINGS)
-    # An isolated job sees the program's environment, and its interpreter, only if they are shared.
-    shared = [each.parents[1] for each in (python, python.resolve())] if python else []
+    shared = [wheels_of(python)] if python else []  # with isolated jobs
     roots = {"JOBD_CFG_EXECUTION__CONTAINER__VOLUME_ROOTS": ",".join(map(str, ["~", *shared]))}
     with offline_node(engine, folder / "data", **roots) as node:
-        yield Judge(program, folder, node, image, path)
+        yield Judge(program, folder, node, image, python)

@@ -81,9 +81,9 @@ def _terminate(process: subprocess.Popen[bytes]) -> None:
 class Jobs:
     """Runs a program with `jobctl run`, which sends its folder and gets all of it back."""
 
-    def __init__(self, node: NodeProcess, *flags: str) -> None:
+    def __init__(self, node: NodeProcess, *flags: str, is_project: bool = False) -> None:
         self._node = node
-        self._flags = ("--send", ".", "--get", ".", *flags)
+        self._flags = ("--project" if is_project else "--send", ".", "--get", ".", *flags)
 
     def run(self, program: Program, folder: Path) -> str:
         with self._job(folder, program.start, *self._flags) as job:
