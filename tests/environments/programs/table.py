@@ -63,6 +63,7 @@ PROGRAMS = (
         prepare="echo 'output: input; ./halfway; cp input output' > Makefile; "
         "echo new > input; echo old > output; touch -d yesterday output",
         start="make",
+        load="cat output",
         proof="Terminated",
     ),
     Program(
