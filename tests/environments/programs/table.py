@@ -64,7 +64,7 @@ PROGRAMS = (
         "echo new > input; echo old > output; touch -d yesterday output",
         start="make",
         load="cat output",
-        proof="Terminated",
+        proof="Terminated|No child processes",  # make may reap its child just before the signal
     ),
     Program(
         name="ffmpeg",

@@ -69,7 +69,15 @@ def test_every_field_of_a_spec_is_written_back() -> None:
     for spec in specs:
         assert parse_job(as_yaml([written_job(spec)]).encode(), now_ms=NOW_MS) == spec
     untested = set(JobSpec.__struct_fields__).difference(*map(normal_form, specs))
-    by_the_node = {"batch", "cache_lookup", "input_digest", "module_digest", "server", "source"}
+    by_the_node = {
+        "batch",
+        "cache_lookup",
+        "input_digest",
+        "module_digest",
+        "origin",
+        "server",
+        "source",
+    }
     assert untested == by_the_node
 
 
