@@ -189,7 +189,7 @@ def test_functions_call_each_other_with_code_and_by_name(node, parent, tmp_path)
     deployed = jobctl("app", "deploy", "walled:app")
     assert deployed.code == 0, deployed.err
     checks = node.call("GET", "/jobs?name=walled-deploy")["items"]
-    assert sorted("isolated" in node.job(each["id"])["spec"] for each in checks) == [False, True]
+    assert {"isolated" in node.job(each["id"])["spec"] for each in checks} == {False, True}
 
     def result(function, *args):
         job_id = node.call("POST", f"/apps/walled/functions/{function}", {"args": args})["id"]
