@@ -28,9 +28,9 @@ from jobd.service.acme import await_certificate, end_back_off, switch_port_80
 from jobd.service.apparmor import load_profile, remove_profile
 from jobd.service.diagnosis import diagnose
 from jobd.service.enrolment import enrol, has_joined, has_served
-from jobd.service.isolation import install_bubblewrap
 from jobd.service.layout import SYSTEM_USER, Layout
 from jobd.service.local_node import drained_by_uninstall, running_node, why_not_ready
+from jobd.service.packages import install_packages
 from jobd.service.plan import Plan, make_plan
 from jobd.service.remote_upgrades import replaced_release, settle
 from jobd.service.restoring import check_restore, restore_service
@@ -174,7 +174,7 @@ def _set_up(layout: Layout, plan: Plan, invite: NodeInvite | None, say: Say) -> 
     if layout.root is not None:
         for line in remove_profile(layout.root, OLD_PROFILE):
             say(line)
-        install_bubblewrap(say)
+        install_packages(say)
     if plan.profile is not None:
         for line in load_profile(plan.profile.path):
             say(line)

@@ -14,6 +14,7 @@ from jobd.config import Config
 from jobd.release.installed import remains_of_installation
 from jobd.service.account import system_user
 from jobd.service.layout import Layout
+from jobd.service.packages import PACKAGES
 from jobd.service.sharing import remains_of_sharing
 from jobd.service.systemd import is_lingering
 from jobd.service.wsl import WINDOWS_REMAINS, is_under_wsl
@@ -41,5 +42,6 @@ def _of_system_service(layout: Layout, config: Config) -> Iterator[str]:
         yield from remains_of_sharing(map(Path, config.execution.container.volume_roots), user)
         yield f"Kept the user and the group {user.pw_name}. Once you have deleted their files, run:"
         yield f"  sudo userdel {user.pw_name}"
-    if shutil.which("bwrap"):
-        yield "Kept the package bubblewrap, which your desktop or other programs may need."
+    for program, (package, _) in PACKAGES.items():
+        if shutil.which(program):
+            yield f"Kept the package {package}, which your desktop or other programs may need."

@@ -15,9 +15,9 @@ from tests.support.machines.machine import machines
 JOBCTL = "jobctl --data /var/lib/jobd"
 WAITS = "echo $$ >>/tmp/started; until [ -e /tmp/go ]; do sleep 0.2; done; echo survived"
 OLD_PROFILE = "etc/apparmor.d/jobd-bwrap"
-# The system's own records and backups, and the files of the package that stays.
+# The system's own records and backups, and the files of the packages that stay.
 UNCOMPARED = re.compile(
-    r"etc/\w+-$|var/(cache|log|tmp|lib/(apt|dpkg|systemd))/|usr/.*(bwrap|bubblewrap)"
+    r"etc/\w+-$|var/(cache|log|tmp|lib/(apt|dpkg|systemd))/|usr/.*(bwrap|bubblewrap|make)"
 )
 
 
@@ -43,7 +43,7 @@ def compile_the_profile(pc):
 def uninstall_and_follow_the_advice(pc):
     said = pc.run("sudo jobd uninstall", user="ann")
     kept = ("/etc/jobd.yaml", "/var/lib/jobd", "/var/lib/jobd-home")
-    for name in (*kept, "bubblewrap", "/usr/local/bin/jobd.saved"):
+    for name in (*kept, "bubblewrap", "package make", "/usr/local/bin/jobd.saved"):
         assert name in said
     pc.run(f"rm -r {' '.join(kept)}")
     for command in re.findall(r"(?m)^  (sudo .*)", said):
