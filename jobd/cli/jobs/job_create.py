@@ -39,6 +39,7 @@ from jobd.cli.jobs.missing_program import explain_missing_program
 from jobd.cli.specs.documents import (
     Document,
     check,
+    findings,
     kind_of,
     noun_of,
     values_of,
@@ -53,6 +54,10 @@ from jobd.client.retry import outlasting
 from jobd.client.spec_changes import changed
 
 _Spec = dict[str, Any] | Document  # from flags alone, or from a file
+_NEWER_KEYS: Final = {
+    "$.interactive": "interactive jobs",
+    "$.dependencies": "projects for commands",
+}
 
 _EXAMPLES: Final = """\b
 Examples:
@@ -463,7 +468,7 @@ def _noun_of(spec: _Spec) -> str:
     """
     if isinstance(spec, dict) and "trigger" not in spec:
         return "job"  # without loading the spec reader
-    document = spec if isinstance(spec, Document) else Document("-", 1, json.dumps(spec).encode())
+    document = _as_document(spec)
     if (kind := kind_of(document)) != "job":
         raise Failure(
             f"this is a {kind}, not a job",
@@ -474,6 +479,10 @@ def _noun_of(spec: _Spec) -> str:
         return noun_of(document)
     except (InvalidSpec, TooLarge):  # the node reports the spec's problems
         return "job"
+
+
+def _as_document(spec: _Spec) -> Document:
+    return spec if isinstance(spec, Document) else Document("-", 1, json.dumps(spec).encode())
 
 
 def _name_given(ctx: click.Context, name: str | None) -> str:
@@ -513,9 +522,9 @@ def submit_spec(
             request = Ops.submit_job(body=body, resume=resumes, retry_of=retry_of)
             return dict(session.client.call(request.with_key(key)))
     except InvalidSpec as error:
-        said = [each.message for each in error.problems if each.path == "$.interactive"]
-        if any(message.startswith("unknown") for message in said):
-            raise too_old("interactive jobs") from None
+        newer = [_NEWER_KEYS[each.path] for each in error.problems if each.path in _NEWER_KEYS]
+        if newer and not findings(_as_document(spec))[0]:  # this release would accept it
+            raise too_old(newer[0]) from None
         file = spec.file if isinstance(spec, Document) and spec.line else None
         raise rejected_spec(file, error) from None
     except JobdError as error:

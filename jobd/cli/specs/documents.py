@@ -233,7 +233,7 @@ def is_valid(document: Document, *, warns: bool) -> bool:
     `warns`: print the warnings, too.
     """
     try:
-        problems, warnings = _findings(document)
+        problems, warnings = findings(document)
     except TooLarge as e:
         note(f"{document.place}: {e.message}")
         note(f"  {e.remedy}")
@@ -247,7 +247,7 @@ def is_valid(document: Document, *, warns: bool) -> bool:
     return not problems
 
 
-def _findings(document: Document) -> tuple[Sequence[Problem], Sequence[Problem]]:
+def findings(document: Document) -> tuple[Sequence[Problem], Sequence[Problem]]:
     """Return a document's problems and warnings. Raises TooLarge.
 
     Paths of this machine are no problem, because they are resolved before the spec is sent.

@@ -1,4 +1,4 @@
-"""A client warns if its node is too old to know about locks."""
+"""A client says so if its node is too old to know about locks or about projects for commands."""
 
 from __future__ import annotations
 
@@ -31,3 +31,15 @@ def test_both_clients_warn_of_a_node_that_ignores_the_lock(is_old, tmp_path, mon
         node.end()
     assert ran.code == 0, ran.err
     assert ["other builds" in text for text in (caplog.text, ran.err)] == [is_old] * 2
+
+
+def test_an_older_node_is_named_as_the_reason_why_a_command_cannot_have_a_project(tmp_path):
+    node = NodeProcess(tmp_path / "data")
+    node.use_python(Installation(tmp_path / "python", checkout_of("0.5.0")).python)
+    (tmp_path / "project").mkdir()
+    (tmp_path / "project/requirements.txt").write_text("six")
+    try:
+        ran = Jobctl(node.start().data, tmp_path / "project")("run", "--project", ".", "make")
+    finally:
+        node.end()
+    assert "earlier release of JobD, which has no projects for commands" in ran.err
