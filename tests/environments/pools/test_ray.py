@@ -111,6 +111,11 @@ class TestJobs(scenarios.Jobs):
         bad = python_job(node, code, dependencies=["tiny==2"], **offline)
         assert node.written(succeeded(node, good)) == b"42\n"
         assert (node.ended(bad)["reason"], node.job(bad)["detail"][:9]) == ("install", "uv failed")
+        script = "uv run python -c 'import tiny; print(tiny.ANSWER)'"
+        assert (
+            node.written(succeeded(node, node.run(script, dependencies=["tiny"], **offline)))
+            == b"42\n"
+        )
 
     def test_a_worker_keeps_a_dataset_until_a_job_changes_it(self, node, tmp_path):
         (tmp_path / "part").mkdir()

@@ -4,17 +4,23 @@ from __future__ import annotations
 
 import json
 import os
+import pwd
 import shlex
+import shutil
 import subprocess
+import sys
 import tarfile
+import tempfile
+from pathlib import Path
 
 import pytest
 
 from actors.folders.uv_program import find_uv
 from tests.integration.gpu.downloads import REACH
-from tests.integration.node_process import until
+from tests.integration.node_process import running, until
 from tests.integration.python.conftest import write_wheel
 from tests.support.jobctl import Jobctl
+from tests.support.parts import need
 
 pytestmark = pytest.mark.shares_node
 
@@ -169,3 +175,28 @@ def test_a_python_job_finds_the_programs_of_its_environment_last(project):
     code = "import os, sys; print(os.environ['PATH'].endswith(f':{sys.prefix}/bin'))"
     project.write({"requirements.txt": "one", "t.py": code})
     assert project.run("-t python t.py").text == "True\n"
+
+
+def test_a_command_may_have_a_python_that_is_too_old_for_jobd(project):
+    found = [*Path("~/.pyenv/versions").expanduser().glob("3.9*/bin/python3.9")]
+    if not (python := next(iter(found), shutil.which("python3.9"))):
+        pytest.skip("this machine has no Python 3.9")
+    project.write({"setup.py": _SETUP % ["one"], ".python-version": "3.9", "configs/a.txt": "a"})
+    project.write({"src/shop/__init__.py": _SHOP % "old"})
+    ran = project.run(f"-e PATH={Path(python).parent}:/usr/bin:/bin 'fit; python -V; pip -V'")
+    assert ran.text.startswith("old 2 a\nPython 3.9.") and ran.text.endswith("(python 3.9)\n")
+
+
+def test_another_user_has_an_environment_of_their_own(wheels):
+    need("root", os.geteuid() == 0, "only root runs a job as another user")
+    probe = ["env", sys.executable, "-Ic", "import jobd"]
+    if subprocess.run(probe, user="nobody", check=False).returncode:
+        pytest.skip("another user can't run this installation")
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder).chmod(0o711)
+        (own := Path(folder, "project")).mkdir()
+        with running(Path(folder, "data")) as node:
+            project = Project(node, own, Path(shutil.copytree(wheels, f"{folder}/wheels")))
+            project.write({"requirements.txt": "one"})
+            ran = project.run("--user nobody -- python -c 'import one; print(one.__file__)'")
+    assert f"/environments/{pwd.getpwnam('nobody').pw_uid}/" in ran.text
