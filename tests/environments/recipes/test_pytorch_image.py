@@ -1,4 +1,4 @@
-"""The README's GPU command and the PyTorch recipes run as written, on a CPU.
+"""The PyTorch recipes run as written, on a CPU.
 
 A local image has the public image's tag and version of PyTorch. The containers are offline, so it
 also has the packages and the model that the recipes would download.
@@ -65,9 +65,9 @@ def reader(engine, tmp_path):
         yield ready
 
 
-def test_the_readme_trains_with_an_ordinary_data_loader(reader):
+def test_a_container_trains_with_an_ordinary_data_loader(reader):
     (reader.folder / "train.py").write_text(LOADS_IMAGES)
-    reader.run(example("README.md", "--gpu 1"))
+    reader.run(f"jobctl run --gpu 1 --image {IMAGE} --send . --get model/ -- python train.py")
     assert (reader.folder / "model" / "last.pt").exists()
 
 

@@ -1,0 +1,64 @@
+"""The README's first example and the fine-tuning recipe run as written, on a node without packages.
+
+The node's index settings supply this machine's build of PyTorch, if pip has a folder for that.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.docs.pages import ROOT
+from tests.environments.recipes.reader import Reader, example
+from tests.integration.gpu.downloads import REACH
+from tests.integration.node_process import NodeProcess, until
+from tests.support.nvml.machine import RTX_4090, Machine
+
+pytestmark = pytest.mark.timeout(2400)
+
+FINE_TUNE = "docs/recipes/fine-tune.md"
+
+
+@pytest.fixture
+def reader(tmp_path):
+    (machine := Machine(tmp_path)).set(RTX_4090)
+    settings = REACH | {"HF_HUB_DISABLE_TELEMETRY": "1"}
+    settings |= {"UV_FIND_LINKS": links} if (links := os.environ.get("PIP_FIND_LINKS")) else {}
+    inherited = [f"{name}={value}" for name, value in settings.items()]
+    (config := tmp_path / "node.yaml").write_text(
+        yaml.dump({"execution": {"inherit_env": inherited}})
+    )
+    node = NodeProcess(tmp_path / "data", f"--config={config}")
+    node.environment = machine.environment | {"PATH": "/usr/bin:/bin", "HOME": str(tmp_path)}
+    try:
+        node.start()
+        until(lambda: node.call("GET", "/gpus")["items"])
+        yield Reader(node, tmp_path / "laptop")
+    finally:
+        node.end()
+
+
+def epochs(log):
+    return re.findall(r"'loss'.*'epoch': '?(\d)", log)
+
+
+def test_a_model_is_fine_tuned_and_then_trained_for_more_epochs(reader):
+    (reader.folder / "requirements.txt").write_text(example(FINE_TUNE, "# requirements.txt"))
+    script = Path(shutil.copy(ROOT / "docs" / "examples" / "train.py", reader.folder))
+    (reader.folder / "texts").mkdir()
+    (reader.folder / "texts" / "a.txt").write_text("JobD runs jobs.\nFiles travel with them.\n")
+    command = example(FINE_TUNE, "--project .")
+    assert command.replace("--name train ", "") == example("README.md", "--project .")
+
+    first = reader.run(command)
+    assert "+ transformers==" in first and epochs(first) == ["1", "2", "3"]
+    assert (reader.folder / "model" / "model.safetensors").stat().st_size > 300_000_000
+
+    script.write_text(script.read_text().replace("epochs=3", "epochs=5"))
+    second = reader.run(example(FINE_TUNE, "--resume train"))
+    assert "+ transformers==" not in second and epochs(second) == ["4", "5"]
