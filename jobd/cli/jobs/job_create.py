@@ -34,7 +34,6 @@ from jobd.cli.jobs.job_exec import ShellCommand, interact
 from jobd.cli.jobs.job_files import before_get, get_after_end
 from jobd.cli.jobs.job_forward import FORWARD, Forward, check_forwards, forwarding_to, listening
 from jobd.cli.jobs.leaving import advising_on_signal, cancelling_on_interrupt, staying_with
-from jobd.cli.jobs.missing_packages import explain_missing_packages
 from jobd.cli.jobs.missing_program import explain_missing_program
 from jobd.cli.specs.documents import (
     Document,
@@ -219,8 +218,11 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
         try:
             raise SystemExit(report_end(ended, was_followed=request.streams))
         finally:
-            if not explain_missing_packages(session.client, ended, ctx.meta[TYPED]):
-                explain_missing_program(session, words or argv or [""], ended)
+            if ended["state"] == "failed":
+                from jobd.cli.jobs.missing_packages import explain_missing_packages
+
+                if not explain_missing_packages(session.client, ended, ctx.meta[TYPED]):
+                    explain_missing_program(session, words or argv or [""], ended)
 
 
 def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:

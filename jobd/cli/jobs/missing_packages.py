@@ -30,7 +30,7 @@ _VERSION: Final = "import sys; print('%d.%d' % sys.version_info[:2])"
 
 def explain_missing_packages(client: Client, ended: dict[str, Any], typed: Sequence[str]) -> bool:
     """Print a remedy if there is one. `typed` are the arguments of `jobctl run`."""
-    if ended["state"] != "failed" or ended["type"] not in ("command", "python"):
+    if ended["type"] not in ("command", "python"):
         return False
     with suppress(JobdError):  # the job's exit code matters more
         if ended.get("reason") == "install":
