@@ -33,8 +33,8 @@ class App:
     """An application. `defaults` are spec keys for all of its functions and servers.
 
     The app's code is uploaded once for each process. Its functions run in reused workers, unless
-    they need a GPU or have `reuse=False`. With `deployed`, `submit` sends no code, and calls the
-    version that `deploy` has stored. Raises ValueError for an unusable name.
+    they have `reuse=False`. With a GPU, they need `reuse=True`. With `deployed`, `submit` sends no
+    code, and calls the version that `deploy` has stored. Raises ValueError for an unusable name.
     """
 
     def __init__(

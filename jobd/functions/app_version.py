@@ -71,8 +71,17 @@ class Version:
             self._say(f"{name} can't be called by name, because it has `{min(unfit)}`")
             return
         spec = definition.deployed_schemas() | self._spec(definition)
+        self._mention_reuse(name, spec)
         defaults = dict(signature.defaults(definition.key_arguments))
         self._add(name, spec, parameters=signature.positional, defaults=defaults)
+
+    def _mention_reuse(self, name: str, spec: dict[str, Any]) -> None:
+        has_pool = spec.get("pool") or (spec.get("placement") or {}).get("pool")
+        if (spec.get("resources") or {}).get("gpu") and "reuse" not in spec and not has_pool:
+            self._say(
+                f"each call of {name} starts a new process; to keep its model loaded on the GPU, "
+                "add reuse=True"
+            )
 
     def _add(self, name: str, spec: dict[str, Any], **fields: Any) -> None:
         base = self._base({key: spec[key] for key in _CODE_KEYS if key in spec})

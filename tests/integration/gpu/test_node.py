@@ -143,7 +143,7 @@ def test_a_deploy_is_checked_on_this_node_while_a_training_has_its_gpu(node, tmp
     code = "import jobd\napp = jobd.App('shop')\n@app.job(resources={'gpu': 1})\ndef embed(): ..."
     (tmp_path / "shop.py").write_text(code)
     jobctl = Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, tmp_path)
-    jobctl("app", "deploy", "shop", code=0)
+    assert "embed starts a new process" in jobctl("app", "deploy", "shop", code=0).err
     assert node.call("GET", "/apps/shop")["checked"]
     (check,) = node.call("GET", "/jobs?name=shop-deploy")["items"]
     assert node.job(check["id"])["spec"]["placement"]["node"]
