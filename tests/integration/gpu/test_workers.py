@@ -110,9 +110,18 @@ def test_an_apps_functions_share_a_worker_until_the_next_deploy(node, tmp_path):
     for name, code in {"__init__": "", "tasks": _APP, "more": _MORE}.items():
         (package / f"{name}.py").write_text(code)
     jobctl = Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, tmp_path)
-    jobctl("app", "deploy", "shop.tasks:app", code=0)
+    assert "reuse=True" not in jobctl("app", "deploy", "shop.tasks:app", code=0).err
     deployed = (node.submit(type="python", deployed=f"shop/{each}") for each in ("embed", "rank"))
     (pid,) = {output(node, each) for each in deployed}
     (package / "more.py").write_text(f"{_MORE}# the next version\n")
     jobctl("app", "deploy", "shop.tasks:app", code=0)
     until(lambda: is_gone(pid))
+
+
+def test_a_call_can_be_cancelled_while_the_worker_that_it_replaces_exits(node):
+    pid = call(node, _CODE.replace("sleep, 1", "sleep, 4"))["pid"]
+    waiting = submit(node)
+    until(lambda: node.job(waiting)["state"] == "running")
+    node.call("POST", f"/jobs/{waiting}/cancel", {})
+    assert node.ended(waiting)["state"] == "cancelled"
+    assert call(node, old=pid)["old_is_gone"]

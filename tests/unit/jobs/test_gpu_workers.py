@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster import node_state
@@ -11,6 +12,7 @@ from actors.core.gpu.measurement import Measured, Process, Reading
 from actors.core.gpu.owner import Running
 from actors.core.job import steering
 from actors.core.job.work import put
+from actors.core.placement import Candidate, place
 from actors.core.scheduling.worker_calls import marked, with_workers
 from actors.core.store.txn import Txn
 from actors.core.supervisor.attempt_mark import mark_of
@@ -133,6 +135,15 @@ def test_a_drain_ends_an_idle_worker():
     given.commit(node_state.drain(given.state, NODE, "finish", by_ms=0, now_ms=given.now))
     node.settle()
     assert leaving(node)
+
+
+def test_a_call_goes_to_the_node_that_has_its_worker():
+    node = warm(gpu=share(8))
+    spec, own = node.spec(keys.attempt_parts(node.idle_workers[0].call)[0]), node.scheduler.room
+    fuller = own.less(replace(spec, backend={}), [GpuGrant("GPU-0", 8 * GIB)], slots=0)
+    other = fuller._replace(capacity=own.capacity._replace(node="other"), workers=())
+    placed = place([Candidate(job_id, 0, spec) for job_id in "ab"], [other, own], 2)
+    assert [each.nodes[0] for each in placed] == [NODE, "other"]
 
 
 @pytest.mark.parametrize("shows_processes", [True, False])
