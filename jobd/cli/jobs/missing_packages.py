@@ -20,7 +20,7 @@ from jobd.client.endpoints import Ops
 _LINES: Final = 40  # a launcher prints its own error after that of your script
 # The errors of Python, of pip on Debian, of shells and of make.
 _LACK: Final = re.compile(
-    r"No module named|externally-managed-environment|: (command )?not found$"
+    r"(Error|python[\d.]*): No module named|externally-managed-environment|: (command )?not found$"
     r"|^make.*: \S+: (No such file or directory|Command not found)$",
     re.MULTILINE,
 )

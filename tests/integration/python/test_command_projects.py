@@ -114,6 +114,8 @@ def test_pip_in_a_job_changes_no_other_job(project, wheels):
     project.run(shlex.quote(script))
     failed = project.run("-- python -c 'import one; import two'", code=1)
     assert "No module named 'two'" in failed.err and "add it to requirements.txt" in failed.err
+    warned = project.run("\"echo UserWarning: no NumPy: No module named numpy; false\"", code=1)
+    assert "add it" not in warned.err
 
 
 def test_a_locked_project_gets_its_development_tools_and_uv_run_installs_nothing(project):
