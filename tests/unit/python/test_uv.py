@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from actors.backends.python import install
-from actors.backends.python.environments.uv import uv_program
+from actors.backends.python.environments.uv import UvError, uv_program
 from tests.docs.pages import ROOT
 
 
@@ -39,3 +39,20 @@ def test_an_environment_keeps_its_python_when_the_system_gets_another(tmp_path, 
     default.unlink()
     default.symlink_to("/bin/false")
     subprocess.run([tmp_path / "env/bin/python", "-c", "import msgspec"], check=True)
+
+
+def test_a_failed_build_is_summed_up_by_its_package_and_its_last_error(tmp_path):
+    said = (
+        "Failed to build `box2d-py==2.3.8` cause: The build backend returned an error cause: Call "
+        "to `build_wheel` failed (exit status: 1) [stdout] " + "copying a.py " * 50 + "[stderr] "
+        "error: command 'swig' failed: No such file or directory hint: Build failures usually"
+    )
+    (tmp_path / "lib/python3.13/site-packages").mkdir(parents=True)
+    assert (
+        UvError(said)
+        .reason(tmp_path)
+        .endswith(
+            "on the node. uv failed: Failed to build `box2d-py==2.3.8`: error: command 'swig' failed: "
+            "No such file or directory (with Python 3.13)"
+        )
+    )

@@ -48,7 +48,11 @@ class UvError(Exception):
     def reason(self, environment: Path) -> str:
         """Return the job's reason. The remedy comes first, because a long detail is cut off."""
         remedy = next((f"{e}. " for key, e in _REMEDIES.items() if re.search(key, str(self))), "")
-        text = str(self) if len(str(self)) <= _REASON_CHARS else f"{str(self)[:_REASON_CHARS]}…"
+        text = str(self)
+        if len(parts := re.split(r" cause: The build backend.*?\[std(?:out|err)\]", text)) > 1:
+            errors = re.findall(r"\b(?:error|\w+Error): .*?(?= error: | hint: |$)", parts[-1])
+            text = ": ".join((parts[0], *errors[-1:]))  # the job's log has the build's output
+        text = text if len(text) <= _REASON_CHARS else f"{text[:_REASON_CHARS]}…"
         return f"{remedy}uv failed: {text} (with Python {python_version(environment)})"
 
 
