@@ -18,6 +18,7 @@ from actors.core.cluster.session import open_session
 from actors.core.files.bundle import bundle
 from actors.core.files.listing import build_listing
 from actors.core.files.packs import MARKER
+from actors.core.files.times import encode_times
 from actors.core.job import accept, claim
 from actors.core.security.invite_text import parse_node_invite, parse_person_invite
 from actors.core.store.txn import Txn
@@ -35,7 +36,7 @@ from actors.folders.archives import TAR_END
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.event import Event
-from actors.model.file_set import FileSet
+from actors.model.file_set import FileSet, FileTimes
 from actors.model.hook import Delivery
 from actors.model.ids import make_id
 from actors.model.job_files import ArtifactRecord
@@ -450,6 +451,17 @@ async def add_chunks(a: Node, b: Node) -> None:
     summary, chunks = build_listing([])
     await b.ask("add_chunks", bundle(chunks.items()), digest=summary.digest)
     assert (await b.ask("put_file_set", digest=summary.digest)).value.state == "stored"
+
+
+@case
+async def put_file_times(a: Node, b: Node) -> None:
+    """Times that another node has just replaced aren't taken for unchanged."""
+    votes_alone(b)
+    digest, times = (await b.ask("upload_archive", TAR_END)).value.set, encode_times([])
+    await b.ask("put_file_times", times, digest=digest)
+    a.order.add(Txn((), ((keys.file_times(digest), encode(FileTimes(b"other"))),)))
+    await b.ask("put_file_times", times, digest=digest)
+    assert seen(a, keys.file_times(digest)).data == times
 
 
 # -- datasets

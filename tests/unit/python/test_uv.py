@@ -48,11 +48,7 @@ def test_a_failed_build_is_summed_up_by_its_package_and_its_last_error(tmp_path)
         "error: command 'swig' failed: No such file or directory hint: Build failures usually"
     )
     (tmp_path / "lib/python3.13/site-packages").mkdir(parents=True)
-    assert (
-        UvError(said)
-        .reason(tmp_path)
-        .endswith(
-            "on the node. uv failed: Failed to build `box2d-py==2.3.8`: error: command 'swig' failed: "
-            "No such file or directory (with Python 3.13)"
-        )
+    assert UvError(said).reason(tmp_path).partition("uv failed: ")[2] == (
+        "Failed to build `box2d-py==2.3.8`: error: command 'swig' failed: No such file or "
+        "directory (with Python 3.13)"
     )

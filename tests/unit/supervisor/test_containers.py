@@ -266,7 +266,7 @@ def test_an_selinux_label_goes_on_a_volume_but_never_on_the_home(tmp_path, monke
 )
 def test_the_failure_of_the_snap_package_has_a_remedy(said: bytes) -> None:
     advice = advice_on(None, Container(image="a"), 1, complaints_in(said))
-    assert "execution.container.new_privileges" in advice.text
+    assert "install Docker from another package" in advice.text
     assert not complaints_in(b"chown: /data: Operation not permitted\n")
 
 
