@@ -16,7 +16,7 @@ StrPath = str | os.PathLike[str]
 
 def sent_paths(spec: Mapping[str, Any]) -> list[str]:
     """Return the paths from which a stored spec's files were sent."""
-    return [each["source"] for each in spec.get("files", ()) if _is_sent(each)]
+    return [each["source"] for each in spec.get("files") or () if _is_sent(each)]
 
 
 def absolute(path: StrPath) -> Path:

@@ -25,7 +25,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
 from jobd.cli.base.job_text import display_name, filters_for, short_sentence
 from jobd.cli.base.namesakes import missing_job_remedy, other_kind_remedy, peek
-from jobd.cli.base.output import age, items_of, note, warn
+from jobd.cli.base.output import age, is_attended, items_of, note, warn
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.job_names import without_namesake_steps
 from jobd.client.short_ids import id_with_end, id_with_part
@@ -125,7 +125,10 @@ class Session:
             return self._id_at("job", reference, partial(find_run, ended=ended))
         if is_id(reference) or not reference:
             return self.job_id(reference)
-        return self._only("job", reference, ended, resume_in) or self.job_id(reference)
+        found = self._only("job", reference, ended, resume_in)
+        if resume_in and not found and not self._has_job_named(reference):
+            found = self._only("job", f"{reference}.py", ended, resume_in)  # named after its script
+        return found or self.job_id(reference)
 
     def one_run(self, reference: str, *, ended: bool | None = None) -> str:
         """Resolve a reference to exactly one run, as `one_job` does for jobs."""
@@ -189,6 +192,9 @@ class Session:
         if job["state"] == "succeeded":
             return True
         return not self.current.call(Ops.get_job(job["id"])).get("checkpoints")
+
+    def _has_job_named(self, name: str) -> bool:
+        return bool(self.current.call(Ops.list_jobs(**filters_for(name), limit=1))["items"])
 
     def _only(
         self, noun: str, name: str, ended: bool | None, resume_in: Sequence[str | Path] = ()
@@ -299,6 +305,8 @@ def _preferring(jobs: list[dict[str, Any]], folders: list[str]) -> list[dict[str
             f"no finished job of that name comes from {folders[0]}; the newest was sent from "
             f"{other}, so its checkpoint may be another project's"
         )
+        if is_attended():  # a resume takes the checkpoint from that project
+            click.confirm("Resume it anyway?", abort=True, err=True)
     return jobs
 
 

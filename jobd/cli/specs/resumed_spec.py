@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -16,6 +17,7 @@ from jobd.cli.specs.settings import with_settings
 from jobd.client.resuming import inherited_spec, resent_project, with_changes
 from jobd.client.sent_again import is_sent_by, sent_paths
 from jobd.files.project import code_folder
+from jobd.files.sizes import some_of
 
 
 def resumed_spec(
@@ -42,11 +44,13 @@ def resumed_spec(
         keys["image"] = image
     elif script := _sent_script(old, keys, options["send"]):
         keys |= python_file(old["module"], script)
+    spec = {k: v for k, v in with_changes(old, keys).items() if v is not None or k == "input"}
+    spec = with_settings(spec, options["settings"])
     if sent_paths(old) and not (options["send"] or options["project"]):
         flag = "--project" if resent_project(old, {"files": ["."]}) else "--send"
         note(f"jobctl: the job keeps the files that were sent earlier; {flag} brings your changes")
-    spec = {k: v for k, v in with_changes(old, keys).items() if v is not None or k == "input"}
-    spec = with_settings(spec, options["settings"])
+    elif kept := [path for path in sent_paths(spec) if os.path.exists(path)]:  # noqa: PTH110
+        note(f"jobctl: the job keeps its earlier copy of {some_of(kept)}; --send replaces it")
     return python_spec(spec, script) if script else spec
 
 

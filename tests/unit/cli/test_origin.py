@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 import os
 import shlex
@@ -173,3 +174,17 @@ def test_a_malformed_origin_is_rejected(served, text):
     spec = {"name": "j", "type": "command", "shell": "true"}
     answer = served.api("POST", "/jobs", spec, headers={ORIGIN_HEADER: text})
     assert answer.status == 400 and ORIGIN_HEADER in answer.json["detail"]
+
+
+@pytest.mark.slow
+def test_at_a_terminal_another_folders_job_is_resumed_only_on_request(jobctl, run, monkeypatch):
+    run("dogs", "--name j --resumable --send . make")
+    monkeypatch.setattr("jobd.cli.base.session.is_attended", lambda: True)
+    monkeypatch.setattr("sys.stdin", io.StringIO("n\n"))
+    os.chdir("../cats")
+    refused = jobctl("run", "-d", "--resume", "j", "--send", ".")
+    assert (refused.code != 0, "Resume it anyway?" in refused.err, "resuming" in refused.err) == (
+        True,
+        True,
+        False,
+    )

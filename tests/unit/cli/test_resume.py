@@ -141,7 +141,13 @@ def test_an_ignored_folder_is_not_sent_again_with_its_parent(run):
     Path(".jobdignore").write_text("data/")
     first, _ = run("--resumable --send . --send data ls")
     Path("data/new").touch()
-    assert _sets(run("--resume ls --send .")[0]) == _sets(first)
+    spec, said = run("--resume ls --send .")
+    assert _sets(spec) == _sets(first) and "keeps its earlier copy of data" in said
+
+
+def test_a_job_that_is_named_after_its_script_is_resumed_without_the_suffix(run):
+    run("--resumable python t.py")
+    assert run("--resume t")[0]["name"] == "t.py"
 
 
 @pytest.mark.slow
