@@ -215,9 +215,11 @@ def _fetch(
 ) -> Sequence[str]:
     """Download a job's files, and return the paths that matched nothing."""
     from jobd.cli.base.transfers import transferring
+    from jobd.cli.jobs.outdated_download import edits_since_sending, warn_of_edits
     from jobd.client.job_download import JobDownload
     from jobd.files.merge import FilesDiffer
 
+    edited = edits_since_sending(client, job_id, folder)
     with transferring("files") as meter:
         wanted = JobDownload(client.persist, meter.warn, job_id, paths, progress=meter, **source)
         try:
@@ -227,4 +229,5 @@ def _fetch(
             raise
     if done.files:
         note(f"jobctl: downloaded {files_text(done.files, done.size_bytes)} to {folder.absolute()}")
+        warn_of_edits(edited)
     return done.unmatched
