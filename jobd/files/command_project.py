@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 from pathlib import Path
 from typing import Any, Final
 
@@ -12,7 +13,8 @@ from actors.core.python.local_projects import BUILD_FILES, LocalProject, project
 from actors.core.python.variables import LOCAL_PROJECTS, OUTER_PROJECTS, WITH_CLIENT
 from jobd.files.listed_packages import Packages, file_to_build, tables_of
 
-_LISTS: Final = ("*requirements*.txt", "requirements/*.txt")  # a build may read them
+_LISTS: Final = ("*requirements*.txt", "requirements/*.txt")  # a build may compute their names
+_NAMED_LIST: Final = re.compile(rb"[\w.-]+\.(?:txt|in)\b")
 
 
 def command_keys(
@@ -51,14 +53,24 @@ def _described(folder: Path, path: str, packages: Packages) -> LocalProject:
     project = LocalProject(path, is_required or _is_package(folder, is_locked=packages.is_locked))
     if packages.is_locked or not (file := file_to_build(folder)):
         return project
-    lists = sorted(each for pattern in _LISTS for each in folder.glob(pattern))
-    inputs = [e.read_bytes() for e in (*map(folder.joinpath, BUILD_FILES), *lists) if e.is_file()]
     return project._replace(
         declared_in=file,
-        digest=hashlib.sha256(repr(inputs).encode()).hexdigest()[:16],
+        digest=hashlib.sha256(repr(_build_inputs(folder)).encode()).hexdigest()[:16],
         extras=(extras := packages.extras.get(folder, ())),
         is_optional=not (is_required or extras) and (folder / "requirements.txt").is_file(),
     )
+
+
+def _build_inputs(folder: Path) -> list[tuple[str, bytes]]:
+    """Return the build files, and the lists of packages that they may read, by their paths."""
+    inputs: dict[str, bytes] = {}
+    patterns = [*BUILD_FILES, *_LISTS]
+    for pattern in patterns:  # it grows
+        for file in filter(Path.is_file, folder.glob(pattern)):
+            text = inputs[file.relative_to(folder).as_posix()] = file.read_bytes()
+            names = {each.decode() for each in _NAMED_LIST.findall(text)}
+            patterns += {"*/" * n + name for name in names for n in range(3)} - {*patterns}
+    return sorted(inputs.items())
 
 
 def _is_package(folder: Path, *, is_locked: bool) -> bool:

@@ -211,6 +211,8 @@ def file_to_build(folder: Path) -> str:
     if about is not None:
         is_dynamic = {"dependencies", "optional-dependencies"} & set(about.get("dynamic", ()))
         return "pyproject.toml" if is_dynamic or tools.get("uv", {}).get("sources") else ""
+    if tools.get("poetry", {}).get("package-mode") is False:
+        return ""  # Poetry refuses to build it
     if (folder / "setup.py").is_file():
         return "setup.py"
     return "pyproject.toml" if "build-system" in tables else ""

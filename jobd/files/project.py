@@ -270,6 +270,11 @@ def _check_no_other_list(folder: Path, *, is_command: bool) -> None:
     """Object to a project that doesn't list its packages in any way that JobD can read."""
     problem = f"{folder} has no uv.lock, {_REQUIREMENTS}, {_PYPROJECT} or setup.py with packages"
     remedy = f"List the packages that you import in {_REQUIREMENTS}"
+    if "poetry" in tables_of(folder).get("tool", {}):
+        raise InvalidInput(
+            f"only Poetry can read the dependencies in {folder / _PYPROJECT}",
+            remedy=f"Move them to its table [project], or run `poetry export -o {_REQUIREMENTS}`.",
+        )
     for name, place in _OTHER_LISTS.items():
         if (folder / name).is_file():
             recipe = f"docs/recipes/build-image.md#{place}"

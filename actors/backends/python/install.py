@@ -137,7 +137,7 @@ def _create(path: Path, python: str, floor: str) -> None:
     except UvError as error:
         raise SystemExit(  # the remedy comes first, because a long detail is cut off
             f"the job needs Python {python}; install it on the node and put it first on the "
-            f"node's PATH, or let uv download it. {error.reason(path)}"
+            f"node's PATH, or let uv download it. uv failed: {error}"
         ) from None
     _pin_interpreter(path / "bin/python")
 

@@ -62,7 +62,8 @@ def _lacks_something(client: Client, ended: dict[str, Any], spec: dict[str, Any]
     if ended.get("reason") == "spawn":
         program = spec["argv"][0]
         is_python = re.fullmatch(r"python[\d.]*|pip3?|uv", program) is not None
-        return is_python or _is_in_environment(program)
+        has_project = "dependencies" in spec.get("backend", {})
+        return is_python or (has_project and "/" not in program) or _is_in_environment(program)
     page = client.call(Ops.read_logs(ended["id"], tail=_LINES))
     return any(_LACK.search(each.get("text", "")) for each in page["items"])
 

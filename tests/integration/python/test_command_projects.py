@@ -107,6 +107,27 @@ def test_a_package_is_built_once_and_follows_its_edits(project):
     project.run("--extra more -- python -c 'import three'")
 
 
+def test_a_package_follows_its_version_and_never_runs_an_outdated_extension(project):
+    setup = "import setuptools, shop\nsetuptools.setup(name='shop', version=shop.__version__)"
+    show = "-- python -c 'import importlib.metadata as m; print(m.version(\"shop\"))'"
+    project.write({"setup.py": "import sys; sys.path.append('.')\n" + setup})
+    for version in ("1.0", "2.0"):
+        project.write({"shop/__init__.py": f"__version__ = '{version}'", "requirements.txt": ""})
+        assert project.run(show).text == f"{version}\n"
+    project.write({"setup.py": "raise SystemExit('no compiler')"})
+    assert "can't be built" in project.run("true").err
+    project.write({"shop/fast.so": ""})
+    assert "uv failed" in project.jobctl("run", "--project=.", *project.flags, "true").err
+
+
+def test_a_download_warns_if_make_would_overlook_an_edit(project):
+    project.write({"Makefile": "", "f.py": "1", "g.py": ""})
+    job = project.jobctl("run", "-d", "--send", ".", "--get", "m", "touch m", code=0).text.strip()
+    project.jobctl("wait", job, code=0)
+    project.write({"f.py": "2"})
+    assert "run: touch f.py\n" in project.jobctl("job", "download", job, code=0).err
+
+
 def test_pip_in_a_job_changes_no_other_job(project, wheels):
     project.write({"requirements.txt": "one"})
     (two,) = wheels.glob("two-*")
@@ -114,7 +135,7 @@ def test_pip_in_a_job_changes_no_other_job(project, wheels):
     project.run(shlex.quote(script))
     failed = project.run("-- python -c 'import one; import two'", code=1)
     assert "No module named 'two'" in failed.err and "add it to requirements.txt" in failed.err
-    warned = project.run("\"echo UserWarning: no NumPy: No module named numpy; false\"", code=1)
+    warned = project.run('"echo UserWarning: no NumPy: No module named numpy; false"', code=1)
     assert "add it" not in warned.err
 
 

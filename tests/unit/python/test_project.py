@@ -285,12 +285,13 @@ def test_a_frozen_path_that_this_machine_lacks_gets_a_warning(tmp_path, write, c
     assert "takes six from /gone/six_17/work" in caplog.text
 
 
-def test_only_a_change_of_its_lists_renames_the_packages_of_a_setup_py(tmp_path, write):
-    write({"setup.py": "", "requirements/base.txt": "one", "train.py": ""})
+@pytest.mark.parametrize("name", ["requirements/base.txt", "pkg/deps.txt", "pkg/more.in"])
+def test_only_a_change_of_its_lists_renames_the_packages_of_a_setup_py(tmp_path, write, name):
+    write({"setup.py": "open(HERE / 'pkg' / 'deps.txt')", "pkg/deps.txt": "-r more.in"})
     first = command(tmp_path)[1]
-    write({"train.py": "print()"})
+    write({"train.py": "print()", "pkg/notes.txt": ""})
     assert command(tmp_path)[1] == first
-    write({"requirements/base.txt": "two"})
+    write({name: "two"})
     assert command(tmp_path)[1] != first
 
 
@@ -317,3 +318,11 @@ def test_another_kind_of_project_is_pointed_to_its_recipe(tmp_path, write, name)
         command(tmp_path)
     page, _, section = refusal.value.remedy.split()[-1].removesuffix(".").partition("#")
     assert f"## {section.replace('-', ' ')}\n" in (ROOT / page).read_text().lower()
+
+
+def test_poetrys_own_list_for_scripts_is_refused_with_the_way_out(tmp_path, write):
+    write({"pyproject.toml": "[build-system]\n[tool.poetry]\npackage-mode = false"})
+    with pytest.raises(InvalidInput, match="poetry export"):
+        command(tmp_path)
+    write({"requirements.txt": "one"})
+    assert command(tmp_path)[1] == [LocalProject(".", extras=[])]

@@ -92,7 +92,9 @@ class Environment(NamedTuple):
 
     def activated(self, thin: Path, variables: Mapping[str, str]) -> dict[str, str]:
         """Return the variables of a command in its thin environment."""
-        for_uv = {"UV_PROJECT_ENVIRONMENT": str(thin), "UV_NO_SYNC": "1"}  # `uv run` uses it as is
+        for_uv = {"UV_PROJECT_ENVIRONMENT": str(thin)}
+        if Path(self.variables[PROJECT_FOLDER], "pyproject.toml").exists():  # or uv would warn
+            for_uv["UV_NO_SYNC"] = "1"
         own = {"VIRTUAL_ENV": str(thin), "PATH": f"{thin}/bin:{variables['PATH']}"}
         if variables.get(CONSTRAINTS):  # the job's value names the installer's copy
             own["UV_CONSTRAINT"] = variables[CONSTRAINTS]

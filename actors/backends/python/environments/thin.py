@@ -13,6 +13,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import re
 import shutil
 import sys
 from contextlib import suppress
@@ -24,6 +25,14 @@ from actors.core.python.variables import LOCAL_PROJECTS, PROJECT_FOLDER
 from actors.folders.uv_program import find_uv
 
 _SCRIPT_BYTES: Final = 2**20
+_VERSIONED: Final = (
+    "__init__.py",
+    "__about__.py",
+    "*version*.py",
+    "version.txt",
+    "VERSION",
+)  # a build may read them
+_VERSION_LINE: Final = re.compile(rb"(?im)^(?:_*version_*\b.*|v?\d+\.\d+\S*)$")
 _THIN: Final = "\0thin\0"  # stands for this environment in the kept files of a project
 _PROJECT: Final = "\0project\0"
 
@@ -76,9 +85,15 @@ def _script_in(program: Path) -> bytes:
 
 
 def _add_package(project: LocalProject, folder: Path, thin: Path, cached: Path) -> None:
-    """Install a project in place. It needs a new build only when its build files change."""
+    """Install a project in place. It needs a new build only for a change of its metadata."""
     inputs = [(folder / name).read_bytes() for name in BUILD_FILES if (folder / name).is_file()]
-    kept = cached / "editables" / hashlib.sha256(repr((project.path, inputs)).encode()).hexdigest()
+    for file in (
+        e for top in ("", "*/", "src/*/") for n in _VERSIONED for e in folder.glob(top + n)
+    ):
+        with suppress(OSError):
+            inputs += _VERSION_LINE.findall(file.read_bytes())
+    name = hashlib.sha256(repr((project, sorted(inputs))).encode()).hexdigest()
+    kept = cached / "editables" / name
     try:
         files: dict[str, str] = json.loads(kept.read_bytes())
     except (OSError, ValueError):
@@ -88,10 +103,10 @@ def _add_package(project: LocalProject, folder: Path, thin: Path, cached: Path) 
                 kept.parent.mkdir(exist_ok=True)
                 kept.write_text(json.dumps(files), "ascii")
         return
-    for name, text in files.items():
-        (file := thin / name).parent.mkdir(parents=True, exist_ok=True)
+    for path, text in files.items():
+        (file := thin / path).parent.mkdir(parents=True, exist_ok=True)
         file.unlink(missing_ok=True)
-        file.touch(0o700 if name.startswith("bin/") else 0o600)
+        file.touch(0o700 if path.startswith("bin/") else 0o600)
         file.write_text(text.replace(_THIN, str(thin)).replace(_PROJECT, str(folder)), "utf-8")
 
 
@@ -107,7 +122,9 @@ def _build(folder: Path, thin: Path, cached: Path) -> dict[str, str]:
     before = set(thin.glob("lib/*/site-packages/*.dist-info"))
     try:
         has_written = install_local(thin, folder, ("--no-deps", "--no-sources", "-e", str(folder)))
-    except UvError:
+    except UvError as error:
+        if next(folder.rglob("*.so"), None):  # the job would import the result of an earlier build
+            raise SystemExit(error.reason(thin)) from None
         sys.stderr.write(
             "warning: the project's own package can't be built, so the job can import its modules, "
             "but lacks its entry points and compiled extensions\n"
