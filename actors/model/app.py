@@ -64,11 +64,13 @@ class App(Version, frozen=True, array_like=True):
     """The current version of an app, and the `earlier` ones, the newest first."""
 
     earlier: tuple[Version, ...] = ()
+    undone: tuple[int, ...] = ()  # the earlier versions that were rolled back
+    last_number: int = 0  # of a later version that was discarded
 
     @property
     def versions(self) -> tuple[Version, ...]:
         """The current version, and then the earlier ones."""
-        return Version(*msgspec.structs.astuple(self)[:-1]), *self.earlier
+        return Version(*msgspec.structs.astuple(self)[:-3]), *self.earlier
 
 
 class AppCall(msgspec.Struct, frozen=True, array_like=True, gc=False):

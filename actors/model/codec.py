@@ -83,7 +83,11 @@ def _has_shared_fields_of_8(record: Job | Task) -> bool:
 
 # Which schema a noun needs that has fields of a later one than the first, by its type.
 _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
-    App: lambda app: VERSIONS_SCHEMA if app.earlier or app.origin or app.restores else APP_SCHEMA,
+    App: lambda app: (
+        VERSIONS_SCHEMA
+        if app.earlier or app.origin or app.restores or app.last_number
+        else APP_SCHEMA
+    ),
     Attempt: lambda attempt: (
         7
         if attempt.can_set_timeout

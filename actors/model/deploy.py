@@ -40,3 +40,4 @@ class Deploy(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     problem: str = ""
     failed_job: str = ""
     warnings: tuple[str, ...] = ()
+    discarded: int = 0  # the version whose deploy a rollback has discarded, changing nothing else

@@ -49,9 +49,10 @@ class Apps(Section[C]):
 
     @verb
     def rollback(self, name: str, version: int | None = None) -> Flow[DeployView]:
-        """Deploy a kept version again, by default the one before the current version.
+        """Undo the last deploy that hasn't been undone, or deploy the kept `version` again.
 
-        It returns once the version's classes and schedules are stored. Raises NotFound, Conflict.
+        If that deploy waits or has failed, it is only discarded. Otherwise the call returns once
+        the version's classes and schedules are stored. Raises NotFound, Conflict.
         """
         return rolling_back(name, version)
 
@@ -94,9 +95,13 @@ def rolling_back(name: str, version: int | None) -> Flow[DeployView]:
 
 
 def _previous(app: AppView) -> int:
-    if len(app.versions) > 1:
-        return app.versions[1].version
+    """Return the version that was current before the last deploy."""
+    if app.deploy is not None and app.deploy.state not in ("storing", "done"):
+        return app.version
+    for each in app.versions[1:]:
+        if not each.rolled_back and each.digest != app.versions[0].digest:
+            return each.version
     remedy = "Deploy the earlier code. The cluster keeps versions once no node runs JobD 0.5.0."
-    if app.deploy is not None and app.deploy.state in ("checking", "waiting"):
-        remedy = f"To discard the unchecked version, roll back to version {app.version}."
+    if undone := ", ".join(str(each.version) for each in app.versions if each.rolled_back):
+        remedy = f"Deploy the earlier code, or name a version that was rolled back: {undone}."
     raise NotFound(f"the app {app.name} has no earlier version", remedy=remedy)

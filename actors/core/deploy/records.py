@@ -7,6 +7,7 @@ W2  The app refers to the blobs and file sets of its versions, and of a version 
 W3  A check that its deploy no longer needs is cancelled in the same transaction.
 W4  Calls may be waiting for a check (P4 in `job/deployed.py`). The app's record is rewritten when
     such a wait may be over.
+W5  The app remembers the number of a discarded version, so that no other version gets that number.
 """
 
 from __future__ import annotations
@@ -35,8 +36,15 @@ def stored_app(view: View, name: str) -> App | None:
     return entry.noun if entry is not None else None
 
 
+def last_number(view: View, name: str) -> int:
+    """Return the highest number that a version of an app has had, or 0."""
+    app, latest = stored_app(view, name), view.get(keys.deploy(name))
+    deployed = latest.noun.version.version if latest else 0
+    return max(app.version, app.last_number, deployed) if app else deployed
+
+
 def with_current(view: View, app: App | None, version: Version) -> App:
-    """Return an app with this version as its current one."""
+    """Return an app with this version as its current one. A copy replaces its original."""
     if app is not None and app.digest == version.digest:
         return replace(
             app,
@@ -45,7 +53,10 @@ def with_current(view: View, app: App | None, version: Version) -> App:
             origin=version.origin or app.origin,
         )
     earlier = app.versions if app is not None and level_of(view) >= VERSIONS_SCHEMA else ()
-    return replace(App(*astuple(version)), earlier=earlier[: limits.APP_VERSIONS - 1])
+    others = (e for e in earlier if not (version.restores and e.digest == version.digest))
+    kept = tuple(others)[: limits.APP_VERSIONS - 1]
+    undone = tuple(e.version for e in kept if app and e.version in app.undone)
+    return replace(App(*astuple(version)), earlier=kept, undone=undone)
 
 
 def write(
@@ -55,6 +66,9 @@ def write(
     key, deploy_key, old_app = keys.app(name), keys.deploy(name), stored_app(view, name)
     before = unchecked_deploy(view, name)
     after = deploy if deploy is not None and deploy.state == "checking" else None
+    last = last_number(view, name)
+    if app is not None and last > max(app.version, deploy.version.version if deploy else 0):
+        app = replace(app, last_number=last)
     ops: list[Op] = []
     if deploy is not None or view.get(deploy_key) is not None:
         ops.append(put(deploy_key, deploy) if deploy is not None else (deploy_key, None))

@@ -2,8 +2,10 @@
 
 Rules:
 Q1  The latest request wins: it replaces a version that is still being checked.
-Q2  A new version gets the number after the current one. Current contents keep their number.
+Q2  A new version gets an unused number. The current and the latest contents keep their numbers.
 Q3  A version waits for a sleeping node only if it would replace another version.
+Q4  A rollback marks the versions after its target as undone, unless the target itself is undone.
+Q5  A rollback to the current contents only discards an unfinished or failed deploy.
 """
 
 from __future__ import annotations
@@ -17,7 +19,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.deploy.contents import Contents
 from actors.core.deploy.definitions import store
-from actors.core.deploy.records import stored_app, with_current, write
+from actors.core.deploy.records import last_number, stored_app, with_current, write
 from actors.core.job.deployed import code_of, find_app, unchecked_deploy
 from actors.core.records.content import hold
 from actors.core.store.txn import Txn
@@ -92,10 +94,8 @@ def begin_deploy(
 def kept_version(view: View, name: str, number: int) -> Version:
     """Return a version that can be rolled back to. Raises NotFound."""
     app = find_app(view, name).noun
-    if number == app.restores:  # a repeated request must find it, even if it was the oldest
-        return app.versions[0]
     for each in app.versions:
-        if each.version == number:
+        if number in (each.version, each.restores):  # a copy has replaced its original
             return each
     numbers = ", ".join(str(each.version) for each in app.versions)
     raise NotFound(
@@ -109,10 +109,14 @@ def roll_back(
 ) -> Txn:
     """Return the transaction that deploys a kept version again. Raises NotFound, Conflict, Busy."""
     old, kept = find_app(view, name).noun, kept_version(view, name, number)
+    if kept.digest == old.digest:
+        return write(view, name, old, _discarding(view, name, old.versions[0], now_ms), now_ms)
     _try_definitions(view, name, contents, now_ms)
-    again = replace(
-        kept, version=old.version + 1, deployed_ms=now_ms, principal=principal, restores=number
-    )
+    again = replace(kept, version=last_number(view, name) + 1, restores=number)
+    again = replace(again, deployed_ms=now_ms, principal=principal)
+    later = (each.version for each in old.versions if each.version > kept.version)
+    if kept.version not in old.undone:
+        old = replace(old, undone=(*later, *old.undone))
     app, warnings = with_current(view, old, again), []
     if dropped := unchecked_deploy(view, name):
         warnings.append(f"the unchecked version {dropped.version.version} was discarded")
@@ -120,16 +124,22 @@ def roll_back(
         warnings.append(
             f"version {number} recorded no classes or schedules, so those stay as they are"
         )
-    latest = view.get(keys.deploy(name))
-    is_repeat = latest is not None and latest.noun.state == "storing" and app.digest == old.digest
     deploy = Deploy(
         version=app.versions[0],
         state="storing",
         since_ms=now_ms,
-        undoes=latest.noun.undoes if latest and is_repeat else old.digest,
+        undoes=old.digest,
         warnings=tuple(warnings),
     )
     return write(view, name, app, deploy, now_ms)
+
+
+def _discarding(view: View, name: str, current: Version, now_ms: int) -> Deploy:
+    latest = view.get(keys.deploy(name))
+    if latest is not None and latest.noun.state in ("storing", "done"):  # as for a repeated request
+        return latest.noun
+    discarded = latest.noun.version.version if latest else 0
+    return Deploy(version=current, state="done", since_ms=now_ms, discarded=discarded)
 
 
 def delete_app(view: View, name: str, now_ms: int) -> Txn:
@@ -161,7 +171,9 @@ def _new_version(
         )
     digest, held = hold(view, keys.app(name), "the app", msgspec.json.encode(contents.code))
     sets = tuple(sorted({each.set for spec in contents.specs for each in spec.files if each.set}))
-    number = 1 if app is None else app.version + (app.digest != digest)
+    latest = view.get(keys.deploy(name))
+    same = (e.version for e in (app, latest and latest.noun.version) if e and e.digest == digest)
+    number = next(same, last_number(view, name) + 1)
     return Version(number, digest, sets, now_ms, principal, is_checked=False), Txn(*held)
 
 

@@ -50,7 +50,7 @@ def _view(call: Call[Any, Any], name: str, entry: Entry[App]) -> AppView:
         if has_ended(view, app.principal, now_ms) and app.principal != LOCAL.token_id
         else None,
         health=health_view(view, keys.app(name)),
-        versions=[version_view(each) for each in app.versions],
+        versions=[version_view(each, app.undone) for each in app.versions],
         deploy=deploy_view(view, name),
     )
 

@@ -95,7 +95,8 @@ async def roll_back_app(call: Call[ChangeQuery, RollbackBody]) -> Reply:
     """Deploy an earlier version again, under a new number and without a check.
 
     Its calls act as your token, and any unchecked version is discarded. The classes and schedules
-    that only the replaced version has are deleted. You also need the scope `run`.
+    that only the replaced version has are deleted. Naming the current version only discards an
+    unchecked or failed version. You also need the scope `run`.
     """
     name, principal = deployed_name(call), call.principal.token_id
     revision = await call.gateway.apps.roll_back(name, call.body.version, principal=principal)

@@ -13,7 +13,7 @@ from jobd.api.base.stamp import stamp
 from jobd.api.views.deploy_views import DeployView, VersionView
 
 
-def version_view(version: Version) -> VersionView:
+def version_view(version: Version, undone: tuple[int, ...] = ()) -> VersionView:
     """Return the view of a version."""
     origin = version.origin
     return VersionView(
@@ -25,6 +25,7 @@ def version_view(version: Version) -> VersionView:
         commit=(origin and origin.commit) or None,
         has_edits=origin is not None and origin.has_edits,
         restores=version.restores or None,
+        rolled_back=version.version in undone,
     )
 
 
@@ -47,6 +48,7 @@ def deploy_view(view: View, app: str) -> DeployView | None:
         job=next((each.job for each in deploy.checks if each.job), deploy.failed_job) or None,
         problem=deploy.problem or None,
         warnings=list(deploy.warnings),
+        discarded=deploy.discarded or None,
     )
 
 

@@ -13,7 +13,7 @@ class VersionView(msgspec.Struct, frozen=True, kw_only=True):
     """A version of an app. Versions with the same `digest` have the same contents.
 
     It was deployed from the Git `commit`, with uncommitted changes if it `has_edits`. A rollback
-    `restores` an earlier version.
+    `restores` an earlier version, whose place it takes, and the later versions are `rolled_back`.
     """
 
     version: int
@@ -24,6 +24,7 @@ class VersionView(msgspec.Struct, frozen=True, kw_only=True):
     commit: str | None = None
     has_edits: bool = False
     restores: int | None = None
+    rolled_back: bool = False
 
 
 class DeployView(msgspec.Struct, frozen=True, kw_only=True):
@@ -32,7 +33,8 @@ class DeployView(msgspec.Struct, frozen=True, kw_only=True):
     Its version isn't current while nodes are `checking` it, while it is `waiting` for a fitting
     node to wake, and after a check has `failed` or was `cancelled`. `job` is that check. Otherwise
     the version is current, and the cluster is `storing` its classes and schedules, or is `done`.
-    `unchecked` names a function or a class for each check that is left.
+    `unchecked` names a function or a class for each check that is left. A rollback to the current
+    version has only `discarded` the deploy of the version with that number.
     """
 
     version: VersionView
@@ -42,3 +44,4 @@ class DeployView(msgspec.Struct, frozen=True, kw_only=True):
     job: str | None = None
     problem: str | None = None
     warnings: list[str] = []
+    discarded: int | None = None

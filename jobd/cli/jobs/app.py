@@ -80,11 +80,11 @@ def _python() -> str:
 @click.argument("version", type=click.IntRange(min=1), required=False)
 @pass_session
 def rollback(session: Session, name: str, version: int | None) -> None:
-    """Deploy an earlier version of an app again, with its classes and schedules.
+    """Undo the last deploy of an app, or return to a VERSION that `jobctl app get` lists.
 
-    VERSION is one of those that `jobctl app get` lists, by default the one before the current
-    version. It takes effect at once, under a new number, and its calls act as your token. A version
-    that waits for its check is discarded.
+    If the last deploy waits for its check or has failed, it is only discarded. Otherwise the
+    earlier version takes effect at once, under a new number and with its classes and schedules, and
+    its calls act as your token. Each further rollback goes further back.
     """
     from jobd.client.apps import rolling_back
 
@@ -93,7 +93,9 @@ def rollback(session: Session, name: str, version: int | None) -> None:
     commit = f", commit {current.commit[:12]}" if current.commit else ""
     edits = " with edits" if current.has_edits else ""
     source = f", a copy of version {current.restores}" if current.restores else ""
-    note(f"{name}: version {current.version} is current{source}{commit}{edits}")
+    discarded = f"discarded the deploy of version {done.discarded}; " if done.discarded else ""
+    verb = "stays" if discarded else "is"
+    note(f"{name}: {discarded}version {current.version} {verb} current{source}{commit}{edits}")
     for warning in done.warnings:
         note(f"{name}: warning: {warning}")
     if done.problem:

@@ -65,7 +65,8 @@ def _total(field: str) -> Column:
 
 def _version(item: _Item) -> str:
     restores = f" (copy of {item['restores']})" if item.get("restores") else ""
-    return f"{item['version']}{restores}{'' if item['checked'] else ' (unchecked)'}"
+    undone = " (rolled back)" if item.get("rolled_back") else ""
+    return f"{item['version']}{restores}{'' if item['checked'] else ' (unchecked)'}{undone}"
 
 
 def _commit(version: _Item) -> str:

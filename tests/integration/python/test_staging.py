@@ -84,6 +84,7 @@ def test_staging_stays_in_staging_through_broken_deploys_and_a_rollback(jobctl, 
         ]
 
         assert "no drawer" in deploy(2, "raise OSError('no drawer')", code=1)
+        assert "version 1 stays current" in jobctl("app", "rollback", "crm-staging", code=0).err
         (tmp_path / "empty.py").write_text("import jobd\napp = jobd.App('crm-staging')")
         assert "--prune" in jobctl("app", "deploy", "empty", code=1).err
         (tmp_path / "heavy.py").write_text("import no_such_package")
@@ -94,9 +95,5 @@ def test_staging_stays_in_staging_through_broken_deploys_and_a_rollback(jobctl, 
         assert "updated server" in deploy(2)
         assert git("rev-parse", "HEAD")[:12] in jobctl("app", "rollback", "crm-staging").err
         versions = admin.apps.get("crm-staging").versions
-        assert [(each.version, each.restores) for each in versions] == [
-            (3, 1),
-            (2, None),
-            (1, None),
-        ]
+        assert [(each.version, each.restores) for each in versions] == [(4, 1), (3, None)]
         assert "[seen(), 1]" in admin.triggers.get("crm-staging-index").spec["backend"]["code"]

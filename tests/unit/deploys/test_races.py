@@ -28,6 +28,7 @@ class Race(Shop):
     def __init__(self, seed):
         super().__init__()
         self.dice, self.decided, self.calls = random.Random(seed), [], []
+        self.digests = {}  # by the version's number
         self.deploy("0 nowhere", [schedule("s0")])
         self.wanted = self.code  # by the last request that has committed
 
@@ -89,7 +90,9 @@ class Race(Shop):
         if decision and isinstance(decision[0], Txn):
             self.decided.append(decision)
         numbers = [each.version for each in self.app.versions]
-        assert numbers == list(range(numbers[0], 0, -1))[: limits.APP_VERSIONS]
+        assert numbers == sorted(set(numbers), reverse=True)[: limits.APP_VERSIONS]
+        for each in *self.app.versions, self.latest.version:
+            assert self.digests.setdefault(each.version, each.digest) == each.digest
         assert self.code.endswith("nowhere"), "a broken version is current"
         deploy = unchecked_deploy(self.state, "shop")
         kept = {each.digest for each in (*self.app.versions, *([deploy.version] if deploy else []))}

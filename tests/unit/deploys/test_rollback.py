@@ -40,13 +40,36 @@ def test_the_last_five_current_versions_are_kept_with_their_files(shop):
         shop.deploy(code, now=True)
     assert is_referenced(shop.state, A)
     shop.deploy("6", now=True)
-    assert [each.version for each in shop.app.versions] == [6, 5, 4, 3, 2]
+    assert [each.version for each in shop.app.versions] == [7, 6, 5, 4, 3]
     assert not is_referenced(shop.state, A)
     with pytest.raises(NotFound, match="no version 1"):
         shop.rollback(1)
     for _ in range(2):  # a client may repeat its request
-        shop.rollback(2)
-        assert (shop.code, shop.app.version, shop.app.restores) == ("2", 7, 2)
+        shop.rollback(5)
+        assert (shop.code, shop.app.version, shop.app.restores) == ("4", 8, 5)
+    shop.rollback(7)
+    assert [each.restores or each.version for each in shop.app.versions] == [7, 5, 6, 4, 3]
+
+
+@pytest.mark.parametrize("ending", ["rollback", "current code", "released request"])
+def test_no_number_is_used_for_two_versions(shop, ending):
+    put(shop, "1")
+    if ending == "current code":
+        shop.deploy("1")
+    first = shop.app.version
+    shop.stop_node(PC)
+    for code, later in ("a", 1), ("a", 1), ("b", 2):
+        shop.deploy(code)
+        assert shop.latest.version.version == first + later
+    if ending == "rollback":
+        shop.rollback(first)
+    elif ending == "current code":
+        shop.deploy("1")
+    else:
+        put(shop, "1")
+    assert shop.app.version == first
+    shop.deploy("c", now=True)
+    assert shop.app.version == first + 3
 
 
 def test_a_commit_does_not_make_a_new_version(shop):
@@ -72,17 +95,21 @@ def test_a_rollback_restores_classes_and_schedules_as_its_caller(shop):
     assert list(owned(shop.state, "shop")) == ["shop-nightly"]
 
 
-@pytest.mark.parametrize(("number", "current"), [(1, 3), (2, 2)])
+@pytest.mark.parametrize(("number", "current"), [(1, 4), (2, 2)])
 def test_a_rollback_discards_a_waiting_version(shop, number, current):
     shop.deploy("1")
     shop.deploy("2")
     shop.stop_node(PC)
     shop.deploy("3")
-    shop.rollback(number)
+    shop.rollback(number, "colleague")
     shop.start_node(PC)
     shop.advance()
     assert (shop.code, shop.app.version) == (str(number), current)
-    assert shop.latest.warnings == ["the unchecked version 3 was discarded"]
+    assert (shop.latest.discarded, shop.app.principal, shop.latest.warnings) == (
+        (3, "deployer", [])
+        if number == current
+        else (None, "colleague", ["the unchecked version 3 was discarded"])
+    )
 
 
 def test_the_request_of_a_released_client_takes_effect_at_once(shop):
@@ -92,7 +119,7 @@ def test_the_request_of_a_released_client_takes_effect_at_once(shop):
     put(shop, "3")
     assert (shop.code, shop.latest, shop.job(check).state) == ("3", None, "cancelled")
     shop.deploy("4", [schedule("nightly")])
-    shop.rollback(2)
+    shop.rollback(3)
     assert shop.get(keys.schedule("shop-nightly")) and "recorded no" in shop.latest.warnings[0]
 
 

@@ -110,7 +110,7 @@ def test_a_first_deploy_the_same_code_and_now_do_not_wait():
     for code, now in ("1", False), ("1", False), ("2", True):
         shop.deploy(code, now=now)
         assert (shop.latest.state, shop.code, shop.app.is_checked) == ("done", code, False)
-    assert shop.app.version == 2
+    assert shop.app.version == 2, "the same code keeps the number of its failed deploy"
 
 
 def test_a_failed_first_deploy_leaves_nothing_behind():

@@ -73,6 +73,43 @@ def test_a_success_does_not_hide_the_failures_of_another_function(node, jobctl):
     assert "did you mean" in jobctl("app", "logs", "shop/sent", code=66).err
 
 
+def deploy(node, code, **keys):
+    body = {"bases": [_BASE | {"code": code} | keys], "functions": {"embed": {}, "new": {}}}
+    number = node.call("PUT", "/apps/shop/deploy", body)["version"]["version"]
+    node.pass_time(0)
+    return number
+
+
+def test_a_rollback_only_discards_a_waiting_version(node, jobctl):
+    before = node.call("GET", "/apps/shop")["versions"]
+    assert deploy(node, "bad", resources={"gpu": 8}) == 3
+    said = jobctl("app", "rollback", "shop", code=0).err
+    assert "discarded the deploy of version 3; version 2 stays current" in said
+    assert node.call("GET", "/apps/shop")["versions"] == before
+    assert "version 4 is current, a copy of version 1" in jobctl("app", "rollback", "shop").err
+
+
+def test_each_rollback_goes_further_back(node, jobctl):
+    def put(code):
+        node.call("PUT", "/apps/shop", {"bases": [_BASE | {"code": code}], "functions": {}})
+
+    def rollback(*number):
+        with ThreadPoolExecutor(1) as thread:
+            said = thread.submit(jobctl, "app", "rollback", "shop", *number)
+            until(lambda: node.pass_time(0) or said.done())
+        return said.result().err
+
+    put("3")
+    assert "version 4 is current, a copy of version 2" in rollback()
+    assert "version 5 is current, a copy of version 1" in rollback()
+    put("6")
+    assert "version 7 is current, a copy of version 5" in rollback()
+    assert "has no earlier version" in rollback()
+    assert "6 (unchecked) (rolled back)" in jobctl("app", "get", "shop").text
+    assert "version 8 is current, a copy of version 3" in rollback("3")
+    assert "version 9 is current, a copy of version 7" in rollback()
+
+
 def test_each_failed_call_is_retried_once(node, jobctl):
     by_hand, *_ = [call(node, function, 1) for function in ("send", "send", "send", "embed")]
     call(node, "send", 1, app="other")

@@ -142,12 +142,13 @@ function Definitions({ classes, schedules }: AppStatus) {
 }
 
 function Versions({ app, deployers }: { app: AppView; deployers?: Record<string, string> }) {
-  const describe = ({ version, restores, checked }: VersionView) =>
+  const describe = ({ version, restores, checked, rolled_back }: VersionView) =>
     [
       version,
       version === app.version && "current",
       restores && `copy of ${restores}`,
       !checked && "unchecked",
+      rolled_back && "rolled back",
     ]
       .filter(Boolean)
       .join(", ");
