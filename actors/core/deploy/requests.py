@@ -21,12 +21,15 @@ from actors.core.deploy.contents import Contents
 from actors.core.deploy.definitions import store
 from actors.core.deploy.records import last_number, stored_app, with_current, write
 from actors.core.job.deployed import code_of, find_app, unchecked_deploy
+from actors.core.job.work import put
 from actors.core.records.content import hold
+from actors.core.store.level import level_of, too_new
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
 from actors.model.app import Version
+from actors.model.codec import SCHEMA
 from actors.model.deploy import Deploy
 from actors.model.origin import Origin
 
@@ -46,7 +49,7 @@ def put_app(
 ) -> Txn | None:
     """Return the transaction that makes a version current at once, or None if nothing changes.
 
-    Raises TooLarge, NotFound for an unknown file set, and Busy.
+    Raises TooLarge, NotFound for an unknown file set, Conflict for an outdated node, and Busy.
     """
     version, held = _new_version(view, name, contents, principal, now_ms)
     old = stored_app(view, name)
@@ -169,12 +172,21 @@ def _new_version(
             f"the limit of {limits.APPS} apps has been reached (APPS)",
             remedy="Delete the apps that you no longer need.",
         )
+    _check_schema(view, contents)
     digest, held = hold(view, keys.app(name), "the app", msgspec.json.encode(contents.code))
     sets = tuple(sorted({each.set for spec in contents.specs for each in spec.files if each.set}))
     latest = view.get(keys.deploy(name))
     same = (e.version for e in (app, latest and latest.noun.version) if e and e.digest == digest)
     number = next(same, last_number(view, name) + 1)
     return Version(number, digest, sets, now_ms, principal, is_checked=False), Txn(*held)
+
+
+def _check_schema(view: View, contents: Contents) -> None:
+    """Raise the Conflict that every call would get. A version's blob hides its specs' schemas."""
+    for spec in contents.specs if level_of(view) < SCHEMA else ():
+        if error := too_new(view, Txn((), (put(keys.spec(""), spec),))):
+            text = f"{spec.name} can't be deployed yet, because {error.message}"
+            raise Conflict(text, remedy=error.remedy)
 
 
 def _other_apps(view: View, name: str) -> int:

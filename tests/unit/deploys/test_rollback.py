@@ -16,7 +16,7 @@ from actors.model import keys
 from actors.model.codec import encode
 from actors.model.origin import Origin
 from actors.model.spec import JobSpec
-from tests.unit.deploys.shop import PC, Shop, contents, schedule, warm_class
+from tests.unit.deploys.shop import GPU, PC, Shop, contents, schedule, warm_class
 from tests.unit.jobs.file_sets import A, store
 
 
@@ -25,9 +25,9 @@ def shop():
     return Shop()
 
 
-def put(shop, code):
+def put(shop, code, **functions):
     who = {"principal": "old", "is_checked": False, "now_ms": shop.now}
-    shop.commit(put_app(shop.state, "shop", contents(code, None), **who))
+    shop.commit(put_app(shop.state, "shop", contents(code, None, **functions), **who))
 
 
 @pytest.mark.limits("APP_VERSIONS")
@@ -134,6 +134,16 @@ def test_older_nodes_can_read_an_app_until_they_are_upgraded(shop):
     shop.deploy("3")
     shop.rollback(2)
     assert shop.code == "2"
+
+
+def test_a_function_that_an_older_node_cannot_read_is_refused(shop):
+    shop.set_level(8)
+    older = msgspec.structs.replace(shop.get(keys.node(PC)), level=8)
+    shop.commit(Txn((), ((keys.node(PC), encode(older)),)))
+    put(shop, "1")
+    with pytest.raises(Conflict, match=r"f can't be deployed yet, because .* this feature: .*pc"):
+        put(shop, "2", embed=GPU | {"reuse": True})
+    assert shop.code == "1"
 
 
 def test_a_name_that_is_taken_is_refused_or_else_reported(shop):
