@@ -35,6 +35,12 @@ def follow(client: Client, app: str, begun: DeployView, say: Callable[[str], Non
         raise
     for warning in deploy.warnings:
         say(f"warning: {warning}")
+    if deploy.state == "waiting" and deploy.problem:
+        say(
+            f"warning: version {deploy.version.version} waits, because {deploy.problem}. The "
+            "current version stays until you add a fitting node, or deploy with other requirements."
+        )
+        return False
     if deploy.state == "waiting":
         say(
             f"version {deploy.version.version} waits for its check, because no node that can run "

@@ -22,6 +22,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.deploy import definitions
 from actors.core.deploy.records import stored_app, with_current, write
+from actors.core.deploy.unfit import why_unfit
 from actors.core.job import accept
 from actors.core.job.deployed import code_of, fitting_nodes, stored_spec, written_spec
 from actors.core.job.failure_text import failure_text
@@ -40,7 +41,6 @@ from actors.model.job import TERMINAL
 
 _WARNINGS: Final = 4
 _ORPHAN_MS: Final = 3_600_000  # for which a first deploy is kept after it has failed
-_SKIPPED: Final = "this version is unchecked, because no fitting node is awake"
 
 
 def due_at(view: View, name: str, rooms: Sequence[NodeRoom]) -> int | None:
@@ -104,13 +104,16 @@ def _observed(view: View, deploy: Deploy, rooms: Sequence[NodeRoom]) -> Deploy:
             can_run = work and (work.spec.placement.node in nodes if is_pinned else nodes)  # G3
             job = check.job if can_run else ""
             left.append(replace(check, is_late=check.is_late or not nodes, job=job))
+    deploy = replace(deploy, checks=tuple(left))
     if not any(each.is_late for each in left):
-        return replace(deploy, checks=tuple(left))
+        return deploy
     if deploy.may_wait:
-        return replace(deploy, checks=tuple(left), has_waited=True)
+        return replace(deploy, has_waited=True)
+    cause = why_unfit(view, deploy, rooms) or "no fitting node is awake"
+    deploy = _warned(deploy, f"this version is unchecked, because {cause}")
     unchecked = replace(deploy.version, is_checked=False)
     checks = tuple(each for each in left if not each.is_late)
-    return replace(_warned(deploy, _SKIPPED), version=unchecked, checks=checks)
+    return replace(deploy, version=unchecked, checks=checks)
 
 
 def _is_pinned(view: View, deploy: Deploy, check: Check) -> bool:

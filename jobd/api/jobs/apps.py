@@ -51,7 +51,7 @@ def _view(call: Call[Any, Any], name: str, entry: Entry[App]) -> AppView:
         else None,
         health=health_view(view, keys.app(name)),
         versions=[version_view(each, app.undone) for each in app.versions],
-        deploy=deploy_view(view, name),
+        deploy=deploy_view(view, name, call.gateway.rooms()),
     )
 
 

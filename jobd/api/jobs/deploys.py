@@ -104,7 +104,8 @@ async def roll_back_app(call: Call[ChangeQuery, RollbackBody]) -> Reply:
 
 
 def _latest(call: Call[Any, Any]) -> DeployView:
-    if (deploy := deploy_view(call.gateway.view, name := call.path("name"))) is None:
+    name = call.path("name")
+    if (deploy := deploy_view(call.gateway.view, name, call.gateway.rooms())) is None:
         raise NotFound(f"there is no deploy of the app {name}")
     return deploy
 

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from msgspec.structs import replace
 
+from actors.core.deploy.unfit import why_unfit
 from actors.core.job.deployed import stored_spec
+from actors.core.placement import NodeRoom
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.app import Version
@@ -29,24 +33,25 @@ def version_view(version: Version, undone: tuple[int, ...] = ()) -> VersionView:
     )
 
 
-def deploy_view(view: View, app: str) -> DeployView | None:
-    """Return an app's latest deploy, or None if it has none."""
+def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView | None:
+    """Return an app's latest deploy, or None if it has none. `rooms` are the live nodes."""
     if (entry := view.get(keys.deploy(app))) is None:
         return None
     deploy = entry.noun
     version = version_view(deploy.version)
     if deploy.state not in ("storing", "done"):
         version = replace(version, checked=False)
+    is_waiting = _is_waiting(view, deploy)
     return DeployView(
         version=version,
-        state="waiting" if _is_waiting(view, deploy) else deploy.state,
+        state="waiting" if is_waiting else deploy.state,
         since=stamp(deploy.since_ms),
         unchecked=[
             each.function or stored_spec(view, deploy.version, "", each.index).name
             for each in deploy.checks
         ],
         job=next((each.job for each in deploy.checks if each.job), deploy.failed_job) or None,
-        problem=deploy.problem or None,
+        problem=(why_unfit(view, deploy, list(rooms)) if is_waiting else deploy.problem) or None,
         warnings=list(deploy.warnings),
         discarded=deploy.discarded or None,
     )

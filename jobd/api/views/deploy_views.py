@@ -34,7 +34,8 @@ class DeployView(msgspec.Struct, frozen=True, kw_only=True):
     node to wake, and after a check has `failed` or was `cancelled`. `job` is that check. Otherwise
     the version is current, and the cluster is `storing` its classes and schedules, or is `done`.
     `unchecked` names a function or a class for each check that is left. A rollback to the current
-    version has only `discarded` the deploy of the version with that number.
+    version has only `discarded` the deploy of the version with that number. A waiting version has
+    a `problem` if no known node could run it.
     """
 
     version: VersionView

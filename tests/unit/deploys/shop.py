@@ -82,7 +82,7 @@ class Shop(Alerted):
 
     @property
     def latest(self):
-        return deploy_view(self.state, "shop")
+        return deploy_view(self.state, "shop", ())
 
     def try_deploy(self, code, definitions=(), functions=None, **wishes):
         given = contents(code, definitions, **functions or {})

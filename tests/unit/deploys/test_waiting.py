@@ -15,6 +15,7 @@ from actors.core.scheduling.explain import explain
 from actors.model import keys
 from actors.model.job import Output
 from actors.model.node import NodeRecord
+from jobd.functions.app_progress import follow
 from tests.unit.deploys.shop import CLOUD, GPU, PC, Shop, schedule, warm_class
 from tests.unit.jobs.home import CARD, profile
 
@@ -43,7 +44,7 @@ def test_a_node_that_wakes_checks_the_version_before_it_takes_calls(asleep, exit
     shop, queued = asleep, asleep.call("embed")
     shop.deploy("2", [schedule("nightly")])
     assert (shop.latest.state, shop.latest.unchecked, shop.code) == ("waiting", ["embed"], "1")
-    assert shop.get(keys.schedule("shop-nightly")) is None
+    assert shop.get(keys.schedule("shop-nightly")) is shop.latest.problem is None
     shop.update(queued)
     shop.start_node(PC)
     assert shop.try_start(queued, PC).reason == "version", "even before the controller has acted"
@@ -56,6 +57,31 @@ def test_a_node_that_wakes_checks_the_version_before_it_takes_calls(asleep, exit
     shop.start_on(queued, PC)
     assert shop.spec(queued).backend["code"] == shop.code == code
     assert bool(shop.get(keys.schedule("shop-nightly"))) == (code == "2")
+
+
+@pytest.mark.parametrize("is_awake", [True, False])
+@pytest.mark.parametrize(
+    ("needs", "lack"),
+    [
+        ({"resources": {"gpu": {"memory": "80GiB"}}}, f"{PC}: needs a GPU with 80 GiB"),
+        ({"placement": {"labels": {"site": "attic"}}}, f"{PC}: needs label site=attic"),
+        ({"placement": {"pool": "ray"}}, "no node has a pool ray"),
+    ],
+)
+def test_a_version_that_no_known_node_could_run_says_why(shop, is_awake, needs, lack):
+    if not is_awake:
+        shop.stop_node(PC)
+    shop.deploy("2", functions={"embed": needs})
+    said = []
+    assert not follow(None, "shop", shop.latest, said.append)
+    assert "no known node can run embed" in said[0] and lack in said[0]
+    assert "awake" not in said[0] and "--now" not in said[0]
+
+
+def test_a_first_version_that_no_known_node_could_run_says_why():
+    shop = Shop()
+    shop.deploy("1", functions={"embed": {"resources": {"gpu": 8}}})
+    assert "unchecked, because no known node can run embed" in shop.latest.warnings[0]
 
 
 def test_calls_go_on_while_nodes_that_are_awake_check_a_version(shop):

@@ -87,6 +87,7 @@ def test_a_call_that_fits_only_a_waiting_version_is_queued_until_a_rollback(node
     node.pass_time(0)
     deploy = node.call("GET", "/apps/shop")["deploy"]
     assert (deploy["state"], deploy["version"]["commit"]) == ("waiting", "a1")
+    assert deploy["problem"].startswith("no known node can run f (")
     old, new = call(node, args=[1]), call(node, args=[1, 2])
     assert (code_of(node, old), code_of(node, new)) == ("old", "new")
     with pytest.raises(Refused, match="can't take 3 positional"):
