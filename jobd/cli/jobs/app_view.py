@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final
 
 from actors.core.python.app_name import APP
@@ -44,7 +45,9 @@ def _functions(app: _Item) -> list[_Item]:
 def _health(app: _Item) -> str:
     """Say which functions need attention, even if the app's latest call has succeeded."""
     failing = ", ".join(each["name"] for each in _functions(app) if each["failed"])
-    own = f"failed calls of {failing}" if failing else health_text(app)
+    check = (app.get("deploy") or {}).get("job")
+    is_of_check = check and (app["health"] or {}).get("work") == f"job/{check}"
+    own = f"failed calls of {failing}" if failing else "" if is_of_check else health_text(app)
     return "; ".join(filter(None, (app["warning"], _deploy(app), own)))
 
 
@@ -121,6 +124,10 @@ def show(session: Session, name: str, *, form: str) -> None:
         for field in ("first_waiting", "last_failed")
         if each[field]
     ]
+    for call in (each for each in calls if each["state"] == "pending"):
+        with suppress(NotFound):
+            reasons = session.client.call(Ops.explain_job(call["id"]))["reasons"]
+            call["sentence"] = "; ".join(e["message"] for e in reasons[:2]) or call["sentence"]
     by: Column = ("BY", lambda item: status["deployers"].get(item["principal"], item["principal"]))
     _print_table(_FUNCTIONS, status["functions"])
     _print_table(_CALLS, calls)
@@ -146,12 +153,13 @@ def logs(session: Session, name: str, *, follow: bool, since: str | None, tail: 
     """
     app, _, function = name.partition("/")
     status = session.client.call(Ops.get_app_status(app, function=function or None))
-    failed = (each for each in status["functions"] if each["last_failed"])
-    titles = {
-        each["last_failed"]["id"]: f"the last failed call of {each['name']}" for each in failed
-    }
-    for job_id, title in (titles or {_newest(session, app, function): "the newest call"}).items():
-        logs_among(session, job_id, title, follow=follow, since=since, tail=tail)
+    print_log = partial(logs_among, session, follow=follow, since=since, tail=tail)
+    failed = {e["name"]: e["last_failed"] for e in status["functions"] if e["last_failed"]}
+    for called, call in failed.items():
+        print_log(call["id"], f"the last failed call of {called}")
+        note(f"jobctl: the call {call['sentence']}")  # a call that never started has no log
+    if not failed:
+        print_log(_newest(session, app, function), "the newest call")
 
 
 def _newest(session: Session, app: str, function: str) -> str:

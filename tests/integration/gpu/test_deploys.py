@@ -57,6 +57,7 @@ def test_a_pc_that_wakes_checks_the_waiting_version_before_its_calls(machine, tm
         pc.start()
         assert result(queued) == 1 and "lacking" in app()["deploy"]["problem"]
         assert "version 2 failed its check" in str(until(lambda: app()["health"]))
+        assert "version 2 failed its check\n" in jobctl("app", "get", "shop").text
 
         pc.stop()
         gate = tmp_path / "gate"

@@ -110,6 +110,16 @@ def test_each_rollback_goes_further_back(node, jobctl):
     assert "version 9 is current, a copy of version 7" in rollback()
 
 
+def test_a_call_that_has_not_started_says_why(node, jobctl):
+    deploy(node, "new", resources={"gpu": 8})
+    call(node, "new")
+    assert "waiting for the check of version 3" in (shown := jobctl("app", "get", "shop").text)
+    assert "no node can run jobs of type python" in shown.partition("first waiting")[2]
+    jobctl("app", "rollback", "shop", code=0)
+    node.pass_time(1)
+    assert "has no function new" in jobctl("app", "logs", "shop", code=0).err
+
+
 def test_each_failed_call_is_retried_once(node, jobctl):
     by_hand, *_ = [call(node, function, 1) for function in ("send", "send", "send", "embed")]
     call(node, "send", 1, app="other")
