@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
-from actors.core.python.app_check import advice_for, check_of, warnings_in
+from actors.core.python.app_check import check_of, warnings_in
 from actors.core.python.variables import DEPLOYER_PYTHON
 from jobd.client import Client
 from jobd.client.json_value import json_of
@@ -42,7 +42,7 @@ def check_app(
         try:
             output = call.result()
         except JobFailed as failed:
-            raise explained(app, failed, check) from None
+            raise explained(app, failed) from None
         except KeyboardInterrupt:
             call.cancel()
             raise
@@ -51,11 +51,10 @@ def check_app(
     return not unchecked
 
 
-def explained(app: str, failed: JobFailed, check: dict[str, Any]) -> JobFailed:
+def explained(app: str, failed: JobFailed) -> JobFailed:
     """Return the failure of a check with a note on what to do."""
-    advice = advice_for(failed.reason, check.get("environment", {}))
     failed.add_note(
-        f"The app {app} was left as it is{advice}. See `jobctl job logs {failed.job_id}`. A check "
+        f"The app {app} was left as it is. See `jobctl job logs {failed.job_id}`. A check "
         "gets no GPU; to deploy without a check, add --now."
     )
     return failed

@@ -48,8 +48,7 @@ def follow(client: Client, app: str, begun: DeployView, say: Callable[[str], Non
             "passed. To skip it, deploy with --now or now=True."
         )
     elif deploy.job:
-        check = client.get_job(deploy.job)
-        raise explained(app, failure_of(client, check), check.spec)
+        raise explained(app, failure_of(client, client.get_job(deploy.job)))
     if deploy.problem:
         outcome = "is current, but" if deploy.state == "done" else "can't be checked:"
         raise Conflict(f"version {deploy.version.version} of {app} {outcome} {deploy.problem}")

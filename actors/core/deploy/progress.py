@@ -29,7 +29,7 @@ from actors.core.job.failure_text import failure_text
 from actors.core.job.output import output_of
 from actors.core.job.work import Work, brief, load_job
 from actors.core.placement import NodeRoom
-from actors.core.python.app_check import advice_for, check_of, warnings_in
+from actors.core.python.app_check import check_of, warnings_in
 from actors.core.python.variables import DEPLOYER_PYTHON
 from actors.core.spec.job import template_from_mapping
 from actors.core.store.txn import Txn
@@ -96,7 +96,6 @@ def _observed(view: View, deploy: Deploy, rooms: Sequence[NodeRoom]) -> Deploy:
             return replace(deploy, state="cancelled", checks=(), failed_job=work.job_id)
         elif work is not None and work.job.state in TERMINAL:
             cause = failure_text(work.job) or work.job.reason
-            cause += advice_for(work.job.reason, work.spec.environment)
             return replace(_failed(deploy, cause), failed_job=work.job_id)
         else:
             nodes = fitting_nodes(view, deploy.version, check, rooms)

@@ -72,13 +72,6 @@ def other_python(own: str, deployer: str) -> str:
     )
 
 
-def advice_for(reason: str, variables: dict[str, str]) -> str:
-    """Return advice for a check that has failed, or "". The installer names the node's Python."""
-    if reason != "install" or not (deployer := variables.get(DEPLOYER_PYTHON)):
-        return ""
-    return f'; the app was deployed from Python {deployer}, which python="{deployer}" selects'
-
-
 def warnings_in(output: Any, deployer: str) -> list[str]:
     """Return the warnings in a check's output. `deployer` is its `DEPLOYER_PYTHON`."""
     match output:

@@ -8,6 +8,8 @@ from types import ModuleType
 import pytest
 
 from actors import limits
+from actors.backends.python.environments.choice import installer_variables
+from actors.backends.python.environments.uv import UvError
 from actors.backends.python.tracebacks import describe
 from actors.core import job
 from actors.core.cluster import session
@@ -199,9 +201,13 @@ def test_a_check_names_both_pythons(shop):
     shop.run_check(output=Output(b'["3.11",null]', 13))
     (warning,) = shop.latest.warnings
     assert "from Python 3.13, but runs on Python 3.11" in warning and 'python="3.13"' in warning
-    shop.finish(shop.start_on(shop.latest.job, CLOUD), "failed", "install", detail="uv failed")
-    shop.advance()
-    assert shop.latest.problem.endswith('from Python 3.13, which python="3.13" selects')
+
+
+@pytest.mark.parametrize("deployer", ["3.11", "3.13"])
+def test_a_failed_installation_names_both_pythons_if_they_differ(tmp_path, monkeypatch, deployer):
+    (tmp_path / "lib/python3.11/site-packages").mkdir(parents=True)
+    monkeypatch.setattr("os.environ", installer_variables({"JOBD_DEPLOYER_PYTHON": deployer}))
+    assert ("deployed from" in UvError("no pillow").reason(tmp_path)) == (deployer == "3.13")
 
 
 def test_a_check_that_raises_names_both_pythons(monkeypatch):

@@ -16,6 +16,7 @@ from actors.backends.python import READY
 from actors.core.python.local_projects import projects_in
 from actors.core.python.variables import (
     CONSTRAINTS,
+    DEPLOYER_PYTHON,
     INSTALLER_FILES,
     LOCAL_PROJECTS,
     PROJECT_FOLDER,
@@ -24,7 +25,8 @@ from actors.core.python.variables import (
 )
 
 THIN: Final = "environment"  # the folder of a command's thin environment, in its attempt's folder
-_PASSED: Final = ("PATH", "HOME", "LANG", "SSL_CERT_FILE", "SSL_CERT_DIR", *INSTALLER_FILES)
+_OF_SYSTEM: Final = ("PATH", "HOME", "LANG", "SSL_CERT_FILE", "SSL_CERT_DIR")
+_PASSED: Final = (*_OF_SYSTEM, *INSTALLER_FILES, DEPLOYER_PYTHON)
 
 
 class Needs(NamedTuple):

@@ -11,6 +11,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from actors.core.python.app_check import other_python
+from actors.core.python.variables import DEPLOYER_PYTHON
 from actors.folders.system_authorities import system_authorities
 from actors.folders.uv_program import find_uv
 
@@ -53,7 +55,9 @@ class UvError(Exception):
             errors = re.findall(r"\b(?:error|\w+Error): .*?(?= error: | hint: |$)", parts[-1])
             text = ": ".join((parts[0], *errors[-1:]))  # the job's log has the build's output
         text = text if len(text) <= _REASON_CHARS else f"{text[:_REASON_CHARS]}…"
-        return f"{remedy}uv failed: {text} (with Python {python_version(environment)})"
+        own = python_version(environment)
+        advice = other_python(own, os.environ.get(DEPLOYER_PYTHON, ""))
+        return f"{remedy}uv failed: {text} ({advice or f'with Python {own}'})"
 
 
 def python_version(environment: Path) -> str:
