@@ -270,8 +270,11 @@ class JobFunction(Generic[P, R, Returned]):
         if inlined.cluster is not None:
             results = inlined.cluster.map(self, items, return_exceptions=return_exceptions)
             return cast("Generator[Any, None, None]", results)
-        from jobd.functions.mapping import map_items
+        from jobd.functions.app_keys import APP_VARIABLE
+        from jobd.functions.mapping import map_items, warn_of_sent_code
 
+        if (app := self._keys.get(APP)) and app.deployed and os.getenv(APP_VARIABLE) != app.name:
+            warn_of_sent_code(app.name, self.__name__)
         return map_items(definition, items, return_exceptions=return_exceptions, ordered=ordered)
 
 

@@ -15,10 +15,12 @@ Invariants
 from __future__ import annotations
 
 import atexit
+import logging
 import time
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import cache
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
@@ -105,6 +107,16 @@ def map_items(
     if refused := [key for key in NOT_FOR_MAPS if definition.keys().get(key) is not None]:
         raise TypeError(f"{definition.name} can't be mapped, because its spec has `{refused[0]}`")
     return _Map(definition, items, return_exceptions=return_exceptions).results(ordered=ordered)
+
+
+@cache
+def warn_of_sent_code(app: str, name: str) -> None:
+    """Say once that a map, unlike `submit`, bypasses the deployed version of an app."""
+    logging.getLogger("jobd.client").warning(
+        "%s.map sends your local code, which may differ from the deployed version of %s; to run "
+        "that version, use %s",
+        *(name, app, f'jobd.get_function("{app}", "{name}").map'),
+    )
 
 
 class _Map:

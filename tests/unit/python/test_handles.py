@@ -119,3 +119,16 @@ def test_inline_converts_a_result_as_a_cluster_does():
             jobd.get_function("site", "zeros", returns=list[int]).submit(2).result()
         with pytest.raises(NotFound, match="no imported app"):
             jobd.get_function("other", "zeros").submit(2)
+
+
+@pytest.mark.slow
+def test_a_map_that_sends_the_local_code_says_so_once(shop, caplog, monkeypatch):
+    with Client(shop.url, token=shop.token) as admin, monkeypatch.context() as inside_the_app:
+        inside_the_app.setenv("JOBD_APP", "site")
+        zeros.options(client=admin).map([])
+        inside_the_app.undo()
+        zeros.options(client=shop.client).map([])
+        assert "local code" not in caplog.text
+        for options in {}, {"timeout": "1m"}:
+            zeros.options(client=admin, **options).map([])
+    assert caplog.text.count('jobd.get_function("site", "zeros").map') == 1
