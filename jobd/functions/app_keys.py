@@ -26,20 +26,24 @@ _OF_CALLS: Final = (
     "idempotency",
     "node_lost",
 )
-_declared_names: Final = set[str]()  # of all apps in this process
+_declared_names: Final = dict[str, str]()  # of all apps in this process, with their modules
 
 
 class AppKeys:
     """The part of an app that its functions know. A decorator's keys have it under `APP`.
 
     `members` has the keys that each function and class has been given, by its `member_name`.
+    `place` names the module that has created the app, and its position among that module's apps.
     """
 
     def __init__(self, name: str, *, deployed: bool = False) -> None:
         self.declared_name = name
         self.deployed = deployed
         self.members: dict[str, dict[str, Any]] = {}
-        _declared_names.add(name)
+        module = _name_in_job(sys._getframe(2).f_globals.get("__name__", ""))  # that calls `App`
+        _declared_names[name] = module
+        siblings = [each for each, its in _declared_names.items() if its == module]
+        self.place = f"{module}:{siblings.index(name)}"
 
     @property
     def name(self) -> str:
@@ -49,9 +53,16 @@ class AppKeys:
     @property
     def is_running(self) -> bool:
         """Whether this process is a job of a stored version of this app, under whichever name."""
-        if (entry := os.getenv(APP_ENTRY)) is None or not (stored := os.getenv(APP_VARIABLE)):
+        entry, settings = os.getenv(APP_ENTRY), os.getenv(APP_SETTINGS, "")
+        if not (entry or settings) or not (stored := os.getenv(APP_VARIABLE)):
             return False
-        return stored == self.declared_name if stored in _declared_names else entry in self.members
+        if stored in _declared_names:
+            return stored == self.declared_name
+        if entry:
+            return entry in self.members
+        from jobd.functions.app_settings import unpacked  # the job is still importing its code
+
+        return any(each.get(APP) == self.place for each in unpacked(settings).values())
 
     def as_stored(
         self, member: Any, keys: dict[str, Any], options: Iterable[dict[str, Any]] = ()
@@ -106,10 +117,13 @@ class AppKeys:
 
 def member_name(member: Any) -> str:
     """Return `MODULE:NAME` of a function or a class, as it is in a job."""
-    module = member.__module__
+    return f"{_name_in_job(member.__module__)}:{member.__name__}"
+
+
+def _name_in_job(module: str) -> str:
     if module == "__main__":
         module = os.path.basename(getattr(sys.modules[module], "__file__", "")).removesuffix(".py")  # noqa: PTH119
-    return f"{module}:{member.__name__}"
+    return module
 
 
 def import_warning() -> str:

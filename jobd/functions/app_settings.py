@@ -30,6 +30,7 @@ def portable(keys: dict[str, Any], root: Path) -> dict[str, Any]:
     """Return a decorator's keys as they are stored. Raises InvalidInput."""
     keys = with_env_file(with_durations(keys), root, lambda _: None)
     stored = {key: each for key, each in keys.items() if key not in (APP, "project", "files")}
+    stored |= {APP: keys[APP].place} if APP in keys else {}
     files = _files(keys, are_local=False)
     return stored | ({"files": files} if files else {})
 

@@ -18,6 +18,7 @@ import os, jobd
 STAGE = os.environ.get("STAGE", "prod")
 app = jobd.App(f"crm-{{STAGE}}", deployed=True, project=True, env_file=f"{{STAGE}}.env")
 billing = jobd.App("billing", environment={{"DB": "billing"}})
+early = [jobd.get_function(name, "erase") for name in (app.name, billing.name, "crm-prod")]
 
 def seen():
     return " ".join(os.environ.get(name, "-") for name in ("JOBD_APP", "DB", "OWN"))
@@ -43,6 +44,10 @@ def bill():
 @app.job(durable=True)
 def workflow():
     return [erase.submit().result(), erase.options(environment={{"OWN": "mine"}}).submit().result()]
+
+@app.job
+def by_name():
+    return [early[0].submit().result(), *map(repr, early[1:])]
 
 @app.job
 def close():
@@ -82,6 +87,9 @@ def test_staging_stays_in_staging_through_broken_deploys_and_a_rollback(jobctl, 
             *(own, own, own, "crm-staging staging mine", own),
             *("billing billing -", "crm-staging"),
         ]
+        by_name = jobd.get_function("crm-staging", "by_name").options(client=admin)
+        others = ["<function billing/erase>", "<function crm-prod/erase>"]
+        assert by_name.submit().result(120) == [own, *others]
 
         assert "no drawer" in deploy(2, "raise OSError('no drawer')", code=1)
         assert "version 1 stays current" in jobctl("app", "rollback", "crm-staging", code=0).err
