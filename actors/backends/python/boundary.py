@@ -13,14 +13,16 @@ from typing import Any
 
 from actors.backends.python.event_loop import EventLoop
 from actors.backends.python.tracebacks import ArgumentError, ResultError, tell_hook
+from actors.core.python.failures import may_damage_process
 from actors.core.python.variables import AROUND, SETUP
 
 
 class Boundary:
     """Runs each call in a copy of the process's context variables, and in its context managers."""
 
-    def __init__(self, loop: EventLoop) -> None:
+    def __init__(self, loop: EventLoop, *, has_gpu: bool = False) -> None:
         self.loop = loop
+        self._has_gpu = has_gpu  # its model takes too long to load again after each exception
         self.is_spoiled = False  # a call has raised an exception, and nothing has cleaned up
 
     def call(self, function: Callable[[], Any]) -> Any:
@@ -30,8 +32,9 @@ class Boundary:
             return contextvars.copy_context().run(self._watched, function, managers)
         except (ArgumentError, ResultError):  # the function wasn't interrupted
             raise
-        except BaseException:
-            self.is_spoiled = self.is_spoiled or not managers
+        except BaseException as error:
+            is_judged = self._has_gpu and isinstance(error, Exception)
+            self.is_spoiled |= may_damage_process(error) if is_judged else not managers
             raise
 
     def _watched(self, function: Callable[[], Any], managers: list[Callable[[], Any]]) -> Any:

@@ -54,7 +54,7 @@ def work(first: JobModule) -> NoReturn:
     install_hook()
     worker, code = None, 0
     while call := _receive(channel):
-        worker = worker or _Worker(first, has_cwd=not call.folder)
+        worker = worker or _Worker(first, has_cwd=not call.folder, has_gpu=call.has_gpu)
         code, goes_on = worker.run(call)
         if not goes_on:
             break
@@ -101,9 +101,9 @@ class _KeptLoop(EventLoop):
 
 
 class _Worker:
-    def __init__(self, first: JobModule, *, has_cwd: bool) -> None:
+    def __init__(self, first: JobModule, *, has_cwd: bool, has_gpu: bool) -> None:
         self.loop = _KeptLoop()
-        self.boundary = Boundary(self.loop)
+        self.boundary = Boundary(self.loop, has_gpu=has_gpu)
         self._first = first
         self._files = WatchedFiles(_LIBC)
         self._pid = os.getpid()

@@ -9,6 +9,10 @@ from typing import Any, Final
 
 FATAL: Final = "fatal"  # the reason of a failure that the function has declared final
 _RETRY_AFTER: Final = "retry_after_"  # with milliseconds; in a detail, digits may be masked
+_DAMAGE: Final = (
+    r"(?i)(?<![a-z])(cu(da|blas|dnn|fft|rand|solver|sparse|tlass|py)|nccl|nvrtc|tensorrt|triton|xla)"
+    r"|MemoryError|out of memory|ResourceExhausted|failed to allocate"
+)
 
 
 class Fatal(Exception):
@@ -34,6 +38,16 @@ def reason_for(error: BaseException, retry_for: Collection[str]) -> str:
     kinds = (kind for each in errors for kind in type(each).__mro__)
     is_listed = any(class_name(k) in retry_for or k.__qualname__ in retry_for for k in kinds)
     return "exit" if is_listed or not retry_for else FATAL
+
+
+def may_damage_process(error: BaseException) -> bool:
+    """Return whether an exception, or one behind it, is about memory or comes from CUDA.
+
+    Some errors of CUDA fail all later calls. Most libraries raise them as a plain RuntimeError.
+    """
+    import traceback
+
+    return bool(re.search(_DAMAGE, "".join(traceback.format_exception(error, limit=0))))
 
 
 def _with_members(error: BaseException) -> Iterator[BaseException]:

@@ -18,6 +18,7 @@ class WorkerCall(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     secrets: tuple[str, ...]  # the names of the variables that hold secrets
     mark: int
     folder: str  # for the files that the call leaves; empty if they stay in the job's `cwd`
+    has_gpu: bool = False
 
 
 class CallEnd(msgspec.Struct, frozen=True, array_like=True):

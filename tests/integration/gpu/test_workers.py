@@ -125,3 +125,11 @@ def test_a_call_can_be_cancelled_while_the_worker_that_it_replaces_exits(node):
     node.call("POST", f"/jobs/{waiting}/cancel", {})
     assert node.ended(waiting)["state"] == "cancelled"
     assert call(node, old=pid)["old_is_gone"]
+
+
+def test_a_worker_outlives_an_exception_unless_that_may_have_damaged_it(node):
+    code = "import os\ndef run(line=''):\n    exec(line)\n    return os.getpid()"
+    pid = call(node, code)
+    for line, is_kept in ("int('a')", True), ("raise RuntimeError('CUDA error: assert')", False):
+        assert node.ended(submit(node, code, line=line))["state"] == "failed"
+        assert (call(node, code) == pid) is is_kept

@@ -113,6 +113,7 @@ class Worker:
             secrets=tuple(secrets),
             mark=mark_of(attempt.key),
             folder="" if self._has_cwd else folder,
+            has_gpu=bool(attempt.launch.gpus),
         )
         if len(packet := msgspec.msgpack.encode(call)) > PACKET_BYTES:
             raise OSError("its variables and `args` are too large")
