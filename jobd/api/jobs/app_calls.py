@@ -37,7 +37,7 @@ from jobd.api.jobs.outcome import outcome_of
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.grants import named
 from jobd.api.routing.query import ChangeQuery, Wait, wait_seconds
-from jobd.api.routing.route import Route, decode_body
+from jobd.api.routing.route import ANY_TYPE, Route, decode_body
 from jobd.api.routing.submitter import permitted, submitter_of
 from jobd.api.routing.validity import Validity
 from jobd.api.views.job_views import Accepted, CallOutcome
@@ -298,7 +298,7 @@ ROUTES: Final = (
         query=FileCallQuery,
         body=bytes,
         streams_body=True,
-        accepts=("application/octet-stream",),
+        accepts=("application/octet-stream", ANY_TYPE),
         body_limit="FILE_SET_BYTES",
         returns=CallOutcome,
         status=202,

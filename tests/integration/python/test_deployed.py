@@ -202,6 +202,8 @@ def test_a_result_has_one_form_at_any_size(deploy, admin, node, caplog):
         assert b64decode(post("zeros", {"args": [size]})["result"]) == bytes(size)
         assert post("price", {"args": ["a", size]})["result"][0] == "a" * size
         assert post("size/data", bytes(size), _BINARY)["result"] == size
+    for type_ in "image/png", "text/plain;charset=UTF-8", "application/json":
+        assert post("size/data", b"abc", type_)["result"] == 3
     assert post("echo", {"args": [None]})["result"] is None
     query = urlencode({"filename": "é 1.png", "call": '{"kwargs": {"note": "hi"}}'})
     assert post(f"describe/scan?{query}", b"", _BINARY)["result"] == ["hi", "é 1.png", 0]
