@@ -36,6 +36,13 @@ _SMALL_BYTES: Final = re.compile(rb'\{"jobd\.value":"byte(?:s|array)","base64":(
 _IN_FILE: Final = re.compile(
     rb'(?:\{"jobd\.value":"(bytes|bytearray|json)")?,"jobd\.file":("[0-9a-f]{64}/(?:[^"\\]|\\.)+")\}'
 )
+_FLOATS: Final = {b"nan": b'"NaN"', b"inf": b'"Infinity"', b"-inf": b'"-Infinity"'}
+_FLOAT: Final = re.compile(rb'\{"jobd\.value":"float","text":"(nan|-?inf)"\}')
+_ANY_TAG: Final = b'{"jobd.value":'
+_WARNING: Final = (
+    b',"warning":"the result has values that JSON lacks, as objects with the key jobd.value; '
+    b'have the function convert them, for example with tolist(), to_dict() or read_bytes()"'
+)
 _TAG_BYTES: Final = 2 * limits.INLINE_VALUE_BYTES  # no tag is longer
 
 
@@ -79,13 +86,15 @@ async def _with_result(gateway: Gateway, view: View, known: CallOutcome) -> _Byt
     found = in_one_piece(text) if text else await large_output(gateway, view, known.id, 0)
     stored = found if isinstance(found, AsyncGenerator) else pieces_from(found, 0)
     unsent = bytearray(msgspec.json.encode(known)[:-1] + b',"result":')
+    tail, has_tags = b"", False
     async with aclosing(with_files(stored, partial(_read, gateway, known.id))) as pieces:
         async for piece in pieces:
             if len(unsent) >= limits.FILE_CHUNK_BYTES // 4:
                 yield bytes(unsent)
                 unsent.clear()
             unsent += piece
-    yield bytes(unsent + b"}")
+            has_tags |= _ANY_TAG in (tail := tail[-len(_ANY_TAG) :] + piece)
+    yield bytes(unsent + (_WARNING if has_tags else b"") + b"}")
 
 
 async def _read(gateway: Gateway, job_id: str, name: str) -> _Bytes:
@@ -105,12 +114,13 @@ async def _after(first: bytes, others: _Bytes) -> _Bytes:
 async def with_files(
     text: _Bytes, read: Callable[[str], _Bytes], *, is_file: bool = False
 ) -> _Bytes:
-    """Yield a result with the contents of the files that it names, and with bytes as base64."""
+    """Yield a result with the contents of the files that it names, in plain JSON if possible."""
     rest, has_ended = b"", False
     async with aclosing(text):
         while not has_ended:
             has_ended = (piece := await anext(text, None)) is None
             rest, start = _SMALL_BYTES.sub(rb"\1", rest + (piece or b"")), 0
+            rest = _FLOAT.sub(lambda tag: _FLOATS[tag[1]], rest)
             for tag in _IN_FILE.finditer(rest):
                 if tag[1] == b"json" and is_file:  # such a file could name itself
                     continue

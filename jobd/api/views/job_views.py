@@ -234,7 +234,8 @@ class Accepted(msgspec.Struct, frozen=True, omit_defaults=True):
 class CallOutcome(msgspec.Struct, frozen=True, omit_defaults=True):
     """The state of a job. Once it has finished, it has either a `result` or an `error`.
 
-    Bytes in a result are base64. `retried_by` is the job that has run a call by name again.
+    In a result, bytes are base64, and "NaN", "Infinity" and "-Infinity" are strings. Other values
+    that JSON lacks cause a `warning`. `retried_by` is the job that has run a call by name again.
     """
 
     id: str
@@ -242,6 +243,7 @@ class CallOutcome(msgspec.Struct, frozen=True, omit_defaults=True):
     retried_by: str | None = None
     error: str | None = None
     result: Any = msgspec.UNSET
+    warning: str | None = None
 
 
 class BatchItem(msgspec.Struct, frozen=True, omit_defaults=True):

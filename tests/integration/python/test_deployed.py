@@ -204,6 +204,11 @@ def test_a_result_has_one_form_at_any_size(deploy, admin, node, caplog):
         assert post("size/data", bytes(size), _BINARY)["result"] == size
     for type_ in "image/png", "text/plain;charset=UTF-8", "application/json":
         assert post("size/data", b"abc", type_)["result"] == 3
+    made = function(site, "echo").submit(float("inf")).id
+    outcome = node.call("GET", f"/jobs/{made}/outcome?wait=60s")
+    assert outcome == {"id": made, "state": "succeeded", "result": "Infinity"}
+    made = function(site, "echo").submit(numpy.array(["a"])).id
+    assert "tolist()" in node.call("GET", f"/jobs/{made}/outcome?wait=60s")["warning"]
     assert post("echo", {"args": [None]})["result"] is None
     query = urlencode({"filename": "é 1.png", "call": '{"kwargs": {"note": "hi"}}'})
     assert post(f"describe/scan?{query}", b"", _BINARY)["result"] == ["hi", "é 1.png", 0]

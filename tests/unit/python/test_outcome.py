@@ -45,6 +45,12 @@ def test_the_form_does_not_depend_on_the_size(tmp_path, size, is_moved):
     assert served(text, files, 1001) == expected | json.loads(to_tagged_json(others, "it"))
 
 
+def test_numbers_that_json_lacks_become_strings():
+    numbers = [numpy.nan, numpy.inf, -numpy.inf, 0.5]
+    text = to_tagged_json(numbers, "it")
+    assert served(text, ValueFiles(), 7) == ["NaN", "Infinity", "-Infinity", 0.5]
+
+
 def test_a_file_that_names_itself_is_not_followed():
     files, name = ValueFiles(), f"{'0' * 64}/value.json"
     text = f'{{"jobd.value":"json","jobd.file":"{name}"}}'
