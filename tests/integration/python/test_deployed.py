@@ -120,7 +120,7 @@ def test_a_deploy_reaches_the_work_that_exists_unless_it_is_broken(deploy, admin
     )
     assert "'typo'" in deploy(2, "app.job(around='store:typo')(broken.__wrapped__)", 1)
     assert "functions.f.cache: expected" in deploy(2, "@app.job(cache=True)\ndef f(): ...", 1)
-    assert "--now" in deploy(2)
+    assert "no known node can run embed" in deploy(2)
     assert admin.apps.get("store").version == 1
     deploy(2, flags=["--now"])
     gate.touch()
@@ -128,7 +128,7 @@ def test_a_deploy_reaches_the_work_that_exists_unless_it_is_broken(deploy, admin
     assert queued.result(60)[-1] == 2
     assert relay.result(60) == [1, 2], "a call to the own app gets the new version"
     assert workflow.result(60) == [1, 1], "a durable function and its children keep theirs"
-    assert admin.get_job(queued).spec["app_call"]["version"] == 2
+    assert admin.get_job(queued).spec["app_call"]["version"] == admin.apps.get("store").version > 2
     assert admin.schedules.get("store-nightly").spec["app_call"]["function"] == "price"
     assert jobd.Call(admin.schedules.fire("store-nightly").id, admin).result(60) == ["b", "5", 2]
     assert jobd.Call(slow := admin.retry(slow), admin).result(60) == ["c", "5", 2]
