@@ -96,9 +96,10 @@ def _preemptors(node: Tenancy, waiting: WaitingWork, rivals: list[Work]) -> Iter
 
 
 def _queue(node: Tenancy, waiting: WaitingWork) -> Iterator[Asker]:
-    """Yield the work for which idle tenants might make room, in starting order."""
+    """Yield the work for which idle tenants and the end of calls might make room, in order."""
     if idle := _idle_tenants(node):
-        at_best = node.beside(node.soon(idle), node.loans, idle, ())
+        gone = [*idle, *(key for key, each in node.tenants.items() if each.is_call)]
+        at_best = node.beside(node.soon(gone), node.loans, gone, ())
         yield from waiting.first_of_each_shape(waiting.backlog, partial(fits, room=at_best))
 
 

@@ -15,7 +15,10 @@ E5  A warm server keeps its room from the job that it interrupted, and from the 
 E6  A server that refuses a job which a user has moved to the front also refuses the jobs behind it,
     unless they can displace other work.
 E7  An idle GPU worker is an idle server, but for its first `GPU_WORKER_YIELD_S`: then it gives way
-    only to jobs that are ahead of it. So steady calls never keep a GPU from such a job.
+    only to jobs that are ahead of it.
+E8  While a job keeps GPUs (P5 in `placement`) and waits only for calls to finish, no tenant of
+    those GPUs gives way to a call behind it. Otherwise functions that evict each other would
+    reserve them in turns. So steady calls never keep a GPU from a job that is ahead of them.
 """
 
 from __future__ import annotations
@@ -31,6 +34,7 @@ from actors.core.job.work import Work
 from actors.core.placement import NodeRoom, fits
 from actors.core.scheduling.precedence import (
     is_ahead,
+    is_call,
     keeps_room,
     may_displace,
     may_interrupt,
@@ -38,7 +42,7 @@ from actors.core.scheduling.precedence import (
 )
 from actors.core.scheduling.room import overlap
 from actors.core.scheduling.tenancy import Booking, Tenancy, Tenant
-from actors.core.scheduling.waiting import Asker
+from actors.core.scheduling.waiting import Asker, keeps_for_ms
 from actors.model import keys
 
 _TRIED_SETS: Final = 128  # of tenants, in the search for a smaller set
@@ -104,6 +108,7 @@ class _Round:
         self._gone = set(node.leaving)
         self._booked: list[Booking] = []
         self._kept: set[str] = set()  # E6
+        self._after_calls: list[Booking] = []  # E8
         claims = (e.work for e in node.tenants.values() if keys.kind(e.key) in ("job", "task"))
         self._permits = Counter(hash_of(key) for work in claims for key in work.spec.concurrency)
 
@@ -113,11 +118,22 @@ class _Round:
             self._gone.update(each.key for each in answer.victims)
             self._booked.append(answer.booking)
             self._permits.update(map(hash_of, asker.spec.concurrency))
-        elif asker.work.job.front_ms:
+            return
+        if answer.cause == "room" and keeps_for_ms(asker.work, self._node.now_ms):
+            self._book_after_calls(answer)
+        if asker.work.job.front_ms:
             urgent = [key for key, refusal in answer.refusals.items() if refusal == "urgent"]
             idle = [each.key for each in self._node.tenants.values() if each.is_idle]
             if urgent and fits(asker.spec, self._room(asker, idle)):
                 self._kept.update(urgent)
+
+    def _book_after_calls(self, answer: NoPlan) -> None:
+        """Note the room that a job would get if no call were running or about to start (E8)."""
+        asker, node = answer.asker, self._node
+        gone = [k for k, each in node.tenants.items() if each.is_call or k not in answer.refusals]
+        booked = [each for each in self._booked if not is_call(each.work)]
+        if fits(asker.spec, room := node.room_for(asker.work, gone, booked)):
+            self._after_calls.append(Booking.of(asker, room))
 
     def answer(self, asker: Asker) -> Plan | NoPlan:
         node, spec = self._node, asker.spec
@@ -130,19 +146,22 @@ class _Round:
         staying = [each for each in node.tenants.values() if each.key not in self._gone]
         refusals = {e.key: refusal for e in staying if (refusal := self._refusal(e, asker.work))}
         willing = sorted((each for each in staying if each.key not in refusals), key=_cost)
+        ahead = self._after_calls if is_call(asker.work) else []
 
         def suffice(victims: Sequence[str]) -> bool:
-            return fits(spec, self._room(asker, victims))
+            return fits(spec, self._room(asker, victims, ahead))
 
         for tier in sorted(set(map(_tier, willing))):
             if suffice(candidates := [each.key for each in willing if _tier(each) <= tier]):
                 victims = fewest(candidates, suffice)
-                booking = Booking.of(asker, self._room(asker, victims))
+                booking = Booking.of(asker, self._room(asker, victims, ahead))
                 return Plan(asker, "reserve", booking, [node.tenants[key] for key in victims])
-        return NoPlan(asker, "room", refusals, tuple(self._booked))
+        return NoPlan(asker, "room", refusals, (*self._booked, *ahead))
 
-    def _room(self, asker: Asker, victims: Iterable[str] = ()) -> NodeRoom:
-        return self._node.room_for(asker.work, {*self._gone, *victims}, self._booked)
+    def _room(
+        self, asker: Asker, victims: Iterable[str] = (), ahead: Iterable[Booking] = ()
+    ) -> NodeRoom:
+        return self._node.room_for(asker.work, {*self._gone, *victims}, [*self._booked, *ahead])
 
     def _has_reserved(self, asker: Asker) -> bool:
         return any(each.work.key == asker.work.key for each in self._node.reserved)

@@ -19,6 +19,7 @@ from typing import Final
 from actors.core.job.end_causes import cause_of
 from actors.core.job.priority import URGENT, rank_of
 from actors.core.job.work import Work, load_job
+from actors.core.python.worker_settings import gpu_worker_kind
 from actors.core.scheduling.pending import GPU_PACE, Pending, order_at
 from actors.core.store.view import View
 from actors.model import keys
@@ -54,6 +55,11 @@ def may_displace(asker: Work, holder: Work) -> bool:
 def keeps_room(server: Work, asker: Work) -> bool:
     """Return whether a server keeps its room from a job even while it is idle (X2)."""
     return server.job.priority >= URGENT > asker.job.priority and not may_interrupt(server, asker)
+
+
+def is_call(work: Work) -> bool:
+    """Return whether work runs in a worker that keeps its GPUs afterwards."""
+    return bool(gpu_worker_kind(work.spec))
 
 
 def is_ahead(asker: Work, last_call: Work, now_ms: int) -> bool:

@@ -16,7 +16,7 @@ from typing import Final, Literal, NamedTuple
 
 from actors.core.job.work import Work, load
 from actors.core.placement import NodeRoom, fits
-from actors.core.scheduling.precedence import may_borrow, may_displace
+from actors.core.scheduling.precedence import is_call, may_borrow, may_displace
 from actors.core.scheduling.room import overlap, settled
 from actors.core.scheduling.waiting import Asker, work_of
 from actors.core.store.view import View
@@ -53,6 +53,11 @@ class Tenant(NamedTuple):
     def is_worker(self) -> bool:
         """Whether it is a reused worker between two calls. Its `work` is its last call."""
         return self.key.startswith(WORKER_PREFIX)
+
+    @property
+    def is_call(self) -> bool:
+        """Whether it is a reused worker during a call."""
+        return self.use is None and is_call(self.work)
 
 
 class Booking(NamedTuple):

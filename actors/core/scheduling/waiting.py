@@ -311,10 +311,7 @@ class WaitingWork:
         if spec_of(self._view, entry.job_id).local_gpu is None:
             return 0
         work = load(self._view, entry.job_id, entry.task_index)
-        if work is None or work.record.state == "waiting":
-            return 0
-        waited_ms = self._now_ms() - work.record.eligible_ms
-        return (keeps_until_ms(waited_ms) or waited_ms) - waited_ms
+        return 0 if work is None else keeps_for_ms(work, self._now_ms())
 
     # -- behind concurrency keys (the rules are in `blocked.py`)
 
@@ -389,6 +386,14 @@ class WaitingWork:
         self.backlog.add(entry, spec)
         if spec.concurrency:
             self._contenders.add(entry, spec.concurrency)
+
+
+def keeps_for_ms(work: Work, now_ms: int) -> int:
+    """Return how much longer work keeps the GPUs that it waits for (P5 in `placement`), or 0."""
+    if work.spec.local_gpu is None or work.record.state == "waiting":
+        return 0
+    waited_ms = now_ms - work.record.eligible_ms
+    return (keeps_until_ms(waited_ms) or waited_ms) - waited_ms
 
 
 def as_placed(view: View, work: Work, now_ms: int) -> JobSpec:

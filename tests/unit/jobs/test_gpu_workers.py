@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from itertools import cycle
+
 import pytest
 from msgspec.structs import replace
 
@@ -81,6 +84,57 @@ def test_queued_calls_keep_the_worker_only_until_it_is_a_jobs_turn():
     node.answer(second)
     node.exit(*leaving(node))
     assert (list(node.running()), node.pending(), node.loads) == ([job], {third}, 1)
+
+
+def serve_in_turns(node: WorkerNode, functions: Iterable[str], gpu: GpuRequest, until: str) -> int:
+    """Keep calls queued, and end one call at a time. Return the seconds until a job starts."""
+    names = cycle(functions)
+    for second in range(0, 600, 5):
+        while len(node.pending()) < 5:
+            node.call(next(names), gpu)
+        for worker in leaving(node):
+            node.exit(worker)
+        if until in node.running():
+            return second
+        if served := [each for each in sorted(node.running()) if node.give_worker(each)]:
+            node.answer(served[0])
+        node.settle(5)
+    pytest.fail("the calls have kept the GPU")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("gpu", [WHOLE, share(12), share(8)])
+@pytest.mark.parametrize("functions", ["b", "ab", "aabb", "aaabbb"])
+def test_functions_that_evict_each_other_let_a_training_ahead_of_them_start(functions, gpu):
+    node = WorkerNode()
+    for _ in range(3):
+        node.call("b", gpu)
+    training = node.submit(gpu=WHOLE)
+    assert serve_in_turns(node, functions, gpu, until=training) < 120
+
+
+def test_a_call_evicts_no_worker_while_a_job_ahead_has_waited_long_for_calls():
+    node = WorkerNode()
+    first, second = node.call(gpu=share(12)), node.call(gpu=share(12))
+    node.give_worker(second)
+    training, call = node.submit(gpu=WHOLE), node.call("rank", share(12))
+    node.settle(61)
+    node.answer(first)
+    assert not leaving(node)
+    assert node.why(call)["reserved"].endswith("gets the resources first")
+    node.answer(second)
+    for worker in leaving(node):
+        node.exit(worker)
+    assert list(node.running()) == [training]
+
+
+def test_a_call_evicts_a_worker_while_the_job_ahead_waits_for_another_job():
+    node = warm(gpu=share(12))
+    other, _ = node.submit(gpu=share(12)), node.submit(gpu=WHOLE)
+    node.settle(61)
+    call = node.call("rank", share(12))
+    node.exit(*leaving(node))
+    assert set(node.running()) == {other, call}
 
 
 def test_a_less_important_job_waits_for_a_gap_between_calls():
