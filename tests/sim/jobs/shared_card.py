@@ -10,7 +10,8 @@ S-d  every job finishes once urgent work stops
 S-e  `job why` announces a start or an interruption only if the scheduler acts
 S-f  a server keeps its room from the job that it interrupted until it has been quiet for long
 S-g  the GPU is never overcommitted, even by the workers that are idle or exiting
-S-h  no call takes over a worker while a job that is ahead of the call only lacks idle workers' room
+S-h  no call takes over a worker while a job that is ahead of the call only lacks idle workers'
+     room, unless there is a reservation, or the job fits beside the call once others have exited
 S-i  a worker ends only for a game, or for a job that can't run beside it
 S-j  no idle worker outlasts the start of a game
 """
@@ -234,7 +235,7 @@ class SharedCard:
         for work in [self._jobs[each] for each in job_ids]:
             old = before.get(work.job_id, work).job
             if work.job.n > old.n:
-                self._check_start(work)
+                self._check_start(work, has_reserved=bool(old.reservation))
             elif work.job.displaced_by and old.state == "running":
                 self._lenders.add(work.job_id)
                 if work.job.state == "running" and not old.displaced_by:
@@ -248,14 +249,14 @@ class SharedCard:
         for victim in victims:
             self._check_victim(victim)
 
-    def _check_start(self, work: Work) -> None:
+    def _check_start(self, work: Work, *, has_reserved: bool) -> None:
         running = [each for each in self._jobs.values() if each.job.state == "running"]
         workers = list(map(self._last_call, self.node.workers.values()))
         used = _gib(each for each in running if not _is_call(each))
         for name in self._functions:
             used += max(_gib(e for e in of if e.spec.name == name) for of in (running, workers))
         need(used <= _CARD_GIB, "S-g", work.job_id)
-        if any(each.spec.name == work.spec.name for each in self._idle()):
+        if not has_reserved and any(each.spec.name == work.spec.name for each in self._idle()):
             self._check_takeover(work, [each for each in running if each is not work])
         if work.job_id in self._lenders:
             self.seen["returned loan"] += 1
@@ -277,7 +278,9 @@ class SharedCard:
             if is_ahead and job.state == "pending" and not job.is_held:
                 others = [e for e in self._idle() if e.job.priority > call.job.priority]
                 lacks_room = _gib([work, *running, *others]) > _CARD_GIB
-                is_beside = _gib([work, call, *running]) <= _CARD_GIB
+                is_beside = (
+                    _gib([work, call, *(e for e in running if not e.is_leaving)]) <= _CARD_GIB
+                )
                 need(lacks_room or is_beside, "S-h", f"{call.job_id} overtakes {work.job_id}")
 
     def _check_dismissal(self, worker: GpuWorker) -> None:

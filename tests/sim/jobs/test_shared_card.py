@@ -18,7 +18,7 @@ def test_jobs_and_servers_share_a_gpu(seed):
     SharedCard(seed).run()
 
 
-@pytest.mark.parametrize("seed", slow_except([0, 10, 40], 0))
+@pytest.mark.parametrize("seed", slow_except([0, 7, 12, 13, 15], 0))
 def test_reused_workers_share_it_too(seed):
     card = SharedCard(seed, with_calls=True)
     card.run()

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from actors import addresses
 from actors.core.python.worker_settings import gpu_worker_kind
+from actors.core.store.txn import Result, Txn
 from actors.core.supervisor.supervisor_protocol import Dismiss, GpuWorkers
 from actors.model import keys
 from actors.model.gpu import WORKER_PREFIX, GpuRequest, GpuWorker
@@ -27,12 +28,16 @@ class _Link(LoopActor):
 
 
 class WorkerNode(ServingNode):
-    """`loads` counts the workers that have started. `dismissed` is called before each dismissal."""
+    """`loads` counts the workers that have started. `dismissed` is called before each dismissal.
+
+    It sees the store as the scheduler did, although a commit may overtake the scheduler's message.
+    """
 
     def __init__(self) -> None:
         self.workers: dict[str, GpuWorker] = {}
         self.loads = 0
         self.dismissed: Callable[[GpuWorker], None] = lambda _: None
+        self._announced: set[str] = set()
         super().__init__()
         self.host.spawn(lambda: _Link(self._dismiss), addresses.supervisor("python"))
 
@@ -80,9 +85,20 @@ class WorkerNode(ServingNode):
         super().restart()
         self._report()
 
+    def _apply(self, apply: Callable[[Txn], Result], txn: Txn) -> Result:
+        for worker in self.scheduler.gpu_workers:
+            if worker.is_leaving:
+                self._announce(worker.key)
+        return super()._apply(apply, txn)
+
+    def _announce(self, key: str) -> None:
+        if key in self.workers and key not in self._announced:
+            self._announced.add(key)
+            self.dismissed(self.workers[key])
+
     def _dismiss(self, key: str) -> None:
         if key in self.workers:
-            self.dismissed(self.workers[key])
+            self._announce(key)
             self.workers[key] = replace(self.workers[key], is_leaving=True)
             self._report()
 
