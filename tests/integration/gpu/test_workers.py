@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from actors.backends.proc import name_of
+from tests.integration.isolation.conftest import new_node
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.python.jobs import submit_code
 from tests.support.jobctl import Jobctl
@@ -30,12 +32,29 @@ import shop.more
 """
 _MORE = "import os\nfrom shop.tasks import app\n@app.job\ndef rank(): return os.getpid()\n"
 
+# An isolated process doesn't know the pid that the driver reports, so it takes a unique name.
+# This one has to be killed, because it never exits.
+_ISOLATED = """
+import atexit, os, pathlib, time
+atexit.register(time.sleep, 90)
+pathlib.Path("/proc/self/comm").write_text(name := os.urandom(6).hex())
+def run(): return [name, os.environ["CUDA_VISIBLE_DEVICES"]]
+"""
+
 
 @pytest.fixture
 def node(tmp_path: Path, machine: Machine) -> Iterator[NodeProcess]:
+    yield from with_gpu(NodeProcess(tmp_path / "node"), machine)
+
+
+@pytest.fixture
+def isolating(tmp_path: Path, machine: Machine) -> Iterator[NodeProcess]:
+    yield from with_gpu(new_node(tmp_path), machine)
+
+
+def with_gpu(node: NodeProcess, machine: Machine) -> Iterator[NodeProcess]:
     machine.set(RTX_4090)
-    node = NodeProcess(tmp_path / "node")
-    node.environment = machine.environment | {"JOBD_CFG_EXECUTION__GPU__FOREIGN_AFTER": "1s"}
+    node.environment |= machine.environment | {"JOBD_CFG_EXECUTION__GPU__FOREIGN_AFTER": "1s"}
     try:
         node.start()
         until(lambda: node.call("GET", "/gpus")["items"])
@@ -133,3 +152,34 @@ def test_a_worker_outlives_an_exception_unless_that_may_have_damaged_it(node):
     for line, is_kept in ("int('a')", True), ("raise RuntimeError('CUDA error: assert')", False):
         assert node.ended(submit(node, code, line=line))["state"] == "failed"
         assert (call(node, code) == pid) is is_kept
+
+
+def isolated_worker(node):
+    """Make an isolated call, and return the pid of its worker outside the sandbox."""
+    job = submit_code(node, _ISOLATED, reuse=True, isolated=True, resources={"gpu": 1})
+    name, gpus = output(node, job)
+    assert gpus == "0"
+    pids = (int(each.name) for each in Path("/proc").glob("[0-9]*"))
+    (pid,) = (each for each in pids if name_of(each) == name)
+    return pid
+
+
+def test_an_isolated_worker_keeps_its_gpu_and_gives_way_like_any_other(isolating, machine):
+    node = isolating
+    pid = isolated_worker(node)
+    use(machine, pid)
+    until(lambda: (card(node)["jobs"][0]["use"] or {}).get("used_bytes") == 20 * GIB)
+    assert isolated_worker(node) == pid
+    assert (card(node)["state"], card(node)["foreign"]) == ("ok", [])
+    machine.set(RTX_4090)
+    job = node.submit(shell=f"test ! -e /proc/{pid}", resources={"gpu": 1})
+    assert node.ended(job)["state"] == "succeeded"
+
+    pid = isolated_worker(node)
+    node.kill()
+    until(lambda: is_gone(pid))
+    node.start()
+    pid = isolated_worker(node)
+    assert not node.call("GET", "/events?types=jobd:gpu:*")["items"]
+    node.call("POST", f"/nodes/{card(node)['node']}/gpus/pause", {})
+    until(lambda: is_gone(pid))
