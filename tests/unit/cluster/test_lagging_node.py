@@ -978,37 +978,42 @@ def app_with(function: str) -> dict[str, Any]:
     return {"bases": [base], "functions": {function: {}}}
 
 
+async def deployed(node: Node) -> None:
+    """Deploy the app `shop`, in a cluster whose schema is high enough for its calls."""
+    node.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    await node.ask("put_app", app_with("f"), name="shop")
+
+
 @case
 async def put_app(a: Node, b: Node) -> None:
-    await b.ask("put_app", app_with("f"), name="shop")
+    await deployed(b)
     await a.ask("put_app", app_with("g"), name="shop")
     assert (await b.ask("put_app", app_with("f"), name="shop")).value.version == 3
 
 
 @case
 async def deploy_app(a: Node, b: Node) -> None:
-    await a.ask("put_app", app_with("f"), name="shop")
+    await deployed(a)
     assert (await b.ask("deploy_app", app_with("g"), name="shop")).value.version.version == 2
 
 
 @case
 async def roll_back_app(a: Node, b: Node) -> None:
-    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
-    for function in "fg":
-        await a.ask("put_app", app_with(function), name="shop")
+    await deployed(a)
+    await a.ask("put_app", app_with("g"), name="shop")
     assert (await b.ask("roll_back_app", {"version": 1}, name="shop")).value.version.version == 3
 
 
 @case
 async def delete_app(a: Node, b: Node) -> None:
-    await a.ask("put_app", app_with("f"), name="shop")
+    await deployed(a)
     await b.ask("delete_app", name="shop")
     assert seen(a, keys.app("shop")) is None
 
 
 @case
 async def call_function(a: Node, b: Node) -> None:
-    await a.ask("put_app", app_with("f"), name="shop")
+    await deployed(a)
     assert (await b.ask("call_function", {}, name="shop", function="f")).value.id
 
 
@@ -1017,21 +1022,21 @@ NO_WAIT = (("wait", "0"),)
 
 @case
 async def call_and_wait(a: Node, b: Node) -> None:
-    await a.ask("put_app", app_with("f"), name="shop")
+    await deployed(a)
     assert (await b.ask("call_and_wait", {}, query=NO_WAIT, name="shop", function="f")).value.id
 
 
 @case
 async def call_with_file(a: Node, b: Node) -> None:
     votes_alone(b)
-    await a.ask("put_app", app_with("f"), name="shop")
+    await deployed(a)
     asked = b.ask("call_with_file", b"a", query=NO_WAIT, name="shop", function="f", parameter="p")
     assert (await asked).value.id
 
 
 @case
 async def retry_app_calls(a: Node, b: Node) -> None:
-    await a.ask("put_app", app_with("f"), name="shop")
+    await deployed(a)
     a.run((await a.ask("call_function", {}, name="shop", function="f")).value.id, code=1)
     assert (await b.ask("retry_app_calls", name="shop")).value.retries
 
