@@ -16,7 +16,10 @@ def main():
 
         ctypes.CDLL(None).prctl(1, _signal.SIGKILL)  # PR_SET_PDEATHSIG
     server = _socket.socket(_socket.AF_UNIX, _socket.SOCK_SEQPACKET)
-    server.connect(sys.argv[1])
+    try:
+        server.connect(sys.argv[1])
+    except PermissionError:  # its node has become another user
+        posix.execv(sys.argv[2], sys.argv[2:])
     server.sendmsg([b"."], [(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, _struct.pack("3i", 0, 1, 2))])
 
     def pass_on(number, _):
