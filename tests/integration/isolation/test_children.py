@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from jobd.api.routing.own_work import OWN_WORK
-from jobd.api.table import operations
+from jobd.api.table import ROUTES, operations
 from jobd.client import Client
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.python.jobs import log_of, submit_code
@@ -164,7 +164,7 @@ def test_its_idempotency_keys_are_not_those_of_other_jobs(node, parent):
 
 def test_every_other_route_is_forbidden(parent):
     routes = operations()
-    assert OWN_WORK.keys() <= routes.keys()
+    assert OWN_WORK.keys() <= {route.operation for route in ROUTES}
     for route in routes.values():
         if route.scope != "public" and route.operation not in OWN_WORK:
             with pytest.raises(Refused, match="403"):
