@@ -219,7 +219,8 @@ def test_another_user_has_an_environment_of_their_own(wheels):
         Path(folder).chmod(0o711)
         (own := Path(folder, "project")).mkdir()
         with running(Path(folder, "data")) as node:
-            project = Project(node, own, Path(shutil.copytree(wheels, f"{folder}/wheels")))
+            (readable := Path(shutil.copytree(wheels, f"{folder}/wheels"))).chmod(0o755)
+            project = Project(node, own, readable)
             project.write({"requirements.txt": "one"})
             ran = project.run("--user nobody -- python -c 'import one; print(one.__file__)'")
     assert f"/environments/{pwd.getpwnam('nobody').pw_uid}/" in ran.text
