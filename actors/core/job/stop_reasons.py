@@ -8,11 +8,10 @@ can't be mistaken for a code. Releases before 0.4.0 stored the text of a cancel 
 from typing import Final
 
 from actors.core.job.end_causes import SENTENCES, released_cause, sentence
-from actors.model.end_cause import CTRL_C_TEXT, EndCause, Interruption
+from actors.model.end_cause import EndCause, Interruption
 
 # These end the job, and are stored as its `cancel_reason`.
 CANCELLED: Final = "cancelled: "
-CTRL_C: Final = CANCELLED + CTRL_C_TEXT  # the API reserves this text
 EXPIRED: Final = "expired"
 TOTAL_TIMEOUT: Final = "total_timeout"
 SERVER_IDLE: Final = "idle: "

@@ -36,6 +36,7 @@ from actors.core.supervisor.launch import (
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.errors import InvalidInput, TooLarge
 from actors.limits import ENVELOPE_BYTES
+from actors.model.end_cause import CTRL_C_TEXT
 from actors.model.gpu import GpuWorker
 
 VERSION: Final = 1
@@ -82,6 +83,7 @@ HeldState = Literal["registered", "running", "exited"]
 ExitReason = Literal["exit", "signal", "timeout", "idle_timeout", "oom", "killed", "spawn", "lost"]
 PoolProblem = Literal["", "unreachable", "credential", "fenced", "unusable"]
 NOT_STARTED_IN_TIME: Final = "schedule_timeout"  # the reason of the kill at `start_within_ms`
+CTRL_C: Final = f"cancelled: {CTRL_C_TEXT}"  # the reason of the kill for Ctrl-C in `jobctl`
 ENGINE_AWAY: Final = "engine"  # the obstacle of a container whose engine doesn't answer
 NOT_STARTED: Final = "not_started"  # the obstacle of a lost attempt that is known not to have run
 

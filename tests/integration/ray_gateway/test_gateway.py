@@ -23,11 +23,10 @@ from actors.backends.ray_gateway import CERTIFICATE, wire
 from actors.backends.ray_gateway.wire import Channel, pinning
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
-from actors.core.job.stop_reasons import CTRL_C
 from actors.core.python import groups
 from actors.core.python.variables import CONVERT
 from actors.core.supervisor.launch import InPool, Launch, Python, SecretValues, Work
-from actors.core.supervisor.supervisor_protocol import NOT_STARTED
+from actors.core.supervisor.supervisor_protocol import CTRL_C, NOT_STARTED
 from tests.integration.node_process import until
 from tests.integration.ray_gateway.conftest import Gateway, shell
 from tests.integration.supervisor.node import is_alive, wait_gone

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from actors.core.job.stop_reasons import CANCELLED, CTRL_C, eviction
-from actors.core.supervisor.supervisor_protocol import Kill
+from actors.core.job.stop_reasons import CANCELLED, eviction
+from actors.core.supervisor.supervisor_protocol import CTRL_C, Kill
 from actors.model.end_cause import Interruption
 from tests.integration.supervisor import trainer
 from tests.integration.supervisor.launch_lines import CTRL_C_LINES, LINES, SAVED, argv_of, install

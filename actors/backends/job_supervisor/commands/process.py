@@ -43,12 +43,11 @@ from actors.backends.job_supervisor.process_tree import (
     kill_all,
 )
 from actors.backends.proc import name_of, parent_of
-from actors.core.job.stop_reasons import CTRL_C
 from actors.core.python.durable import SUSPENSIONS
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
 from actors.core.supervisor.stop_plan import StopRequest
-from actors.core.supervisor.supervisor_protocol import ExitReason
+from actors.core.supervisor.supervisor_protocol import CTRL_C, ExitReason
 from actors.limits import LEFT_RUNNING_S
 
 _READ_BYTES: Final = 64 * 1024

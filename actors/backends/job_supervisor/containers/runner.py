@@ -36,8 +36,8 @@ from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.shells.port import ShellListener
 from actors.backends.job_supervisor.spool import Spawned
 from actors.core.files.work_port import WORK_ROOT
-from actors.core.job.stop_reasons import CTRL_C
 from actors.core.supervisor.supervisor_protocol import (
+    CTRL_C,
     CgroupMode,
     Exec,
     ExitReason,

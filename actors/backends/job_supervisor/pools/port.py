@@ -17,9 +17,8 @@ from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from typing import Final, NamedTuple, Protocol
 
-from actors.core.job.stop_reasons import CTRL_C
 from actors.core.supervisor.launch import Launch
-from actors.core.supervisor.supervisor_protocol import Configure, ExitReason, PoolProblem
+from actors.core.supervisor.supervisor_protocol import CTRL_C, Configure, ExitReason, PoolProblem
 
 CTRL_C_KILL: Final = f"killed:{CTRL_C}"  # the `reason` of `Pool.kill` after Ctrl-C
 

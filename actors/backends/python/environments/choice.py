@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import fcntl
-import hashlib
 import os
-import platform
 import sys
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
@@ -112,6 +110,8 @@ def environment_of(needs: Needs, folder: Path, installation: str = "") -> Enviro
     has_packages = needs.dependencies or needs.variables.get(REQUIREMENTS)
     if is_own and not (has_packages or needs.is_command):
         return None
+    import hashlib  # it loads OpenSSL, which most job supervisors never need
+
     variables = installer_variables(needs.variables)
     python, packages = sys.executable if is_own else needs.versions, sorted(needs.dependencies)
     settings = sorted(e for e in variables.items() if e[0].startswith(("UV_", *INSTALLER_FILES)))
@@ -143,6 +143,8 @@ def is_own_version(versions: str) -> bool:
     """Return whether this interpreter fits a specifier, which may be empty."""
     if not versions:
         return True
+    import platform
+
     from packaging.specifiers import SpecifierSet  # Ray depends on it too
 
     return SpecifierSet(versions).contains(platform.python_version().rstrip("+"), prereleases=True)
