@@ -166,6 +166,7 @@ class Site:
         call = self.cloud.call
         (self.place / "site_app.py").write_text(APP)
         self.at(self.cloud)("app", "deploy", "site_app:app", code=0)
+        self.at(self.cloud)("run", "--send", "site_app.py", "--", "true", code=0)  # with its time
         old, new = (call("POST", "/tokens", {"name": n, "scopes": ["run"]})["id"] for n in "ab")
         self.at(self.cloud)("token", "revoke", old, "--replace-with", new, code=0)
 
