@@ -46,10 +46,10 @@ _PYPROJECT: Final = "pyproject.toml"
 _REQUIREMENTS: Final = "requirements.txt"
 LOCK_LABEL: Final = "the list of its packages"
 _OTHER_LOCKS: Final = ("poetry.lock", "pdm.lock")
-_OTHER_LISTS: Final = {  # with the sections of their recipe
-    "environment.yml": "use-a-conda-environment",
-    "environment.yaml": "use-a-conda-environment",
-    "Dockerfile": "use-a-dockerfile",
+_OTHER_LISTS: Final = {  # with the titles of their recipes
+    "environment.yml": "Use a Conda environment",
+    "environment.yaml": "Use a Conda environment",
+    "Dockerfile": "Use a Dockerfile",
 }
 _CHOSEN_INDEX: Final = frozenset(("UV_INDEX", "UV_DEFAULT_INDEX", "UV_INDEX_URL", "UV_FIND_LINKS"))
 
@@ -275,10 +275,9 @@ def _check_no_other_list(folder: Path, *, is_command: bool) -> None:
             f"only Poetry can read the dependencies in {folder / _PYPROJECT}",
             remedy=f"Move them to its table [project], or run `poetry export -o {_REQUIREMENTS}`.",
         )
-    for name, place in _OTHER_LISTS.items():
+    for name, recipe in _OTHER_LISTS.items():
         if (folder / name).is_file():
-            recipe = f"docs/recipes/build-image.md#{place}"
-            raise InvalidInput(problem, remedy=f"{remedy}, or use its {name} as in {recipe}.")
+            raise InvalidInput(problem, remedy=f'{remedy}, or see "{recipe}" in the manual.')
     if not is_command:
         raise InvalidInput(problem, remedy=f"{remedy}, or run `uv lock`.")
     _warn_once(f"{problem}, so the job gets only Python. {remedy}.")

@@ -316,8 +316,8 @@ def test_another_kind_of_project_is_pointed_to_its_recipe(tmp_path, write, name)
     write({name: ""})
     with pytest.raises(InvalidInput) as refusal:
         command(tmp_path)
-    page, _, section = refusal.value.remedy.split()[-1].removesuffix(".").partition("#")
-    assert f"## {section.replace('-', ' ')}\n" in (ROOT / page).read_text().lower()
+    title = refusal.value.remedy.split('"')[1]
+    assert f"## {title}\n" in (ROOT / "docs/recipes/build-image.md").read_text()
 
 
 def test_poetrys_own_list_for_scripts_is_refused_with_the_way_out(tmp_path, write):

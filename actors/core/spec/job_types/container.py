@@ -82,7 +82,7 @@ def _port() -> Kind:
 
 _NO_PROJECT: Final = (
     "a container has the packages of its image; leave out the image to get those of the project, "
-    "or send the folder and install them as in docs/recipes/build-image.md#add-packages-to-an-image"
+    'or see "Add packages to an image" in the manual'
 )
 _FORM: Final = {
     "image": Field("image", text(r"[A-Za-z0-9][\w./:@-]*", "an image"), "an OCI image"),
