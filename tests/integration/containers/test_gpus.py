@@ -8,6 +8,7 @@ import pytest
 
 from actors.backends.proc import sees_all_processes
 from tests.integration.containers.engines import Engine
+from tests.integration.containers.kills import running_job
 from tests.integration.node_process import NodeProcess, running, until
 from tests.support.nvml.machine import GIB, GPU, RTX_4090, Machine
 from tests.support.parts import need
@@ -65,10 +66,9 @@ def test_what_a_container_uses_is_not_foreign(
         "processes", sees_all_processes(), "the processes of the whole machine, not of a container"
     )
     wanted = {"gpu": {"memory": "4GiB", "uuid": [GPU]}}
-    job_id = node.submit(type="container", image=IMAGE, command=["sleep", "60"], resources=wanted)
-    (name,) = until(engine.containers)
-    pid = until(lambda: engine.process(name))
-    process = f"{pid} {6 * GIB}"
+    job_id = running_job(node, resources=wanted)  # Docker lists a container before it exists
+    (name,) = [name for name in engine.containers() if job_id in name]
+    process = f"{engine.process(name)} {6 * GIB}"
     machine.set(RTX_4090 | {"used": 6 * GIB, "process": process})
 
     def free_bytes() -> int:
