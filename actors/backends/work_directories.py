@@ -18,7 +18,7 @@
             ready            the id of the boot in which the attempt was allowed to start
             mounted/         for containerd: the container's files, if they are kept
             in-engine        for Docker and Podman: says that the engine keeps the work volume
-            *-until-*        the deadline of a kept folder; see `kept_directories.py`
+            *-until-*        the deadline of a kept folder; see `folders/kept.py`
         .arriving/           job folders that are being fetched from other nodes
         .trash/              directories that are being deleted
     <data>/checkpoints/<job>/<task>/     a job folder's checkpoint in the layout of 0.4.0

@@ -25,8 +25,8 @@ from actors.core.job.moves import Move, arrive, awaited_by, is_abandoned, is_cur
 from actors.core.job.work import load
 from actors.core.spec.job_types import JOB_TYPES
 from actors.errors import Busy, Conflict, JobdError, NodeUnreachable, NotFound
-from actors.execution.job_folders import JobFolders
-from actors.execution.kept_folders import KeptFolders, Membership
+from actors.execution.folders.kept import KeptFolders, Membership
+from actors.execution.folders.remote import JobFolders
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.files.transfers import together

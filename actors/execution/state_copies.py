@@ -23,8 +23,8 @@ from actors.core.job.folders import job_folder_of
 from actors.core.job.moves import awaited_by
 from actors.core.store.txn import Committed
 from actors.errors import JobdError
-from actors.execution.job_folders import JobFolders
-from actors.execution.kept_folders import Membership
+from actors.execution.folders.kept import Membership
+from actors.execution.folders.remote import JobFolders
 from actors.files.messages import CopySet
 from actors.files.node_files import NodeFiles
 from actors.files.transfers import together

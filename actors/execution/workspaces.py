@@ -44,7 +44,7 @@ from actors.core.supervisor.launch import Launch, Volume, Work
 from actors.core.supervisor.supervisor_protocol import WorkerFiles
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound, ReadOnly, Unavailable
-from actors.execution.attempt_folders import AttemptFolders
+from actors.execution.folders.attempts import AttemptFolders
 from actors.execution.git_files import GitFiles
 from actors.execution.trees import Trees
 from actors.execution.uploads import Uploads

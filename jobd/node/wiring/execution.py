@@ -33,8 +33,8 @@ from actors.core.supervisor.machine_variables import named_variables
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.execution.agent import NodeAgent
 from actors.execution.assembly import Assembly, assemble
-from actors.execution.attempt_folders import AttemptFolders
 from actors.execution.device_watch import DeviceWatch
+from actors.execution.folders.attempts import AttemptFolders
 from actors.execution.keep_awake import KeepAwake
 from actors.execution.parent import Execution
 from actors.execution.pool_link import PoolLink

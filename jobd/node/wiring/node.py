@@ -22,7 +22,7 @@ from actors.core.store.state import State
 from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError
 from actors.execution.agent import ClaimsForbidden, Leave
-from actors.execution.attempt_folders import AttemptFolders
+from actors.execution.folders.attempts import AttemptFolders
 from actors.execution.trees import Trees
 from actors.files.pushes import UnfinishedPushes
 from actors.files.spare_sets import SpareSets

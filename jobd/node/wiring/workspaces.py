@@ -14,13 +14,13 @@ from typing import Final
 from actors import addresses, limits
 from actors.backends.container_engine import engine_sockets, find_engine, measure_engine
 from actors.backends.engine_address import is_cri
-from actors.backends.engine_folders import KeptVolumes
 from actors.backends.fetch.downloads import download
 from actors.backends.fetch.git import fetch_commit, resolve_ref
 from actors.backends.fetch.session import Allowed
-from actors.backends.folder_contents import FolderContents
-from actors.backends.job_directories import JobDirectories
-from actors.backends.kept_directories import KeptDirectories
+from actors.backends.folders.contents import FolderContents
+from actors.backends.folders.engine import KeptVolumes
+from actors.backends.folders.kept import KeptDirectories
+from actors.backends.folders.shared import JobDirectories
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals, fill_copy
 from actors.backends.regular_copies import copy_regularly
 from actors.backends.s3 import S3Objects
@@ -31,11 +31,11 @@ from actors.core.security.sealing import Vault
 from actors.core.security.url_policy import parse_networks
 from actors.core.store.view import View
 from actors.errors import InvalidInput, NotFound, Unavailable
-from actors.execution.attempt_folders import AttemptFolders
-from actors.execution.folder_keeper import FolderKeeper
+from actors.execution.folders.attempts import AttemptFolders
+from actors.execution.folders.keeper import FolderKeeper
+from actors.execution.folders.kept import KeptFolders, Membership
+from actors.execution.folders.remote import JobFolders
 from actors.execution.git_files import GitFiles
-from actors.execution.job_folders import JobFolders
-from actors.execution.kept_folders import KeptFolders, Membership
 from actors.execution.move_keeper import MoveKeeper
 from actors.execution.moves import Moves
 from actors.execution.state_copies import StateCopies

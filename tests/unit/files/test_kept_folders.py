@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from actors.backends.kept_directories import protect_folder
+from actors.backends.folders.kept import protect_folder
 from actors.core.files.kept import Selection
 from actors.core.files.listing import digest_of
 from actors.core.files.patterns import Patterns
@@ -18,7 +18,7 @@ from actors.core.job.finish import Ending
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import Busy, Corrupt, InvalidInput, NotFound
-from actors.execution import folder_readings
+from actors.execution.folders import readings as folder_readings
 from actors.files.messages import ReadChunks
 from actors.folders import in_place
 from actors.folders.in_place import ArchiveInPlace, FolderInPlace

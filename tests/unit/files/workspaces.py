@@ -11,8 +11,8 @@ from actors.backends.fetch.session import Allowed
 from actors.backends.tree_directories import TreeDirectories
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import digest_of
+from actors.execution.folders.kept import Membership
 from actors.execution.git_files import GitFiles
-from actors.execution.kept_folders import Membership
 from actors.execution.trees import Trees
 from actors.execution.workspaces import Workspaces
 from actors.folders.packing import Packed

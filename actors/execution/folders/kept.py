@@ -37,7 +37,7 @@ from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.timing.ageing import Ageing
 from actors.errors import Busy, Conflict, JobdError, NotFound
-from actors.execution.folder_readings import FolderReadings, Open
+from actors.execution.folders.readings import FolderReadings, Open
 from actors.files.threads import FileThreads
 from actors.model import keys
 from actors.runtime import Clock

@@ -15,9 +15,9 @@ import msgspec
 
 from actors import addresses
 from actors.core.files.kept import KeptFolder, Selection
-from actors.execution.folder_readings import FolderSet
+from actors.execution.folders.kept import KeptFolders
+from actors.execution.folders.readings import FolderSet
 from actors.execution.keep_awake import StayAwake
-from actors.execution.kept_folders import KeptFolders
 from actors.files.keeper import RunFileTask
 from actors.files.messages import ReadChunks
 from actors.runtime import (

@@ -42,7 +42,7 @@ from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import AskTimeout, JobdError, ReadOnly
-from actors.execution.kept_folders import KeptFolders
+from actors.execution.folders.kept import KeptFolders
 from actors.execution.moves import Moves
 from actors.execution.state_copies import StateCopies
 from actors.files.threads import FileThreads, Worker
