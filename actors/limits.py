@@ -776,6 +776,8 @@ ARTIFACT_PATTERNS: Final = 64
 # Jobs and tasks whose artifacts are kept. Beyond that, the artifacts of the oldest jobs are
 # deleted.
 RESULTS: Final = 20_000
+# Deleted results for which a download still says when and why they went.
+DELETIONS: Final = 5_000
 # Results of jobs with `cache`. Beyond that, each new result displaces one of the oldest.
 CACHED_RESULTS: Final = 10_000
 # The size of the cache's records, or for a large output that of all large values in the store, at

@@ -32,6 +32,7 @@ from actors.model.invite import Invite
 from actors.model.job import Attempt, Job, Output, Permit, Task
 from actors.model.job_files import ArtifactRecord
 from actors.model.join_token import JoinToken
+from actors.model.keeping import KEEPING_SCHEMA, Deletion, Keep
 from actors.model.leader import Leader
 from actors.model.level import Level
 from actors.model.login import Login
@@ -116,6 +117,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         ORIGIN_SCHEMA if head.origin else 1,
         6 if head.needs_schema_6 else 5 if head.has_newer_steps else 2 if head.is_packed else 1,
     ),
+    Deletion: lambda _: KEEPING_SCHEMA,
     Delivery: lambda delivery: (
         HEALTH_SCHEMA
         if delivery.claimed_until_ms or delivery.reached or delivery.is_unconfirmed
@@ -148,6 +150,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     ArtifactRecord: lambda record: 7 if record.has_result else 5,
     Invite: lambda invite: 6 if invite.only else 5,
     JobSpec: schema_of_spec,
+    Keep: lambda _: KEEPING_SCHEMA,
     Login: lambda _: 3,
     Module: lambda module: 5 if module.set else 3,
     NodeRecord: lambda node: (
@@ -227,6 +230,7 @@ NOUNS: Final[dict[str, Any]] = {
     "custody": Custody,
     "dataset": Dataset,
     "definition": Definition | bytes,
+    "deleted": Deletion,
     "delivery": Delivery,
     "deploy": Deploy,
     "fileref": bool,
@@ -239,6 +243,7 @@ NOUNS: Final[dict[str, Any]] = {
     "invite": Invite,
     "job": Job,
     "jointoken": JoinToken,
+    "keep": Keep,
     "kv": bytes,
     "login": Login,
     "module": Module,

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from actors.model.job import Attempt, Job, Output, Permit, Task
     from actors.model.job_files import ArtifactRecord
     from actors.model.join_token import JoinToken
+    from actors.model.keeping import Deletion, Keep
     from actors.model.leader import Leader
     from actors.model.level import Level
     from actors.model.login import Login
@@ -83,6 +84,7 @@ CERTIFICATES: Final[Key[NodeCertificate]] = "certificate/"
 CURSORS: Final[Key[Cursor]] = "cursor/"
 DEFINITIONS: Final[Key[Definition | bytes]] = "definition/"
 DATASETS: Final[Key[Dataset]] = "dataset/"
+DELETIONS: Final[Key[Deletion]] = "deleted/"
 DELIVERIES: Final[Key[Delivery]] = "delivery/"
 DEPLOYS: Final[Key[Deploy]] = "deploy/"
 FILE_REFERENCES: Final[Key[bool]] = "fileref/"
@@ -94,6 +96,7 @@ IDEMPOTENCY_KEYS: Final[Key[IdempotencyKey]] = "idempotency/"
 INVITES: Final[Key[Invite]] = "invite/"
 JOBS: Final[Key[Job]] = "job/"
 JOIN_TOKENS: Final[Key[JoinToken]] = "jointoken/"
+KEEPS: Final[Key[Keep]] = "keep/"
 NODES: Final[Key[NodeRecord]] = "node/"
 PIPELINES: Final[Key[Pipeline]] = "pipeline/"
 POOLS: Final[Key[PoolLease]] = "pool/"
@@ -182,6 +185,16 @@ def artifacts(job_id: str, index: int) -> Key[ArtifactRecord]:
 def artifacts_of(job_id: str) -> Key[ArtifactRecord]:
     """The prefix of a job's artifact records."""
     return f"result/{job_id}/"
+
+
+def keep(job_id: str) -> Key[Keep]:
+    """A user's promise to keep a job and its files."""
+    return f"keep/{job_id}"
+
+
+def deletion(job_id: str, result_kind: str = "") -> Key[Deletion]:
+    """When and why a job's result was deleted; without a kind, the prefix of all of the job."""
+    return f"deleted/{job_id}/{result_kind}"
 
 
 def call(job_id: str, number: int) -> Key[CallRecord]:

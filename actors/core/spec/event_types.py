@@ -27,6 +27,7 @@ EVENT_FIELDS: Final = {
         released="",
         updated="next priority timeout_ms",
         checkpoint_deleted="node size_bytes",
+        result_deleted="kind node reason size_bytes",
         suspended="attempt call exit_code image",
         superseded="attempt exit_code image node reason",
     ),

@@ -5,7 +5,7 @@
   const TURN = "10s";
   const ENDED = ["succeeded", "failed", "cancelled", "expired"];
   const EVENTS = {
-    job: "submitted started retrying completed failed cancelled expired superseded suspended held released updated checkpoint_deleted",
+    job: "submitted started retrying completed failed cancelled expired superseded suspended held released updated checkpoint_deleted result_deleted",
     task: "started retrying completed failed",
     pipeline: "triggered started completed failed cancelled",
     step: "started completed failed skipped",

@@ -1,0 +1,68 @@
+"""Read the promises of `jobctl job keep`, and record the deletion of costly results.
+
+Rules:
+G1  Until its date, a `Keep` protects the job's record and its files from every age and limit.
+G2  The deletion of a costly result checks the job's `Keep`, so one of the two conflicts.
+G3  It also emits an event, and leaves a `Deletion` from which later requests explain the loss.
+"""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from itertools import islice
+from typing import Final
+
+from actors import limits
+from actors.core.cluster.node_names import name_of
+from actors.core.job.work import load_job, put
+from actors.core.store.level import level_of
+from actors.core.store.txn import Op, Txn, as_read
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.event import EventDraft
+from actors.model.keeping import KEEPING_SCHEMA, Deletion, Reason, ResultKind
+
+_SEARCHED: Final = 64  # of the oldest jobs' deletions, for the earliest
+_REASONS: Final[dict[Reason, str]] = {
+    "age": "at the end of the time that its spec or an admin had set",
+    "share": "because older results had filled their share of node {node}",
+    "limit": "because JobD had reached a limit on the number or size of results",
+    "disk": "because node {node} was short of disk space",
+    "replaced": "to make room for later runs of the same job on node {node}",
+    "pruned": "by `jobctl node prune` on node {node}",
+}
+
+
+def kept_until_ms(view: View, job_id: str) -> int:
+    """Return until when a user keeps a job (G1): a time, `FOREVER_MS`, or 0."""
+    entry = view.get(keys.keep(job_id))
+    return entry.noun.until_ms if entry is not None else 0
+
+
+def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
+    """Return the transaction to commit before a costly result is deleted (G2, G3).
+
+    The job's record may be gone. While the cluster has older nodes, there is only the event.
+    """
+    key = keys.deletion(job_id, deletion.kind)
+    ops: list[Op] = [put(key, deletion)]
+    if view.get(key) is None and (excess := view.count("deleted") + 1 - limits.DELETIONS) > 0:
+        oldest = sorted(islice(view.scan(keys.DELETIONS), _SEARCHED), key=lambda e: e[1].noun.at_ms)
+        ops += ((each, None) for each, _ in oldest[:excess])
+    data = {name: getattr(deletion, name) for name in ("kind", "reason", "node", "size_bytes")}
+    if (work := load_job(view, job_id)) is not None:
+        event = work.event("result_deleted", **data)
+    else:
+        event = EventDraft("jobd:job:result_deleted", keys.job(job_id), {"job": job_id, **data})
+    stored = tuple(ops) if level_of(view) >= KEEPING_SCHEMA else ()
+    return Txn((as_read(view, keys.keep(job_id)),), stored, (event,), deletion.at_ms)
+
+
+def why_deleted(view: View, job_id: str, *kinds: ResultKind) -> str:
+    """Return "deleted on DATE, because …" for the first of these kinds that went, or ""."""
+    for kind in kinds:
+        if (entry := view.get(keys.deletion(job_id, kind))) is not None:
+            when = datetime.fromtimestamp(entry.noun.at_ms / 1000, UTC)
+            why = _REASONS[entry.noun.reason].format(node=name_of(view, entry.noun.node))
+            return f"deleted on {when:%Y-%m-%d at %H:%M} UTC, {why}"
+    return ""

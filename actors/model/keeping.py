@@ -1,0 +1,33 @@
+"""The stored records that say how long a job's results stay, and when and why they went."""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+import msgspec
+
+KEEPING_SCHEMA: Final = 9
+FOREVER_MS: Final = 1 << 62  # later than every deadline
+
+ResultKind = Literal["artifacts", "folder", "checkpoint", "logs"]
+Reason = Literal["age", "share", "limit", "disk", "replaced", "pruned"]
+
+
+class Keep(msgspec.Struct, frozen=True, array_like=True):
+    """keep/<job>: the promise of `jobctl job keep`, which holds this many `tasks` in the store."""
+
+    until_ms: int
+    tasks: int = 1
+
+
+class Deletion(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
+    """deleted/<job>/<kind>: the latest deletion of a costly result. It outlives the job's record.
+
+    `node` is the id of the node that lacked room or had the files, or "".
+    """
+
+    kind: ResultKind
+    reason: Reason
+    at_ms: int
+    size_bytes: int = 0
+    node: str = ""
