@@ -54,7 +54,7 @@ from actors.model.spec import JobSpec
 from actors.model.spec_needs import schema_of_spec
 from actors.model.token import REVOKED_SCHEMA, RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
-from actors.model.trigger import TriggerRecord
+from actors.model.trigger import MANUAL_SCHEMA, TriggerRecord
 
 SCHEMA: Final = 9  # the newest that this node reads
 
@@ -202,7 +202,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     ),
     Topic: lambda _: 4,
     TriggerRecord: lambda trigger: (
-        SEPARATE_SCHEMA
+        MANUAL_SCHEMA
+        if trigger.is_manual
+        else SEPARATE_SCHEMA
         if trigger.failed_events
         else trigger.serve.schema
         if trigger.serve

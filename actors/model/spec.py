@@ -22,7 +22,14 @@ from actors.model.origin import ORIGIN_SCHEMA, Origin
 from actors.model.recurrence import Recurrence
 from actors.model.resources import Resources
 from actors.model.topic import Batch
-from actors.model.trigger import EventSource, ServerJob, ServeSource, StreamSource, WebhookSource
+from actors.model.trigger import (
+    EventSource,
+    ServerJob,
+    ServeSource,
+    StreamSource,
+    TriggerRecord,
+    WebhookSource,
+)
 
 __all__ = [
     "KILL_GRACE_MS",
@@ -120,8 +127,8 @@ class Limits(msgspec.Struct, frozen=True, array_like=True, gc=False):
 class Trigger(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """When a job becomes due: at a time, after a delay, or by default immediately.
 
-    With a recurrence, events, a webhook, a stream or `serve`, the spec is not a job. It is the
-    template for the jobs of a schedule or a trigger.
+    With a recurrence, events, a webhook, a stream, `serve` or `manual`, the spec is not a job. It
+    is the template for the jobs of a schedule or a trigger.
     """
 
     at_ms: int | None = None
@@ -131,6 +138,13 @@ class Trigger(msgspec.Struct, frozen=True, array_like=True, gc=False):
     webhook: WebhookSource | None = None
     stream: StreamSource | None = None
     serve: ServeSource | None = None
+    manual: bool = False  # it is never stored: a template has no trigger
+
+    @classmethod
+    def of(cls, record: TriggerRecord) -> Trigger:
+        """Return the trigger of the spec that defines a record."""
+        sources = (record.events, record.webhook, record.stream, record.serve)
+        return cls(None, None, None, *sources, manual=record.is_manual)
 
     @property
     def defines(self) -> bool:
@@ -140,8 +154,8 @@ class Trigger(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
     @property
     def is_given_input(self) -> bool:
-        """Whether each job gets its own input, from an event or a webhook."""
-        return self.events is not None or self.webhook is not None
+        """Whether each job gets its own input, from an event, a webhook or a person."""
+        return self.events is not None or self.webhook is not None or self.manual
 
 
 class Checkpoint(msgspec.Struct, frozen=True, array_like=True):

@@ -1,5 +1,6 @@
 """Triggers, which start a job or pipeline on an event, a webhook, records or a request.
 
+A trigger without a source is manual: it saves a job that only people start.
 `trigger/<name>` holds the trigger, including an event trigger's position in the event log.
 `webhook/<path>` names the only trigger of a path, and `consumer/<topic>/<group>` names the only
 trigger of a consumer group.
@@ -17,6 +18,7 @@ from actors.model.target import Target
 from actors.model.topic import Start
 
 KEEP_SCHEMA: Final = 8
+MANUAL_SCHEMA: Final = 9  # manual triggers, and paused triggers for events and webhooks
 
 
 class EventSource(msgspec.Struct, frozen=True, array_like=True):
@@ -87,7 +89,7 @@ class ServerJob(msgspec.Struct, frozen=True, array_like=True):
 
 
 class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """trigger/<name>: one source, and either a target to start or the type of an event to emit."""
+    """trigger/<name>: at most one source, and a target to start or the type of an event to emit."""
 
     principal: str  # id of the token that defined it
     created_ms: int
@@ -111,6 +113,11 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     is_ready: bool = False  # the server's `last` job has passed its readiness probe
     failed_starts: int = 0  # in a row, before the `last` job
     failed_events: FailedEvents | None = None
+
+    @property
+    def is_manual(self) -> bool:
+        """Whether only people start the trigger's jobs."""
+        return bool(self.target) and not (self.events or self.webhook or self.stream or self.serve)
 
     @property
     def can_pause(self) -> bool:

@@ -159,7 +159,7 @@ class _Reader:
         self.recurrence = values.pop("schedule", None)
         if self.recurrence is not None:
             values["schedule"] = obj["schedule"]
-        if (trigger := values.pop("trigger", None)) is not None:
+        if (trigger := values.pop("trigger", None)) is not None and not trigger.manual:
             values["trigger"] = obj["trigger"]
             self._take_trigger(trigger)
         written = values.pop("jobs", {}) or {}, values.pop("finally", {}) or {}
@@ -354,6 +354,8 @@ class _Reader:
                 "trigger accepts only delay or at",
             )
             known.pop("trigger")
+        if trigger == "manual":
+            self._problems.add((*path, "trigger"), "to wait for a person, give the step a `gate`")
         self._problems.take(unfilled_problems(known, self._now_ms), path)
         for where, message in chain(
             job_warnings(known),

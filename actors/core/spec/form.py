@@ -239,7 +239,9 @@ COMMON: Final[dict[str, Field]] = {
     **FILES,
     "cache": Field("cache", CACHE, "reuse the result of an identical job for this long", "none"),
     "labels": Field("labels", _LABELS, "labels by which you can find the job", "{}"),
-    "trigger": Field("trigger", TRIGGER, "when the job starts", "now"),
+    "trigger": Field(
+        "trigger", TRIGGER, "when the job starts; `manual` saves it without running it", "now"
+    ),
     "resources": Field(
         "resources", record(_RESOURCES, dict), "resources that each attempt reserves"
     ),

@@ -1,10 +1,10 @@
-"""Parse the `trigger` key of a spec: a time, a schedule, or a source that starts jobs."""
+"""Parse the `trigger` key of a spec: `manual`, a time, a schedule, or a source that starts jobs."""
 
 from __future__ import annotations
 
 from typing import Any, Final
 
-from actors.core.spec.kinds import MOMENT, Field, Kind, durations, record
+from actors.core.spec.kinds import MOMENT, Field, Kind, choice, durations, either, record
 from actors.core.spec.problems import Path, Problems
 from actors.core.spec.schedule import SCHEDULE, recurrence_of
 from actors.core.spec.serve import SERVE
@@ -32,6 +32,7 @@ _SOURCES: Final = {
     "serve": Field("serve", SERVE, "start the job for the first request, and stop it when idle"),
 }
 _KINDS: Final = ("event", "webhook", "stream", "serve")
+_WORD: Final = choice("manual")
 _MAPPING: Final = record({**_ONCE, **SCHEDULE, **_SOURCES}, dict)
 
 
@@ -66,4 +67,10 @@ def _read(value: Any, path: Path, problems: Problems) -> Trigger | None:
     return Trigger(recurrence=recurrence) if recurrence is not None else None
 
 
-TRIGGER: Final = Kind(_MAPPING.schema, _read)
+def _read_word(value: Any, path: Path, problems: Problems) -> Trigger | None:
+    return Trigger(manual=True) if _WORD.read(value, path, problems) else None
+
+
+TRIGGER: Final = either(
+    "manual or a mapping", {str: Kind(_WORD.schema, _read_word), dict: Kind(_MAPPING.schema, _read)}
+)

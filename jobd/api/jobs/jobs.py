@@ -110,9 +110,9 @@ class BatchBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
     """Submit a job. The response is 202 once the job is stored durably.
 
-    If the spec has a recurring, event or webhook trigger, this creates a schedule or a trigger
-    instead, and the response is 201. With `resume`, the job continues from the checkpoint of the
-    finished job with that id. The body is still the whole spec, so start from
+    If the spec has a manual, recurring, event or webhook trigger, this creates a schedule or a
+    trigger instead, and the response is 201. With `resume`, the job continues from the checkpoint
+    of the finished job with that id. The body is still the whole spec, so start from
     `GET /jobs/{id}/source?resume=true`. A warning names the old job's keys that the body lacks.
 
     If the response has a `JobD-Base` header, you can submit the same spec again by passing that

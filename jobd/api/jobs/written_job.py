@@ -104,7 +104,9 @@ def _resources(spec: JobSpec) -> dict[str, Any]:
     return fields
 
 
-def _trigger(trigger: Trigger) -> dict[str, Any]:
+def _trigger(trigger: Trigger) -> dict[str, Any] | str:
+    if trigger.manual:
+        return "manual"
     recurrence = trigger.recurrence
     if recurrence is None:
         return normal_form(trigger)

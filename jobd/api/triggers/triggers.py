@@ -154,6 +154,8 @@ def _fields(gateway: Gateway, name: str, entry: Entry[TriggerRecord]) -> dict[st
     }
     if record.events is not None and target is not None:
         fields["waits"] = shortage(gateway.view, target) or None
+    if record.is_manual:
+        fields |= {"kind": "event", "event": SourceView(["manual"], {}), "manual": True}
     if record.stream is not None:
         fields |= _stream_fields(gateway.view, record.stream, paused=record.paused)
     if (server := find_server(gateway.view, name) if record.serve else None) is not None:
@@ -196,10 +198,7 @@ def _spec(view: View, record: TriggerRecord) -> dict[str, Any] | None:
         template = view.get(keys.template(record.target.name))
         if template is None:
             return None
-        trigger = Trigger(
-            events=record.events, webhook=record.webhook, stream=record.stream, serve=record.serve
-        )
-        return normal_form(msgspec.structs.replace(template.noun, trigger=trigger))
+        return normal_form(msgspec.structs.replace(template.noun, trigger=Trigger.of(record)))
     return record.spec if record.spec.keys() & {"event", "webhook"} else None
 
 

@@ -78,8 +78,9 @@ class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
     `after` is the last event that an event trigger is recorded to have examined. `refusal` says why
     the trigger last rejected an event or a request. For compatibility with older clients, a trigger
     with a `stream` is reported as the kind `event`, with the event type `topic/<name>`, and a
-    trigger with `serve` likewise, with the event type `server/<name>`. `waits` gives the reason
-    while an event trigger may hold events back, for lack of space for their data or their keys.
+    trigger with `serve` likewise, with the event type `server/<name>`, and a `manual` trigger with
+    the event type `manual`. `waits` gives the reason while an event trigger may hold events back,
+    for lack of space for their data or their keys.
     """
 
     name: str
@@ -102,6 +103,7 @@ class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
     serve: ServerView | None = None
     waits: str | None = None
     health: WorkHealth | None = None
+    manual: bool = False
 
 
 class TriggerDetail(TriggerView, frozen=True, kw_only=True):

@@ -275,6 +275,8 @@ def _start(
             outlive_output()
         if is_run:
             stack.enter_context(outlasting())
+        if request.stays and is_run:
+            spec = _without_manual_trigger(spec)
         listeners = []
         if request.forwards:
             values = values_of(spec) if isinstance(spec, Document) else spec
@@ -418,13 +420,26 @@ def _refreshing(spec: _Spec) -> _Spec:
     return overridden(spec, {"cache": {"refresh": True}}) if values_of(spec).get("cache") else spec
 
 
+def _without_manual_trigger(spec: _Spec) -> _Spec:
+    """Return the spec of a job that starts now, if the spec would only save that job."""
+    if isinstance(spec, dict):
+        return spec | {"trigger": None} if spec.get("trigger") == "manual" else spec
+    if _noun_of(spec) != "trigger" or values_of(spec)["trigger"] != "manual":
+        return spec
+    from jobd.cli.specs.overrides import overridden
+
+    check([spec], warns=False)  # while its lines are those of the file
+    return overridden(spec, {}, ["trigger=null"])
+
+
 def _check_definition(noun: str, request: _Request, *, is_run: bool) -> None:
     """Raise Failure unless this command line may create a schedule or a trigger."""
     if request.stays:
         command = "run -d" if is_run else "job create"
         raise Failure(
             f"this creates a {noun}, so there is no job to wait for",
-            remedy=f"Use `jobctl {command}`, without --wait, --follow, --interactive or --forward.",
+            remedy=f"To save it, use `jobctl {command}`, without --wait, --follow, --interactive "
+            "or --forward. To run the job once instead, add `--set trigger=null`.",
             exit_code=USAGE,
         )
 

@@ -158,7 +158,10 @@ def noun_of(document: Document) -> str:
     """Return what a valid document is kept as: schedule, trigger, pipeline, hook, or job."""
     kind = kind_of(document)
     spec = values_of(document) if kind == "job" else None
-    if isinstance(spec, dict) and isinstance(trigger := spec.get("trigger"), dict):
+    trigger = spec.get("trigger") if isinstance(spec, dict) else None
+    if trigger == "manual":
+        return "trigger"
+    if isinstance(trigger, dict):
         for keys, noun in _TRIGGERS:
             if any(trigger.get(key) is not None for key in keys):
                 return noun

@@ -167,6 +167,9 @@ class Site:
         (self.place / "site_app.py").write_text(APP)
         self.at(self.cloud)("app", "deploy", "site_app:app", code=0)
         self.at(self.cloud)("run", "--send", "site_app.py", "--", "true", code=0)  # with its time
+        call(
+            "POST", "/jobs", {"name": "kept", "type": "command", "cmd": "true", "trigger": "manual"}
+        )
         old, new = (call("POST", "/tokens", {"name": n, "scopes": ["run"]})["id"] for n in "ab")
         self.at(self.cloud)("token", "revoke", old, "--replace-with", new, code=0)
 
