@@ -10,7 +10,8 @@ import base64
 import math
 import sys
 import time
-from collections.abc import Container
+from collections.abc import Container, Iterator
+from contextlib import contextmanager
 from typing import Any, BinaryIO, Final
 
 from actors.core.text.unmatched import unmatched_in
@@ -30,6 +31,7 @@ from jobd.client.retry import outlasting
 PAGE_LINES: Final = 500  # the most that a node gives at once
 WAIT_S: Final = 30  # of one long poll; the node's limit is above
 ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
+_line_is_open: Final[dict[bool, bool]] = {}  # by whether the stream is stdout
 
 
 def follow_log(
@@ -164,7 +166,20 @@ def _tell(event: str, data: dict[str, Any]) -> None:
 def write_record(record: dict[str, Any]) -> None:
     """Write a record of the API to where the job wrote it."""
     stdout = record["stream"] == "stdout"
-    _write(sys.stdout.buffer if stdout else sys.stderr.buffer, _data_of(record))
+    data = _data_of(record)
+    _write(sys.stdout.buffer if stdout else sys.stderr.buffer, data)
+    if data:
+        _line_is_open[stdout] = not data.endswith(b"\n")
+
+
+@contextmanager
+def whole_lines() -> Iterator[None]:
+    """Add a newline to each stream on which the block's log has ended without one."""
+    _line_is_open.clear()
+    yield
+    for stdout, is_open in _line_is_open.items():
+        if is_open:
+            _write(sys.stdout.buffer if stdout else sys.stderr.buffer, b"\n")
 
 
 def wait_for(

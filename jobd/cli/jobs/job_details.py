@@ -14,7 +14,14 @@ from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items, write_bytes
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.event import print_events, tail_events
-from jobd.cli.jobs.follow import follow_log, has_expired, note_expired, note_unmatched, print_log
+from jobd.cli.jobs.follow import (
+    follow_log,
+    has_expired,
+    note_expired,
+    note_unmatched,
+    print_log,
+    whole_lines,
+)
 from jobd.cli.jobs.leaving import staying_with
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation, body_of
@@ -81,7 +88,8 @@ def logs_among(
 ) -> None:
     """Print the log of one of several jobs, under a title on stderr."""
     note(f"==> {title} (job/{job_id}) <==")
-    logs(session, job_id, follow=follow, attempt=None, task=None, since=since, tail=tail)
+    with whole_lines():
+        logs(session, job_id, follow=follow, attempt=None, task=None, since=since, tail=tail)
 
 
 @click.command()
