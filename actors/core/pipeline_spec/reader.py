@@ -270,6 +270,9 @@ class _Reader:
         problems = self._problems
         own = {key: item for key, item in step.items() if key in STEP}
         job = {key: item for key, item in step.items() if key not in STEP and item is not None}
+        if type(own.get("depends")) is list:
+            problems.add((*path, "depends"), "depends is a condition; list the steps in `needs`")
+            del own["depends"]
         values = read_fields(STEP, own, path, problems)
         if "needs" in values:  # the problems of the others are told
             values["needs"] = tuple([need for need in values["needs"] if need is not None])
@@ -536,4 +539,6 @@ def _unknown_inputs(
         if isinstance(ref, Ref) and ref.root == "inputs" and ref.path:
             name = str(ref.path[0])
             if name not in known:
-                yield path, f"the pipeline has no input {shown(name)}{did_you_mean(name, known)}"
+                declare = f"; declare it with `inputs: {{properties: {{{name}: {{}}}}}}`"
+                remedy = did_you_mean(name, known) or declare
+                yield path, f"the pipeline has no input {shown(name)}{remedy}"
