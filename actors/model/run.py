@@ -15,6 +15,7 @@ RunState = Literal[
 StepState = Literal["running", "waiting", "succeeded", "failed", "cancelled", "skipped", "omitted"]
 StepKind = Literal["job", "pipeline", "gate"]
 
+WARNINGS_SCHEMA: Final = 9
 RUN_SUCCEEDED: Final = frozenset(("succeeded", "succeeded_with_warnings"))
 RUN_TERMINAL: Final = RUN_SUCCEEDED | {"failed", "cancelled"}
 STEP_TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "skipped", "omitted"))
@@ -81,6 +82,7 @@ class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     reused: str = ""  # the run that did it; its members are there
     by: str = ""  # whose token approved or rejected it
     retries: int = 0  # how many sub-runs failed before `run`
+    warnings: tuple[str, ...] = ()  # about missing values; they change no state
 
 
 class StepSummary(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -12,7 +12,7 @@ from jobd.cli.base.complete import JOB, RUN
 from jobd.cli.base.output import coloured, note, output_option, print_lines, print_one
 from jobd.cli.base.progress import why_lines
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.pipelines.run_graph import COLOURS
+from jobd.cli.pipelines.run_graph import COLOURS, warning_lines
 from jobd.client.endpoints import Ops
 
 
@@ -56,6 +56,8 @@ def why_run(session: Session, reference: str, form: str) -> None:
     run_id = session.run_id(reference)
     body = session.client.call(Ops.why_run(run_id))
     _print(form, body, f"run/{run_id}", [_step(item) for item in body["steps"]])
+    if form in ("table", "wide"):
+        print_lines(warning_lines(body["steps"]))
 
 
 class _Branch(NamedTuple):

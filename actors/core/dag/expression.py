@@ -168,26 +168,32 @@ def names_in(expression: Expression) -> Iterator[str]:
         yield from names_in(part)
 
 
-def judge(expression: Expression, lookup: Callable[[str], Any]) -> Any:
-    """Return the value of an expression; `lookup` knows the names."""
+def judge(
+    expression: Expression,
+    lookup: Callable[[str], Any],
+    compared: Callable[[Expression, Any, Any], None] = lambda *_: None,
+) -> Any:
+    """Return an expression's value. `lookup` knows the names, and `compared` sees comparisons."""
+    operands = (judge(part, lookup, compared) for part in expression.parts)
     match expression.op:
         case "literal":
             return expression.value
         case "name":
             return lookup(expression.value)
         case "not":
-            return not judge(expression.parts[0], lookup)
+            return not next(operands)
         case "or":
-            return any(judge(part, lookup) for part in expression.parts)
+            return any(operands)
         case "and":
-            return all(judge(part, lookup) for part in expression.parts)
-    left, right = (judge(part, lookup) for part in expression.parts)
-    if not _comparable(left, right, expression.op):
+            return all(operands)
+    left, right = operands
+    compared(expression, left, right)
+    if not is_comparable(left, right, expression.op):
         return expression.op == "!="
     return _COMPARE[expression.op](left, right)
 
 
-def _comparable(left: Any, right: Any, sign: str) -> bool:
+def is_comparable(left: Any, right: Any, sign: str) -> bool:
     """Numbers compare with numbers, text with text; anything else is equal or not."""
     numbers = [type(value) in (int, float) for value in (left, right)]
     if all(numbers) or (type(left) is str and type(right) is str):

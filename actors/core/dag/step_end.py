@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from actors.core.dag.definition import plan_of
 from actors.core.dag.draft import Draft
+from actors.core.dag.missing_values import bounded
 from actors.core.dag.standing import Census
 from actors.core.dag.states import move_step
 from actors.core.dag.step_start import needed_of
@@ -15,7 +21,7 @@ from actors.model import keys
 from actors.model.cache import CACHED
 from actors.model.job import TERMINAL
 from actors.model.pipeline import StepSpec
-from actors.model.run import RUN_TERMINAL, Step, StepState
+from actors.model.run import RUN_TERMINAL, Run, Step, StepState
 
 
 def end_of_step(view: View, spec: StepSpec, step: Step, now_ms: int) -> Step | None:
@@ -55,7 +61,15 @@ def _by_run(view: View, step: Step, now_ms: int) -> Step | None:
         return None
     warned = run.state == "succeeded_with_warnings"
     state: StepState = run.state if run.state in ("failed", "cancelled") else "succeeded"
+    step = replace(step, warnings=bounded((*step.warnings, *_warnings_in(view, step.run, run))))
     return _finish(step, state, now_ms, run.reason, run.detail, warned=warned)
+
+
+def _warnings_in(view: View, run_id: str, run: Run) -> Iterator[str]:
+    plan = plan_of(view, run.definition)
+    for name in plan.graph.nodes if plan else ():
+        if entry := view.get(keys.step(run_id, name)):
+            yield from (f"in its step {name}: {each}" for each in entry.noun.warnings)
 
 
 def _finish(

@@ -24,6 +24,7 @@ from actors.core.dag.draft import Draft
 from actors.core.dag.expression import Expression, judge
 from actors.core.dag.graph import STATUSES, Node, split_status
 from actors.core.dag.lineage import is_within
+from actors.core.dag.missing_values import Judged, bounded, judge_condition, unwritten_outputs
 from actors.core.dag.resumed_steps import job_to_resume, run_to_resume
 from actors.core.dag.reused_steps import earlier_item, earlier_sub_run, place_of_items
 from actors.core.dag.run_datasets import with_datasets
@@ -50,7 +51,7 @@ from actors.errors import Busy, Conflict, InvalidSpec, NotFound, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.pipeline import StepSpec
-from actors.model.run import Run, Step
+from actors.model.run import WARNINGS_SCHEMA, Run, Step
 from actors.model.spec import JobSpec
 
 
@@ -71,17 +72,23 @@ def start_step(draft: Draft, node: Node) -> None:
         draft.put_step(name, Step(state=state, since_ms=now_ms, reason="depends", detail=unmet))
         return
     values = draft.values(so_far(draft))
-    if node.condition is not None and not judge(node.condition, values.lookup):
+    holds, seen, warnings = (
+        judge_condition(node.condition, values) if node.condition else Judged(True)
+    )
+    if holds:
+        warnings = bounded((*warnings, *unwritten_outputs(node.spec, values)))
+        try:
+            step = _begin(draft, node.spec, values)
+        except _Unstartable as error:
+            step = _failed(draft, error)
+    else:
         state = first_step("skip", "skipped")
-        why = brief(f"if: {node.spec.condition}")
-        draft.put_step(name, Step(state=state, since_ms=now_ms, reason="if", detail=why))
-        return
-    try:
-        draft.put_step(name, _begin(draft, node.spec, values))
-    except _Unstartable as error:
-        draft.put_step(name, _failed(draft, error))
-        return
-    if node.spec.map is not None:
+        why = brief(f"if: {node.spec.condition}" + (f" ({seen})" if seen else ""))
+        step = Step(state=state, since_ms=now_ms, reason="if", detail=why)
+    if warnings and level_of(draft.view) >= WARNINGS_SCHEMA:
+        step = msgspec.structs.replace(step, warnings=warnings)
+    draft.put_step(name, step)
+    if step.members > 0:
         grow(draft, name)
 
 
@@ -236,7 +243,8 @@ def retried(
     except _Unstartable as error:
         detail = brief(str(error))
         return msgspec.structs.replace(failed, due_ms=0, reason=error.reason, detail=detail)
-    return msgspec.structs.replace(again, started_ms=step.started_ms, retries=attempts)
+    kept = {"started_ms": step.started_ms, "warnings": step.warnings}
+    return msgspec.structs.replace(again, retries=attempts, **kept)
 
 
 def _policy(draft: Draft, mapping: dict[str, Any]) -> JobSpec:

@@ -5,6 +5,7 @@ V1  Only finished steps have outputs, and outputs never change. So a name has th
     every node and at any time.
 V2  The output of a step that did not succeed is null, so conditions and `finally` can refer to it.
 V3  A path that is missing from an existing output is an error in a template, and null in `if`.
+V4  Lists and text have a `length`.
 """
 
 from __future__ import annotations
@@ -15,16 +16,16 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.dag.carried import whole
-from actors.core.dag.definition import Plan
+from actors.core.dag.definition import Plan, plan_of
 from actors.core.dag.path import Path, text_of_path
-from actors.core.dag.template import Ref, TemplateError, read_ref
-from actors.core.job.output import value_of_output
+from actors.core.dag.template import Ref, TemplateError
+from actors.core.job.output import output_of, value_of_output
 from actors.core.job.run_date import date_of
 from actors.core.store.view import View
 from actors.errors import TooLarge
 from actors.model import keys
 from actors.model.json_path import MISSING, follow
-from actors.model.run import STEP_TERMINAL, Run, Step
+from actors.model.run import Run, Step
 
 _NO_ITEM: Final[Any] = object()
 
@@ -32,6 +33,13 @@ _NO_ITEM: Final[Any] = object()
 def iso(ms: int) -> str:
     """Return a time in RFC 3339, UTC."""
     return datetime.fromtimestamp(ms / 1000, UTC).isoformat(timespec="milliseconds")
+
+
+def _at(value: Any, path: Path) -> Any:
+    """Return the value at a path, or MISSING (V4)."""
+    if path[-1:] == ("length",) and isinstance(sized := follow(value, path[:-1]), list | str):
+        return len(sized)
+    return follow(value, path)
 
 
 class Values:
@@ -51,27 +59,18 @@ class Values:
         self.item: Any = _NO_ITEM
         self.index = -1
 
-    def lookup(self, name: str) -> Any:
-        """Return the value of a name in `if`, or null if it has none (V3)."""
-        ref = read_ref(name)
-        assert ref is not None, "names are checked when a definition is read"
-        try:
-            return self.resolve(ref)
-        except TemplateError:
-            return None
-
     def resolve(self, ref: Ref) -> Any:
         """Return the value of a reference in a template. Raises TemplateError."""
         match ref.root:
             case "inputs":
-                found = follow(whole(self._view, self._run).inputs, ref.path)
+                found = _at(whole(self._view, self._run).inputs, ref.path)
                 return None if found is MISSING else found
             case "run":
                 return self._of_run(ref.part)
             case "map":
                 return self.index
             case "item":
-                found = follow(self.item, ref.path)
+                found = _at(self.item, ref.path)
                 if found is MISSING:
                     raise TemplateError(f"item {self.index} has no {text_of_path(ref.path)}")
                 return found
@@ -107,7 +106,7 @@ class Values:
             return None
         if name not in self._outputs:
             self._outputs[name] = self._read(name, step)
-        found = follow(self._outputs[name], path)
+        found = _at(self._outputs[name], path)
         if found is MISSING:
             what = "nothing" if self._outputs[name] is None else f"no {text_of_path(path)}"
             raise TemplateError(f"the output of {name} has {what}")
@@ -143,7 +142,21 @@ class Values:
             raise TemplateError(f"the output of {name} can't be read: {error}") from None
         return outputs if tasks > 1 else outputs[0]
 
-    def has_ended(self, name: str) -> bool:
-        """Return whether a step has ended."""
+    def wrote_no_output(self, name: str) -> bool:
+        """Return whether a step succeeded, but none of its jobs or sub-runs has an output."""
         step = self._steps.get(name)
-        return step is not None and step.state in STEP_TERMINAL
+        if step is None or step.state != "succeeded" or not step.members:
+            return False
+        place = step.reused or self._run_id
+        members = (self._view.get(keys.step(place, name, index)) for index in range(step.members))
+        works = (entry.noun for entry in members if entry) if step.members > 0 else (step,)
+        return all(map(self._lacks_output, works))
+
+    def _lacks_output(self, step: Step) -> bool:
+        if step.run and (child := self._view.get(keys.run(step.run))):
+            plan = plan_of(self._view, child.noun.definition)
+            return plan is not None and not plan.spec.outputs
+        job = self._view.get(keys.job(step.job)) if step.job else None
+        return job is not None and not any(
+            output_of(self._view, step.job, task) for task in range(job.noun.tasks)
+        )

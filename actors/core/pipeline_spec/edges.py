@@ -132,6 +132,8 @@ def _part(schema: Any, path: DataPath) -> tuple[Any, str, bool]:
         if isinstance(step, int) and kind == "array":
             schema = schema.get("items", True)
             continue
+        if step == "length" and kind == "string":
+            return _UNKNOWN, "", may_miss
         if kind != "object" and "properties" not in schema:
             if isinstance(kind, str) and kind not in ("object", "array"):
                 return _UNKNOWN, f"it is a {kind}", may_miss

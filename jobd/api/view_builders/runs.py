@@ -246,4 +246,5 @@ def _step(run: Run, told: StepSummary) -> StepView:
         continued=ended and bad and told.may_fail,
         reused=step.reused or None,
         answered_by=step.by or None,
+        warnings=list(step.warnings),
     )

@@ -54,7 +54,8 @@ class StepView(msgspec.Struct, frozen=True, kw_only=True):
     `continued` is true if the step did not succeed but the steps that depend on it run anyway.
     `reused` is the id of the earlier run whose result was reused. `description` is the step's
     description, which the history does not keep. `answered_by_name` is the name of the token
-    `answered_by`, or empty if that token no longer exists.
+    `answered_by`, or empty if that token no longer exists. `warnings` name missing values, and
+    change no state.
     """
 
     name: str
@@ -75,6 +76,7 @@ class StepView(msgspec.Struct, frozen=True, kw_only=True):
     answered_by: str | None
     answered_by_name: str = ""
     description: str = ""
+    warnings: list[str] = []
 
 
 class WaitingGate(msgspec.Struct, frozen=True):

@@ -27,7 +27,7 @@ from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.event import print_events
 from jobd.cli.pipelines.run_follow import ENDED_RUN, report_run_end, wait_for_run
-from jobd.cli.pipelines.run_graph import COLOURS, gate_note, graph_lines
+from jobd.cli.pipelines.run_graph import COLOURS, gate_note, graph_lines, warning_lines
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of
@@ -118,7 +118,8 @@ def show(session: Session, run_id: str, *, watching: bool, form: str) -> None:
 
     def lines(body: dict[str, Any]) -> list[str]:
         fields = {key: value for key, value in body.items() if key not in ("graph", "steps")}
-        return [*field_lines(form, fields), "", *table_lines(_OF_STEPS, body["graph"])]
+        steps = [*table_lines(_OF_STEPS, body["graph"]), *warning_lines(body["graph"])]
+        return [*field_lines(form, fields), "", *steps]
 
     if watching:
         _watch(session, run_id, form, lines)
@@ -166,7 +167,8 @@ def graph(session: Session, reference: str, svg: bool, watching: bool) -> None:
 def _drawn(body: dict[str, Any]) -> list[str]:
     head = f"run/{body['id']} {body['pipeline']} {_state(body)}"
     why = body["detail"] or body["reason"]
-    return [f"{head} — {why}" if why else head, *graph_lines(body["graph"])]
+    steps = [*graph_lines(body["graph"]), *warning_lines(body["graph"])]
+    return [f"{head} — {why}" if why else head, *steps]
 
 
 @runs.command()

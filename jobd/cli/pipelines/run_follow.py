@@ -11,7 +11,7 @@ from jobd.cli.base.failure import CANCELLED, FAILED, OUT_OF_TIME
 from jobd.cli.base.output import coloured, note
 from jobd.cli.jobs.follow import note_unmatched, poll
 from jobd.cli.jobs.leaving import staying_with
-from jobd.cli.pipelines.run_graph import COLOURS
+from jobd.cli.pipelines.run_graph import COLOURS, warning_lines
 from jobd.client.endpoints import Ops
 
 ENDED_RUN: Final = frozenset(("succeeded", "succeeded_with_warnings", "failed", "cancelled"))
@@ -78,6 +78,8 @@ def wait_for_run(client: Client, run_id: str, deadline: float | None = None) -> 
 def report_run_end(ended: dict[str, Any], noun: str = "run") -> int:
     """Return the exit code of a run or a broadcast, and say why if it did not succeed."""
     state = ended["state"]
+    for line in warning_lines(ended.get("graph", ())):
+        note(f"jobctl: {line}")
     if state in ("succeeded", "succeeded_with_warnings"):
         note_unmatched(ended)
         return 0

@@ -110,7 +110,7 @@ def _corner(column: int, own: int, *, ends: bool) -> str:
     return "╯" if ends else "┤"
 
 
-_EXPLAINED: Final = ("failed", "omitted", "waiting", "running")
+_EXPLAINED: Final = ("failed", "omitted", "skipped", "waiting", "running")
 
 
 def _label(step: dict[str, Any]) -> str:
@@ -135,6 +135,15 @@ def _label(step: dict[str, Any]) -> str:
     elif description := " ".join(step.get("description", "").split()):
         words.append(f"— {one_line(description)}")
     return " ".join(words)
+
+
+def warning_lines(steps: Sequence[dict[str, Any]]) -> list[str]:
+    """Return a line for each warning of a run's steps. Older nodes send none."""
+    return [
+        f"warning: step {step['name']}: {one_line(warning)}"
+        for step in steps
+        for warning in step.get("warnings", ())
+    ]
 
 
 def gate_note(step: dict[str, Any]) -> str:

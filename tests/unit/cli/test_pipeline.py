@@ -6,6 +6,10 @@ from typing import Any
 
 import pytest
 
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.level import Level
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.pipelines.over_http import YAML, advance
@@ -58,3 +62,42 @@ def test_a_step_says_that_its_job_is_still_waiting(served, jobctl):
         assert b"its job is queued" in jobctl("runs", command, run).out
     jobctl("job", "hold", served.api("GET", f"/runs/{run}").json["graph"][0]["job"])
     assert b"its job is on hold" in jobctl("runs", "get", run).out
+
+
+def test_warnings_are_printed_and_change_no_exit_code(served, jobctl):
+    served.do(served.node.commit, Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    step = {"type": "command", "cmd": "true", "if": "inputs.n > 0"}
+    spec = {"name": "p", "inputs": {"properties": {"n": {}}}, "jobs": {"a": step}}
+    served.api("PUT", "/pipelines/p", spec)
+    run = jobctl("pipeline", "trigger", "p").text.strip()
+    served.do(advance, served, run)
+    warning = "warning: step a: `>` can't compare inputs.n (null) with 0"
+    assert warning in jobctl("runs", "wait", run, code=0).err
+    for command in (("runs", "get"), ("runs", "graph"), ("why", "run")):
+        text = jobctl(*command, run, code=0).text
+        assert warning in text and "(inputs.n is null)" in text
+
+
+def test_the_log_of_each_step_ends_with_a_newline(served, jobctl):
+    jobs = {name: {"type": "command", "cmd": "true"} for name in "ab"}
+    served.api("PUT", "/pipelines/p", {"name": "p", "jobs": jobs})
+    run = jobctl("pipeline", "trigger", "p").text.strip()
+    served.do(advance, served, run)
+    a, b = served.api("GET", f"/runs/{run}").json["graph"]
+    served.do(served.node.run, a["job"], out=b"open", err=b"too")
+    served.do(served.node.run, b["job"], out=b"whole\n")
+    ran = jobctl("runs", "logs", run, code=0)
+    assert ran.out == b"open\nwhole\n" and "too\n==> p/b" in ran.err
+
+
+@pytest.mark.parametrize(
+    ("step", "remedy"),
+    [
+        ({"depends": ["a"]}, "list the steps in `needs`"),
+        ({"args": ["${inputs.webhook}"]}, "declare it with `inputs: {properties: {webhook: {}}}`"),
+    ],
+)
+def test_a_common_mistake_has_a_remedy(served, step, remedy):
+    job = {"type": "command", "cmd": "true"}
+    answer = served.api("PUT", "/pipelines/p", {"name": "p", "jobs": {"a": job, "b": job | step}})
+    assert remedy in str(answer.json)

@@ -8,9 +8,10 @@ from actors.core import dag
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.store.txn import Txn
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.ids import make_id
 from actors.model.job import Output
+from actors.model.level import Level
 from actors.model.pipeline import Pipeline, PipelineSpec
 from tests.unit.jobs.given import Given
 
@@ -24,6 +25,11 @@ class World(Given):
         super().__init__()
         self.define("p", jobs, **more)
         self.begin(given)
+
+    def upgraded(self) -> World:
+        """Raise the cluster's schema to the newest."""
+        self.commit(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+        return self
 
     def begin(self, given: Any = None) -> None:
         """Begin a run, which is the one from now on."""
