@@ -54,7 +54,7 @@ from actors.model.spec import JobSpec
 from actors.model.spec_needs import schema_of_spec
 from actors.model.token import REVOKED_SCHEMA, RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
-from actors.model.trigger import MANUAL_SCHEMA, TriggerRecord
+from actors.model.trigger import INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRecord
 
 SCHEMA: Final = 9  # the newest that this node reads
 
@@ -138,7 +138,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     ),
     Job: lambda job: (
         9
-        if job.unused_gpu
+        if job.unused_gpu or job.date
         else 8
         if any(_JOB_FIELDS_OF_8(job)) or _has_shared_fields_of_8(job)
         else 7
@@ -204,6 +204,8 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     TriggerRecord: lambda trigger: (
         MANUAL_SCHEMA
         if trigger.is_manual
+        else INHERITED_DATE_SCHEMA
+        if trigger.events and trigger.events.inherit_date
         else SEPARATE_SCHEMA
         if trigger.failed_events
         else trigger.serve.schema

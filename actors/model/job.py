@@ -144,6 +144,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     cache_lookup: CacheLookup | None = None  # replaces that of its spec once its commits are known
     caller: str = ""  # of a call by name: the token that submitted it; `principal` is the deployer
     unused_gpu: UnusedGpu | None = None
+    date: str = ""  # that of the job or run behind its event, if its trigger inherits it
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):

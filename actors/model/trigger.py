@@ -18,6 +18,7 @@ from actors.model.target import Target
 from actors.model.topic import Start
 
 KEEP_SCHEMA: Final = 8
+INHERITED_DATE_SCHEMA: Final = 9
 MANUAL_SCHEMA: Final = 9  # manual triggers, and paused triggers for events and webhooks
 
 
@@ -26,6 +27,7 @@ class EventSource(msgspec.Struct, frozen=True, array_like=True):
 
     types: tuple[str, ...]
     where: Where = ()
+    inherit_date: bool = False  # what they start has the date of the job or run behind the event
 
 
 class WebhookSource(msgspec.Struct, frozen=True, array_like=True):

@@ -68,6 +68,7 @@ def trigger(
     resumes: str = "",
     repeats: str = "",
     timeout_ms: int = 0,
+    date: str = "",
 ) -> Txn | NotBegun:
     """Return the transaction that starts a run of a pipeline.
 
@@ -101,6 +102,7 @@ def trigger(
         no_cache=no_cache,
         resumes=resumes,
         timeout_ms=timeout_ms,
+        date=date,
     )
     if repeats and (reuses := runs_to_reuse(view, repeats)):
         run = replace(run, parent_run=repeats, rerun_from="failed", reuses=reuses, latest=True)

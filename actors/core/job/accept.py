@@ -72,6 +72,7 @@ def accept(
     parent: str = "",
     resumes: str = "",
     older_copy: bool = False,
+    date: str = "",
 ) -> Txn:
     """Return the transaction that accepts a job.
 
@@ -109,6 +110,7 @@ def accept(
         step=step,
         parent=parent,
         resumes=directory,
+        date=date,
     )
     return _stored(view, job_id, spec, record, held, idempotency, code)
 

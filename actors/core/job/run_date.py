@@ -1,7 +1,8 @@
 """The date of a job or a run, for `${run.date}` and `JOBD_DATE`.
 
 It is the date of the scheduled time, or else of the creation, in the time zone of the schedule or
-else in UTC. Steps, sub-runs, durable calls, retries and reruns have the date of their origin.
+else in UTC. Steps, sub-runs, durable calls, retries and reruns have the date of their origin. A
+trigger with `inherit_date` passes on the date of the job or run behind its event.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from actors import limits
 from actors.core.recurrence.zone import stretch_at
 from actors.core.store.view import Entry, View
 from actors.model import keys
+from actors.model.event import Event, cause_of
 from actors.model.job import Job
 from actors.model.run import Run
 
@@ -23,7 +25,7 @@ DATE_SCHEMA: Final = 7
 def date_of(view: View, record: Job | Run) -> str:
     """Return a date such as `2026-03-10`."""
     for _depth in range(limits.CAUSE_DEPTH):
-        if isinstance(record, Run) and record.date:
+        if record.date:
             return record.date
         if (origin := _origin(view, record)) is None:
             break
@@ -34,6 +36,24 @@ def date_of(view: View, record: Job | Run) -> str:
     if isinstance(record, Run):
         return _local_date(view, record.pipeline, record.created_ms // 1000)
     return _local_date(view, "", record.submitted_ms // 1000)
+
+
+def date_behind(view: View, event: Event) -> str | None:
+    """Return the date of the job or run that an event is about, or of the job that emitted it.
+
+    The result is "" if there is no such job or run, and None if it has left the store.
+    """
+    data = event.data if event.type.startswith("jobd:") else {}
+    origin: Entry[Job] | Entry[Run] | None
+    if "run" in data:
+        origin = view.get(keys.run(data["run"]))
+    elif "job" in data:
+        origin = view.get(keys.job(data["job"]))
+    elif (cause := cause_of(event)) is not None and cause.kind == "job":
+        origin = view.get(keys.job(cause.id))
+    else:
+        return ""
+    return date_of(view, origin.noun) if origin is not None else None
 
 
 def _origin(view: View, record: Job | Run) -> Entry[Job] | Entry[Run] | None:

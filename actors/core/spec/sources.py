@@ -6,8 +6,6 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final
 
-import msgspec
-
 from actors.core.spec.kinds import (
     BOOLEAN,
     NAME,
@@ -100,18 +98,29 @@ def _event() -> Kind:
 
 
 EVENT: Final = _event()
-BESIDE: Final = Field(
-    "where", FILTER, "with `event`, values that the event's data must contain, by path"
-)
+BESIDE_EVENT: Final = {
+    "filter": Field(
+        "where", FILTER, "with `event`, values that the event's data must contain, by path"
+    ),
+    "inherit_date": Field(
+        "inherit_date",
+        BOOLEAN,
+        "with `event`, use the `JOBD_DATE` of the job or run that the event comes from",
+        "false",
+    ),
+}
 
 
-def take_filter(
+def take_beside_event(
     found: dict[str, Any], given: dict[str, Any], path: Path, problems: Problems
 ) -> None:
-    """Give the filter that stands beside an `event` to it, behind its own."""
+    """Give the keys that stand beside an `event` to it. Its own filter comes first."""
     where, events = found.pop("where", ()), found.get("events")
-    if where and events is not None:
-        found["events"] = msgspec.structs.replace(events, where=(*events.where, *where))
+    inherit_date = found.pop("inherit_date", False)
+    if events is not None:
+        found["events"] = EventSource(events.types, (*events.where, *where), inherit_date)
+    elif inherit_date and given.get("event") is None:
+        problems.add((*path, "inherit_date"), "inherit_date can only be used with event")
     elif where and given.get("event") is None:
         problems.add(
             (*path, "filter"),

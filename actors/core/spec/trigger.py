@@ -8,7 +8,7 @@ from actors.core.spec.kinds import MOMENT, Field, Kind, choice, durations, eithe
 from actors.core.spec.problems import Path, Problems
 from actors.core.spec.schedule import SCHEDULE, recurrence_of
 from actors.core.spec.serve import SERVE
-from actors.core.spec.sources import BESIDE, EVENT, WEBHOOK, take_filter
+from actors.core.spec.sources import BESIDE_EVENT, EVENT, WEBHOOK, take_beside_event
 from actors.core.spec.stream import STREAM
 from actors.model.spec import Trigger
 
@@ -24,7 +24,7 @@ _SOURCES: Final = {
         EVENT,
         "start a job for each matching event: a glob, a list of globs, or {type, filter}",
     ),
-    "filter": BESIDE,
+    **BESIDE_EVENT,
     "webhook": Field(
         "webhook", WEBHOOK, "start a job for each incoming request: {path, auth, wait, filter}"
     ),
@@ -40,13 +40,13 @@ def _read(value: Any, path: Path, problems: Problems) -> Trigger | None:
     found: dict[str, Any] | None = _MAPPING.read(value, path, problems)
     if found is None:
         return None
-    take_filter(found, value, path, problems)
+    take_beside_event(found, value, path, problems)
     once = {target: found.pop(target) for target in ("at_ms", "delay_ms") if target in found}
     targets = [_SOURCES[key].target for key in _KINDS]
     sources = {target: found.pop(target) for target in targets if target in found}
     given = [key for key in _KINDS if value.get(key) is not None]
     recurring = [key for key in value if key in SCHEDULE and value[key] is not None]
-    others = [key for key in value if key not in (*given[:1], "filter")]
+    others = [key for key in value if key not in (*given[:1], *BESIDE_EVENT)]
     if given and others:
         problems.add(
             (*path, others[0]),

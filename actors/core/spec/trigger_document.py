@@ -13,7 +13,7 @@ from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.form import AS_WRITTEN
 from actors.core.spec.kinds import NAME, Field, record, text
 from actors.core.spec.problems import TooManyProblemsError, placed_warnings, shown
-from actors.core.spec.sources import BESIDE, EVENT, WEBHOOK, take_filter
+from actors.core.spec.sources import BESIDE_EVENT, EVENT, WEBHOOK, take_beside_event
 from actors.core.webhook.holes import wrong_hole
 from actors.errors import Problem, TooLarge
 from actors.limits import HOOK_BYTES
@@ -32,7 +32,7 @@ _FIELDS: Final = {
     "event": Field(
         "events", EVENT, "the events to match: a glob, a list of globs, or {type, filter}"
     ),
-    "filter": BESIDE,
+    **BESIDE_EVENT,
     "webhook": Field("webhook", WEBHOOK, "the requests to accept: {path, auth, wait, filter}"),
     "emit": Field(
         "emits",
@@ -84,7 +84,7 @@ def parse_trigger(source: bytes, *, name: str = "") -> TriggerSpec:
             problems.add((), f"expected a mapping with webhook and emit, got {shown(value)}")
         else:
             found = record(_FIELDS, dict).read(value, (), problems)
-            take_filter(found or {}, value, (), problems)
+            take_beside_event(found or {}, value, (), problems)
             if not name and value.get("name") is None:
                 problems.add(("name",), "name is missing")
             if name and value.get("name", name) != name:

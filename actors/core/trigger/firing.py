@@ -26,6 +26,7 @@ import msgspec
 
 from actors import limits
 from actors.core.dag import takes_input
+from actors.core.job.run_date import date_behind
 from actors.core.job.work import brief
 from actors.core.spec.effort import Effort
 from actors.core.spec.event_types import START_NOTHING
@@ -144,6 +145,10 @@ class _Firing:
         cause = chained(kind, event.id, self._key, cause_of(event))
         if isinstance(cause, Refused):
             return self._refuse(event, cause)
+        inherits = record.events is not None and record.events.inherit_date
+        if (date := date_behind(self._view, event) if inherits else "") is None:
+            why = "the job or run behind the event has left the store, so its date is unknown"
+            return self._refuse(event, Refused("date", why))
         with Effort(limits.EVENT_STEPS) as own:
             try:
                 made = start(
@@ -155,6 +160,7 @@ class _Firing:
                     now_ms=now_ms,
                     principal=record.principal,
                     trace=event.trace,
+                    date=date,
                 )
             except Busy:  # it waits for room (E6)
                 return False

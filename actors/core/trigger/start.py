@@ -56,27 +56,22 @@ def start(
     now_ms: int,
     principal: str,
     trace: str = "",
+    date: str = "",
     adapt: Callable[[JobSpec], JobSpec] = lambda spec: spec,
 ) -> Txn | Refused:
     """Return the transaction that starts a target, or why it can't start.
 
     `given_input` is its input; None leaves the template's own. `new_id` is the id of the job or run
     to be, `principal` the token that answers for it, `trace` the traceparent that it goes on.
-    `adapt` changes a job's spec at the end. Raises Busy while the store has no room for it.
+    `date` replaces its own date, and `adapt` changes a job's spec at the end.
+    Raises Busy while the store has no room for it.
     """
     if refused := too_deep(cause):
         return refused
+    origin: dict[str, Any] = {"cause": cause, "principal": principal, "trace": trace, "date": date}
     if target.kind == "pipeline":
-        begun = trigger(
-            view,
-            target.name,
-            run_id=new_id,
-            inputs=given_input,
-            now_ms=now_ms,
-            cause=cause,
-            principal=principal,
-            trace=trace,
-        )
+        name = target.name
+        begun = trigger(view, name, run_id=new_id, inputs=given_input, now_ms=now_ms, **origin)
         return Refused(begun.reason, begun.detail) if isinstance(begun, NotBegun) else begun
     key = keys.template(target.name)
     template = view.get(key)
@@ -93,15 +88,7 @@ def start(
         raise busy
     try:
         txn = accept(
-            view,
-            adapt(spec),
-            new_id,
-            now_ms=now_ms,
-            principal=principal,
-            body_hash="",
-            idempotency=uses,
-            trace=trace,
-            cause=cause,
+            view, adapt(spec), new_id, now_ms=now_ms, body_hash="", idempotency=uses, **origin
         )
     except TooLarge as error:
         return Refused("input", error.message)
