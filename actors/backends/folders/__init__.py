@@ -3,5 +3,4 @@
 kept      marks, measures and deletes a folder
 contents  reads its files
 shared    writes into the job folder that the attempts of a task share
-engine    reaches the files that only the container engine can read
 """

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.backends.copy_report import read_report
 from actors.backends.disk import check_room, refusing
-from actors.backends.folders.engine import Connect, has_private_files
+from actors.backends.engine_files import Connect, has_private_files
 from actors.backends.job_supervisor.work_files import write_files
 from actors.backends.moving.departure import Departure, stamps_of
 from actors.backends.secret_files import delete_secret_files

@@ -15,7 +15,7 @@ from typing import Final
 from actors import limits
 from actors.backends.disk import refusing, sync_path
 from actors.backends.disk_users.directories import size_of
-from actors.backends.folders.engine import Connect, unlock
+from actors.backends.engine_files import Connect, unlock
 from actors.backends.job_supervisor.spool import attempt_of, directory_name
 from actors.backends.secret_files import delete_secret_files
 from actors.backends.sent_files import SENT

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.disk import refusing
-from actors.backends.folders.engine import Connect, unlock
+from actors.backends.engine_files import Connect, unlock
 from actors.backends.job_supervisor.checkpoint import keep_deletable
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.job_supervisor.work_files import file_clock_ns, write_files

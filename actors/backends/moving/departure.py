@@ -12,7 +12,7 @@ from pathlib import Path, PurePosixPath
 import msgspec
 from msgspec.structs import replace
 
-from actors.backends.folders.engine import Connect, unlock
+from actors.backends.engine_files import Connect, unlock
 from actors.backends.secret_files import secret_paths
 from actors.backends.sent_files import SENT, read_sent, stamp_of
 from actors.backends.work_directories import WorkDirectories

@@ -14,11 +14,11 @@ from typing import Final
 from actors import addresses, limits
 from actors.backends.container_engine import engine_sockets, find_engine, measure_engine
 from actors.backends.engine_address import is_cri
+from actors.backends.engine_files import KeptVolumes
 from actors.backends.fetch.downloads import download
 from actors.backends.fetch.git import fetch_commit, resolve_ref
 from actors.backends.fetch.session import Allowed
 from actors.backends.folders.contents import FolderContents
-from actors.backends.folders.engine import KeptVolumes
 from actors.backends.folders.kept import KeptDirectories
 from actors.backends.folders.shared import JobDirectories
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals, fill_copy
