@@ -24,6 +24,9 @@ _SPELLINGS: Final = {
     "best": ("best",),
 }
 PHASES: Final = {word: phase for phase, words in _SPELLINGS.items() for word in words}
+HELD_OUT: Final = ("val", "eval", "dev", "test")
+_HELD_OUT_MARKS: Final = (b"val", b"dev", b"test")
+_TIMINGS: Final = ("time", "runtime", "second", "seconds")
 
 
 @lru_cache(maxsize=1024)
@@ -39,15 +42,32 @@ def phase_in(name: str) -> str:
     return next(filter(None, map(PHASES.get, _WORDS.findall(name.lower()))), "")
 
 
-def importance(name: str, phase: str = "") -> tuple[bool, int, bool]:
-    """Return a key that sorts scores before other numbers, and validation before training.
+@lru_cache(maxsize=1024)
+def is_held_out(name: str) -> bool:
+    """Return whether a name is that of a result on validation or test data, such as `val_dice`."""
+    words = set(_WORDS.findall(name.lower()))
+    return words.isdisjoint(_TIMINGS) and any(PHASES.get(each) in HELD_OUT for each in words)
+
+
+def is_result(name: str) -> bool:
+    """Return whether a number says how good a model is, although its direction may be unknown."""
+    return bool(better_end(name)) or is_held_out(name)
+
+
+def importance(name: str, phase: str = "") -> tuple[bool, int, bool, bool]:
+    """Return a key that sorts results before other numbers, and validation before training.
 
     Among numbered validation sets, the first is usually the training data.
     """
-    if not better_end(name):
-        return True, 0, False
+    if not is_result(name):
+        return True, 0, False, False
     is_first_set = name.startswith("validation_0")
-    return False, list(_SPELLINGS).index(phase_in(name) or phase), is_first_set
+    return (
+        False,
+        list(_SPELLINGS).index(phase_in(name) or phase),
+        is_first_set,
+        not better_end(name),
+    )
 
 
 def detail(name: str) -> tuple[bool, int]:
@@ -56,6 +76,7 @@ def detail(name: str) -> tuple[bool, int]:
     return set(words).isdisjoint(_LOSSES), len(set(words) - {"total", *PHASES})
 
 
-def may_have_metrics(output: bytes) -> bool:
+def may_have_metrics(output: bytes, *, is_training: bool = False) -> bool:
     """Rule out most output at a fraction of the cost of parsing it."""
-    return any(map(output.lower().__contains__, _MARKS))
+    marks = _MARKS + _HELD_OUT_MARKS if is_training else _MARKS
+    return any(map(output.lower().__contains__, marks))

@@ -1,4 +1,7 @@
-"""Decide what a progress bar says about the whole job. Many bars cover only one epoch."""
+"""Decide what bars, and printed epochs and steps, say about the whole job.
+
+Many bars cover only one epoch. Lines such as `step 200/5000` count as the drawings of a bar.
+"""
 
 from __future__ import annotations
 
@@ -25,48 +28,68 @@ class Bars(msgspec.Struct):
     is_partial: bool = False  # the outer bar covers only a part of the job
     names_epoch: bool = False  # in its label
     spans_epochs: bool = False
-    has_scores: bool = False  # some were printed while the outer bar was running
     epoch: Epoch | None = None
     is_new_epoch: bool = False  # no bar has been drawn in it
     follows_epoch: bool = False  # the outer bar is the first of its epoch
     epochs: int | None = None  # from the job's settings
     first_epoch: int = 1
     epochs_done: float = 0
+    is_printed: bool = False  # the outer bar consists of lines with steps
+    is_dropped: bool = False  # it has finished, and other output has followed
+
+    @property
+    def has_just_finished(self) -> bool:
+        """Whether any further output drops the outer bar."""
+        return self.outer is not None and self.outer.percent == 100 and not self.is_dropped
 
     def read(self, reading: Reading) -> bool:
         """Take note of a line, and return whether it may have changed the progress."""
         self.epochs = reading.epochs or self.epochs
         bar, outer = reading.progress, self.outer
+        is_running = outer is not None and outer.percent < 100
+        if is_running and not (reading.is_bar or self.is_printed):
+            bar = None  # a real bar takes precedence
         if bar and self._is_nested(bar, reading.is_nested):
             return False
         has_scores = any(better_end(each.name) for each in reading.values)
-        is_running = outer is not None and outer.percent < 100
+        drops = self.has_just_finished and not (bar or reading.is_bar)
         if reading.epoch and (bar or not (self.names_epoch and is_running)):  # they may disagree
             self._enter(reading.epoch)
         if bar:
             self.names_epoch = reading.epoch is not None
+            self.is_printed, self.is_dropped = not reading.is_bar, False
             self._draw(bar)
-        if bar or is_running:
-            self.has_scores = self.has_scores or has_scores
-        elif outer:
-            if has_scores and not (self.has_scores or self.is_partial):  # it loaded data, perhaps
-                self.is_partial, self.outer = True, replace(outer, label="")
+        elif not is_running:
+            self.is_dropped = self.is_dropped or drops
             self._count_epochs()
-        return bool(bar) or (self.is_partial and (has_scores or reading.epoch is not None))
+        if outer is None and not (bar or has_scores or self._total()):
+            return False  # other programs have epochs too
+        return bool(bar or drops) or (not self._is_whole and (has_scores or bool(reading.epoch)))
 
     @property
-    def counts_epochs(self) -> bool:
-        """Whether the progress is in epochs, so that the bar's time left doesn't apply."""
-        return self.is_partial and self._total() is not None
+    def needs_pace(self) -> bool:
+        """Whether no bar gives the time left, because the progress is in epochs or steps."""
+        return self.is_printed if self._is_whole else self._total() is not None
+
+    @property
+    def _is_whole(self) -> bool:
+        return self.outer is not None and not (self.is_partial or self.is_dropped)
 
     def progress(self) -> Completion | None:
         """Return the job's progress, or only a label if it is unknown."""
-        if self.outer is None or not self.is_partial:
+        if self._is_whole:
             return self.outer
-        label = self.epoch.label if self.epoch else self.outer.label
+        label = self.outer.label if self.outer and not self.is_dropped else ""
+        label = self.epoch.label if self.epoch else label
         if total := self._total():
             return Completion(self.epochs_done, total, None, label)
         return Completion(0, None, None, label) if label else None
+
+    def epoch_of(self, reading: Reading) -> float | None:
+        """Return the epoch of the numbers in the last line: its own, or that of its heading."""
+        heading = self.epoch if self.epoch and not self.epoch.has_results else None
+        named = reading.epoch or heading
+        return named.number if named and reading.exact_epoch is None else reading.exact_epoch
 
     def _is_nested(self, now: Completion, moves_up: bool) -> bool:
         """tqdm draws a nested bar for the last time in the outer row."""
@@ -93,7 +116,7 @@ class Bars(msgspec.Struct):
         has_restarted = math.isinf(reached) or (not is_same and now.done < reached / 2)
         if before is None or not is_same:
             self.is_partial = has_restarted or epoch is not None
-            self.spans_epochs = self.follows_epoch = self.has_scores = False
+            self.spans_epochs = self.follows_epoch = False
             self._count_epochs()
         elif self.is_new_epoch and 0 < before.done <= now.done and before.percent < 100:
             self.spans_epochs = self.spans_epochs or not has_restarted

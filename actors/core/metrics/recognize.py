@@ -12,7 +12,14 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from actors.core.metrics.names import PHASES, REPORT_PREFIX, better_end
+from actors.core.metrics.names import (
+    HELD_OUT,
+    PHASES,
+    REPORT_PREFIX,
+    better_end,
+    is_held_out,
+    phase_in,
+)
 from actors.core.metrics.phases import Printed, with_phases
 from actors.core.text.terminal import CURSOR_UP, without_escapes
 
@@ -40,15 +47,18 @@ _PYTEST_FAILURES: Final = re.compile(rb"={20,} (?:FAILURES|ERRORS) ={20}")
 _PYTEST_SUMMARY: Final = re.compile(rb"= short test summary info =| in \d+\.\d\ds\b")
 _PAIR: Final = re.compile(
     r"(?<![\w/?&.@-])((?:(?:train|training|val|valid|validation|eval|test) )?[a-z][\w/@-]*+)"
-    r"""(['"]? ?[=:] *+['"]?(?:tensor\(|np\.float\d\d\()?| (?:is )?)"""
+    r"""(['"]? *+[=:] *+['"]?(?:tensor\(|np\.float\d\d\()?| ++(?:is ++)?)"""
     r"([-+]?(?>\d+(?:\.\d+)?(?:e[-+]?\d+)?|\.\d+|nan|infinity|inf))(?![\w/]|\.\w|[:,-]\d|\.?\*{3})",
     re.IGNORECASE | re.ASCII,
 )
 _STEPS: Final = ("step", "global_step", "iter", "iteration")
-_OF: Final = r"(?P<number>\d{1,9})(?: ?(?:/|of) ?(?P<last>\d{1,9}))?(?![\w%]|\.\d)"
+_OF: Final = r"(?P<number>\d{1,9})(?: ?(?:/|of) *+(?P<last>\d{1,9}))?(?![\w%]|\.\d)"
 _EPOCH: Final = re.compile(
     rf"(?<![\w/.-])(?P<word>epoch)(?P<separator> ?[:=])? *+[\[#]? *+{_OF}",
     re.IGNORECASE | re.ASCII,
+)
+_STEP_OF: Final = re.compile(
+    rf"(?<![\w/.-])(?:{'|'.join(_STEPS)})(?: ?[:=])? *+\[? *+{_OF}", re.IGNORECASE | re.ASCII
 )
 _STEP_FOLLOWS: Final = re.compile(r"[\s,|\]\[]*+(?:\d+/|step|iter|batch)", re.IGNORECASE)
 _LEAD: Final = re.compile(r"(?<![A-Za-z])([A-Za-z]*[a-z]) \(?$")
@@ -86,7 +96,10 @@ class Epoch(msgspec.Struct, frozen=True):
 
 
 class Reading(NamedTuple):
-    """The contents of one line, or of one drawing of a bar. `epochs` is a setting of the job."""
+    """The contents of one line, or of one drawing of a bar. `epochs` is a setting of the job.
+
+    `step 200/5000` has a `progress`, but is no bar.
+    """
 
     values: list[Printed]
     progress: Completion | None = None
@@ -95,6 +108,12 @@ class Reading(NamedTuple):
     is_nested: bool = False
     epoch: Epoch | None = None
     epochs: int | None = None
+
+    @property
+    def exact_epoch(self) -> float | None:
+        """The epoch among the line's numbers, which may be a fraction."""
+        numbers = (each.number for each in self.values if each.name.lower() == "epoch")
+        return next(filter(_is_count, numbers), None)
 
 
 def reported(line: bytes) -> Reading | None:
@@ -125,8 +144,11 @@ def is_test_failure(line: bytes, follows_failure: bool) -> bool:
     return bool(_PYTEST_FAILURES.match(line))
 
 
-def guessed(line: bytes) -> Reading:
-    """Return the progress and the numbers in ordinary output."""
+def guessed(line: bytes, *, is_training: bool = False) -> Reading:
+    """Return the progress and the numbers in ordinary output.
+
+    In the log of a training, a name such as `val_dice` needs no loss beside it.
+    """
     text = _REQUEST.sub("", without_escapes(line).decode(errors="replace"))
     bar = _TQDM.search(text) or _KERAS.match(text) or _TQDM_WITHOUT_TOTAL.search(text)
     if bar is None and text.startswith("Epoch "):
@@ -139,8 +161,10 @@ def guessed(line: bytes) -> Reading:
         named = _EPOCH.search(label) or _ROUND.match(label)
         epoch = _epoch(named) if named else None
         return Reading(values, _completion(bar), step, True, CURSOR_UP in line, epoch)
-    values = values if any(better_end(each.name) for each in values) else []
+    if not any(better_end(n.name) or (is_training and is_held_out(n.name)) for n in values):
+        values = []
     reading = Reading(values, step=step, is_bar=text.startswith(_RICH_COLUMN))
+    reading = _with_steps(reading, text) if values else reading
     return _with_epochs(reading, text) if "epoch" in text.lower() else reading
 
 
@@ -152,7 +176,7 @@ def _numbers(text: str, *, is_bar: bool) -> tuple[list[Printed], float | None]:
         if name.lower() in _STEPS:
             step = float(number) if _is_count(float(number)) else None
         elif name != "v_num" and (
-            separator not in (" ", " is ") or _is_score(pair)
+            separator.strip() not in ("", "is") or _is_score(pair)
         ):  # Lightning numbers its runs
             found.append(Printed(name.replace(" ", "_"), float(number), pair.start()))
     if any(each.name == "grad_norm" and math.isnan(each.number) for each in found):
@@ -167,6 +191,15 @@ def _is_score(pair: re.Match[str]) -> bool:
     text, (start, end) = pair.string, pair.span()
     is_list = text.endswith(",", 0, start) and text[end : end + 2].strip(" ").isdigit()
     return bool(better_end(pair[1])) and not (pair[3].isdigit() or is_list)
+
+
+def _with_steps(reading: Reading, text: str) -> Reading:
+    """Add the count in `step 200/5000`, unless it counts the batches of a validation."""
+    named = _STEP_OF.search(text)
+    if not (named and named["last"]) or phase_in(text[: named.start()]) in HELD_OUT:
+        return reading
+    step, last = float(named["number"]), float(named["last"])
+    return reading._replace(step=step, progress=Completion(step, last) if last else None)
 
 
 def _with_epochs(reading: Reading, text: str) -> Reading:

@@ -20,6 +20,7 @@ class Point(msgspec.Struct, frozen=True, array_like=True, gc=False):
     time_ms: int
     step: float | None
     value: MetricValue
+    epoch: float | None = None
 
 
 def metric_value(number: float) -> MetricValue:
@@ -29,9 +30,15 @@ def metric_value(number: float) -> MetricValue:
     return "NaN" if math.isnan(number) else "Infinity" if number > 0 else "-Infinity"
 
 
-def add_point(points: list[Point], time_ms: int, step: float | None, value: MetricValue) -> None:
+def add_point(
+    points: list[Point],
+    time_ms: int,
+    step: float | None,
+    value: MetricValue,
+    epoch: float | None = None,
+) -> None:
     """Append a sample to a curve, and thin the curve if it has become too long."""
-    points.append(Point(points[-1].number + 1 if points else 0, time_ms, step, value))
+    points.append(Point(points[-1].number + 1 if points else 0, time_ms, step, value, epoch))
     if len(points) > limits.METRIC_POINTS:
         points[:] = _thinned(points)
 

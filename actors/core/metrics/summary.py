@@ -23,7 +23,7 @@ from actors.core.supervisor.log_record import (
     LogRecord,
     line_count,
 )
-from actors.core.text.terminal import CURSOR_UP
+from actors.core.text.terminal import CURSOR_UP, without_escapes
 from actors.model.metric import Metric
 
 _RECENT_BYTES: Final = 128 * 1024
@@ -102,17 +102,17 @@ class LogSummary(msgspec.Struct):
         data = (self.open_lines.get(record.stream, b"") + record.data).replace(b"\r", b"\n")
         lines, _, rest = data.rpartition(b"\n")
         self.open_lines[record.stream] = rest[: limits.METRIC_LINE_BYTES + 1]
-        if self.in_test_failure or may_have_metrics(lines):
+        if self.in_test_failure or self._matters(lines):
             for line in lines.split(b"\n"):
                 self.in_test_failure = is_test_failure(line, self.in_test_failure)
-                if may_have_metrics(line):
+                if self._matters(line):
                     self._read(line)
         if rest.rstrip().endswith((b"]", CURSOR_UP)) and _TQDM_CLOCK.search(rest):
             self._read(rest)  # a bar's line stays open until its next drawing
 
     def close(self) -> None:
         """Read the last lines of a finished log, which may lack their newlines."""
-        for line in self.open_lines.values():
+        for line in filter(self._matters, self.open_lines.values()):
             self._read(line)
         self.open_lines = {}
 
@@ -126,6 +126,11 @@ class LogSummary(msgspec.Struct):
             self.is_truncated,
             self.recent.copy() if with_recent else [],
         )
+
+    def _matters(self, output: bytes) -> bool:
+        if self.bars.has_just_finished and not self.is_exact:
+            return bool(without_escapes(output).strip())
+        return may_have_metrics(output, is_training=bool(self.sources))
 
     def _place(self, name: str) -> tuple[int, ...]:
         source = self.sources.get(name)
@@ -151,9 +156,9 @@ class LogSummary(msgspec.Struct):
             if reading.progress:
                 self.progress = self._paced(reading.progress)
             for each in reading.values:
-                self._add(each.name, each.number, reading)
+                self._add(each.name, each.number, reading, reading.exact_epoch)
         elif not (self.is_exact or self.in_test_failure):
-            self._guess(guessed(line))
+            self._guess(guessed(line, is_training=bool(self.sources)))
 
     def _paced(self, now: Completion) -> Completion:
         """Estimate the time left from this attempt's pace, because a resumed job starts midway."""
@@ -172,15 +177,17 @@ class LogSummary(msgspec.Struct):
     def _guess(self, reading: Reading) -> None:
         if self.bars.read(reading):
             now = self.bars.progress()
-            if now and self.bars.counts_epochs:
+            if now and self.bars.needs_pace:
                 if self.progress and self.progress.total != now.total:
                     self.progress = None  # the pace of another bar doesn't count
                 now = self._paced(now)
             self.progress = now
         names = [each.name for each in reading.values if self._may_know(each.name)]
+        epoch = self.bars.epoch_of(reading)
         for each in reading.values:
             if self._may_know(each.name):
-                self._add(curve_of(each, names, self.sources, self.curves), each.number, reading)
+                name = curve_of(each, names, self.sources, self.curves)
+                self._add(name, each.number, reading, epoch)
 
     def _may_know(self, name: str) -> bool:
         """Bound `sources`. A name that several phases print has a source, but may have no curve."""
@@ -191,11 +198,11 @@ class LogSummary(msgspec.Struct):
         self.is_truncated = self.is_truncated or not has_room
         return has_room
 
-    def _add(self, name: str, number: float, reading: Reading) -> None:
+    def _add(self, name: str, number: float, reading: Reading, epoch: float | None) -> None:
         if name in self.curves or self._has_room(name, len(self.curves)):
             points, value = self.curves.setdefault(name, []), metric_value(number)
             if not (reading.is_bar and points and points[-1].value == value):  # drawings repeat it
-                add_point(points, self.time_ms, reading.step, value)
+                add_point(points, self.time_ms, reading.step, value, epoch)
 
 
 def _weight(record: LogRecord) -> int:

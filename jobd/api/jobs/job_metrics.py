@@ -95,7 +95,9 @@ async def get_job_metrics(call: Call[MetricsQuery, None]) -> Reply:
     series = []
     for name, figures in metric_views(merged(metrics)).items():
         points = [
-            MetricPoint(stamp(p.time_ms), attempt.n, p.step, p.value, attempt.job_id, p.number)
+            MetricPoint(
+                stamp(p.time_ms), attempt.n, p.step, p.value, attempt.job_id, p.number, p.epoch
+            )
             for attempt, each in logs
             if call.query.curve in (None, name)
             for p in each.curves.get(name, ())

@@ -6,13 +6,13 @@ import hashlib
 import math
 import re
 from collections.abc import Iterable, Iterator
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.metrics.names import better_end, importance
+from actors.core.metrics.names import better_end, importance, is_held_out, is_result, phase_in
 from actors.core.text.commits import commit_text
 from actors.errors import InvalidInput
 from actors.model.origin import Origin
@@ -87,10 +87,15 @@ def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Co
     # A run that ended early may have other names for its numbers.
     fullest = sorted(rows, key=lambda row: (_is_out(row), -len(row.results)))
     results = sorted(_names(row.results for row in fullest), key=importance)
-    orders = [name if better_end(name) == "min" else f"-{name}" for name in _scores(results)]
-    ranking = sort if sort in orders else next(iter(orders), "")
-    winner = _winner(rows, ranking) if ranking else None
-    sort = sort or ranking
+    chosen = sort.removeprefix("-")
+    if chosen in results and not _is_parameter(rows, chosen):
+        rows = _marked(rows, chosen, is_descending=chosen != sort)
+    elif chosen := next(iter(_telling(results)), ""):
+        if not (doubt := _doubt(chosen, results)):
+            rows = _marked(rows, chosen)
+        elif len(rows) > 1:
+            warnings = [*warnings, f"no run is marked as the best, because {doubt}"]
+        sort = sort or {"min": chosen, "max": f"-{chosen}", None: ""}[better_end(chosen)]
     if sort and rows:
         rows = _sorted(rows, sort, [*differing, *results])
         results.sort(key=lambda name: name != sort.removeprefix("-"))
@@ -108,29 +113,48 @@ def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Co
         )
         for row in rows
     ]
+    winner = next((row for row in rows if row.mark == "best"), None)
     # The tasks of a fan-out share their id, which therefore stands for the first of them.
     is_clear = winner and winner is next(row for row in rows if row.id == winner.id)
     best = winner.id if winner and is_clear else None
-    return Comparison(items, differing, results, warnings, _main(results), best)
+    marked_by = chosen if any(row.mark for row in rows) else None
+    return Comparison(items, differing, results, warnings, _main(results), best, marked_by)
 
 
-def _scores(results: list[str]) -> list[str]:
-    return [name for name in results if better_end(name) and not name.startswith("-")]
+def _telling(results: list[str]) -> list[str]:
+    return [name for name in results if is_result(name) and not name.startswith("-")]
 
 
 def _main(results: list[str]) -> list[str]:
-    """Return the first result, and the next scores, or else the next numbers."""
-    others = [name for name in _scores(results) or results if not name.endswith(".best")]
-    return _names([results[:1], others])[:_MAIN_METRICS]
+    """Return the first result, and the next few. One with an unknown direction is never hidden."""
+    others = [name for name in _telling(results) or results if not name.endswith(".best")]
+    unknown = [name for name in _telling(others) if not better_end(name)]
+    return _names([_names([results[:1], others])[:_MAIN_METRICS], unknown[:1]])
 
 
-def _winner(rows: list[ComparedJob], ranking: str) -> ComparedJob | None:
-    """Return the run with the best score, unless it has nothing to beat."""
-    name = ranking.removeprefix("-")
-    first, *others = _sorted(rows, ranking, [name])
-    score = first.results.get(name)
-    has_won = any(_is_out(row) or row.results.get(name, score) != score for row in others)
-    return first if has_won and isinstance(score, int | float) and not _is_out(first) else None
+def _doubt(name: str, results: list[str]) -> str:
+    """Return why the first result can't name the best run by itself, or ""."""
+    if not better_end(name):
+        return (
+            f"{name} may be better high or low; "
+            f"sort by -{name} to mark the highest, or by {name} to mark the lowest"
+        )
+    if phase_in(name) == "train" or (not is_held_out(name) and any(map(is_held_out, results))):
+        return f"{name} is no validation result; sort by a result to choose it"
+    return ""
+
+
+def _marked(rows: list[ComparedJob], name: str, is_descending: bool = False) -> list[ComparedJob]:
+    """Mark the runs that lead in a result, unless they have nothing to beat."""
+    mark: Literal["best", "lowest", "highest"] = "highest" if is_descending else "lowest"
+    if end := better_end(name):
+        mark, is_descending = "best", end == "max"
+    values = [None if _is_out(row) else row.results.get(name) for row in rows]
+    numbers = [each for each in values if isinstance(each, int | float)]
+    top = (max if is_descending else min)(numbers, default=None)
+    if top is None or not any(_is_out(row) or row.results.get(name, top) != top for row in rows):
+        return rows
+    return [replace(r, mark=mark) if n == top else r for r, n in zip(rows, values, strict=True)]
 
 
 def _names(rows: Iterable[Iterable[str]]) -> list[str]:
@@ -180,9 +204,7 @@ def _sorted(rows: list[ComparedJob], sort: str, columns: list[str]) -> list[Comp
             f"these jobs have no result or differing parameter called {name!r}",
             remedy=f"Sort by one of these: {', '.join(known[: limits.COMPARED_COLUMNS])}.",
         )
-    # `--loss mse` must not hide the result `loss`, but `--lr` takes precedence over a logged `lr`.
-    is_score = better_end(name) and any(name in row.results for row in rows)
-    is_parameter = not is_score and len({row.parameters.get(name) for row in rows}) > 1
+    is_parameter = _is_parameter(rows, name)
     ranked, last = [], []
     for row in rows:
         value = row.parameters.get(name) if is_parameter else row.results.get(name)
@@ -193,6 +215,12 @@ def _sorted(rows: list[ComparedJob], sort: str, columns: list[str]) -> list[Comp
     ranked.sort(key=lambda each: each[0], reverse=sort != name)
     rows = [*(row for _, row in ranked), *last]
     return sorted(rows, key=_is_out) if name in columns and not is_parameter else rows
+
+
+def _is_parameter(rows: list[ComparedJob], name: str) -> bool:
+    """`--loss mse` must not hide the result `loss`, but `--lr` overrides a logged `lr`."""
+    is_score = better_end(name) and any(name in row.results for row in rows)
+    return not is_score and len({row.parameters.get(name) for row in rows}) > 1
 
 
 def _is_out(row: ComparedJob) -> bool:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 import msgspec
 
 from actors.model.job import JobState
@@ -13,6 +15,9 @@ class ComparedJob(msgspec.Struct, frozen=True, kw_only=True):
     `results` has the numbers in the output and the last value of each metric in the log. If both
     have a name, the output counts. A metric's best value is called `NAME.best`. A value that JSON
     lacks is a string, such as `NaN`. `duration_ms` is the time for which a finished job has run.
+
+    `mark` is set on the runs that lead in the comparison's `marked_by`. It is `best` only if that
+    name says whether higher or lower is better.
     """
 
     id: str
@@ -23,15 +28,18 @@ class ComparedJob(msgspec.Struct, frozen=True, kw_only=True):
     duration_ms: int | None = None
     parameters: dict[str, str]
     results: dict[str, int | float | str]
+    mark: Literal["", "best", "lowest", "highest"] = ""
 
 
 class Comparison(msgspec.Struct, frozen=True):
     """A table whose columns are the `parameters` that differ, and the `results`.
 
     `main_metrics` are the few results to show, with validation first. Unless the request has a
-    `sort`, the rows are ranked by the first of them, and failed runs come last. `best` is the `id`
-    of the run with the best score, or null. If several rows have that id, it means the first one.
-    `warnings` says if the table is incomplete.
+    `sort`, the rows are ranked by the first of them if its direction is known, and failed runs come
+    last. `marked_by` is the result that decided the marks: the `sort`, or else that first result,
+    unless it is from training. `best` is the `id` of the first run that is marked `best`, or null.
+    If several rows have that id, it means the first one. `warnings` says if the table is
+    incomplete, or why no run is marked.
     """
 
     items: list[ComparedJob]
@@ -40,3 +48,4 @@ class Comparison(msgspec.Struct, frozen=True):
     warnings: list[str]
     main_metrics: list[str] = []
     best: str | None = None
+    marked_by: str | None = None

@@ -36,6 +36,7 @@ class MetricView(msgspec.Struct, frozen=True):
 class MetricPoint(msgspec.Struct, frozen=True):
     """A value of a metric. `step` is null unless the same line of the log has a step or `done`.
 
+    `epoch` is that of the line or of its heading, and may be a fraction.
     `job` is the job that printed the value, which may be an earlier job that was resumed.
     `number` counts the attempt's earlier values, including those that were thinned out.
     """
@@ -46,6 +47,7 @@ class MetricPoint(msgspec.Struct, frozen=True):
     value: MetricValue
     job: str
     number: int
+    epoch: float | None = None
 
 
 class MetricSeries(MetricView, frozen=True):
@@ -58,7 +60,7 @@ class MetricSeries(MetricView, frozen=True):
 class JobMetrics(msgspec.Struct, frozen=True):
     """The progress and the metrics of a task, across its attempts and the jobs that it resumes.
 
-    The main metric is the first in `series`: scores precede other numbers, and validation precedes
+    The main metric is the first in `series`: results precede other numbers, and validation precedes
     training. `truncated` is true if a limit has left out values. `unreachable` lists the attempts
     whose points are missing because their nodes can't be reached.
     """

@@ -47,8 +47,9 @@ def compare(
     """Compare the parameters and results of jobs.
 
     The results are the numbers in each job's output and log. The runs are ranked by the first
-    result, validation if there is one, and failed runs come last. `-o wide` shows all results, with
-    each metric's best value in the column NAME.best.
+    result, validation if there is one, and failed runs come last. `--sort` chooses another result.
+    If its name doesn't say which way is better, the mark is `lowest` or `highest` instead of
+    `best`. `-o wide` shows all results, with each metric's best value in the column NAME.best.
 
     A fan-out has a row for each task. For the items of a Python map, use `--label map=ID`. A name
     means the newest job with that name.
@@ -80,7 +81,8 @@ def _columns(body: dict[str, Any], results: list[str]) -> list[Column]:
     rows = body["items"]
     parts = [part for part in ("task", "item") if any(row[part] is not None for row in rows)]
     best = next((row for row in rows if row["id"] == body.get("best")), None)
-    mark: Column = ("RANK", lambda row: "best" if row is best else "")
+    # An older node has only `best`.
+    mark: Column = ("RANK", lambda row: row.get("mark", "best" if row is best else ""))
     return [
         ("ID", lambda row: row["id"]),
         *[number_column(part.upper(), part) for part in parts],
@@ -89,7 +91,7 @@ def _columns(body: dict[str, Any], results: list[str]) -> list[Column]:
         ("DURATION", _duration),
         *[_column("parameters", name) for name in body["parameters"]],
         *[_column("results", name) for name in results],
-        *([mark] if best else []),
+        *([mark] if any(map(mark[1], rows)) else []),
     ]
 
 

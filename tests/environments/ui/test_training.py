@@ -112,6 +112,21 @@ def test_a_sweep_is_ranked_and_drawn_in_one_chart(tab):
     expect(rates).to_have_text(["0.1", "0.9", "5"])
 
 
+def test_an_unknown_result_is_marked_only_by_a_sort_and_drawn_by_epoch(tab):
+    for name, loss, dice in (("overfitted", 0.05, 0.61), ("sound", 0.3, 0.84)):
+        shell = f"printf 'Epoch %s/3 train_loss={loss} val_dice={dice}\\n' 1 2 3"
+        tab.node.ended(tab.node.submit(name=name, labels={"sweep": "dice"}, shell=shell))
+    tab.log_in("/jobs/compare?label=sweep%3Ddice")
+    tab.sees("No run is marked as the best")
+    expect(point_at(tab, 1)).to_contain_text("Epoch 3")
+    tab.button("val_dice").click()
+    expect(tab.row("lowest")).to_contain_text("overfitted")
+    tab.button("val_dice ↑").click()
+    expect(tab.row("highest")).to_contain_text("sound")
+    tab.page.goto("/jobs/compare?label=sweep%3Ddice&sort=-train_loss")
+    expect(tab.row("best")).to_contain_text("overfitted")
+
+
 def test_the_legend_tells_apart_runs_with_the_same_parameters(tab):
     spec = {"name": "train", "cmd": sys.executable, "labels": {"sweep": "twins"}}
     jobs = [tab.node.submit(args=["-c", TRAIN, "--lr", rate], **spec) for rate in "112"]

@@ -167,6 +167,62 @@ def test_validation_decides_which_run_is_best():
     assert ranked("-acc", **runs) == (["overfitted", "sound"], "overfitted")
 
 
+def marks(sort="", **runs):
+    found = comparison_of([replace(each, id=name) for name, each in runs.items()], sort, [])
+    assert found.best == next((each.id for each in found.items if each.mark == "best"), None)
+    return {each.id: each.mark for each in found.items if each.mark}, found.marked_by
+
+
+DICE = {"over": row(train_loss=0.05, val_dice=0.61), "sound": row(train_loss=0.3, val_dice=0.84)}
+
+
+@pytest.mark.parametrize(
+    ("sort", "expected"),
+    [
+        ("", ({}, None)),
+        ("duration", ({}, None)),
+        ("-val_dice", ({"sound": "highest"}, "val_dice")),
+        ("val_dice", ({"over": "lowest"}, "val_dice")),
+        ("train_loss", ({"over": "best"}, "train_loss")),
+        ("-train_loss", ({"over": "best"}, "train_loss")),
+    ],
+)
+def test_the_sort_chooses_the_result_and_its_sign_only_an_unknown_direction(sort, expected):
+    assert marks(sort, **DICE) == expected
+
+
+@pytest.mark.parametrize(
+    "names",
+    ["train_loss", "train_acc lr", "loss val_dice", "test_acc val_dice", "loss best_val_f1"],
+)
+def test_no_run_is_marked_by_a_guess(names):
+    rows = [row(**dict.fromkeys(names.split(), n)) for n in (1, 2)]
+    found = comparison_of(rows, "", [])
+    assert (found.best, [each.mark for each in found.items]) == (None, ["", ""])
+    assert "no run is marked" in found.warnings[0]
+
+
+def test_a_validation_result_is_shown_whatever_its_name():
+    names = ["loss", "eval_runtime", "eval_loss", "eval_f1", "eval_acc", "eval_dice"]
+    found = comparison_of([row(**dict.fromkeys(names, n)) for n in (1, 2)], "", [])
+    assert found.main_metrics == ["eval_loss", "eval_f1", "eval_acc", "eval_dice"]
+    assert (found.marked_by, found.warnings) == ("eval_loss", [])
+
+
+def test_runs_with_the_same_result_share_the_mark():
+    runs = {"a": row(acc=1), "b": row(acc=0.5), "c": row(acc=1)}
+    assert marks(**runs) == ({"a": "best", "c": "best"}, "acc")
+
+
+def test_the_table_says_highest_where_it_does_not_know_what_is_best(served, jobctl):
+    ids = [submit(served) for _ in DICE]
+    for job_id, each in zip(ids, DICE.values(), strict=True):
+        finish(served, job_id, each.results)
+    assert table(jobctl, *ids)[0][4:] == ["val_dice", "train_loss"]
+    assert "-val_dice" in jobctl("job", "compare", *ids).err
+    assert table(jobctl, *ids, "--sort", "-val_dice")[1][4:] == ["0.84", "0.3", "highest"]
+
+
 @pytest.mark.parametrize("sort", ["", "loss"])
 def test_a_failed_run_ranks_last(sort):
     crashed = replace(row(loss=0.1), state="failed")

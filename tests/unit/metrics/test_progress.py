@@ -69,6 +69,42 @@ def test_a_bar_for_the_whole_job_keeps_its_percentage(before):
     assert shown(before + bar("", 6)) == "60%, 2s left"
 
 
+@pytest.mark.parametrize(
+    ("pieces", "expected"),
+    [
+        (["Epoch 3/10 loss=0.4\n"], "Epoch 3/10 30%"),
+        (["Epoch 1/4 loss=1\n", "Epoch 2/4 loss=1\n"], "Epoch 2/4 50%, 2s left"),
+        (["Epoch  3/ 10\n"], "Epoch 3/10 20%"),
+        (["Epoch 3 loss=0.4\n"], "Epoch 3"),
+        (["step 200/5000 loss 2.0\n"], "4%"),
+        (["iter 1/4 loss 2.0\n", "iter 2/4 loss 2.0\nval iter 9/10 loss 1.0\n"], "50%, 2s left"),
+        (["Epoch [2/4], Step [5/10], loss: 0.4\n"], "Epoch 2/4 37%"),
+        ([bar("", 6), "step 1/100 loss 2.0\n"], "60%, 2s left"),
+        ([whole("load"), "ready\n", "step 200/5000 loss 2.0\n"], "4%"),
+        (["Step 3/10 : RUN make\nEpoch 7 has begun\n"], ""),
+    ],
+    ids=range(10),
+)
+def test_printed_epochs_and_steps_need_no_bar(pieces, expected):
+    assert shown(*pieces) == expected
+
+
+@pytest.mark.parametrize(
+    ("log", "expected"),
+    [
+        (whole("Loading weights") + "\x1b[0m\n\n", "Loading weights 100%"),
+        (whole("Loading weights") + "generating\n", ""),
+        (whole("load") * 2 + "generating\n", ""),
+        (bar("load", 5) + "generating\n", "load 50%, 2s left"),
+        (whole("load") + "generating\n" + bar("fit", 5), "fit 50%, 2s left"),
+        (whole("Epoch 1/4") + "saving\n", "Epoch 1/4 25%"),
+    ],
+    ids=range(6),
+)
+def test_a_finished_bar_is_dropped_once_other_output_follows(log, expected):
+    assert shown(log) == expected
+
+
 def test_the_time_left_is_that_of_all_epochs():
     assert shown(bar("Epoch 1/8", 0), bar("Epoch 1/8", 5)) == "Epoch 1/8 6%, 15s left"
 

@@ -11,6 +11,7 @@ from actors.backends.job_log_summaries import LogSummaries
 from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_chunks import LogChunks
 from actors.core.metrics.recognize import Completion
+from actors.core.metrics.series import Point
 from actors.core.metrics.summary import AttemptMetrics, LogSummary, ReadMetrics
 from actors.core.supervisor.log_record import PARTIAL, STDERR, STDOUT, LogRecord
 from actors.model.metric import Metric
@@ -61,6 +62,9 @@ def test_nothing_is_found_in_other_logs(text):
     [
         ("{'loss': 0.5, 'learning_rate': 5e-05}", {"loss": [0.5], "learning_rate": [5e-5]}),
         ("step 10: train loss 4.2, val loss 4.3", {"train_loss": [4.2], "val_loss": [4.3]}),
+        ("val loss 10.52\nval loss  9.10\nval loss  =   5.20", {"val_loss": [10.52, 9.1, 5.2]}),
+        ("loss=0.05\nval_dice=0.61\nval_time=3", {"loss": [0.05], "val_dice": [0.61]}),
+        ("test_size=0.2\nloss=1", {"loss": [1]}),
         ("the val loss is 0.5, and the queue is 3.5.", {"val_loss": [0.5]}),
         ("09:00:01 INFO Epoch: 1/5 Loss: nan\r\n", {"Loss": ["NaN"]}),
         ("{'loss': '0', 'grad_norm': 'nan'}", {"loss": ["NaN"], "grad_norm": ["NaN"]}),
@@ -71,6 +75,27 @@ def test_nothing_is_found_in_other_logs(text):
 )
 def test_printed_numbers(line, expected):
     assert values(summarized(line)) == expected
+
+
+@pytest.mark.parametrize(
+    ("log", "step", "epoch"),
+    [
+        ("step  200/ 5000 loss 2.0", 200, None),
+        ("step    7 | loss 2.0", 7, None),
+        ("Epoch 3/10 loss=0.4", None, 3),
+        ("Epoch 3/10\nloss=0.4", None, 3),
+        ("Epoch 3/10 acc=0.9\nloss=0.4", None, None),
+        ("Epoch [2/5], Step [100/600], loss: 0.4", 100, 2),
+        ("{'loss': '2.958', 'epoch': '0.25'}", None, 0.25),
+    ],
+)
+def test_a_point_has_its_printed_step_and_epoch(log, step, epoch):
+    (point,) = summarized(log).curves["loss"]
+    assert (point.step, point.epoch) == (step, epoch)
+
+
+def test_a_point_that_an_earlier_release_stored_has_no_epoch():
+    assert msgspec.convert([0, 1, 2, 3], Point) == Point(0, 1, 2, 3, None)
 
 
 def test_a_training_after_failed_tests_is_recognized():

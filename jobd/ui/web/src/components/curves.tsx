@@ -2,7 +2,7 @@
 
 import { useCallback, useMemo, type ReactNode } from "react";
 import { setParams, useParams } from "@/lib/address";
-import { countsSteps, curveOf, fittingRange, smooth, type Measure } from "@/lib/curve";
+import { counts, curveOf, fittingRange, smooth, type Measure } from "@/lib/curve";
 import { duration, figure } from "@/lib/format";
 import type { MetricSeries } from "@/lib/schema";
 import { Plot, SECONDS, WHOLE } from "./chart";
@@ -21,6 +21,12 @@ const USUAL_SMOOTHING = 0.8;
 
 const AXES = {
   step: { title: "Step", format: figure, describe: (x: number) => `Step ${x}`, steps: WHOLE },
+  epoch: {
+    title: "Epoch",
+    format: figure,
+    describe: (x: number) => `Epoch ${x}`,
+    steps: [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, ...WHOLE],
+  },
   value: {
     title: "Sample (the log has no steps)",
     format: figure,
@@ -70,8 +76,10 @@ export function CurveSettings() {
 function useLines(curves: Curve[], isLog: boolean) {
   const { x, smoothing } = useParams();
   return useMemo(() => {
-    const hasSteps = curves.every(({ series }) => countsSteps(series) || !series.points.length);
-    const measure: Measure = x === "time" ? "time" : hasSteps ? "step" : "value";
+    const unit = (["step", "epoch"] as const).find((each) =>
+      curves.every(({ series }) => counts(series, each) || !series.points.length),
+    );
+    const measure: Measure = x === "time" ? "time" : (unit ?? "value");
     const isLong = curves.some(({ series }) => series.points.length >= LONG_CURVE);
     const weight = Number(smoothing ?? (isLong ? USUAL_SMOOTHING : 0));
     const lines = curves.map(({ series, ...look }) => {

@@ -2,7 +2,7 @@
 
 import type { MetricPoint, MetricSeries } from "./schema";
 
-export type Measure = "step" | "value" | "time";
+export type Measure = "step" | "epoch" | "value" | "time";
 
 const sameAttempt = (a: MetricPoint, b?: MetricPoint) =>
   a.job === b?.job && a.attempt === b.attempt;
@@ -10,12 +10,12 @@ const sameAttempt = (a: MetricPoint, b?: MetricPoint) =>
 const quantile = (values: number[], part: number) =>
   values.toSorted((a, b) => a - b)[Math.floor(part * (values.length - 1))];
 
-/** A step that starts over in every epoch, or that several values share, is useless as an axis. */
-export const countsSteps = ({ points }: MetricSeries) =>
+/** A count that starts over, or that several values share, is useless as an axis. */
+export const counts = ({ points }: MetricSeries, unit: "step" | "epoch") =>
   points.every((point, at) => {
     const before = points[at - 1];
-    return point.step !== null && (!sameAttempt(point, before) || point.step >= before!.step!);
-  }) && new Set(points.map(({ step }) => step)).size > points.length / 2;
+    return point[unit] != null && (!sameAttempt(point, before) || point[unit] >= before![unit]!);
+  }) && new Set(points.map((point) => point[unit])).size > points.length / 2;
 
 /** Add up the distances within attempts. A job may wait hours between two, which doesn't count. */
 function summed(points: MetricPoint[], read: (point: MetricPoint) => number, gap?: number) {
@@ -30,6 +30,7 @@ function summed(points: MetricPoint[], read: (point: MetricPoint) => number, gap
 
 const POSITIONS: Record<Measure, (points: MetricPoint[]) => number[]> = {
   step: (points) => points.map(({ step }) => step ?? 0),
+  epoch: (points) => points.map(({ epoch }) => epoch ?? 0),
   value: (points) => summed(points, ({ number }) => number, 1).map((n) => n + 1),
   time: (points) => summed(points, ({ time }) => Date.parse(time)),
 };

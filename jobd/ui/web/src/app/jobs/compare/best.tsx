@@ -1,4 +1,4 @@
-// The best of the compared runs, and the files that hold its model.
+// The run that leads a comparison, and the files that hold its model.
 
 import { DownloadArchive, DownloadCommand, fitsBrowser } from "@/app/job/download-command";
 import { LeftFiles } from "@/app/job/left-files";
@@ -25,11 +25,12 @@ function Model({ id, task }: { id: string; task: number }) {
 }
 
 export function Best({ row, metric }: { row: ComparedJob; metric: string }) {
-  const { id, task, parameters, results, state } = row;
+  const { id, task, parameters, results, state, mark } = row;
   return (
-    <div className="notice good row spread">
+    <div className={`notice row spread ${mark === "best" ? "good" : ""}`}>
       <p>
-        The best run{state === "running" && " so far"} is{" "}
+        {mark === "best" ? "The best run" : `The run with the ${mark} ${metric}`}
+        {state === "running" && " so far"} is{" "}
         <Link href={pageOf("job", id, { task })}>{pairs(parameters) || nameOf(row)}</Link>, with{" "}
         {metric} <strong>{figure(results[metric])}</strong>.
       </p>

@@ -40,7 +40,7 @@ function Heading({
 }
 
 /** Unlike `Table`, this table has any number of columns, so it scrolls sideways. */
-function Ranking({ items, parameters, results, best, runs }: Comparison & { runs: Run[] }) {
+function Ranking({ items, parameters, results, runs }: Comparison & { runs: Run[] }) {
   const pens = new Map(runs.map(({ row, pen }) => [row, <Swatch {...pen} />]));
   return (
     <div className="table ranking">
@@ -58,14 +58,18 @@ function Ranking({ items, parameters, results, best, runs }: Comparison & { runs
             </tr>
           </thead>
           <tbody>
-            {items.map((row, rank) => (
-              <tr key={keyOf(row)} className={best && !rank ? "best" : undefined}>
+            {items.map((row) => (
+              <tr key={keyOf(row)} className={row.mark === "best" ? "best" : undefined}>
                 <td>
                   {pens.get(row)}{" "}
                   <Link href={pageOf("job", row.id, { task: row.task })}>{nameOf(row)}</Link>
                   <div className="second">
                     <State state={row.state} />
-                    {best && !rank && <strong className="good"> · best</strong>}
+                    {row.mark && (
+                      <strong className={row.mark === "best" ? "good" : undefined}>
+                        {` · ${row.mark}`}
+                      </strong>
+                    )}
                   </div>
                 </td>
                 {parameters.map((name) => (
@@ -89,13 +93,14 @@ function Ranking({ items, parameters, results, best, runs }: Comparison & { runs
 }
 
 function Compared({ comparison }: { comparison: Comparison }) {
-  const { items, results, main_metrics: main = [], best } = comparison;
+  const { items, results, main_metrics: main = [], marked_by } = comparison;
+  const leader = items.find(({ mark }) => mark);
   const showsAll = useParams().columns === "all";
   const { runs, isCut } = useMemo(() => runsOf(items), [items]);
   const more = results.length - main.length;
   return (
     <>
-      {best && items[0] && main[0] && <Best row={items[0]} metric={main[0]} />}
+      {leader && marked_by && <Best row={leader} metric={marked_by} />}
       <div className="stack">
         <Ranking {...comparison} results={showsAll ? results : main} runs={runs} />
         {more > 0 && (
