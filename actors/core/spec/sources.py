@@ -105,7 +105,7 @@ BESIDE_EVENT: Final = {
     "inherit_date": Field(
         "inherit_date",
         BOOLEAN,
-        "with `event`, use the `JOBD_DATE` of the job or run that the event comes from",
+        "with `event`, use the date of the job or run that the event comes from",
         "false",
     ),
 }
