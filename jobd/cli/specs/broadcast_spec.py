@@ -26,6 +26,7 @@ from jobd.cli.specs.job_spec import (
     what_runs,
 )
 from jobd.cli.specs.module_files import with_module_files
+from jobd.cli.specs.program import with_program
 from jobd.cli.specs.working_directory import with_sent_files
 
 _F = TypeVar("_F", bound=Callable[..., Any])
@@ -170,7 +171,8 @@ def _from_file(session: Session, file: str) -> bytes:
     text, start = read_spec(file), Path(file).absolute().parent
     with suppress(InvalidSpec, TooLarge):  # the node says where it makes no sense
         spec = values_of(Document(file, 1, text))
-        whole = with_sent_files(session, with_module_files(spec, start), start)
+        whole = with_program(spec, start) if isinstance(spec, dict) else spec
+        whole = with_sent_files(session, with_module_files(whole, start), start)
         if isinstance(whole, dict) and "reduce" in whole:
             whole = whole | {"reduce": with_module_files(whole["reduce"], start)}
             _check_size(whole["reduce"])

@@ -5,7 +5,8 @@ own directory. Nodes know neither directory, so they reject relative paths:
 
 - The paths in `files` are uploaded.
 - A `cwd` that is relative or begins with `~` pins the job or step to the node on this machine.
-- So does a relative volume, or a step's `./program`. Without such a node, they are uploaded too.
+- So does a relative volume. Without such a node, it is uploaded too.
+- A `./program` is uploaded. Only a step without `files` is pinned instead, if that is possible.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ from jobd.cli.specs.documents import (
 )
 from jobd.cli.specs.job_spec import read_spec
 from jobd.cli.specs.module_files import map_steps, with_module_files
+from jobd.cli.specs.program import local_program, sending_program, with_program
 from jobd.client.endpoints import Ops
 from jobd.discovery import local_nodes, node_in
 from jobd.files.spec_values import default_warnings
@@ -63,8 +65,12 @@ def settle_document(session: Session, document: Document) -> Document:
         with_module_files(values, start),
         lambda job: _placed(session, job, start) if has_local_cwd(job) else job,
     )
-    if kind_of(document) == "pipeline" and not values.get("files"):
-        whole = map_steps(whole, lambda step: _with_its_program(session, step, start))
+    if kind_of(document) == "pipeline":
+        shared = values.get("files")
+        whole = map_steps(whole, lambda step: _with_steps_program(session, step, start, shared))
+        _note_pinned_steps(document, whole)
+    else:
+        whole = map_inner_jobs(with_program(whole, start), lambda job: with_program(job, start))
     if whole == values and not relative_paths(values) and not _has_local_files(values):
         _warn_of_names(values, start)
         return document
@@ -161,24 +167,34 @@ def _is_earlier_copy(entry: Any, files: list[dict[str, Any]]) -> bool:
     return isinstance(entry, dict) and {k: v for k, v in entry.items() if k != "set"} in files
 
 
-def _with_its_program(session: Session, step: dict[str, Any], start: Path) -> dict[str, Any]:
-    """Return a step that can run its `cmd`, if that is a file such as `./check.sh` beside it."""
-    cmd = str(step.get("cmd"))
-    if (
-        step.keys() & {"cwd", "project"}
-        or not cmd.startswith(("./", "../"))
-        or not (start / cmd).is_file()
-    ):
-        return step
-    files = step.get("files") or []
-    may_pin = not files and not step.get("cache")  # a cache key must cover the program
+def _with_steps_program(
+    session: Session, step: dict[str, Any], start: Path, shared: Any
+) -> dict[str, Any]:
+    """Return a step that can run its local program. `shared` are the pipeline's files."""
+    if shared or not local_program(step, start):
+        return with_program(step, start, shared)
+    may_pin = not step.get("files") and not step.get("cache")  # a cache key must cover the program
     if may_pin and (pinned := _pinned_here(session, step)) is not None:
         return pinned | {"cwd": str(start)}
-    if ".." in cmd.split("/"):
-        note(f"warning: {cmd} is outside the spec's folder, so it isn't sent; give its step a cwd")
-        return step
-    # The step's own files come later, so they replace the program if they include it.
-    return step | {"files": [cmd, *files]} if isinstance(files, list) else step
+    return sending_program(step)
+
+
+def _note_pinned_steps(document: Document, placed: dict[str, Any]) -> None:
+    nodes = {
+        name: step["placement"]["node"]
+        for key in ("jobs", "finally")
+        if isinstance(steps := placed.get(key), dict)
+        for name, step in steps.items()
+        if isinstance(step, dict)
+        and step.get("placement") != values_of(document)[key][name].get("placement")
+    }
+    for name, node in nodes.items():
+        note(
+            f"{document.place}: step {name} is pinned to node {node}, because it uses a folder of "
+            "this machine",
+            "  To let it run on any node, give it `files: [.]`, or just the files that it needs, "
+            "and no `cwd`.",
+        )
 
 
 def read_settled(session: Session, file: str) -> Document:

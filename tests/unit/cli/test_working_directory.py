@@ -136,3 +136,65 @@ def test_jobs_steps_and_hooks_take_the_same_directories(
         spec = spec[key]
     assert _is_placed(spec, here / "home" / "app", node)
     assert spec["environment"]["A"] == "3.10"
+
+
+SCRIPT = "type: command, cmd: ./bin/check.sh"
+
+
+def _apply_with_script(jobctl, here, text):
+    (here / "bin").mkdir(exist_ok=True)
+    (here / "bin" / "check.sh").touch(0o755)
+    (here / "notes").touch()
+    (here / "f.yaml").write_text(text)
+    return jobctl("apply", "-f", "f.yaml", code=0).err
+
+
+def _sources(spec):
+    return [each.get("source") for each in spec.get("files", ())]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("noun", "form", "path"),
+    [
+        ("schedule", "{name: j, trigger: {every: 1h}, %s}", ()),
+        ("hook", "{name: j, on: a, job: {name: j, %s}}", ("job",)),
+        ("pipeline", "{name: j, files: [notes], jobs: {a: {%s}}}", ("jobs", "a")),
+        ("pipeline", "{name: j, jobs: {a: {files: [bin/check.sh], %s}}}", ("jobs", "a")),
+    ],
+)
+def test_a_script_beside_the_spec_is_sent(served, jobctl, here, node, noun, form, path):
+    err = _apply_with_script(jobctl, here, form % SCRIPT)
+    spec = served.api("GET", f"/{noun}s/j").json["spec"]
+    for key in path:
+        spec = spec[key]
+    assert ("./bin/check.sh" in _sources(spec), "placement" in spec) == (True, False)
+    assert ("without the files beside it" in err) == (noun != "pipeline")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("entry", "is_sent"),
+    [
+        (".", False),
+        ("bin", False),
+        ("{source: notes, target: bin/check.sh}", False),
+        ("{source: bin/check.sh, target: bin/}", False),
+        ("{git: 'https://git.invalid/a', ref: main}", False),
+        ("{git: 'https://git.invalid/a', ref: main, target: lib}", True),
+        ("{source: bin, target: other}", True),
+        ("notes", True),
+    ],
+)
+def test_a_job_whose_files_have_its_script_stays_as_it_is(served, jobctl, here, entry, is_sent):
+    text = f"{{name: j, trigger: {{every: 1h}}, files: [{entry}], {SCRIPT}}}"
+    _apply_with_script(jobctl, here, text)
+    assert len(served.api("GET", "/schedules/j").json["spec"]["files"]) == 1 + is_sent
+
+
+@pytest.mark.parametrize("keys", [SCRIPT, "type: command, cmd: x, cwd: ."])
+def test_apply_says_when_it_pins_a_step(served, jobctl, here, node, keys):
+    err = _apply_with_script(jobctl, here, f"{{name: p, jobs: {{a: {{{keys}}}}}}}")
+    assert _is_placed(served.api("GET", "/pipelines/p").json["spec"]["jobs"]["a"], here, node)
+    assert f"step a is pinned to node {node}" in err
+    assert "`files: [.]`" in err
