@@ -15,7 +15,7 @@ from jobd.cli.base.options import (
     create_option,
     if_match_option,
 )
-from jobd.cli.base.output import Column, age, is_attended, note
+from jobd.cli.base.output import Column, age, is_attended, note, print_revision
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
@@ -89,7 +89,7 @@ def put_secret(
         raise click.UsageError("give NAME, or --env-file without NAME, --from-file and --if-match")
     value = _value(name, file)
     answer = session.client.call(Ops.put_secret(name, body=value).only_if(if_match, is_new=create))
-    click.echo(answer["revision"])
+    print_revision(f"secret/{name}", answer["revision"])
     if value.find(b"\n") == len(value) - 1:  # of several lines, the last has one as well
         note("the trailing newline was stored as part of the secret; use `printf %s` to avoid it")
 

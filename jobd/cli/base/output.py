@@ -171,6 +171,12 @@ def note(*lines: str) -> None:
     click.echo("\n".join(one_line(with_options(line)) for line in lines), err=True)
 
 
+def print_revision(id_: str, revision: int) -> None:
+    """Print the revision of a stored object for scripts, and say on stderr what the number is."""
+    note(f"{id_} stored, at revision:")
+    click.echo(revision)
+
+
 def warn(text: str) -> None:
     """Print a warning on stderr."""
     note(f"jobctl: warning: {text}")

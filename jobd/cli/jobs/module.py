@@ -13,7 +13,7 @@ from jobd.cli.base.options import (
     create_option,
     if_match_option,
 )
-from jobd.cli.base.output import Column, age, note, write_bytes
+from jobd.cli.base.output import Column, age, note, print_revision, write_bytes
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.module_files import module_files
@@ -62,7 +62,7 @@ def put_module(
     if job := as_job_if_large(name, given):
         given = stored_module(name, with_sent_files(session, job, Path.cwd()))
     put = Ops.put_module(name, body=given).only_if(if_match, is_new=create)
-    click.echo(session.client.call(put)["revision"])
+    print_revision(f"module/{name}", session.client.call(put)["revision"])
 
 
 @module.command("get")

@@ -32,7 +32,8 @@ def test_a_value_comes_from_stdin_or_a_file_as_it_is(
     revision = first.text.strip()
     jobctl("secret", "put", "db", "--from-file", str(file), "--create", code=76)
     put = jobctl("secret", "put", "db", "--from-file", str(file), "--if-match", revision)
-    assert (put.code, put.err, value_of(served)) == (0, "", "from a file")
+    assert (put.code, value_of(served)) == (0, "from a file")
+    assert (put.err, put.text.strip().isdigit()) == ("secret/db stored, at revision:\n", True)
     assert jobctl("secret", "list", "-o", "name").out == b"secret/db\n"
     jobctl("secret", "put", "db", "--from-file", str(tmp_path / "none"), code=64)
     jobctl("secret", "delete", "db", code=0)
