@@ -23,7 +23,7 @@ class Modules:
         self._state = state
         self._writer = writer
         self._clock = clock
-        self._check = check
+        self.check = check
 
     async def put(
         self,
@@ -39,7 +39,7 @@ class Modules:
         `check_defines` is called if that changes which code runs under the module's name. Raises
         what it raises, and InvalidSpec, NotFound, PreconditionFailed, TooLarge, Busy.
         """
-        if "set" not in code and (wrong := await self._check(name, code)):
+        if "set" not in code and (wrong := await self.check(name, code)):
             raise InvalidSpec([Problem("$.code", 0, 0, wrong)])
         key = keys.module(name)
         await self._writer.catch_up()  # no transaction can check that nothing names the module

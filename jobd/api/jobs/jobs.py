@@ -41,6 +41,7 @@ from jobd.api.gateway import Submitted
 from jobd.api.gateway.known_specs import ReadSpec
 from jobd.api.history.callers import own_call, own_job, own_steps
 from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
+from jobd.api.jobs.code_warnings import code_warnings
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.hidden_specs import shown_to
 from jobd.api.jobs.job_deletion import erase_job
@@ -340,6 +341,7 @@ async def _define(call: Call[SubmitQuery, bytes], spec: JobSpec, warnings: list[
     gateway = call.gateway
     define = gateway.schedules.define if noun == "schedule" else gateway.hooks.define_job
     warnings = [*warnings, *replacement_warnings(gateway.view, spec, noun)]
+    warnings += [Place(*warning) for warning in await code_warnings(gateway, spec)]
     written = await define(
         spec, principal=call.principal.token_id, request=call.request_key("submit_job")
     )

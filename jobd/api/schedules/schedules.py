@@ -19,6 +19,7 @@ from actors.errors import InvalidInput, InvalidSpec, Problem
 from actors.model import keys
 from actors.model.spec import JobSpec
 from jobd.api.base.problem import Place
+from jobd.api.jobs.code_warnings import code_warnings
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.routing.call import Call, Reply, once
@@ -90,6 +91,7 @@ async def put_schedule(call: Call[ChangeQuery, bytes]) -> Reply:
     name, spec = call.path("name"), await read_spec(call.body, call.clock(), found)
     _check_put(name, spec)
     call.principal.check_defines()
+    found += await code_warnings(call.gateway, spec)
     revision = await call.gateway.schedules.put(
         with_origin(call, with_source(call.gateway.view, spec, call.body)),
         principal=call.principal.token_id,

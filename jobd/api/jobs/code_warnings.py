@@ -1,0 +1,57 @@
+"""Warn about code that a schedule or a trigger would otherwise only try at its first run."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from actors.core.job.modules import code_of
+from actors.errors import NotFound, Problem, Unavailable
+from actors.model import keys
+from actors.model.spec import JobSpec
+
+if TYPE_CHECKING:
+    from jobd.api.gateway.gateway import Gateway
+
+_EXPORTED: Final = re.compile(r"\bexport (?:async )?(?:function|const|let|var) ([\w$]+)")
+_OTHER_EXPORT: Final = re.compile(r"\bexport ?\{|\bexport (?:const|let|var) [\[{]")
+_IMPORTS_ALL: Final = re.compile(r"\b(?:export|import) ?\*")
+
+
+async def code_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
+    """Return the warnings for a spec that is about to be saved, if its code is new."""
+    stored, own = gateway.view.get(keys.template(spec.name)), spec.backend
+    if spec.type not in ("js", "python") or (stored and stored.noun.backend == own):
+        return []
+    code, name, wrong = own.get("code"), own.get("module") or f"{spec.name}.js", ""
+    if code is None and spec.type == "python":
+        if "module" in own and not (spec.files or spec.cwd):
+            wrong = f"there is no file {name}, because the job has no `code`, `files` or `cwd`"
+    elif code is None and not spec.files:
+        with suppress(NotFound):  # the list of references reports that
+            code = code_of(gateway.view, name)["code"]
+    elif code is not None and spec.type == "js" and not spec.files:  # they may hold its imports
+        imports = own.get("modules", {})
+        with suppress(Unavailable):  # a busy node still saves the definition
+            wrong = await gateway.modules.check(name, {"code": code, "modules": imports})
+    if wrong := wrong or (_missing_function(code, own.get("function")) if code else ""):
+        return [Problem("$.module" if "module" in own else "$.code", 0, 0, wrong)]
+    return []
+
+
+def _missing_function(code: str, wanted: str | None) -> str:
+    """Search the text for the entry function, because finding out for sure would run the code."""
+    if _IMPORTS_ALL.search(code):
+        return ""
+    found = _EXPORTED.findall(code)
+    is_listed = found and not _OTHER_EXPORT.search(code)
+    names = found if is_listed else re.findall(r"[\w$]+", code)
+    if wanted:
+        return "" if wanted in names else f"the module seems to have no function `{wanted}` to call"
+    if not found or {"run", "main"} & set(names) or "register" in code:
+        return ""
+    return (
+        f"the module seems to export `{found[0]}`, but no function `run` or `main`, so only its "
+        "top-level code will run; rename the function, or name it in `function`"
+    )
