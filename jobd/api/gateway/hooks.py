@@ -101,6 +101,8 @@ class Hooks:
         """The trigger and the template of what it starts, in one transaction."""
         self._check_secrets(spec.webhook.secrets if spec.webhook is not None else ())
         self._check_pipeline(spec.target)
+        # An invalid spec is reported before a conflict, for which `apply` may delete a definition.
+        template = self._template(spec.target, spec.template)
         now_ms = self._clock.now_ms()
         record = TriggerRecord(
             principal=principal,
@@ -118,7 +120,6 @@ class Hooks:
         change = define_trigger(self._state, name, record)
         if spec.template is not None:
             free.append(no_schedule(self._state, name))
-        template = self._template(spec.target, spec.template)
         ops = (*change.ops, *template.ops)
         txn = Txn((*change.checks, *template.checks, *free), ops, change.events, now_ms=now_ms)
         return with_group(self._state, txn, spec.stream, starts)

@@ -1,17 +1,12 @@
 """`jobctl apply`, `diff`, `plan` and `validate`: manage jobs and other objects as files.
 
-Applying the same job spec twice creates only one job, because the content's digest is the
-idempotency key. That holds until the key expires (`IDEMPOTENCY_TTL_S`). A schedule is created or
-updated from its file, and is left as it is if nothing differs. Comments, the order of keys and the
-choice of YAML or JSON don't count as content.
+A definition is created or updated from its file, and is left as it is if nothing differs.
 """
 
 from __future__ import annotations
 
-import hashlib
-import json
-import sys
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from typing import Any, Final
 
 import click
@@ -22,8 +17,9 @@ from jobd.cli.apply.applied import Applied, set_of
 from jobd.cli.apply.apply_outlook import note_unplaceable
 from jobd.cli.apply.apply_pipeline import apply_pipeline, plan_pipeline, stored_pipeline
 from jobd.cli.apply.apply_written import apply_written, plan_written
-from jobd.cli.apply.schedule_file import put_schedule, schedule_spec
-from jobd.cli.apply.trigger_file import put_trigger
+from jobd.cli.apply.job_definition import apply_definition, schedule_spec
+from jobd.cli.apply.leftovers import is_agreed, leftovers, prune, replacing, without_running
+from jobd.cli.apply.plain_job import apply_job, mark_id
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure, of_error, remedy_of
 from jobd.cli.base.output import (
@@ -43,6 +39,7 @@ from jobd.cli.specs.documents import (
     Document,
     check,
     file_option,
+    id_of,
     in_order,
     is_valid,
     kind_of,
@@ -52,11 +49,10 @@ from jobd.cli.specs.documents import (
 )
 from jobd.cli.specs.working_directory import settle_document
 from jobd.client.endpoints import Ops, endpoint_named
-from jobd.client.operation import as_it_is, json_body
 
 DIFFERENT: Final = 1
 _APPLIED: Final[tuple[Column, ...]] = (
-    ("RESULT", lambda item: item["result"]),
+    ("RESULT", lambda item: "updated" if item["result"] == "changed" else item["result"]),
     ("NAME", lambda item: item["name"]),
     ("ID", lambda item: item["id"]),
     ("FILE", lambda item: item["file"]),
@@ -69,75 +65,63 @@ def _set_name(_: click.Context, __: click.Parameter, value: str | None) -> str:
     return value or ""
 
 
-@click.command()
-@file_option
-@click.option(
-    "--prune",
-    is_flag=True,
-    help="Delete resources that an earlier apply created and that are no longer in the files.",
-)
-@click.option(
+_set_option: Final = click.option(
     "--set",
     "set_name",
     metavar="NAME",
     callback=_set_name,
     help="A name that identifies this set of files even if their paths change.  [default: their "
-    "paths]",
+    "folder]",
 )
+
+
+@click.command()
+@file_option
+@click.option(
+    "--prune",
+    "prunes",
+    is_flag=True,
+    help="Delete resources that an earlier apply created and that are no longer in the files.",
+)
+@_set_option
 @click.option("--yes", is_flag=True, help="Prune without asking for confirmation.")
 @output_option
 @pass_session
 def apply(
-    session: Session, files: tuple[str, ...], prune: bool, set_name: str, yes: bool, form: str
+    session: Session, files: tuple[str, ...], prunes: bool, set_name: str, yes: bool, form: str
 ) -> None:
     """Create or update resources from spec files.
 
-    Schedules, triggers, pipelines and hooks are created or updated by name. A job is created once
-    for each distinct spec. A spec that you have already applied is reported as `unchanged`, so you
-    can safely run the command again.
+    A spec creates or updates the definition of its name, and replaces a job that still waits for
+    its time. A job without a trigger runs after each edit, and again if you apply it after a day
+    or with another token. To save a job without running it, give it `trigger: manual`.
 
     If a spec is invalid or rejected, the error is reported with its location and the other specs
     are still applied.
 
-    With --prune, resources that were created from the same set of files but are no longer in them
-    are deleted, once every spec has been applied. Resources created in any other way are never
-    deleted.
+    Resources that these files created but no longer contain are listed. With --prune, they are
+    deleted once every spec has been applied. Resources created in any other way are never deleted.
     """
-    applied: list[dict[str, Any]] = []
-    marks = Applied(session.client, set_name or set_of(files))
-    if prune and not marks.set_name:
+    if prunes and not (set_name or set_of(files)):
         raise Failure("--prune needs --set NAME when the specs come from stdin", exit_code=USAGE)
+    documents = in_order(read_documents(files))
+    marks = Applied(session, files, documents, set_name)
+    may_prune = partial(is_agreed, prunes=prunes, yes=yes)
+    applied: list[dict[str, Any]] = []  # it is printed even if the rest fails
+
+    def apply_one(document: Document) -> None:
+        settled = _settled(session, marks, document)
+        put = partial(_apply, session, marks, settled)
+        applied.extend(replacing(session.client, marks, settled, put, may_prune))
+
     try:
-        documents = in_order(read_documents(files))
-        for item in each_of(documents, lambda each: _apply(session, each)):
-            applied.append(item)
-            marks.take(item)
-        if prune:
-            for item in _prune(marks, applied, yes=yes):
-                applied.append(item)  # noqa: PERF402 - what was deleted is told though the rest fails
+        list(each_of(documents, apply_one))
+        if may_prune(gone := leftovers(session.client, marks)):
+            applied.extend(prune(session.client, marks, gone))
+        if prunes and marks.refusal:
+            raise marks.refusal
     finally:
         print_applied(form, applied)
-
-
-def _prune(marks: Applied, applied: list[dict[str, Any]], *, yes: bool) -> Iterator[dict[str, Any]]:
-    """Delete what the set has no more, once that was agreed to."""
-    gone = list(marks.gone([item["id"] for item in applied]))
-    for id_ in gone:
-        note(f"{id_} is no longer in the files")
-    if not gone:
-        return
-    if not yes and not sys.stdin.isatty():
-        raise Failure(
-            f"nothing was deleted: {len(gone)} to delete, but there is no terminal to ask for "
-            "confirmation",
-            remedy="Add --yes to delete them.",
-            exit_code=USAGE,
-        )
-    if not yes and not click.confirm(f"Delete {len(gone)}?", err=True):
-        return
-    for id_ in gone:
-        marks.delete(id_)
-        yield {"result": "deleted", "name": id_.partition("/")[2], "id": id_, "file": ""}
 
 
 def print_applied(form: str, applied: list[dict[str, Any]]) -> None:
@@ -164,17 +148,23 @@ def validate(files: tuple[str, ...]) -> None:
 
 @click.command()
 @file_option
+@_set_option
 @pass_session
-def diff(session: Session, files: tuple[str, ...]) -> None:
+def diff(session: Session, files: tuple[str, ...], set_name: str) -> None:
     """Compare spec files with the jobs and pipelines in the cluster.
 
     Each spec is compared with the pipeline or the newest job of the same name. The output is a
-    unified diff of the normalized specs. The exit code is 1 if they differ.
+    unified diff of the normalized specs. The exit code is 1 if they differ. Resources that the
+    files no longer contain are named on stderr.
     """
     session.is_dry_run, differ = True, False
-    for lines in each_of(read_documents(files), lambda each: _diff(session, each)):
+    client, documents = session.client, read_documents(files)
+    marks = Applied(session, files, documents, set_name)
+    for lines in each_of(documents, lambda each: _diff(client, _settled(session, marks, each))):
         print_lines(lines)
         differ = differ or bool(lines)
+    for id_ in leftovers(client, marks):
+        note(f"{id_} is no longer in the files")
     if differ:
         raise SystemExit(DIFFERENT)
 
@@ -190,7 +180,13 @@ def plan(session: Session, files: tuple[str, ...], form: str) -> None:
     requirements each node fails to meet, and the normalized spec.
     """
     session.is_dry_run = True
-    plans = each_of(read_documents(files), lambda each: (_plan(session, each), noun_of(each)))
+    marks = Applied(session, files, documents := read_documents(files))
+
+    def plan_one(document: Document) -> tuple[dict[str, Any], str]:
+        settled = _settled(session, marks, document)
+        return _plan(session.client, settled), noun_of(settled)
+
+    plans = each_of(documents, plan_one)
     if form == "table":
         for item, noun in plans:
             print_lines(_plan_lines(item, noun))
@@ -219,7 +215,7 @@ def each_of(documents: Sequence[Document], do: Callable[[Document], Any]) -> Ite
         if not is_valid(document, warns=kind_of(document) != "pipeline"):  # the node warns of those
             codes.append(INVALID_SPEC)
             continue
-        id_ = f"{noun_of(document)}/{values_of(document)['name']}"
+        id_ = id_of(document)
         if not id_.startswith("job/") and places.setdefault(id_, document.place) != document.place:
             note(f"{document.place}: {id_} is also defined in {places[id_]}: rename one of them")
             codes.append(INVALID_SPEC)
@@ -249,42 +245,30 @@ def each_of(documents: Sequence[Document], do: Callable[[Document], Any]) -> Ite
         )
 
 
-def _apply(session: Session, document: Document) -> dict[str, Any]:
-    item = _applied(session, document)
+def _settled(session: Session, marks: Applied, document: Document) -> Document:
+    """Return a document as the node gets it, and record that the files contain it."""
+    settled = without_running(marks, settle_document(session, document))
+    is_job = noun_of(settled) == "job"
+    marks.begin(settled, mark_id(values_of(settled)) if is_job else id_of(settled))
+    return settled
+
+
+def _apply(session: Session, marks: Applied, document: Document) -> dict[str, Any]:
+    if noun_of(document) == "job":
+        item = apply_job(session.client, marks, document)
+    else:
+        item = _DEFINES.get(kind_of(document), apply_written)(session.current, document)
+        marks.take(item, document)
     if item["result"] != "unchanged":
         note_unplaceable(session.client, document)
     return item
 
 
-def _applied(session: Session, document: Document) -> dict[str, Any]:
-    client, kind = session.client, kind_of(document)
-    document = settle_document(session, document)
-    if kind != "job":
-        put_it = apply_pipeline if kind == "pipeline" else apply_written
-        return put_it(session.current, document)
-    values = values_of(document)
-    put = _DEFINED.get(noun_of(document))
-    if put is not None:
-        return {"file": document.place, **put(session.current, values["name"], document.text)}
-    body = json.dumps(values, sort_keys=True, ensure_ascii=False, separators=(",", ":")).encode()
-    key = f"apply-{hashlib.sha256(body).hexdigest()[:32]}"
-    answer = client.call(Ops.submit_job(body=body).with_key(key).reading(as_it_is))
-    known = answer.headers.get("Idempotent-Replayed") == "true"
-    return {
-        "result": "unchanged" if known else "created",
-        "name": values["name"],
-        "id": json_body(answer)["id"],
-        "file": document.place,
-    }
+_DEFINES: Final = {"job": apply_definition, "pipeline": apply_pipeline}
 
 
-_DEFINED: Final = {"schedule": put_schedule, "trigger": put_trigger}  # by a job's spec
-
-
-def _plan(session: Session, document: Document) -> dict[str, Any]:
-    client, kind = session.client, kind_of(document)
-    document = settle_document(session, document)
-    if kind != "job":
+def _plan(client: Client, document: Document) -> dict[str, Any]:
+    if (kind := kind_of(document)) != "job":
         return (_pipeline_plan if kind == "pipeline" else plan_written)(client, document)
     answer = client.call(Ops.plan_job(body=document.text))
     return {"file": document.place, **answer}
@@ -307,9 +291,9 @@ def _pipeline_plan(client: Client, document: Document) -> dict[str, Any]:
     }
 
 
-def _diff(session: Session, document: Document) -> list[str]:
-    spec = _plan(session, document)["spec"]
-    before, old = _stored(session.client, noun_of(document), spec)
+def _diff(client: Client, document: Document) -> list[str]:
+    spec = _plan(client, document)["spec"]
+    before, old = _stored(client, noun_of(document), spec)
     return _compared(_yaml(old) if old is not None else [], spec, before, document)
 
 

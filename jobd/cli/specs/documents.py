@@ -102,7 +102,7 @@ def read_documents(files: Iterable[str]) -> list[Document]:
     found = [
         document
         for name in files
-        for file in _files(name)
+        for file in files_of(name)
         for document in _divide(file, read_spec(file))
     ]
     if not found:
@@ -166,6 +166,14 @@ def noun_of(document: Document) -> str:
             if any(trigger.get(key) is not None for key in keys):
                 return noun
     return kind
+
+
+def id_of(document: Document) -> str:
+    """Return a document's `NOUN/NAME`, or "" if it can't be read or has no name."""
+    try:
+        return f"{noun_of(document)}/{values_of(document)['name']}"
+    except (InvalidSpec, TooLarge, KeyError, TypeError):
+        return ""
 
 
 def relative_paths(spec: Any) -> dict[str, str]:
@@ -337,7 +345,8 @@ def check(documents: Iterable[Document], *, warns: bool = True) -> None:
         )
 
 
-def _files(name: str) -> Iterator[str]:
+def files_of(name: str) -> Iterator[str]:
+    """Yield a file itself, or the spec files of a directory."""
     path = Path(name)
     if name == "-" or not path.is_dir():
         yield name

@@ -263,12 +263,17 @@ def test_applying_its_specs_again_changes_nothing_until_a_file_is_gone(opened):
         options = ("--set", "specs", "--prune", "--yes", "-o", "json")
         ran = Jobctl(opened.node.data)("apply", "-f", str(specs), *options)
         assert ran.code == 0, ran.err
+        assert "again" not in ran.err
         return {item["name"]: item["result"] for item in json.loads(ran.out)["items"]}
 
     unchanged = dict.fromkeys(("once", "leap", "on-return", "build", "pager"), "unchanged")
     assert results() == unchanged
     (specs / "hook.yaml").unlink()
     assert results() == unchanged | {"pager": "deleted"}
+    schedule = specs / "schedule.yaml"
+    schedule.write_text(schedule.read_text().replace("cron: 0 0 29 2 *", "event: leap"))
+    assert results()["leap"] == "created"
+    assert "leap" not in [each["name"] for each in opened.node.call("GET", "/schedules")["items"]]
 
 
 @since("0.4.0")

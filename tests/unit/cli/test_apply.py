@@ -233,7 +233,7 @@ def test_a_pipeline_that_there_is_not_is_told_with_what_may_be_meant(
     file.write_text("name: other\njobs:\n  a:\n    pipeline: chidl\n")
     parent = jobctl("apply", "-f", str(file))
     message = "$.jobs.a.pipeline: there is no pipeline chidl; did you mean child?"
-    assert (parent.code, parent.err) == (0, f"{file}:4:5: warning: {message}\n")
+    assert (parent.code, parent.err.splitlines()[0]) == (0, f"{file}:4:5: warning: {message}")
     file.write_text("name: go\non: x\npipeline: paretn\n")
     hook = jobctl("apply", "-f", str(file))
     assert (hook.code, "no pipeline paretn; did you mean parent?" in hook.err) == (78, True)

@@ -59,7 +59,7 @@ def test_a_file_is_put_whenever_it_is_applied(tmp_path: Path, jobctl: InProcess)
     for text in (FILE, FILE, FILE.replace("backup", "restore"), FILE):
         file.write_text(text)
         results.append(jobctl("apply", "-f", str(file)).text.splitlines()[1].split()[0])
-    assert results == ["created", "unchanged", "changed", "changed"]
+    assert results == ["created", "unchanged", "updated", "updated"]
     assert jobctl("apply", "-f", str(file), "-o", "name").out == b"schedule/nightly\n"
     jobctl("diff", "-f", str(file), code=0)
     file.write_text(FILE.replace("30 2", "0 3"))
@@ -67,16 +67,6 @@ def test_a_file_is_put_whenever_it_is_applied(tmp_path: Path, jobctl: InProcess)
     assert (shown.code, "+    - 0 3 * * *" in shown.text) == (1, True)
     jobctl("schedule", "put", "nightly", "-f", str(file), code=0)
     jobctl("diff", "-f", str(file), code=0)
-
-
-def test_a_file_whose_schedule_becomes_a_trigger_says_what_to_do(
-    tmp_path: Path, jobctl: InProcess
-) -> None:
-    file = tmp_path / "often.yaml"
-    for trigger, code in (("{every: 5m}", 0), ("{event: 'order:*'}", 76)):
-        file.write_text(f"name: often\ntype: command\ncmd: x\ntrigger: {trigger}\n")
-        ran = jobctl("apply", "-f", str(file), code=code)
-    assert "often is a schedule\n  delete it first" in ran.err
 
 
 def test_why_names_what_started_a_job_or_why_there_is_none(jobctl: InProcess) -> None:

@@ -1,0 +1,195 @@
+"""Name, replace and prune what the files of an `apply` no longer contain."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Final
+
+import click
+
+from actors.errors import Conflict, IdempotencyMismatch, InFlight, PreconditionFailed
+from jobd.cli.apply.applied import Applied, name_of, operation_on
+from jobd.cli.base.client import Client
+from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.output import note
+from jobd.cli.specs.documents import Document, id_of, noun_of, values_of
+from jobd.client.endpoints import Ops, endpoint_named
+from jobd.client.flow import all_items
+
+_REGISTERING_S: Final = 10  # how long a script may take to register its functions again
+
+
+def is_waiting(job: dict[str, Any] | None) -> bool:
+    """Return whether a job still waits for its `at` or `delay`."""
+    return job is not None and job["state"] == "scheduled" and not job["started_at"]
+
+
+def starts_job(definition: dict[str, Any]) -> bool:
+    """Return whether a schedule or a trigger is the definition of a job."""
+    return _started_kind(definition) == "job"
+
+
+def registrations(client: Client) -> dict[str, str]:
+    """Return the job that registered each schedule or trigger."""
+    ids = [
+        f"{noun}/{item['name']}"
+        for noun in ("schedule", "trigger")
+        for item in client.run(all_items(endpoint_named(f"list_{noun}s")()))
+    ]
+    found = {id_: client.find(operation_on("get", id_)) or {} for id_ in ids}
+    return {id_: each["registered_by"] for id_, each in found.items() if each.get("registered_by")}
+
+
+def without_running(marks: Applied, document: Document) -> Document:
+    """Return a job's document as manual, if its trigger has been removed since it was applied."""
+    values = values_of(document)
+    if noun_of(document) != "job" or values.get("trigger"):
+        return document
+    if not any(map(starts_job, marks.dropped(values["name"]).values())):
+        return document
+    note(
+        f"{document.place}: {values['name']} no longer has a trigger, so it runs only by hand",
+        "  Add `trigger: manual`. Without that, a cluster that doesn't know the job runs it.",
+    )
+    return document._replace(text=json.dumps(values | {"trigger": "manual"}).encode())
+
+
+def replacing(
+    client: Client,
+    marks: Applied,
+    document: Document,
+    put: Callable[[], dict[str, Any]],
+    may_prune: Callable[[Sequence[str]], bool],
+) -> Iterator[dict[str, Any]]:
+    """Put a document, and remove what had its name in the files. Yield the results.
+
+    A definition is deleted beforehand only if the node has found no other fault than a conflict.
+    """
+    values, own = values_of(document), id_of(document)
+    name, place = values["name"], document.place
+    try:
+        item = put()
+    except (IdempotencyMismatch, InFlight):
+        raise
+    except Conflict:
+        rivals = marks.dropped(name)
+        if own.startswith("trigger/") and (stored := marks.own(own)):
+            kind = "pipeline" if "pipeline" in values else "" if "emit" in values else "job"
+            rivals |= {own: stored} if _started_kind(stored) != kind else {}
+        holders = [
+            id_
+            for id_, stored in marks.dropped().items()
+            if id_ not in rivals and _claims(stored.get("spec")) & _claims(values)
+        ]
+        if not (rivals or holders) or (holders and not may_prune(holders)):
+            raise
+        _replace(marks, rivals, document)
+        yield from prune(client, marks, holders)
+        item = put()
+    if item["result"] == "created" and (noun_of(document) != "job" or values.get("trigger")):
+        _replace(marks, marks.dropped(name), document)
+    for id_, jobs in marks.dropped_jobs(name).items() if item["result"] == "created" else ():
+        if jobs and _cancel(client, jobs[0]):
+            note(f"{place}: this replaces job {jobs[0]}, which hadn't started and is now cancelled")
+            marks.forget(id_)
+    yield item
+
+
+def leftovers(client: Client, marks: Applied) -> list[str]:
+    """Return the definitions, waiting jobs and registrations that the files no longer contain."""
+    found, dropped = list(marks.dropped()), marks.dropped_jobs()
+    registered = registrations(client) if any(map(_code_of, dropped)) else {}
+    codes, outdated = set(map(_code_of, marks.contained)), set[str]()
+    for id_, jobs in dropped.items():
+        newest = client.find(Ops.get_job(jobs[0])) if jobs else None
+        if is_waiting(newest):
+            found.append(f"job/{jobs[0]}")
+        elif set(jobs) & set(registered.values()):
+            outdated.update(jobs if _code_of(id_) not in codes else ())
+        elif newest is None or newest["finished_at"]:
+            marks.forget(id_)
+    if outdated and _have_scripts_run(client, marks):
+        found += [id_ for id_, job in registrations(client).items() if job in outdated]
+    return found
+
+
+def is_agreed(gone: Sequence[str], *, prunes: bool, yes: bool) -> bool:
+    """Name what the files no longer contain, and return whether to delete it. Raises Failure."""
+    for id_ in gone:
+        note(f"{id_} is no longer in the files{'' if prunes else '; `apply --prune` deletes it'}")
+    if not (gone and prunes):
+        return False
+    if not yes and not sys.stdin.isatty():
+        raise Failure(
+            f"nothing was deleted: {len(gone)} to delete, but there is no terminal to ask for "
+            "confirmation",
+            remedy="Add --yes to delete them.",
+            exit_code=USAGE,
+        )
+    return yes or click.confirm(f"Delete {len(gone)}?", err=True)
+
+
+def prune(client: Client, marks: Applied, gone: Sequence[str]) -> Iterator[dict[str, Any]]:
+    """Delete definitions and cancel waiting jobs, and yield the results."""
+    for id_ in gone:
+        if not id_.startswith("job/"):
+            marks.delete(id_)
+            yield {"result": "deleted", "name": name_of(id_), "id": id_, "file": ""}
+        elif job := _cancel(client, name_of(id_)):
+            for spec, jobs in marks.dropped_jobs(job["name"]).items():
+                if job["id"] in jobs:
+                    marks.forget(spec)
+            yield {"result": "cancelled", "name": job["name"], "id": job["id"], "file": ""}
+
+
+def _replace(marks: Applied, rivals: dict[str, dict[str, Any]], document: Document) -> None:
+    for id_, stored in rivals.items():
+        marks.delete(id_)
+        was = "was paused and " if stored.get("state") == "paused" or stored.get("paused") else ""
+        note(f"{document.place}: this replaces {id_}, which {was}is now deleted")
+
+
+def _cancel(client: Client, job_id: str) -> dict[str, Any] | None:
+    """Cancel and return a job, unless it has stopped waiting."""
+    job = client.find(Ops.get_job(job_id))
+    if job is None or not is_waiting(job):
+        return None
+    cancel = Ops.cancel_job(job_id, body={"reason": "its spec is no longer in the applied files"})
+    try:
+        client.call(cancel.only_if(job["revision"]))
+    except PreconditionFailed:
+        return _cancel(client, job_id)
+    return job
+
+
+def _have_scripts_run(client: Client, marks: Applied) -> bool:
+    """Return whether the files' scripts have succeeded. Only then are their registrations known."""
+    for id_ in filter(_code_of, marks.contained):
+        if not (jobs := marks.jobs.get(id_, marks.mark(id_).made).split()):
+            return False
+        job = client.find(Ops.get_job(jobs[0], wait=f"{_REGISTERING_S}s"))
+        if job is not None and job["state"] != "succeeded":
+            note(f"earlier registrations stay until job {jobs[0]} has succeeded; then apply again")
+            return False
+    return True
+
+
+def _code_of(id_: str) -> str:
+    return id_.partition(":")[2].partition(":")[2]
+
+
+def _started_kind(definition: dict[str, Any]) -> str:
+    return str(definition.get("starts") or "").partition("/")[0]
+
+
+def _claims(spec: dict[str, Any] | None) -> set[tuple[str, ...]]:
+    """Return the webhook's path or the consumer group that only one definition can have."""
+    trigger = (spec or {}).get("trigger", spec)
+    match trigger:
+        case {"webhook": {"path": path}}:
+            return {(path,)}
+        case {"stream": {"topic": topic, "group": group}}:
+            return {(topic, group)}
+    return set()

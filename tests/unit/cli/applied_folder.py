@@ -1,0 +1,57 @@
+"""A folder of specs that a test edits and applies, and the specs to put there."""
+
+from __future__ import annotations
+
+import json
+
+AT, LATER = {"at": "2029-01-01T00:00:00Z"}, {"at": "2030-01-01T00:00:00Z"}  # by the node's clock
+CRON = {"cron": "@daily"}
+EVENT = {"event": "order:made"}
+NOUNS = ("schedule", "trigger", "pipeline", "hook")
+
+
+def webhook(path):
+    return {"webhook": {"path": path, "auth": {"scheme": "none"}}}
+
+
+def job(name, trigger=None):
+    spec = {"name": name, "type": "command", "cmd": "echo"}
+    return spec | ({"trigger": trigger} if trigger else {})
+
+
+def pipeline(name, trigger=None):
+    spec = {"name": name, "jobs": {"step": {"type": "command", "cmd": "echo"}}}
+    return spec | ({"trigger": trigger} if trigger else {})
+
+
+class Folder:
+    def __init__(self, served, jobctl, path):
+        self.served, self.jobctl, self.path = served, jobctl, path
+
+    def write(self, **specs):
+        """Write a file for each spec, and delete the files whose spec is None."""
+        for stem, spec in specs.items():
+            file = self.path / f"{stem}.json"
+            file.unlink() if spec is None else file.write_text(json.dumps(spec))
+
+    def apply(self, *flags, only="", code=0, **specs):
+        self.write(**specs)
+        self.served.node.clock.time_ms += 1  # creation times tell namesakes apart
+        path = self.path / f"{only}.json" if only else self.path
+        return self.jobctl("apply", "-f", str(path), "-o", "json", *flags, code=code)
+
+    @staticmethod
+    def results(ran):
+        return [item["result"] for item in json.loads(ran.out)["items"]]
+
+    def there(self):
+        return {
+            f"{noun}/{item['name']}"
+            for noun in NOUNS
+            for item in self.served.api("GET", f"/{noun}s").json["items"]
+        }
+
+    def jobs(self, state=""):
+        """Return the ids of the jobs, newest first."""
+        query = f"?state={state}" if state else ""
+        return [item["id"] for item in self.served.api("GET", f"/jobs{query}").json["items"]]
