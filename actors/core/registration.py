@@ -129,7 +129,8 @@ def _fingerprint(template: JobSpec, wanted: RegistrationSpec, principal: str) ->
     parts = {"trigger": trigger, "placement": placement, "artifacts": artifacts, "files": files}
     checkpoint = template.checkpoint and _hashed(asdict(template.checkpoint), up_to="wait_ms")
     spec = _hashed(asdict(template) | parts | {"checkpoint": checkpoint}, up_to="source")
-    options = wanted._asdict() | {"job": ""}
+    events = wanted.events and _hashed(asdict(wanted.events), up_to="where")
+    options = wanted._asdict() | {"job": "", "events": events}
     del options["idempotent"], options["retry"]  # the template has these
     asked = _hashed(options, up_to="context")
     return hashlib.sha256(msgspec.json.encode((spec, asked, principal), order="sorted")).hexdigest()
@@ -180,6 +181,7 @@ def _source(
     if wanted.cron:
         times = Recurrence(
             cron=wanted.cron,
+            timezone=wanted.timezone or "UTC",
             overlap=wanted.overlap or "skip",
             max_fires=record.max_fires,
             not_after_ms=record.expires_ms,

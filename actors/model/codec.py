@@ -203,7 +203,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Topic: lambda _: 4,
     TriggerRecord: lambda trigger: (
         MANUAL_SCHEMA
-        if trigger.is_manual
+        if trigger.is_newer
         else INHERITED_DATE_SCHEMA
         if trigger.events and trigger.events.inherit_date
         else SEPARATE_SCHEMA

@@ -110,11 +110,15 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     refusal: str = ""  # why it refused last
     refused_ms: int = 0
     stream: StreamSource | None = None
-    paused: bool = False  # of a stream or a server: no job is started
+    paused: bool = False
     serve: ServeSource | None = None
     is_ready: bool = False  # the server's `last` job has passed its readiness probe
     failed_starts: int = 0  # in a row, before the `last` job
     failed_events: FailedEvents | None = None
+    # The revisions between which the last pause skipped events, and the count of all pauses.
+    paused_after: int = 0
+    resumed_after: int = 0
+    skipped: int = 0
 
     @property
     def is_manual(self) -> bool:
@@ -122,9 +126,13 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
         return bool(self.target) and not (self.events or self.webhook or self.stream or self.serve)
 
     @property
-    def can_pause(self) -> bool:
-        """Whether the trigger is of a kind that can be paused."""
-        return self.stream is not None or self.serve is not None
+    def is_newer(self) -> bool:
+        """Whether nodes before `MANUAL_SCHEMA` would misread the record."""
+        return self.is_manual or (self.paused and not (self.stream or self.serve))
+
+    def skips(self, revision: int) -> bool:
+        """Return whether an event of this revision happened during the trigger's pause."""
+        return self.paused_after < revision and (self.paused or revision <= self.resumed_after)
 
 
 ServerState = Literal[

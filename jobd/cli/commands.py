@@ -62,7 +62,7 @@ _SECTIONS: Final = {
         ),
         "trigger": (
             "jobd.cli.triggers.trigger:trigger",
-            "Manage triggers for events, webhooks, streams and servers.",
+            "Run saved jobs, and manage triggers for events and webhooks.",
         ),
         "app": (
             "jobd.cli.jobs.app:app",

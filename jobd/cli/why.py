@@ -8,7 +8,9 @@ from typing import Any, NamedTuple
 import click
 
 from actors.core.text.unmatched import unmatched_in
+from actors.errors import JobdError
 from jobd.cli.base.complete import JOB, RUN
+from jobd.cli.base.failure import NOT_FOUND, of_error
 from jobd.cli.base.output import coloured, note, output_option, print_lines, print_one
 from jobd.cli.base.progress import why_lines
 from jobd.cli.base.session import Session, pass_session
@@ -27,7 +29,7 @@ class _JobByDefault(click.Group):
 def why() -> None:
     """Trace a job or a pipeline run back to its original cause.
 
-    `jobctl why JOB` is short for `jobctl why job JOB`.
+    You can leave out `job`, and a pipeline's name means its newest run.
     """
 
 
@@ -37,7 +39,13 @@ def why() -> None:
 @pass_session
 def why_job(session: Session, reference: str, form: str) -> None:
     """Show what caused a job, the last log line of each attempt, and why the job waits."""
-    job_id = session.job_id(reference)
+    try:
+        job_id = session.job_id(reference)
+    except JobdError as error:
+        if of_error(error) != NOT_FOUND or not session.has_run(reference):
+            raise
+        click.get_current_context().forward(why_run)
+        return
     body = session.client.call(Ops.why_job(job_id))
     leaves = [_attempt(item) for item in body["attempts"]]
     if body["left_out"]:

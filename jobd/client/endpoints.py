@@ -193,6 +193,7 @@ class Ops:
     list_servers = Endpoint("GET /servers", "read")
     get_server = Endpoint("GET /servers/{name}", "read")
     forward_server = Endpoint("GET /triggers/{name}/tunnel", "safe")
+    fire_trigger = Endpoint("POST /triggers/{name}/fire", "keyed")
     pause_trigger = Endpoint("POST /triggers/{name}/pause", "safe")
     resume_trigger = Endpoint("POST /triggers/{name}/resume", "safe")
     commit_batch = Endpoint("POST /jobs/{id}/commit", "once")

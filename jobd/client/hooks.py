@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TypeVar
+from collections.abc import Mapping, Sequence
+from typing import Any, TypeVar
 
 from jobd.api.views.hook_views import (
     DeliveryPage,
@@ -14,6 +15,8 @@ from jobd.api.views.hook_views import (
     HookView,
     Redelivered,
 )
+from jobd.api.views.job_views import Source
+from jobd.api.views.schedule_views import Fired
 from jobd.api.views.trigger_views import (
     ServerPage,
     ServerView,
@@ -24,6 +27,7 @@ from jobd.api.views.trigger_views import (
 )
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Items, pages
+from jobd.client.json_value import json_fields
 from jobd.client.operation import Operation, Spec
 from jobd.client.sent_files import with_spec
 from jobd.client.verb import Section, listing, verb
@@ -71,7 +75,7 @@ class Hooks(Section[C]):
 
 
 class Triggers(Section[C]):
-    """Triggers start a job or a run for each event or webhook."""
+    """Triggers start a job or a run for each event or webhook, or when you ask."""
 
     @verb
     def put(self, name: str, trigger: Spec, *, if_match: int | None = None) -> Flow[TriggerPut]:
@@ -89,13 +93,32 @@ class Triggers(Section[C]):
         return Ops.delete_trigger(name).only_if(if_match)
 
     @verb
+    def source(self, name: str) -> Operation[Source]:
+        """Return a job's spec with its trigger as YAML, which `put` takes. Raises NotFound."""
+        return Ops.get_trigger_source(name, with_trigger=True).into(Source)
+
+    @verb
+    def fire(
+        self,
+        name: str,
+        given: Any = None,
+        *,
+        environment: Mapping[str, str] | None = None,
+        args: Sequence[str] | None = None,
+        tasks: int | None = None,
+    ) -> Operation[Fired]:
+        """Run a saved job or a trigger's job now, with changes for this run. Raises NotFound."""
+        body = json_fields(input=given, environment=environment, args=args, tasks=tasks)
+        return Ops.fire_trigger(name, body=body).into(Fired)
+
+    @verb
     def pause(self, name: str) -> Operation[None]:
-        """Stop a stream trigger or a server from starting new jobs. Raises NotFound."""
+        """Stop a trigger from starting new jobs. Raises NotFound."""
         return Ops.pause_trigger(name)
 
     @verb
     def resume(self, name: str) -> Operation[None]:
-        """Resume a server, or a stream trigger with any paused partitions. Raises NotFound."""
+        """Resume a trigger, with any paused partitions of its stream. Raises NotFound."""
         return Ops.resume_trigger(name)
 
     @verb

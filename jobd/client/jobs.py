@@ -200,6 +200,7 @@ class JobVerbs(Verbs[C]):
         spec: Spec | None = None,
         changes: Mapping[str, Any] | None = None,
         older_copy: bool = False,
+        latest: bool = False,
     ) -> Flow[Accepted]:
         """Submit the spec of a finished job as a new job.
 
@@ -207,9 +208,12 @@ class JobVerbs(Verbs[C]):
         flags of `jobctl run --resume`, as in `{"timeout": "20h", "files": ["."]}`, whereas a `spec`
         inherits nothing. `older_copy` resumes the unchanged spec from the older copy of
         `checkpoint.copy_every`. Raises Conflict if there is no checkpoint.
+
+        `latest` gives the job's input and date to the current spec of its definition.
         """
-        if older_copy and (spec is not None or changes is not None):
-            raise InvalidInput("`older_copy` can't be combined with `spec` or `changes`")
+        if (older_copy or latest) and (spec is not None or changes is not None):
+            option = "latest" if latest else "older_copy"
+            raise InvalidInput(f"`{option}` can't be combined with `spec` or `changes`")
         if changes is not None:
             from jobd.client.resuming import inherited_spec, with_changes
 
@@ -217,7 +221,8 @@ class JobVerbs(Verbs[C]):
                 raise InvalidInput("`changes` needs `resume=True`, and no `spec`")
             spec = with_changes((yield from inherited_spec(id_of(job), changes)), changes)
         if spec is None:
-            again = Ops.retry_job(id_of(job), resume=resume or None, older_copy=older_copy or None)
+            flags = {"resume": resume, "older_copy": older_copy, "latest": latest}
+            again = Ops.retry_job(id_of(job), **{key: on or None for key, on in flags.items()})
             accepted: Accepted = yield again.with_key(idempotency_key).into(Accepted)
             return accepted
         if not resume:

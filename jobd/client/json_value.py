@@ -38,3 +38,8 @@ def _not_finite(value: Any) -> str:
             if found := _not_finite(item):
                 return f"[{index}]{found}"
     return ""
+
+
+def json_fields(**fields: Any) -> bytes:
+    """Return a JSON object without the fields that are None, which an older node may not know."""
+    return json_of({key: value for key, value in fields.items() if value is not None})

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, TypeVar
 
 from jobd.api.views.fire_views import Preview, PreviewedFire, Upcoming, UpcomingFire
@@ -16,7 +16,7 @@ from jobd.api.views.schedule_views import (
 )
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Items, pages
-from jobd.client.json_value import json_of
+from jobd.client.json_value import json_fields, json_of
 from jobd.client.operation import Operation
 from jobd.client.sent_files import with_spec
 from jobd.client.verb import Section, listing, verb
@@ -64,9 +64,17 @@ class Schedules(Section[C]):
         return Ops.resume_schedule(name).into(ScheduleDetail)
 
     @verb
-    def fire(self, name: str, given: Any = None) -> Operation[Fired]:
-        """Run a schedule's job now, optionally with another input. Raises NotFound, Conflict."""
-        body = json_of({"input": given})
+    def fire(
+        self,
+        name: str,
+        given: Any = None,
+        *,
+        environment: Mapping[str, str] | None = None,
+        args: Sequence[str] | None = None,
+        tasks: int | None = None,
+    ) -> Operation[Fired]:
+        """Run a schedule's job now, with changes for this run. Raises NotFound, Conflict."""
+        body = json_fields(input=given, environment=environment, args=args, tasks=tasks)
         return Ops.fire_schedule(name, body=body).into(Fired)
 
     @verb

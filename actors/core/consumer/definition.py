@@ -1,4 +1,4 @@
-"""Create, pause and resume the consumer group of a stream trigger.
+"""Create the consumer group of a stream trigger.
 
 Rules of this file:
 N1  If the topic exists, the transaction that defines the trigger creates the group at its start
@@ -13,13 +13,11 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from actors.core.consumer.consumer import consumers_of
-from actors.core.store.txn import Op, Txn, at
+from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.core.topic.groups import create_group
-from actors.errors import Conflict, NotFound
+from actors.errors import Conflict
 from actors.model import keys
-from actors.model.codec import encode
 from actors.model.topic import Topic
 from actors.model.trigger import StreamSource
 
@@ -87,31 +85,3 @@ def stream_warnings(view: View, source: StreamSource | None) -> tuple[str, ...]:
     if source is None or view.get(keys.topic(source.topic)) is not None:
         return ()
     return (f"{waits_for(view, source)}; the first record that is produced to it will create it",)
-
-
-def set_paused(view: View, name: str, now_ms: int, *, paused: bool) -> Txn | None:
-    """Return what pauses a stream trigger or a server, or resumes it and any paused partitions.
-
-    None when it is so. Raises NotFound, Conflict.
-    """
-    key = keys.trigger(name)
-    entry = view.get(key)
-    if entry is None:
-        raise NotFound(
-            f"there is no trigger {name}", remedy="`jobctl trigger list` lists the triggers."
-        )
-    record = entry.noun
-    if not record.can_pause:
-        raise Conflict(
-            f"the trigger {name} is not a stream trigger or a server, so it can't be paused or "
-            "resumed",
-            remedy="to stop it, delete the trigger, and create it again later",
-        )
-    consumers = () if paused or record.stream is None else consumers_of(view, record.stream)
-    stopped = [each for each in consumers if each.cursor.paused]
-    if record.paused == paused and not stopped:
-        return None
-    checks = [at(key, entry.revision), *[at(each.key, each.revision) for each in stopped]]
-    ops: list[Op] = [(key, encode(replace(record, paused=paused)))]
-    ops += [(each.key, encode(replace(each.cursor, paused=""))) for each in stopped]
-    return Txn(tuple(checks), tuple(ops), now_ms=now_ms)

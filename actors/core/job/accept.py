@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -25,6 +25,7 @@ from actors.core.job.child_inputs import add_to_ancestors
 from actors.core.job.deployed import as_deployed
 from actors.core.job.files import keep_files
 from actors.core.job.input import keep_input
+from actors.core.job.latest import latest_spec
 from actors.core.job.modules import keep_module
 from actors.core.job.resume import resumed_spec, take_checkpoint
 from actors.core.job.shared_code import share_code
@@ -219,6 +220,8 @@ def retry_job(
     cause: Cause | None = None,
     resume: bool = False,
     older_copy: bool = False,
+    latest: bool = False,
+    given_input: Any = None,
 ) -> Txn | None:
     """Return the transaction that runs a finished job again at once, as a new job.
 
@@ -226,6 +229,8 @@ def retry_job(
     `retry_of` is only a name, and the old job may be evicted at any time (R10 doesn't apply). The
     check at(job) ensures that the copy is of the job that the client saw. `cause` is the job that
     made the request, or None for a person. Raises Conflict for a batch or a server.
+
+    With `latest`, the new job has the current definition, and the old input or `given_input`.
     """
     old, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
     if old is None or spec is None or old.noun.state not in TERMINAL:
@@ -236,7 +241,7 @@ def retry_job(
             "again",
             remedy=(
                 "use `jobctl stream redrive` for dead letters, or `jobctl stream reset` for other "
-                "records"
+                "records; both use the current definition"
             ),
         )
     if spec.noun.server is not None:
@@ -244,10 +249,11 @@ def retry_job(
             f"job {job_id} belongs to the server {spec.noun.name}, which starts on demand",
             remedy=f"send it a request, for example through `jobctl job forward {spec.noun.name}`",
         )
-    resumed = resumed_spec(view, job_id) if resume else None
+    again = latest_spec(view, job_id, old.noun, spec.noun, given_input) if latest else spec.noun
+    resumed = resumed_spec(view, job_id) if resume and not latest else None
     txn = accept(
         view,
-        resumed or msgspec.structs.replace(cache.refreshing(spec.noun), trigger=Trigger()),
+        resumed or msgspec.structs.replace(cache.refreshing(again), trigger=Trigger()),
         new_id,
         now_ms=now_ms,
         principal=principal,

@@ -13,7 +13,7 @@ from actors.core.schedule.turn import Turn
 from actors.core.security.expired_tokens import has_ended
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import Entry, View
-from actors.core.trigger.start import Refused
+from actors.core.trigger.start import Adaptation, Refused, unchanged
 from actors.errors import Busy, Conflict, InvalidInput, NotFound, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
@@ -127,6 +127,7 @@ def fire_now(
     given_input: Any = None,
     cause: Cause | None = None,
     trace: str = "",
+    override: Adaptation = unchanged,
 ) -> Txn | Refused:
     """Return the transaction that starts a schedule's job or run now, despite its overlap policy.
 
@@ -142,6 +143,7 @@ def fire_now(
         principal=principal,
         cause=cause,
         trace=trace,
+        override=override,
     )
     if isinstance(started, Refused):
         return started

@@ -14,7 +14,7 @@ from actors.core.schedule.moment import fire_id, fire_name, rfc3339
 from actors.core.schedule.overlap import WAITING_FOR_NODE, overlap_reason
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import Entry, View
-from actors.core.trigger.start import Refused, end, is_open, start
+from actors.core.trigger.start import Adaptation, Refused, end, is_open, start, unchanged
 from actors.errors import Busy
 from actors.model import keys
 from actors.model.cause import Cause, CauseKind
@@ -65,6 +65,7 @@ class Turn:
         principal: str = "",
         cause: Cause | None = None,
         trace: str = "",
+        override: Adaptation = unchanged,
     ) -> str | Refused:
         """Start the target for a nominal time, and return the id of the job or run.
 
@@ -84,6 +85,7 @@ class Turn:
                 now_ms=self._now_ms,
                 principal=principal or schedule.principal,
                 trace=trace,
+                override=override,
             )
         except Busy as error:
             return Refused("busy", error.message)

@@ -33,6 +33,7 @@ class RegistrationSpec(NamedTuple):
     overlap: Overlap | None = None
     idempotent: bool = False
     retry: Retry | None = None  # None: that of the registering job
+    timezone: str = ""
 
 
 _FUNCTION: Final = JS.form["function"].kind
@@ -43,6 +44,7 @@ _FIELDS: Final = {
     "function": Field("function", _FUNCTION, "the function to call"),
     "entrypoint": Field("function", _FUNCTION, "an alias of `function`"),
     "cron": SCHEDULE["cron"],
+    "timezone": SCHEDULE["timezone"],
     "events": Field("events", EVENT, "a glob, a list of globs, or {type, filter}"),
     "stream": Field(
         "stream", REGISTERED_STREAM, "the topic whose records the function is called for"
@@ -85,8 +87,9 @@ def _check_choices(value: dict[str, Any], problems: Problems) -> None:
         problems.add(
             ("limit",), "limit can only be used with cron or events; for a stream, use ttl"
         )
-    if "overlap" in given and "cron" not in given:
-        problems.add(("overlap",), "overlap can only be used with cron")
+    for key in ("overlap", "timezone"):
+        if key in given and "cron" not in given:
+            problems.add((key,), f"{key} can only be used with cron")
     if "stream" in given and value.get("idempotent") is False:
         problems.add(
             ("idempotent",),

@@ -8,16 +8,19 @@ from __future__ import annotations
 import re
 from typing import Any, Final, NamedTuple
 
+from msgspec.structs import replace
+
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.form import AS_WRITTEN
+from actors.core.spec.job import parse_job
 from actors.core.spec.kinds import NAME, Field, record, text
 from actors.core.spec.problems import TooManyProblemsError, placed_warnings, shown
 from actors.core.spec.sources import BESIDE_EVENT, EVENT, WEBHOOK, take_beside_event
 from actors.core.webhook.holes import wrong_hole
-from actors.errors import Problem, TooLarge
+from actors.errors import InvalidSpec, Problem, TooLarge
 from actors.limits import HOOK_BYTES
-from actors.model.spec import JobSpec
+from actors.model.spec import JobSpec, Trigger
 from actors.model.target import Target
 from actors.model.trigger import EventSource, ServeSource, StreamSource, WebhookSource
 
@@ -56,6 +59,13 @@ class TriggerSpec(NamedTuple):
     serve: ServeSource | None = None
     warnings: tuple[Problem, ...] = ()
 
+    @classmethod
+    def of_job(cls, spec: JobSpec) -> TriggerSpec:
+        """Return the trigger that a job's spec defines."""
+        own, template = spec.trigger, replace(spec, trigger=Trigger())
+        target = Target("job", spec.name)
+        return cls(own.events, own.webhook, target, "", template, {}, own.stream, own.serve)
+
 
 def trigger_schema() -> dict[str, Any]:
     """Return the JSON Schema of a trigger."""
@@ -64,6 +74,21 @@ def trigger_schema() -> dict[str, Any]:
         "title": "JobD trigger",
         **record(_FIELDS, dict).schema,
     }
+
+
+def parse_trigger_or_job(source: bytes, name: str, now_ms: int) -> TriggerSpec:
+    """Read a standalone trigger, or a job spec that defines one. Raises InvalidSpec, TooLarge."""
+    value = read_document(source, "", AS_WRITTEN).value
+    if type(value) is not dict or "type" not in value:
+        return parse_trigger(source, name=name)
+    warnings: list[Problem] = []
+    spec = parse_job(source, now_ms=now_ms, warnings=warnings)
+    if spec.name != name:
+        raise InvalidSpec([Problem("$.name", 0, 0, f"the name must match the trigger's, {name}")])
+    if not spec.trigger.defines or spec.trigger.recurrence is not None:
+        text = "expected manual, event, webhook, stream or serve; for others, use `jobctl apply`"
+        raise InvalidSpec([Problem("$.trigger", 0, 0, text)])
+    return TriggerSpec.of_job(spec)._replace(warnings=tuple(warnings))
 
 
 def parse_trigger(source: bytes, *, name: str = "") -> TriggerSpec:

@@ -20,7 +20,7 @@ from actors.core.job.files import remove_template
 from actors.core.job.work import load_job
 from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Op, Txn, absent, at
-from actors.core.store.view import View
+from actors.core.store.view import Entry, View
 from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
@@ -40,6 +40,16 @@ class Change(NamedTuple):
 def next_place(view: View) -> tuple[int, int]:
     """Return the place behind all that has happened."""
     return view.revision, LAST_K
+
+
+def find_trigger(view: View, name: str) -> Entry[TriggerRecord]:
+    """Return a trigger's record. Raises NotFound."""
+    entry = view.get(keys.trigger(name))
+    if entry is None:
+        raise NotFound(
+            f"there is no trigger {name}", remedy="`jobctl trigger list` lists the triggers."
+        )
+    return entry
 
 
 def define_trigger(view: View, name: str, record: TriggerRecord, *, resumes: bool = True) -> Change:
@@ -72,7 +82,10 @@ def define_trigger(view: View, name: str, record: TriggerRecord, *, resumes: boo
             refusal=before.refusal,
             refused_ms=before.refused_ms,
             failed_events=before.failed_events,
-            paused=before.paused and record.can_pause,
+            paused=before.paused,
+            paused_after=before.paused_after,
+            resumed_after=before.resumed_after,
+            skipped=before.skipped,
             is_ready=before.is_ready and record.serve is not None,
         )
     if record.serve is not None and level_of(view) < KEEP_SCHEMA:
@@ -95,9 +108,7 @@ def remove_trigger(view: View, name: str) -> Change:
 
     Raises NotFound.
     """
-    entry = view.get(keys.trigger(name))
-    if entry is None:
-        raise NotFound(f"there is no trigger {name}")
+    entry = find_trigger(view, name)
     record = entry.noun
     ops: list[Op] = [(keys.trigger(name), None), *released(view, name)]
     if record.target is not None and record.target.kind == "job":

@@ -15,6 +15,7 @@ E5  Events that no node has any more are a gap, which `jobd:trigger:gap` reports
 E6  If the store has no space for an event's data or its job's idempotency key, that event and all
     later ones wait, because the event was already accepted.
 E7  A registered trigger starts nothing beyond its limit or its time to live.
+E8  An event that happened during a trigger's pause is skipped and counted.
 """
 
 from __future__ import annotations
@@ -129,6 +130,7 @@ class _Firing:
         self._events: list[EventDraft] = []
         self._refused: list[tuple[Event, Refused]] = []
         self._fires = 0
+        self._skipped = 0
         self._checked = 0  # steps of checks
         self._bytes = 0
         self._last = ""
@@ -140,6 +142,9 @@ class _Firing:
         record = self._record
         assert record.target is not None, "events fire what starts something"
         if not may_fire(self._view, self._key, record.fires + self._fires, now_ms):
+            return True
+        if isinstance(record, TriggerRecord) and record.skips(event.place[0]):
+            self._skipped += 1
             return True
         kind: CauseKind = "hook" if isinstance(record, HookRecord) else "event"
         cause = chained(kind, event.id, self._key, cause_of(event))
@@ -193,6 +198,8 @@ class _Firing:
             last=self._last or record.last,
             last_ms=now_ms if self._fires else record.last_ms,
         )
+        if isinstance(moved, TriggerRecord):
+            moved = msgspec.structs.replace(moved, skipped=moved.skipped + self._skipped)
         if refused:
             failed = [
                 FailedEvent(event.id, finding)

@@ -35,6 +35,13 @@ from actors.model.run import RUN_TERMINAL
 from actors.model.spec import JobSpec
 from actors.model.target import Target
 
+Adaptation = Callable[[JobSpec], JobSpec]
+
+
+def unchanged(spec: JobSpec) -> JobSpec:
+    """The adaptation that changes nothing."""
+    return spec
+
 
 class Refused(NamedTuple):
     """Nothing starts. `reason`: `cause_depth`, `no_template`, `input`, `duplicate`, `busy`.
@@ -57,14 +64,15 @@ def start(
     principal: str,
     trace: str = "",
     date: str = "",
-    adapt: Callable[[JobSpec], JobSpec] = lambda spec: spec,
+    override: Adaptation = unchanged,
+    adapt: Adaptation = unchanged,
 ) -> Txn | Refused:
     """Return the transaction that starts a target, or why it can't start.
 
     `given_input` is its input; None leaves the template's own. `new_id` is the id of the job or run
     to be, `principal` the token that answers for it, `trace` the traceparent that it goes on.
-    `date` replaces its own date, and `adapt` changes a job's spec at the end.
-    Raises Busy while the store has no room for it.
+    `date` replaces its own date. `override` changes a job's template before it gets its input, and
+    `adapt` its spec at the end. Raises Busy while the store has no room for it.
     """
     if refused := too_deep(cause):
         return refused
@@ -74,11 +82,11 @@ def start(
         begun = trigger(view, name, run_id=new_id, inputs=given_input, now_ms=now_ms, **origin)
         return Refused(begun.reason, begun.detail) if isinstance(begun, NotBegun) else begun
     key = keys.template(target.name)
-    template = view.get(key)
-    if template is None:
+    if (template := view.get(key)) is None:
         return Refused("no_template", f"there is no {key}")
+    overridden = override(template.noun)
     try:
-        spec = with_input(template.noun, given_input)
+        spec = with_input(overridden, given_input)
     except InvalidInput as error:
         return Refused("input", error.message)
     uses = _own_key(spec)

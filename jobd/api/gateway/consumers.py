@@ -1,10 +1,10 @@
-"""Manage jobs that consume topics for the API: starting offsets, pauses, commits and redrives."""
+"""Manage jobs that consume topics for the API: starting offsets, commits and redrives."""
 
 from __future__ import annotations
 
 from actors.core.consumer.commit import commit
 from actors.core.consumer.dead_letters import redrive, redriven_source
-from actors.core.consumer.definition import Starts, check_group, set_paused
+from actors.core.consumer.definition import Starts, check_group
 from actors.core.store.txn import Txn
 from actors.core.topic.requests import Describe
 from actors.model import keys
@@ -35,15 +35,6 @@ class Consumers:
         if entry is None:
             return None
         return Starts(entry.noun, await self._groups.resolve(entry.noun, source.start_from))
-
-    async def set_paused(self, name: str, *, paused: bool) -> int:
-        """Pause or resume a stream trigger. Raises NotFound, Conflict."""
-
-        def decide() -> Txn | int:
-            txn = set_paused(self._view, name, self._clock.now_ms(), paused=paused)
-            return txn or self._view.revision
-
-        return await self._writer.write(decide, frees=True)
 
     async def commit(self, job_id: str, attempt: int, offset: int | None) -> int:
         """Commit records of a running job. Raises NotFound, Conflict, InvalidInput."""

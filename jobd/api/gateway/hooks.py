@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import msgspec
 
 from actors import limits
 from actors.core.alert.announce import destinations
 from actors.core.consumer.definition import Starts, with_group
 from actors.core.job.files import put_template
+from actors.core.pausing import set_paused
 from actors.core.records.content import Change
 from actors.core.records.names import check_known
 from actors.core.registration import deregister, registered_by, unregistered
@@ -23,23 +26,29 @@ from actors.core.trigger import (
     remove_hook,
     remove_trigger,
 )
+from actors.core.trigger.by_hand import fire_trigger
 from actors.core.trigger.definition import remove_own_secret
 from actors.core.trigger.deliveries import OwnMessage, backlog, enqueue_own
+from actors.core.trigger.start import Adaptation, Refused
 from actors.errors import (
     Busy,
     Conflict,
     NotFound,
 )
 from actors.model import keys
+from actors.model.cause import Cause
 from actors.model.codec import encode
 from actors.model.event import event_id
 from actors.model.hook import Alert, HookRecord
-from actors.model.spec import JobSpec, Trigger
+from actors.model.spec import JobSpec
 from actors.model.target import Target
 from actors.model.trigger import TriggerRecord
+from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import RequestKey, Written
 from jobd.api.gateway.consumers import Consumers
+from jobd.api.gateway.refusal import refusal
 from jobd.api.gateway.repeats import Repeats
+from jobd.api.gateway.schedules import check_input
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_place
 
@@ -70,9 +79,10 @@ class Hooks:
 
         def decide() -> Txn:
             check_place(self._state, keys.trigger(name), if_match, if_none_match)
-            return self._definition(name, spec, principal)
+            return self._definition(name, spec, principal, starts)
 
         await self._writer.catch_up()  # it begins with what happens next
+        starts = await self._consumers.starts(spec.stream)
         return await self._writer.write(decide)
 
     async def define_job(self, spec: JobSpec, *, principal: str, request: RequestKey) -> Written:
@@ -80,14 +90,9 @@ class Hooks:
 
         Raises Conflict, InvalidSpec, IdempotencyMismatch, InFlight.
         """
-        trigger = spec.trigger
-        template = msgspec.structs.replace(spec, trigger=Trigger())
-        target = Target("job", spec.name)
-        wanted = TriggerSpec(
-            trigger.events, trigger.webhook, target, "", template, {}, trigger.stream, trigger.serve
-        )
+        wanted = TriggerSpec.of_job(spec)
         await self._writer.catch_up()
-        starts = await self._consumers.starts(trigger.stream)
+        starts = await self._consumers.starts(wanted.stream)
         written, _ = await self._repeats.write(
             lambda: self._definition(spec.name, wanted, principal, starts),
             request,
@@ -96,7 +101,7 @@ class Hooks:
         return written
 
     def _definition(
-        self, name: str, spec: TriggerSpec, principal: str, starts: Starts | None = None
+        self, name: str, spec: TriggerSpec, principal: str, starts: Starts | None
     ) -> Txn:
         """The trigger and the template of what it starts, in one transaction."""
         self._check_secrets(spec.webhook.secrets if spec.webhook is not None else ())
@@ -137,6 +142,47 @@ class Hooks:
             return Txn(change.checks + job.checks, change.ops + job.ops, job.events, now_ms=now_ms)
 
         return await self._writer.write(decide, frees=True)
+
+    async def set_paused(self, name: str, *, paused: bool) -> int:
+        """Pause or resume a trigger. Raises NotFound."""
+
+        def decide() -> Txn | int:
+            txn = set_paused(self._state, name, self._clock.now_ms(), paused=paused)
+            return txn or self._state.revision
+
+        await self._writer.catch_up()  # it applies to the events that happen next
+        return await self._writer.write(decide, frees=True)
+
+    async def fire(
+        self,
+        name: str,
+        given: Any,
+        override: Adaptation,
+        *,
+        request: RequestKey,
+        cause: Cause | None,
+    ) -> tuple[Written, str]:
+        """Start a trigger's target once, and return the id. Raises NotFound, Conflict."""
+        check_input(given)
+        new_id = self._repeats.new_id()
+
+        def decide() -> Txn:
+            txn = fire_trigger(
+                self._state,
+                name,
+                new_id=new_id,
+                now_ms=self._clock.now_ms(),
+                principal=request.owner,
+                given_input=given,
+                override=override,
+                cause=cause,
+                trace=CURRENT.get() or "",
+            )
+            if isinstance(txn, Refused):
+                raise refusal(txn, remedy="update the trigger")
+            return txn
+
+        return await self._repeats.write(decide, request, made=new_id)
 
     # -- hooks
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
+from typing import Any
 
 import msgspec
 
@@ -12,6 +13,7 @@ from actors.core.job.cache import forget
 from actors.core.job.calls import record_call
 from actors.core.job.deployed import as_deployed
 from actors.core.job.inheritance import as_child
+from actors.core.job.latest import latest_spec
 from actors.core.job.work import Work, load_job
 from actors.core.records import buckets
 from actors.core.security.succession import key_owner
@@ -123,14 +125,17 @@ class Jobs:
         cause: Cause | None = None,
         resume: bool = False,
         older_copy: bool = False,
+        latest: bool = False,
+        given_input: Any = None,
     ) -> Submitted:
-        """Submit a finished job's spec as a new job.
+        """Submit a finished job's spec, or with `latest` its current definition, as a new job.
 
         Raises NotFound, PreconditionFailed, or Conflict if the job hasn't finished.
         """
         now_ms = self._clock.now_ms()
         known_as = await self._identify(idempotency_key, principal, now_ms)
-        body_hash = hash_key(f"{'older ' * older_copy}{'resume' if resume else 'retry'} {job_id}")
+        asked = f"{'older ' * older_copy}{'resume' if resume else 'retry'} {job_id}"
+        body_hash = hash_key(f"{asked} latest {given_input!r}" if latest else asked)
 
         def make() -> tuple[JobSpec, Txn]:
             job, spec = self.find(job_id), self._state.get(keys.spec(job_id))
@@ -148,12 +153,16 @@ class Jobs:
                 cause=cause,
                 resume=resume,
                 older_copy=older_copy,
+                latest=latest,
+                given_input=given_input,
             )
             if txn is None:
                 raise Conflict(
                     f"job {job_id} has not finished",
                     remedy="wait for it to finish, or cancel it first",
                 )
+            if latest:
+                return latest_spec(self._state, job_id, job.noun, spec.noun, given_input), txn
             return spec.noun, txn
 
         return await self._once(make, known_as, principal, body_hash, now_ms)

@@ -12,7 +12,7 @@ from actors.core.job_schedule import schedule_job
 from actors.core.registration import deregister, registered_by
 from actors.core.store.state import State
 from actors.core.store.txn import Txn, with_checks
-from actors.core.trigger.start import Refused
+from actors.core.trigger.start import Adaptation, Refused
 from actors.errors import Conflict, InvalidInput
 from actors.model import keys
 from actors.model.cause import Cause
@@ -102,13 +102,19 @@ class Schedules:
         return await self._writer.write(decide, frees=True)
 
     async def fire(
-        self, name: str, given: Any, *, request: RequestKey, cause: Cause | None = None
+        self,
+        name: str,
+        given: Any,
+        override: Adaptation,
+        *,
+        request: RequestKey,
+        cause: Cause | None,
     ) -> tuple[Written, str]:
         """Start what a schedule starts, once; return its id.
 
         Raises NotFound, Conflict, and InvalidInput for an input that can't be stored.
         """
-        _check_input(given)
+        check_input(given)
         new_id = self._new_id()
 
         def decide() -> Txn:
@@ -120,6 +126,7 @@ class Schedules:
                 principal=request.owner,
                 given_input=given,
                 cause=cause,
+                override=override,
                 trace=CURRENT.get() or "",
             )
             if isinstance(txn, Refused):
@@ -135,7 +142,7 @@ class Schedules:
 
         Raises NotFound, InvalidInput, TooLarge, Busy.
         """
-        _check_input(given)
+        check_input(given)
         new_id = self._new_id()
 
         def decide() -> Txn:
@@ -154,6 +161,7 @@ class Schedules:
         return await self._repeats.write(decide, request, made=new_id)
 
 
-def _check_input(given: Any) -> None:
+def check_input(given: Any) -> None:
+    """Raise InvalidInput for an input that can't be stored."""
     if wrong := not_carried(given):
         raise InvalidInput(f"the input can't be used: {wrong}")

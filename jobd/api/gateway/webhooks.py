@@ -15,11 +15,20 @@ from actors.core.job import within
 from actors.core.security.sealing import Vault
 from actors.core.store.txn import Txn
 from actors.core.trigger import receive
+from actors.core.trigger.definition import find_trigger
 from actors.core.trigger.start import Refused
 from actors.core.webhook.inbound import Unproven, prove
 from actors.core.webhook.payload import is_quick, payload_of
 from actors.core.webhook.sender import answer_to_test, is_ping, manner_of, patience_ms
-from actors.errors import Busy, Conflict, JobdError, NotFound, TooLarge, Unauthenticated
+from actors.errors import (
+    Busy,
+    Conflict,
+    JobdError,
+    NotFound,
+    TooLarge,
+    Unauthenticated,
+    Unavailable,
+)
 from actors.model import keys
 from actors.model.event import event_id, is_where
 from actors.model.target import Target
@@ -124,6 +133,8 @@ class Webhooks:
         def unchanged() -> int:
             if self._trigger_of(path) != found:
                 raise _ChangedError(f"the webhook {path} has just been changed")
+            if find_trigger(self._state, name).noun.paused:
+                raise Unavailable(f"the webhook {path} is paused", remedy="Send it again later.")
             return self._state.revision
 
         answer = answer_to_test(headers, payload.body)

@@ -16,18 +16,19 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.consumer.definition import stream_warnings
 from actors.core.history.list_order import Order
+from actors.core.job.latest import is_outdated
 from actors.core.job.output import output_of
 from actors.core.job.resume import with_old_files
 from actors.core.records.source_text import with_source
 from actors.core.spec import job_schema, parse_job
 from actors.core.store.view import View
+from actors.core.trigger.definition import find_trigger
 from actors.errors import (
     Conflict,
     Forbidden,
     IdempotencyMismatch,
     InvalidSpec,
     JobdError,
-    NotFound,
     Problem,
 )
 from actors.model import keys
@@ -39,6 +40,7 @@ from jobd.api.base.problem import Place, problem_of
 from jobd.api.base.reading import read_text
 from jobd.api.gateway import Submitted
 from jobd.api.gateway.known_specs import ReadSpec
+from jobd.api.gateway.schedules import check_input
 from jobd.api.history.callers import own_call, own_job, own_steps
 from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
 from jobd.api.jobs.code_warnings import code_warnings
@@ -94,6 +96,13 @@ class RetryQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=T
 
     resume: bool = False
     older_copy: bool = False
+    latest: bool = False
+
+
+class RetryBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """With `latest`, an input for the new job instead of the old job's."""
+
+    input: Any = None
 
 
 class CancelBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -160,10 +169,8 @@ async def _stated_cause(call: Call[SubmitQuery, bytes]) -> Cause | None:
         return retried(old_id, find_job(await view_of(call.gateway, old_id), old_id).noun.cause)
     if not name:
         return None
-    entry = call.gateway.view.get(keys.trigger(name))
-    if entry is None:
-        raise NotFound(f"there is no trigger {name}", remedy="`jobctl trigger list` lists them.")
-    if entry.noun.can_pause or entry.noun.target != Target("job", name):
+    record = find_trigger(call.gateway.view, name).noun
+    if record.serve or record.target != Target("job", name) or (record.is_manual and record.paused):
         raise Conflict(f"the trigger {name} has no job that can run by itself")
     return Cause("request", keys.trigger(name))
 
@@ -260,6 +267,8 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
         has_bytes = b'"contentEncoding":"base64"' in msgspec.json.encode(spec.noun.output_schema)
         retry = call.gateway.job_index.retried_by(job_id)
         detail = replace(detail, retried_by=retry, output_has_bytes=has_bytes)
+    if not call.query.output and is_outdated(view, job_id):
+        detail = replace(detail, outdated=True)
     if detail.state == "running":
         (detail,) = await with_progress(call.gateway, await with_pool_waits(call.gateway, [detail]))
     return Reply(shown_to(call.principal, detail), etag=detail.revision)
@@ -298,12 +307,18 @@ def _with_local_cancel(call: Call[Any, Any], detail: JobDetail) -> JobDetail:
     return replace(detail, cancel_requested=True, cancelled_locally=True, sentence="stopping")
 
 
-async def retry_job(call: Call[RetryQuery, None]) -> Reply:
+async def retry_job(call: Call[RetryQuery, RetryBody]) -> Reply:
     """Submit a finished job's spec again as a new job.
 
     With `resume`, the new job continues from the checkpoint. Otherwise it starts
     from scratch, and a warning mentions any checkpoint.
+
+    With `latest`, the new job has the current spec of the saved job, schedule, trigger or hook,
+    and the old job's input and date.
     """
+    if call.body.input is not None and not call.query.latest:
+        raise Conflict("`input` works only with `latest`")
+    check_input(call.body.input)
     if call.query.older_copy and not call.query.resume:
         raise Conflict("`older_copy` works only with `resume`")
     await check_present(call.gateway, call.path("id"))
@@ -315,8 +330,11 @@ async def retry_job(call: Call[RetryQuery, None]) -> Reply:
         cause=await submitter_of(call),
         resume=call.query.resume,
         older_copy=call.query.older_copy,
+        latest=call.query.latest,
+        given_input=call.body.input,
     )
-    warnings = retry_warnings(call.gateway.view, call.path("id"), resume=call.query.resume)
+    view, old_id, query = call.gateway.view, call.path("id"), call.query
+    warnings = retry_warnings(view, old_id, made.job_id, resume=query.resume, latest=query.latest)
     return accepted(made, list(warnings))
 
 
@@ -464,11 +482,12 @@ ROUTES: Final = (
         retry_job,
         "Run a finished job again",
         query=RetryQuery,
+        body=RetryBody,
         returns=Accepted,
         status=202,
         repeatable=True,
         conditional=True,
         headers=("Location",),
-        errors=("conflict",),
+        errors=("conflict", "invalid_spec"),
     ),
 )

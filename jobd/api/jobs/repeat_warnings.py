@@ -5,27 +5,28 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from msgspec.structs import replace
-
-from actors.core.health.subjects import subjects_of_job
 from actors.core.job.checkpoint import saved
+from actors.core.job.input import whole
+from actors.core.job.latest import is_outdated, template_of
 from actors.core.job.resume import resumed_spec
 from actors.core.job.work import Work, load_job
 from actors.core.spec.form import PROGRAM_KEYS
+from actors.core.spec.problems import shown
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.spec import JobSpec
-from actors.model.target import Target
 from jobd.api.base.problem import Place
 from jobd.api.jobs.written_job import written_job
 
 _NESTED: Final = ("checkpoint", "environment", "labels", "placement", "resources")
-_STARTERS: Final = (keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS)
+_OF_ONE_RUN: Final = ("args", "command", "environment", "tasks")
 _NOT_MISSED: Final = PROGRAM_KEYS - {"image"} | {"idempotency", "input_digest", "module_digest"}
 
 
-def retry_warnings(view: View, old_id: str, *, resume: bool) -> Iterator[Place]:
-    """Yield the warnings for a new job that has an old job's spec."""
+def retry_warnings(
+    view: View, old_id: str, new_id: str, *, resume: bool, latest: bool
+) -> Iterator[Place]:
+    """Yield the warnings for a new job that has an old job's spec or input."""
     if (old := load_job(view, old_id)) is None:
         return
     if old.job.state != "succeeded" and saved(view, old_id):
@@ -36,12 +37,12 @@ def retry_warnings(view: View, old_id: str, *, resume: bool) -> Iterator[Place]:
         yield Place("$.checkpoint", 0, 0, text)
     if old.spec.app_call is not None and not resume:  # it gets its app's current version
         return
-    if starter := _changed_starter(view, old):
-        kind, _, name = starter.partition("/")
-        remedy = "cause its event again" if kind == "hook" else f"run `jobctl {kind} run {name}`"
+    if latest:
+        yield from _latest_warnings(view, old, new_id)
+    elif is_outdated(view, old_id):
         text = (
-            f"the {kind} {name} has changed, but the new job has the old spec; to use the current "
-            f"spec, {remedy}"
+            f"the definition of {old.job.name} has changed, but the new job has the old spec; to "
+            f"use the current spec, run `jobctl retry {old_id} --latest`"
         )
         yield Place("$", 0, 0, text)
     elif _has_sent_files(old.spec):
@@ -67,21 +68,22 @@ def resume_warnings(view: View, old_id: str, new_id: str, given: JobSpec) -> Ite
             yield Place("$.files", 0, 0, text)
 
 
-def _changed_starter(view: View, work: Work) -> str:
-    """Return the schedule, trigger or hook that started a job, if its spec has changed since."""
-    while work.job.retry_of and (earlier := load_job(view, work.job.retry_of)):
-        work = earlier
-    subjects = subjects_of_job(view, work.key, work.job, work.spec)
-    starter = next((each for each in subjects if each.startswith(_STARTERS)), "")
-    definition = view.get(starter) if starter else None
-    target: Target | None = getattr(definition and definition.noun, "target", None)
-    if target is None or target.kind != "job":
-        return ""
-    template, spec = view.get(keys.template(target.name)), view.get(keys.spec(work.job_id))
-    if template is None or spec is None or template.revision < spec.revision:
-        return ""
-    # A template also has the text of its trigger, whose changes don't matter to a job.
-    return starter if replace(template.noun, source="") != spec.noun else ""
+def _latest_warnings(view: View, old: Work, new_id: str) -> Iterator[Place]:
+    """Name the old input that hides the definition's, and the changes that one run may have had."""
+    new, template = view.get(keys.spec(new_id)), template_of(view, old.job)
+    if new is None or template is None:
+        return
+    own, given = template.noun.input, whole(view, new.noun).input
+    for key, value in own.items() if isinstance(own, dict) and isinstance(given, dict) else ():
+        if given.get(key) != value:
+            text = (
+                f"the input {key} is {shown(given.get(key))}, not the definition's {shown(value)}"
+            )
+            yield Place("$.input", 0, 0, text)
+    before, after = written_job(old.spec), written_job(new.noun)
+    if others := [key for key in _OF_ONE_RUN if before.get(key) != after.get(key)]:
+        text = f"the new job has the definition's {' and '.join(others)}, not the old job's"
+        yield Place("$", 0, 0, text)
 
 
 def _has_sent_files(spec: JobSpec) -> bool:

@@ -18,7 +18,15 @@ _UNITS: Final = {
     "ms": UNIT_MS,
     "bytes": {"GiB": 2**30, "MiB": 2**20, "KiB": 2**10, "B": 1},
 }
-_VERBATIM: Final = ("environment", "input", "input_schema", "labels", "modules", "output_schema")
+_VERBATIM: Final = (
+    "environment",
+    "filter",
+    "input",
+    "input_schema",
+    "labels",
+    "modules",
+    "output_schema",
+)
 _FOLDED_IN: Final = (
     "app_call",
     "argv",
@@ -109,13 +117,33 @@ def _trigger(trigger: Trigger) -> dict[str, Any] | str:
         return "manual"
     recurrence = trigger.recurrence
     if recurrence is None:
-        return normal_form(trigger)
+        return _source(trigger) or normal_form(trigger)
     fields = normal_form(recurrence)
     if len(recurrence.cron) == 1:
         fields["cron"] = recurrence.cron[0]
     if "catchup" in fields or recurrence.starting_deadline_ms:  # their defaults affect each other
         fields["catchup"] = asdict(recurrence.catchup)
     return fields
+
+
+def _source(trigger: Trigger) -> dict[str, Any]:
+    """Return the written form of a source whose stored form differs."""
+    if events := trigger.events:
+        beside = _given(filter=dict(events.where), inherit_date=events.inherit_date)
+        return {"event": list(events.types), **beside}
+    if hook := trigger.webhook:
+        auth = _given(scheme=hook.scheme, secret=list(hook.secrets))
+        rest = _given(wait_ms=hook.wait_ms, filter=dict(hook.where))
+        return {"webhook": {"path": hook.path, "auth": auth, **rest}}
+    if stream := trigger.stream:
+        start = stream.start_from
+        places = {"time": stamp(start.time_ms), "offsets": {str(k): n for k, n in start.offsets}}
+        return {"stream": normal_form(stream) | {"start_from": places.get(start.at, start.at)}}
+    return {}
+
+
+def _given(**fields: Any) -> dict[str, Any]:
+    return {key: value for key, value in fields.items() if value}
 
 
 def _with_units(fields: dict[str, Any]) -> dict[str, Any]:

@@ -38,6 +38,12 @@ class JobSourceQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only
     resume: bool = False
 
 
+class TriggerSourceQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """With `with_trigger`, the text is the whole definition, which you can edit and put."""
+
+    with_trigger: bool = False
+
+
 async def get_job_source(call: Call[JobSourceQuery, None]) -> Reply:
     """Return the spec of a job as text.
 
@@ -74,13 +80,16 @@ async def get_schedule_source(call: Call[ReadQuery, None]) -> Reply:
     return Reply(Source(spec.source or await _yaml(written_job(spec)), entry.revision))
 
 
-async def get_trigger_source(call: Call[ReadQuery, None]) -> Reply:
-    """Return the spec of a trigger's jobs, without the trigger, as text."""
+async def get_trigger_source(call: Call[TriggerSourceQuery, None]) -> Reply:
+    """Return the spec of a trigger's jobs as text, by default without the trigger."""
     view, name = call.gateway.view, name_of(call.path("name"))
     entry, template = view.get(keys.trigger(name)), view.get(keys.template(name))
     if entry is None or template is None:
         raise NotFound(f"there is no trigger {name} that starts jobs")
-    return Reply(Source(await _yaml(written_job(template.noun)), entry.revision))
+    spec = replace(template.noun, source="")
+    if call.query.with_trigger:
+        spec = replace(template.noun, trigger=Trigger.of(entry.noun))
+    return Reply(Source(spec.source or await _yaml(written_job(spec)), entry.revision))
 
 
 async def get_pipeline_source(call: Call[ReadQuery, None]) -> Reply:
@@ -110,7 +119,12 @@ ROUTES: Final = tuple(
             ReadQuery,
             "Get a schedule's spec as text",
         ),
-        ("/triggers/{name}/source", get_trigger_source, ReadQuery, "Get a trigger's job as text"),
+        (
+            "/triggers/{name}/source",
+            get_trigger_source,
+            TriggerSourceQuery,
+            "Get a trigger's job as text",
+        ),
         (
             "/pipelines/{name}/source",
             get_pipeline_source,

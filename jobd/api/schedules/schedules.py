@@ -22,6 +22,7 @@ from jobd.api.base.problem import Place
 from jobd.api.jobs.code_warnings import code_warnings
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
+from jobd.api.jobs.overrides import FireBody
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
@@ -43,12 +44,6 @@ class ScheduleQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=
     """Schedules whose names begin with `prefix`."""
 
     prefix: str = ""
-
-
-class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The input for the job or run. If it is null, the input in the spec is used."""
-
-    input: Any = None
 
 
 class BackfillBody(
@@ -121,9 +116,11 @@ async def resume_schedule(call: Call[ChangeQuery, None]) -> Reply:
 
 async def fire_schedule(call: Call[ChangeQuery, FireBody]) -> Reply:
     """Run a schedule's job now, regardless of its scheduled times."""
+    call.body.check_target(entry_of(call.gateway.view, call.path("name")).noun.target)
     written, made = await call.gateway.schedules.fire(
-        _name(call),
+        call.path("name"),
         call.body.input,
+        call.body.override,
         request=call.request_key(f"fire {call.path('name')}"),
         cause=await submitter_of(call),
     )
@@ -282,7 +279,7 @@ ROUTES: Final = (
         returns=Fired,
         status=202,
         repeatable=True,
-        errors=("conflict",),
+        errors=("conflict", "invalid_spec"),
     ),
     Route(
         "POST",

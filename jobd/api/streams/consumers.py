@@ -1,4 +1,4 @@
-"""Handlers for jobs that consume topics: pause and resume triggers, commit, and redrive."""
+"""Handlers for jobs that consume topics: commit their records, and redrive dead letters."""
 
 from __future__ import annotations
 
@@ -12,7 +12,6 @@ from actors.model.ids import ID_RE
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ChangeQuery
 from jobd.api.routing.route import Route
-from jobd.api.triggers.triggers import name_of
 from jobd.api.views.group_views import Redriven
 
 
@@ -24,22 +23,6 @@ class BatchCommit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     token: Annotated[str, Meta(pattern=f"^{ID_RE.pattern}:[0-9]{{1,9}}$")]
     offset: Annotated[int, Meta(ge=0, le=2**53)] | None = None
-
-
-async def pause_trigger(call: Call[ChangeQuery, None]) -> Reply:
-    """Stop a stream trigger or a server from starting new jobs.
-
-    A stream's running jobs continue, and new records wait. A server rejects new requests, and its
-    job stops once it isn't busy.
-    """
-    name = name_of(call.path("name"))
-    return Reply(revision=await call.gateway.consumers.set_paused(name, paused=True))
-
-
-async def resume_trigger(call: Call[ChangeQuery, None]) -> Reply:
-    """Resume a server, or a stream trigger with any partitions that a failed record has paused."""
-    name = name_of(call.path("name"))
-    return Reply(revision=await call.gateway.consumers.set_paused(name, paused=False))
 
 
 async def commit_batch(call: Call[ChangeQuery, BatchCommit]) -> Reply:
@@ -65,24 +48,6 @@ async def redrive_group(call: Call[ChangeQuery, None]) -> Reply:
 
 
 ROUTES: Final = (
-    Route(
-        "POST",
-        "/triggers/{name}/pause",
-        "write",
-        pause_trigger,
-        "Pause a stream trigger or a server",
-        status=204,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/triggers/{name}/resume",
-        "write",
-        resume_trigger,
-        "Resume a stream trigger or a server",
-        status=204,
-        errors=("conflict",),
-    ),
     Route(
         "POST",
         "/jobs/{id}/commit",

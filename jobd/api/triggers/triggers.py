@@ -8,12 +8,14 @@ import msgspec
 
 from actors.core.consumer.consumer import consumers_of
 from actors.core.consumer.definition import waits_for
+from actors.core.records.source_text import with_source
 from actors.core.registration import is_finished, registered_by
 from actors.core.server.status import find_server
-from actors.core.spec.trigger_document import parse_trigger, trigger_schema
+from actors.core.spec.trigger_document import parse_trigger_or_job, trigger_schema
 from actors.core.store.view import Entry, View
+from actors.core.trigger.definition import find_trigger
 from actors.core.trigger.start import shortage
-from actors.errors import InvalidInput, NotFound
+from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.event import event_id
 from actors.model.ids import NAME_RE
@@ -22,14 +24,17 @@ from actors.model.trigger import EventSource, StreamSource, TriggerRecord
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.jobs.jobs import YAML
-from jobd.api.routing.call import Call, Reply
+from jobd.api.jobs.overrides import FireBody
+from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.submitter import submitter_of, with_origin
 from jobd.api.triggers.servers import server_view
 from jobd.api.triggers.source_warnings import source_warnings, with_pipeline_warnings
 from jobd.api.view_builders.health import health_view
 from jobd.api.view_builders.jobs import normal_form
+from jobd.api.views.schedule_views import Fired
 from jobd.api.views.trigger_views import (
     SourceView,
     StreamView,
@@ -63,11 +68,7 @@ async def list_triggers(call: Call[ListQuery, None]) -> Reply:
 async def get_trigger(call: Call[ReadQuery, None]) -> Reply:
     """Return a trigger."""
     view, name = call.gateway.view, name_of(call.path("name"))
-    entry = view.get(keys.trigger(name))
-    if entry is None:
-        raise NotFound(
-            f"there is no trigger {name}", remedy="`jobctl trigger list` lists the triggers."
-        )
+    entry = find_trigger(view, name)
     found = source_warnings(entry.noun.events or entry.noun.webhook)
     detail = TriggerDetail(
         **_fields(call.gateway, name, entry),
@@ -80,13 +81,18 @@ async def get_trigger(call: Call[ReadQuery, None]) -> Reply:
 
 
 async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
-    """Create or update a trigger that turns webhooks into events, or that starts a pipeline.
+    """Create or update a trigger.
 
-    To create a trigger that starts a job, submit a job spec with a `trigger:` section instead.
+    The body is a trigger that turns webhooks into events or starts a pipeline, or a job spec with
+    a `trigger` that isn't a time or a schedule.
     Supports `If-Match` and `If-None-Match: *`.
     """
     name = name_of(call.path("name"))
-    spec = await read_text(lambda: parse_trigger(call.body, name=name), len(call.body))
+    now_ms = call.clock()
+    spec = await read_text(lambda: parse_trigger_or_job(call.body, name, now_ms), len(call.body))
+    if spec.template is not None:
+        template = with_source(call.gateway.view, spec.template, call.body)
+        spec = spec._replace(template=with_origin(call, template))
     if spec.target is not None:
         call.principal.check_defines()
     revision = await call.gateway.hooks.put_trigger(
@@ -106,6 +112,36 @@ async def delete_trigger(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a trigger and the job template that belongs to it. Supports `If-Match`."""
     name = name_of(call.path("name"))
     return Reply(revision=await call.gateway.hooks.delete_trigger(name, if_match=call.if_match))
+
+
+async def pause_trigger(call: Call[ChangeQuery, None]) -> Reply:
+    """Stop a trigger from starting new jobs. Running jobs continue.
+
+    Events are skipped and counted, a webhook responds with 503, and a stream's records wait. A
+    server rejects new requests, and its job stops once it isn't busy. A manual job can't be run.
+    """
+    name = name_of(call.path("name"))
+    return Reply(revision=await call.gateway.hooks.set_paused(name, paused=True))
+
+
+async def resume_trigger(call: Call[ChangeQuery, None]) -> Reply:
+    """Resume a trigger, with any partitions of its stream that a failed record has paused."""
+    name = name_of(call.path("name"))
+    return Reply(revision=await call.gateway.hooks.set_paused(name, paused=False))
+
+
+async def fire_trigger(call: Call[ChangeQuery, FireBody]) -> Reply:
+    """Start a saved job, or the job or pipeline of another trigger, now and with your token."""
+    name = name_of(call.path("name"))
+    call.body.check_target(find_trigger(call.gateway.view, name).noun.target)
+    written, made = await call.gateway.hooks.fire(
+        name,
+        call.body.input,
+        call.body.override,
+        request=call.request_key(f"fire trigger {name}"),
+        cause=await submitter_of(call),
+    )
+    return once(written, Fired(made, written.key))
 
 
 def name_of(name: str) -> str:
@@ -141,6 +177,8 @@ def _fields(gateway: Gateway, name: str, entry: Entry[TriggerRecord]) -> dict[st
         "starts": f"{target.kind}/{target.name}" if target is not None else None,
         "emits": record.emits or None,
         "health": health_view(gateway.view, keys.trigger(name)),
+        "paused": record.paused,
+        "skipped": record.skipped,
         "fires": record.fires,
         "refused": record.refused,
         "refusal": record.refusal or None,
@@ -245,5 +283,35 @@ ROUTES: Final = (
         "Delete a trigger",
         status=204,
         conditional=True,
+    ),
+    Route(
+        "POST",
+        "/triggers/{name}/pause",
+        "write",
+        pause_trigger,
+        "Pause a trigger",
+        status=204,
+        errors=("conflict",),
+    ),
+    Route(
+        "POST",
+        "/triggers/{name}/resume",
+        "write",
+        resume_trigger,
+        "Resume a trigger",
+        status=204,
+        errors=("conflict",),
+    ),
+    Route(
+        "POST",
+        "/triggers/{name}/fire",
+        "run",
+        fire_trigger,
+        "Run a saved job or a trigger's job now",
+        body=FireBody,
+        returns=Fired,
+        status=202,
+        repeatable=True,
+        errors=("conflict", "invalid_spec"),
     ),
 )

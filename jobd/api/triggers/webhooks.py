@@ -11,12 +11,13 @@ import msgspec
 from actors import limits
 from actors.core.dag import whole_run
 from actors.core.job import output_of
+from actors.core.job.sentence import sentence_of
 from actors.core.store.view import View
 from actors.core.webhook.holes import as_text
 from actors.errors import NotFound
 from actors.model import keys
-from actors.model.job import Output
-from actors.model.run import RUN_TERMINAL
+from actors.model.job import Job, Output
+from actors.model.run import RUN_TERMINAL, Run
 from jobd.api.gateway import Taken
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.large_output import large_output
@@ -33,6 +34,7 @@ class WebhookReply(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True
     """The result of a webhook. With `wait`, it includes the outcome of the job or run.
 
     If the output is larger than 1 MiB, `output` is null. Get it from `/jobs/{id}/output`.
+    `error` says why the work didn't succeed.
     """
 
     result: Literal["started", "emitted", "ignored"]
@@ -43,6 +45,7 @@ class WebhookReply(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True
     state: str | None = None
     reason: str | None = None
     output: Any = None
+    error: str | None = None
 
 
 async def receive_webhook(call: Call[SenderQuery, bytes]) -> Reply:
@@ -54,7 +57,7 @@ async def receive_webhook(call: Call[SenderQuery, bytes]) -> Reply:
     The response is 202 if the webhook started something or emitted an event. It is 200 if an
     earlier request already did so, if the started work has finished, if a filter excluded the
     request, or if the request was a test from the sender. Slack always receives 200, and a slash
-    command receives a text reply.
+    command receives a text reply. A paused trigger responds with 503.
     """
     began_s = asyncio.get_running_loop().time()
     given = {name.lower(): _as_text(value) for name, value in call.headers.items()}
@@ -93,7 +96,7 @@ def _in_words(told: WebhookReply) -> str:
     made = told.job_id or told.run_id or told.event_id
     line = f"{told.trigger} {told.state or told.result}" + (f" ({made})" if made else "")
     if told.output is None:
-        return line
+        return f"{line}\n{told.error}"[:_MESSAGE_CHARS] if told.error else line
     output = msgspec.json.decode(msgspec.json.encode(told.output))  # a job's is raw
     return f"{line}\n{as_text(output)}"[:_MESSAGE_CHARS]
 
@@ -119,7 +122,8 @@ async def _ended(gateway: Gateway, done: Taken, wait_s: float) -> dict[str, Any]
         return {}
     output = output_of(view, done.made, 0)
     value = await _json(gateway, view, done.made, output) if output is not None else None
-    return {"state": entry.noun.state, "reason": entry.noun.reason, "output": value}
+    job, spec = entry.noun, view.get(keys.spec(done.made))
+    return _outcome(job, value, sentence_of(view, done.made, job, spec.noun) if spec else "")
 
 
 async def _json(gateway: Gateway, view: View, job_id: str, output: Output) -> msgspec.Raw | None:
@@ -141,7 +145,12 @@ async def _run_ended(gateway: Gateway, done: Taken, wait_s: float) -> dict[str, 
     if entry is None or entry.noun.state not in RUN_TERMINAL:
         return {}
     run = whole_run(gateway.view, entry.noun)
-    return {"state": run.state, "reason": run.reason, "output": run.outputs}
+    return _outcome(run, run.outputs, run.detail or run.reason)
+
+
+def _outcome(work: Job | Run, output: Any, why: str) -> dict[str, Any]:
+    error = None if work.state.startswith("succeeded") else why or work.state
+    return {"state": work.state, "reason": work.reason, "output": output, "error": error}
 
 
 _TERMINAL: Final = ("succeeded", "failed", "cancelled", "expired")

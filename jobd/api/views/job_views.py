@@ -171,12 +171,15 @@ class JobDetail(JobView, frozen=True, kw_only=True):
 
     A call by name has its newest retry in `retried_by`. `output_has_bytes` says that its function
     is annotated to return bytes, which JSON holds as base64.
+
+    `outdated` means that the job's definition has changed, so a retry with `latest` would differ.
     """
 
     spec: dict[str, Any]
     task_states: dict[str, int]
     addresses: list[str] = []
     failed_task: int | None = None
+    outdated: bool = False
     checkpoints: list[CheckpointView] = []
     resumed_by: str | None = None
     left_files: list[LeftFilesView] = []

@@ -80,7 +80,7 @@ class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
     with a `stream` is reported as the kind `event`, with the event type `topic/<name>`, and a
     trigger with `serve` likewise, with the event type `server/<name>`, and a `manual` trigger with
     the event type `manual`. `waits` gives the reason while an event trigger may hold events back,
-    for lack of space for their data or their keys.
+    for lack of space for their data or their keys. `skipped` counts the events during pauses.
     """
 
     name: str
@@ -104,6 +104,8 @@ class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
     waits: str | None = None
     health: WorkHealth | None = None
     manual: bool = False
+    paused: bool = False
+    skipped: int = 0
 
 
 class TriggerDetail(TriggerView, frozen=True, kw_only=True):

@@ -18,6 +18,19 @@ def health_text(item: dict[str, Any]) -> str:
     return f"{state} ({failures} in a row)" if failures > 1 else state
 
 
+def readable(form: str, item: dict[str, Any]) -> dict[str, Any]:
+    """Return a definition whose health is in words, if the form is a table."""
+    if form != "table" or not (health := item.get("health")):
+        return item
+    newest = health if health["problem"] else next(iter(health.get("failed_work", ())), {})
+    problem = ": ".join(filter(None, (newest.get("work"), newest.get("problem"))))
+    return item | {
+        "health": health_text(item),
+        "problem": problem,
+        "succeeded": _last_success(item),
+    }
+
+
 def _last_success(item: dict[str, Any]) -> str:
     at = (item.get("health") or {}).get("last_success_at")
     return f"{age(at)} ago" if at else ""

@@ -43,7 +43,7 @@ def mention_starter(client: Client, job: dict[str, Any] | None, reference: str) 
 
 def mention_definition(noun: str, found: dict[str, Any]) -> None:
     """Say that a schedule, a trigger or a hook remains, and how to stop it."""
-    if (state := _state_of(found)) != "finished":
+    if (state := _state_of(found)) != "finished" and not found.get("manual"):
         status = "is paused, but still exists" if state == "paused" else "continues"
         note(f"jobctl: the {noun} {found['name']} {status}", f"  {_how_to_stop(noun, found)}")
 
@@ -90,7 +90,7 @@ def _state_of(starter: dict[str, Any]) -> str:
     """Return the state of a schedule or a trigger, such as `paused` or `finished`."""
     if starter.get("finished"):
         return "finished"
-    if (starter.get("stream") or {}).get("paused"):
+    if starter.get("paused") or (starter.get("stream") or {}).get("paused"):
         return "paused"
     return str((starter.get("serve") or starter).get("state", ""))
 
@@ -100,7 +100,6 @@ def _how_to_stop(noun: str, starter: dict[str, Any]) -> str:
     name = shlex.quote(starter["name"])
     is_of_pipeline = noun != "hook" and (starter["starts"] or "").startswith("pipeline")
     how = "remove it from its pipeline" if is_of_pipeline else f"run `jobctl {noun} delete {name}`"
-    can_pause = noun == "schedule" or starter.get("serve") or starter.get("stream")
-    if can_pause and _state_of(starter) not in ("paused", "finished"):
+    if noun != "hook" and _state_of(starter) not in ("paused", "finished"):
         return f"To stop the {noun}, run `jobctl {noun} pause {name}`, or {how}."
     return f"To stop the {noun} permanently, {how}."

@@ -1,7 +1,6 @@
 """Import Cloud Run jobs from the output of `gcloud run jobs describe NAME --format=export`.
 
-A Cloud Run job runs on demand, so it becomes a one-step pipeline. A JobD job would run as soon as
-it is applied.
+A Cloud Run job runs on demand, and becomes a one-step pipeline.
 """
 
 from __future__ import annotations

@@ -26,6 +26,7 @@ def retry(
     resume: bool,
     file: str | None,
     older_copy: bool,
+    latest: bool,
     inputs: tuple[str, ...],
     wait: bool,
     follow: bool,
@@ -38,6 +39,9 @@ def retry(
 
     The new job runs the files that were sent with the old job. To resume with your edits, or with
     other flags, use `jobctl run --resume JOB --send .`.
+
+    With --latest, the current spec of a saved job, schedule, trigger or hook gets the old job's
+    input and date.
     """
     if file is not None and not resume:
         remedy = "To run another spec from scratch, use `jobctl job create -f`."
@@ -45,12 +49,17 @@ def retry(
     if older_copy and (file is not None or inputs or not resume):
         cause = "--older-copy works only with --resume, and without -f or --input"
         raise Failure(cause, exit_code=USAGE)
+    if latest and file is not None:
+        raise Failure("--latest can't be combined with -f", exit_code=USAGE)
     if wait or follow:
         outlive_output()
-    if file is None and not inputs:
-        made = session.client.call(
-            Ops.retry_job(job_id, resume=resume or None, older_copy=older_copy or None)
-        )
+    if latest or (file is None and not inputs):
+        flags = {"resume": resume, "older_copy": older_copy, "latest": latest}
+        given: dict[str, Any] = {key: True for key, is_on in flags.items() if is_on}
+        if inputs:
+            source = session.client.call(Ops.get_job_source(job_id))["source"]
+            given["body"] = {"input": as_single_job(source, inputs)["input"]}
+        made = session.client.call(Ops.retry_job(job_id, **given))
         for warning in made.get("warnings", ()):
             note(f"jobctl: {warning['message']}")
     else:

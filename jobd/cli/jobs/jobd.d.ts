@@ -150,6 +150,7 @@ declare namespace JobD {
     /** The function receives this value as `ctx.context`. */
     context?: unknown;
     /** Decides what happens if a scheduled run is due while the previous run is still active. */
+    timezone?: string;
     overlap?: "skip" | "queue_one" | "queue_all" | "cancel_previous" | "allow";
     /** Whether a run may start again on another node if its node is lost. */
     idempotent?: boolean;

@@ -38,7 +38,7 @@ def _instead_of(session: Session, program: str, args: Sequence[str]) -> str:
         return f"To run a spec file, use `jobctl run -f {shlex.quote(program)}`."
     if args and args[0].partition("=")[0] == "--image":
         return "Put jobctl's flags before the command: `jobctl run --image IMAGE -- COMMAND`."
-    for noun in ("pipeline", "schedule"):
+    for noun in ("pipeline", "schedule", "trigger"):
         if peek(session.client, noun, name := program.removeprefix(f"{noun}/")):
             return f"To start the {noun} now, use `jobctl {noun} run {shlex.quote(name)}`."
     has_flags = bool(args) and args[0].startswith("-") and args[0] != "--"

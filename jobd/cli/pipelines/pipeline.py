@@ -10,7 +10,7 @@ from jobd.cli.apply.apply import each_of, print_applied
 from jobd.cli.apply.apply_pipeline import apply_pipeline
 from jobd.cli.base.complete import PIPELINE
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.base.health_columns import HEALTH_COLUMNS
+from jobd.cli.base.health_columns import HEALTH_COLUMNS, readable
 from jobd.cli.base.options import (
     cursor_option,
     follow_option,
@@ -30,6 +30,7 @@ from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.pipelines.run import print_runs, state_option
 from jobd.cli.pipelines.run_request import run_request
+from jobd.cli.pipelines.saved import add_pause_and_resume
 from jobd.cli.pipelines.starting import start
 from jobd.cli.specs.documents import Document, file_option, in_order, kind_of, read_documents
 from jobd.cli.specs.working_directory import settle_document
@@ -72,7 +73,9 @@ def list_(session: Session, limit: int, cursor: str | None, form: str) -> None:
 
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a pipeline and its spec."""
-    print_one(form, session.client.call(Ops.get_pipeline(name)), name=f"pipeline/{name}")
+    print_one(
+        form, readable(form, session.client.call(Ops.get_pipeline(name))), name=f"pipeline/{name}"
+    )
 
 
 @pipeline.command(hidden=True)  # `jobctl apply` replaces it
@@ -149,4 +152,9 @@ def runs(
     print_runs(form, session.client.call(Ops.list_pipeline_runs(name, **query)))
 
 
+add_pause_and_resume(
+    pipeline,
+    "Pause a pipeline's schedule or trigger.\n\nYou can still start a run yourself.",
+    "Resume a pipeline's schedule or trigger.",
+)
 add_verbs(pipeline, "pipeline")

@@ -12,7 +12,7 @@ from actors.errors import Forbidden
 from actors.model.ids import own_secret
 from jobd.cli.base.complete import HOOK
 from jobd.cli.base.failure import Failure
-from jobd.cli.base.health_columns import HEALTH_COLUMN
+from jobd.cli.base.health_columns import HEALTH_COLUMN, readable
 from jobd.cli.base.options import (
     cursor_option,
     if_match_option,
@@ -78,7 +78,7 @@ _common.add_list(Ops.list_hooks, _HOOKS, "List hooks.")
 
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a hook."""
-    print_one(form, session.client.call(Ops.get_hook(name)), name=f"hook/{name}")
+    print_one(form, readable(form, session.client.call(Ops.get_hook(name))), name=f"hook/{name}")
 
 
 @hook.command("delete")

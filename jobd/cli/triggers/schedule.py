@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import Any, Final
 
 import click
 
-from actors.errors import Forbidden
 from jobd.cli.base.complete import SCHEDULE
-from jobd.cli.base.given_input import input_key
-from jobd.cli.base.health_columns import HEALTH_COLUMNS
+from jobd.cli.base.health_columns import HEALTH_COLUMNS, readable
 from jobd.cli.base.options import (
     create_option,
     cursor_option,
@@ -36,8 +33,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.starting import print_started
-from jobd.cli.pipelines.run_request import run_inputs
-from jobd.cli.pipelines.starting import start
+from jobd.cli.pipelines.saved import add_pause_and_resume, add_run, schedule_input
 from jobd.cli.specs.working_directory import read_settled
 from jobd.cli.triggers.backfill import see_backfill_end
 from jobd.cli.verbs.verbs import add_verbs
@@ -128,7 +124,7 @@ def show(session: Session, name: str, *, form: str) -> None:
         print_one(form, body, name=f"schedule/{name}")
         return
     left_out = ("recent", "reasons", "spec", "last", "recurrence")
-    print_one(form, {k: v for k, v in body.items() if k not in left_out}, name="")
+    print_one(form, {k: v for k, v in readable(form, body).items() if k not in left_out}, name="")
     print_lines(f"why: {reason['message']}" for reason in body["reasons"])
     if body["recent"]:
         click.echo()
@@ -190,66 +186,6 @@ def preview(
 
 @schedule.command()
 @_name
-@pass_session
-def pause(session: Session, name: str) -> None:
-    """Pause a schedule until you resume it."""
-    session.client.call(Ops.pause_schedule(name))
-    note(f"schedule/{name} paused")
-
-
-@schedule.command()
-@_name
-@pass_session
-def resume(session: Session, name: str) -> None:
-    """Resume a paused schedule.
-
-    Runs that were due during the pause are skipped.
-    """
-    session.client.call(Ops.resume_schedule(name))
-    note(f"schedule/{name} resumed")
-
-
-@schedule.command()
-@_name
-@input_option
-@wait_option
-@follow_option
-@click.option(
-    "--idempotency-key",
-    metavar="KEY",
-    help="Repeating the command with the same key within 24 hours doesn't start a second job.",
-)
-@output_option
-@pass_session
-def fire(
-    session: Session,
-    name: str,
-    inputs: tuple[str, ...],
-    wait: bool,
-    follow: bool,
-    idempotency_key: str | None,
-    form: str,
-) -> None:
-    """Run a schedule's job or pipeline now, and print the id."""
-    kind, body = "job", dict[str, Any]()
-    if inputs or wait or follow or form == "name":
-        kind, body = _work_of(session, name, inputs)
-    request = Ops.fire_schedule(name, body=body).with_key(idempotency_key)
-    start(session.client, kind, request, wait=wait, follow=follow, form=form)
-
-
-def _work_of(session: Session, name: str, inputs: tuple[str, ...]) -> tuple[str, dict[str, Any]]:
-    """Return whether a schedule starts a job or a run, and the key that --input gives a request."""
-    found = None
-    with suppress(Forbidden):  # a token may be allowed only to run it
-        found = session.client.call(Ops.get_schedule(name))
-    if found is None or found["starts"] == "job":
-        return "job", input_key(inputs, found and found["spec"])
-    return "run", {"input": run_inputs(session.client, name, inputs)} if inputs else {}
-
-
-@schedule.command()
-@_name
 @click.option(
     "--from",
     "from_",
@@ -290,7 +226,7 @@ def backfill(
     """
     body = {"from": from_, "to": to, "at_once": at_once}
     if inputs:
-        body |= _work_of(session, name, inputs)[1]
+        body |= schedule_input(session.client, name, inputs)
     request = Ops.backfill_schedule(name, body=body).with_key(idempotency_key)
     if wait or follow:
         raise SystemExit(see_backfill_end(session.current, name, request, follow=follow))
@@ -317,4 +253,10 @@ def _last(item: dict[str, Any]) -> str:
     return f"{_outcome(last)} {age(last['at'])} ago" if last is not None else ""
 
 
+add_run(schedule, "fire", "Run a schedule's job or pipeline now, and print the id.")
+add_pause_and_resume(
+    schedule,
+    "Pause a schedule until you resume it.",
+    "Resume a paused schedule.\n\nRuns that were due during the pause are skipped.",
+)
 add_verbs(schedule, "schedule")

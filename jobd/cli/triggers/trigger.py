@@ -7,16 +7,12 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import TRIGGER
-from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.health_columns import HEALTH_COLUMNS
-from jobd.cli.base.options import follow_option, input_option, wait_option
-from jobd.cli.base.output import Column, age, note, output_option, print_one
+from jobd.cli.base.health_columns import HEALTH_COLUMNS, readable
+from jobd.cli.base.output import Column, age, print_one
 from jobd.cli.base.resource_commands import ResourceCommands
-from jobd.cli.base.session import Session, pass_session
-from jobd.cli.pipelines.run_request import run_request
-from jobd.cli.pipelines.starting import start
-from jobd.cli.specs.documents import Document, as_single_job
-from jobd.cli.specs.job_spec import read_spec
+from jobd.cli.base.session import Session
+from jobd.cli.pipelines.saved import add_pause_and_resume, add_run
+from jobd.cli.specs.working_directory import read_settled
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
@@ -27,10 +23,13 @@ def _waits_for(item: dict[str, Any]) -> str:
         return f"requests ({serve['state']}{where})"
     if stream := item.get("stream"):
         return f"{stream['topic']} as {stream['group']}{_standstill(stream)}"
-    if item["event"] is not None:
-        why = f" ({item['waits']})" if item.get("waits") else ""
-        return ",".join(item["event"]["types"]) + why
-    return f"POST /webhooks/{item['webhook']['path']} ({item['webhook']['scheme']})"
+    skipped = f"{item['skipped']} skipped" if item.get("skipped") else ""
+    notes = ["paused" if item.get("paused") else item.get("waits"), skipped]
+    if webhook := item["webhook"]:
+        source, notes = f"POST /webhooks/{webhook['path']}", [webhook["scheme"], *notes]
+    else:
+        source = ",".join(item["event"]["types"])
+    return f"{source} ({', '.join(filter(None, notes))})" if any(notes) else source
 
 
 def _standstill(stream: dict[str, Any]) -> str:
@@ -57,78 +56,38 @@ _TRIGGERS: Final[tuple[Column, ...]] = (
 
 @click.group()
 def trigger() -> None:
-    """Manage triggers for events, webhooks, streams and servers.
+    """Manage saved jobs, and triggers for events, webhooks, streams and servers.
 
     To create a trigger, use `jobctl apply`. A job's spec with a `trigger:` section defines a
-    trigger that starts the job.
+    trigger that starts the job. With `trigger: manual`, it starts only for `jobctl trigger run`.
     """
 
 
 _common = ResourceCommands(trigger, TRIGGER)
-_common.add_put(Ops.put_trigger, lambda _, file: Document(file, 1, read_spec(file)))
+_common.add_put(Ops.put_trigger, read_settled)
 _common.add_list(Ops.list_triggers, _TRIGGERS, "List triggers.")
 _common.add_delete(Ops.delete_trigger, "Delete a trigger and the job template that belongs to it.")
 
 
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a trigger."""
-    print_one(form, session.client.call(Ops.get_trigger(name)), name=f"trigger/{name}")
+    print_one(
+        form, readable(form, session.client.call(Ops.get_trigger(name))), name=f"trigger/{name}"
+    )
 
 
-@trigger.command("run")
-@click.argument("name", type=TRIGGER)
-@input_option
-@wait_option
-@follow_option
-@output_option
-@pass_session
-def run_trigger(
-    session: Session, name: str, inputs: tuple[str, ...], wait: bool, follow: bool, form: str
-) -> None:
-    """Start a trigger's job or pipeline now, and print the id.
-
-    Use --input for the input that an event or a webhook would bring. Alerts report a failure
-    as they do for an event.
-    """
-    client = session.client
-    found = client.call(Ops.get_trigger(name))
-    kind, _, target = (found["starts"] or "").partition("/")
-    if kind == "pipeline":
-        start(
-            client, "run", run_request(client, target, inputs), wait=wait, follow=follow, form=form
-        )
-    elif kind and not (found.get("serve") or found.get("stream")):
-        source = client.call(Ops.get_trigger_source(name))["source"]
-        request = Ops.submit_job(body=as_single_job(source, inputs), trigger=name)
-        start(client, "job", request, wait=wait, follow=follow, form=form)
-    else:
-        raise Failure(
-            f"the trigger {name} has no job that can run by itself",
-            remedy="Send it a request, or produce a record if it reads a topic.",
-            exit_code=USAGE,
-        )
-
-
-@trigger.command("pause")
-@click.argument("name", type=TRIGGER)
-@pass_session
-def pause_trigger(session: Session, name: str) -> None:
-    """Stop a stream trigger or a server from starting new jobs.
-
-    A stream's running jobs continue, and new records wait until you resume the trigger. A server
-    rejects new requests, and its job stops once it isn't busy.
-    """
-    session.client.call(Ops.pause_trigger(name))
-    note(f"trigger/{name} paused")
-
-
-@trigger.command("resume")
-@click.argument("name", type=TRIGGER)
-@pass_session
-def resume_trigger(session: Session, name: str) -> None:
-    """Resume a server, or a stream trigger with any paused partitions."""
-    session.client.call(Ops.resume_trigger(name))
-    note(f"trigger/{name} resumed")
-
-
+add_run(
+    trigger,
+    "run",
+    "Start any saved job or pipeline now, and print the id.\n\nNAME is a manual job, another "
+    "trigger, a schedule or a pipeline. Use --input for the input that an event, a webhook or "
+    "records would bring. Alerts report a failure as they do for an event.",
+)
+add_pause_and_resume(
+    trigger,
+    "Stop a trigger, a schedule or a pipeline from starting new work.\n\nRunning jobs continue. "
+    "Events are skipped and counted, a webhook responds with 503, and a stream's records wait. A "
+    "server rejects new requests, and its job stops once it isn't busy. A manual job can't be run.",
+    "Resume a trigger with any paused partitions, a schedule or a pipeline.",
+)
 add_verbs(trigger, "trigger")

@@ -139,7 +139,7 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
                 help="Where the new run starts.",
             ),
         ),
-        (("run",), _flag("--latest", text="Give the run its pipeline's current definition.")),
+        (("job", "run"), _flag("--latest", text="Use the current definition, with the old input.")),
         (("run",), no_cache_option),
         (("job", "run"), input_option),
         *((("job", "run", "app"), each) for each in (wait_option, follow_option)),

@@ -153,6 +153,7 @@ SCOPE_OF: Final = {
         "cancel_run",
         "commit_batch",
         "fire_schedule",
+        "fire_trigger",
         "get_listing_chunk",
         "put_file_set",
         "record_call",

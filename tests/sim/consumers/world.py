@@ -24,10 +24,11 @@ from actors.core import job
 from actors.core.consumer import advance, commit, dead_letters
 from actors.core.consumer.advance import Known
 from actors.core.consumer.consumer import consumer_at
-from actors.core.consumer.definition import late_group, set_paused
+from actors.core.consumer.definition import late_group
 from actors.core.consumer.input import BatchInput
 from actors.core.consumer.window import read_of
 from actors.core.job.finish import LOST, Ending
+from actors.core.pausing import set_paused
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
 from actors.core.supervisor.launch import Launch

@@ -42,7 +42,7 @@ from tests.support.jobctl import InProcess
         ("stop node", ["job cancel node"]),
         ("aply pipeline a", ["apply"]),
         ("list jobs --label team=a", ["job list --label team=a"]),
-        ("stop pipeline a", ["pipeline cancel a"]),
+        ("stop pipeline a", ["pipeline pause a"]),
         ("delete node a", ["node --help"]),
         ("delete schedule a", ["schedule delete a"]),
         ("get job web", ["job get web"]),

@@ -85,7 +85,7 @@ def test_a_token_that_may_not_read_schedules_gets_no_warning(
     [
         (CRON, "`jobctl schedule pause a`, or run `jobctl schedule delete a`"),
         ({"serve": {}}, "`jobctl trigger pause a`, or run `jobctl trigger delete a`"),
-        ({"event": "order:made"}, "permanently, run `jobctl trigger delete a`"),
+        ({"event": "order:made"}, "`jobctl trigger pause a`, or run `jobctl trigger delete a`"),
     ],
 )
 def test_before_the_first_job_the_remedy_stops_the_definition(

@@ -140,7 +140,7 @@ def test_cancel_stops_nothing_if_a_schedule_has_several_jobs(served, jobctl):
 
 def test_an_option_of_another_kind_is_refused(served, jobctl):
     _, job = prepare(served, jobctl, "job")
-    assert "--latest doesn't apply to jobs" in jobctl("retry", job, "--latest").err
+    assert "--from doesn't apply to jobs" in jobctl("retry", job, "--from", "start").err
 
 
 @pytest.mark.slow
@@ -212,7 +212,7 @@ def test_a_retry_says_that_its_spec_is_outdated(served, jobctl, kind, when):
     jobctl("cancel", made(unchanged))
     served.api("POST", "/jobs", JOB | {"cmd": "fixed", "trigger": when})
     for each in (job, made(unchanged)):
-        assert f"the {kind} a has changed" in jobctl("job", "retry", each).err
+        assert "the definition of a has changed" in jobctl("job", "retry", each).err
 
 
 def all_commands(command=cli, path=""):

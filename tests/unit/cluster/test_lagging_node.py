@@ -576,6 +576,12 @@ async def pause_trigger(a: Node, b: Node) -> None:
 
 
 @case
+async def fire_trigger(a: Node, b: Node) -> None:
+    await consuming(a)
+    assert (await b.ask("fire_trigger", {}, name="j")).value.id
+
+
+@case
 async def resume_trigger(a: Node, b: Node) -> None:
     await consuming(a)
     b.replica.catch_up()

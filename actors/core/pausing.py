@@ -1,0 +1,37 @@
+"""Pause and resume a trigger.
+
+Rules of this file:
+P1  A pause skips the events that happen during it, however late a node examines them.
+P2  A paused webhook or server rejects requests, and a stream's records wait.
+P3  A person can still run a paused trigger's job, unless the trigger is manual.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from actors.core.consumer.consumer import consumers_of
+from actors.core.store.txn import Op, Txn, at
+from actors.core.store.view import View
+from actors.core.trigger.definition import find_trigger
+from actors.model import keys
+from actors.model.codec import encode
+
+
+def set_paused(view: View, name: str, now_ms: int, *, paused: bool) -> Txn | None:
+    """Return the transaction that pauses a trigger, or resumes it and any paused partitions.
+
+    Returns None if nothing changes. Raises NotFound.
+    """
+    key, entry = keys.trigger(name), find_trigger(view, name)
+    record = entry.noun
+    consumers = () if paused or record.stream is None else consumers_of(view, record.stream)
+    stopped = [each for each in consumers if each.cursor.paused]
+    if record.paused == paused and not stopped:
+        return None
+    if record.events is not None:  # P1
+        record = replace(record, **{"paused_after" if paused else "resumed_after": view.revision})
+    checks = [at(key, entry.revision), *[at(each.key, each.revision) for each in stopped]]
+    ops: list[Op] = [(key, encode(replace(record, paused=paused)))]
+    ops += [(each.key, encode(replace(each.cursor, paused=""))) for each in stopped]
+    return Txn(tuple(checks), tuple(ops), now_ms=now_ms)
