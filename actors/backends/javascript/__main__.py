@@ -108,7 +108,7 @@ class Worker:
             self._script.close()
             self._script = None
             cpu_ms = round((time.process_time() - self._began_s) * 1000)
-            self._send(Ended(end.how, end.error, cpu_ms))
+            self._send(Ended(end.how, end.error, cpu_ms, end.code))
 
     def _stop(self) -> None:
         if self._script is not None:

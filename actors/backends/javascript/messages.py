@@ -93,6 +93,7 @@ class Ended(msgspec.Struct, frozen=True, array_like=True, tag=True):
     how: Literal["done", "failed", "memory", "stopped"]
     error: str = ""
     cpu_ms: int = 0
+    code: int = 1  # the exit code, if it has failed
 
 
 FromWorker = Ready | Log | Alive | Listens | Call | Output | Ended

@@ -10,9 +10,17 @@ from typing import Final
 from actors.backends.javascript.engine import Module, ScriptError
 from actors.backends.javascript.source_map import SourceMap, split_map
 from actors.core.supervisor.module_names import names_of
-from actors.core.typescript import TypeScriptError, to_javascript
+from actors.core.typescript import TypeScriptError, to_javascript, with_calls_through
 
 _javascript: Final = lru_cache(maxsize=32)(to_javascript)  # of jobs that a worker runs again
+_watched: Final = lru_cache(maxsize=32)(with_calls_through)
+_ENTRIES: Final = ("run", "main")
+# Parsing is slow, so these patterns pick the code that may call its entry. In a bundle, whose
+# packages have many namesakes, only a call at the start of a line counts.
+_CALL: Final = re.compile(r"(?:run|main)(?<!function run)(?<!function main)\s*\(")
+_BUNDLED_CALL: Final = re.compile(r"\n(?:await |void )?(?:run|main)\(")
+_USES_PROCESS: Final = re.compile(r"process\.(?:env|exit)\b")
+_TESTS_FOR_PROCESS: Final = re.compile(r"typeof process|\.process\b")
 _PLACE: Final = re.compile(r"(?m)^(    at (?:.* \()?)([^\s()]+):(\d{1,9}):(\d{1,9})")  # of a stack
 _PACKAGE: Final = re.compile(r"(?!.*\.(?:m?[jt]s|json)$)[\w@][\w./-]*")
 _BUNDLE: Final = "to use an npm package, submit or store the module's file with jobctl"
@@ -43,6 +51,20 @@ class ModuleSet:
             place = f"{name}:{error.line}:{error.column}"
             text = f"{place}: {error.what}. {error.remedy}".rstrip(" .") + "."
             raise ScriptError("SyntaxError", text) from None
+
+    def entry(self, name: str) -> Module:
+        """Return a job's first module, whose own calls of `run` and `main` tell `host/job.js`."""
+        module = self[name]
+        if not (_BUNDLED_CALL if name in self._maps else _CALL).search(module.source):
+            return module
+        return Module(name, _watched(module.source, _ENTRIES, "__jobd"))
+
+    def need_process(self) -> bool:
+        """Return whether the code uses Node's `process`, and doesn't test for it to detect Node."""
+        sources = [source for source in self._sources.values() if "process" in source]
+        return any(map(_USES_PROCESS.search, sources)) and not any(
+            map(_TESTS_FOR_PROCESS.search, sources)
+        )
 
     def load(self, base: str, specifier: str) -> Module:
         """Return what the module `base` imports. Raises ScriptError when that isn't here."""

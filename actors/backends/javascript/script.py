@@ -78,6 +78,7 @@ class Script:
         self._operations: Operations | None = None
         self._output: str | None = None  # once its function has returned
         self._exported: list[str] | None = None  # its functions, if none of them is the entry
+        self._exit_code: int | None = None  # once it has called `process.exit`
         self._had_effect = False
         self._registered = False
         self._sources: dict[str, str] = {}
@@ -107,8 +108,8 @@ class Script:
         return self._step(lambda: self._begin(run))
 
     def _begin(self, run: Run) -> None:
-        self._prepare(*_json(run.given))
-        self._context.begin(self._modules[run.code], self._start)
+        self._prepare(*_json(run.given), "true" if self._modules.need_process() else "false")
+        self._context.begin(self._modules.entry(run.code), self._start)
 
     def answered(self, answer: Answer) -> Ended | None:
         """Continue with the answer of a call."""
@@ -155,6 +156,9 @@ class Script:
         self._flush()
         if self._lacks_memory:
             return Ended("memory", _UNREAD)
+        if (code := self._exit_code) is not None:
+            failed = Ended("failed", f"the job called process.exit({code})", code=code)
+            return failed if code else self._finished(self._output or "")
         if failure is not None:
             return self._failed(explained(failure))
         if self._calls or len(self._timers) > len(self._in_background):
@@ -206,7 +210,8 @@ class Script:
     def _is_interrupted(self) -> bool:
         if self._now() >= self._flush_at:
             self._flush()
-        return self._lacks_memory or (self._is_stopped and not self._listens)
+        is_over = self._lacks_memory or self._exit_code is not None
+        return is_over or (self._is_stopped and not self._listens)
 
     def _add_timer(self, timer: int, wait_ms: float) -> None:
         self._timers[timer] = due = self._now() + wait_ms / 1000
@@ -224,6 +229,8 @@ class Script:
         taken = self._context.take_outbox()
         self._lacks_memory = self._lacks_memory or "" in taken
         for kind, messages in groupby(filter(None, taken), lambda message: message[0]):
+            if self._exit_code is not None:
+                break  # the script has caught the error that was to end it
             texts = [message[1:] for message in messages]
             self._had_effect |= kind in _EFFECTS
             if kind in _STREAMS:
@@ -273,3 +280,6 @@ class Script:
                 self._exported = text.splitlines()
             case "d":
                 self._output = text
+            case "q":
+                code, _, self._output = text.partition(" ")
+                self._exit_code = int(code)

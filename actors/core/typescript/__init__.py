@@ -9,7 +9,7 @@ rejected with its line and a remedy (namespaces with values, decorators).
 
 from __future__ import annotations
 
-from actors.core.typescript.javascript import to_javascript
+from actors.core.typescript.javascript import to_javascript, with_calls_through
 from actors.core.typescript.scanner import TypeScriptError
 
-__all__ = ["TypeScriptError", "to_javascript"]
+__all__ = ["TypeScriptError", "to_javascript", "with_calls_through"]

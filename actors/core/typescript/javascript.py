@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Container
 from typing import Final
 
-from actors.core.typescript.scanner import Edit, Unexpected
+from actors.core.typescript.scanner import Edit, TypeScriptError, Unexpected
 from actors.core.typescript.statements import Statements
 
 _VISIBLE: Final = re.compile(r"[^\n\r\u2028\u2029]")
+_ARGUMENTS: Final = re.compile(r"\s*\(")
 
 
 def to_javascript(source: str) -> str:
@@ -28,6 +30,27 @@ def to_javascript(source: str) -> str:
     _remove_unneeded(module)
     _qualify_members(module)
     return _edited(source, module.edits)
+
+
+def with_calls_through(source: str, names: Container[str], hook: str) -> str:
+    """Turn each call `f(…)` of these top-level names into `hook(f)(…)`.
+
+    JavaScript that this parser can't read stays as it is, because only the engine judges it.
+    """
+    module = Statements(source)
+    try:
+        module.module()
+    except (Unexpected, TypeScriptError, RecursionError):
+        return source
+    edits = [
+        Edit(each.at, each.at + len(each.name), f"{hook}({each.name})")
+        for each in module.references
+        if each.name in names
+        and each.declared_in() is module.scope
+        and _ARGUMENTS.match(source, each.at + len(each.name))
+        and not source.endswith("new ", 0, each.at)
+    ]
+    return _edited(source, list(set(edits)))
 
 
 def _remove_unneeded(module: Statements) -> None:

@@ -77,3 +77,51 @@ def test_a_warning_about_the_input_does_not_count_as_work():
     result = ran("export function handler() {}", input=2**64 + 1)
     assert "is too large" in result.log
     assert "nothing ran" in result.end.error
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "async function main() { BODY }\nmain().catch((e) => { console.error(e); throw e; });",
+        "'use strict'; function run() { BODY }\nif (true) {\n  run ()\n}",
+        "const main = async () => { await new Promise((f) => setTimeout(f)); BODY }\nvoid main()",
+        "export const main = async () => { BODY }\ntry { await main() } finally {}",
+        "function main(n) { if (n) { main(n - 1); return 7 } console.log('sent') }\nmain(2)",
+    ],
+)
+@pytest.mark.parametrize("name", ["bill.js", "bill.ts"])
+def test_a_script_that_calls_its_entry_runs_once_and_gives_the_output(code, name):
+    result = ran(code.replace("BODY", "console.log('sent'); return 7"), name=name)
+    assert (result.end.how, result.log, result.output) == ("done", "sent\n", 7)
+
+
+def test_the_failure_of_a_scripts_own_call_fails_the_job():
+    result = ran(
+        "async function main() { console.log('sent'); throw Error('no') }\nmain().catch(() => {})"
+    )
+    assert (result.end.how, result.log) == ("failed", "sent\n")
+
+
+def test_a_function_that_the_job_names_is_always_called():
+    assert (
+        ran("function main() { console.log('ran') }\nmain()", function="main").log == "ran\nran\n"
+    )
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        "const text = `\nmain()\n`; if (text.length !== 8) throw text",
+        "({ main() {} }).main()",
+        "{ const main = () => 1; main() }",
+        "function later() { main() }",
+    ],
+)
+def test_code_that_only_looks_like_a_call_of_the_entry_changes_nothing(other):
+    result = ran(f"function main(ctx) {{ return ctx.input }};\n{other}", input=3)
+    assert (result.output, result.log) == (3, "")
+
+
+def test_a_call_of_the_entry_after_the_top_level_has_ended_gets_a_warning():
+    result = ran("function main() { console.log('sent') }\nsetTimeout(() => main(), 1)")
+    assert result.log.startswith("sent\nwarning: main() runs a second time")

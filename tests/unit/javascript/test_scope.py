@@ -145,3 +145,21 @@ def test_listeners_follow_the_standard():
         return [...results, event.currentTarget, seen];
     }"""
     assert value(code) == [True, True, None, ["capture", 2, "capture"]]
+
+
+@pytest.mark.parametrize(("status", "how"), [("", "done"), ("0", "done"), ("3", "failed")])
+def test_a_script_for_node_reads_its_variables_and_exits(status, how):
+    code = f"""
+        const {{ TASK = 0 }} = process.env
+        setInterval(() => {{}}, 1000)
+        console.log(TASK)
+        try {{ process.exit({status}) }} catch {{ console.log("after"); for (;;); }}
+    """
+    result = ran(code, env={"TASK": "5"})
+    assert (result.end.how, result.log) == (how, "5\n")
+    assert how == "done" or result.end.code == 3
+
+
+def test_code_that_tests_for_node_does_not_find_it():
+    code = "const run = () => typeof process === 'undefined' ? 'web' : process.env.HOME"
+    assert ran(code).output == "web"

@@ -3,13 +3,15 @@
   "use strict";
   const { TypeError } = globalThis;
   const { eval: evaluate } = globalThis; // called by another name, it sees what is global
-  const { keys } = Object;
+  const { defineProperty, keys } = Object;
   const { toStringTag } = Symbol;
   const GENERATORS = { __proto__: null, GeneratorFunction: true, AsyncGeneratorFunction: true };
   let wanted; // the function to call, null for the usual ones
   let given; // the values of `ctx`
   let whole; // the promise of the top-level code and the entry function
   let output;
+  let called; // the entry function, once this file has called it
+  const ownCalls = []; // the first call that the top-level code made of `run`, and of `main`
   let controller;
 
   const asJson = (value) => {
@@ -67,12 +69,38 @@
     return [...functionsOf(exports), ...methods.map((name) => `default.${name}`)];
   };
 
+  const ownCallOf = (run) => (ownCalls[0]?.run === run ? ownCalls[0] : ownCalls[1]?.run === run && ownCalls[1]);
+
+  // `ModuleSet.entry` turns the script's own `main(…)` into `__jobd(main)(…)`.
+  const watch = (run) => {
+    if (wanted !== null || typeof run !== "function" || ownCallOf(run)) return run;
+    return (...values) => {
+      if (called === undefined) {
+        const call = { run };
+        ownCalls[ownCalls.length] = call;
+        return (call.result = run(...values));
+      }
+      if (called === run && values.length === 0) {
+        called = null; // warn once
+        host.send("e", `warning: ${run.name}() runs a second time, because JobD calls it once the top-level code has ended. If that isn't intended, use \`await\` at the top level.`);
+      }
+      return run(...values);
+    };
+  };
+  defineProperty(globalThis, "__jobd", { __proto__: null, value: watch });
+
+  const exit = (code) => {
+    host.send("q", `${code & 255} ${output ?? ""}`);
+    throw new TypeError("the job has exited");
+  };
+
   // Take what is known of the job, before any of its code runs.
-  host.prepare = (text, hasLongInteger) => {
+  host.prepare = (text, hasLongInteger, needsProcess) => {
     const known = host.fromJson(text, hasLongInteger === "true");
     ({ function: wanted, isFire: host.loadsForFire, ...given } = known);
     host.startClock();
     host.job = given.job;
+    if (needsProcess === "true") globalThis.process = { env: { ...given.env }, exit };
     host.fence = Number(given.env?.JOBD_FENCE);
   };
 
@@ -89,7 +117,9 @@
     } else if (GENERATORS[run[toStringTag]]) {
       throw new TypeError(`${run.name} is a generator, so calling it runs nothing; remove the \`*\``);
     } else {
-      const result = await run(makeContext());
+      const ownCall = ownCallOf(run);
+      called = run;
+      const result = await (ownCall ? ownCall.result : run(makeContext()));
       if (result !== undefined) output = asJson(result);
     }
     host.send("d", output ?? "");

@@ -306,7 +306,7 @@ class Scripts:
                 needed = f"it needed more than its {worker.memory_bytes} bytes of memory"
                 attempt.ended("oom", needed, cpu_ms=end.cpu_ms)
             case "failed":
-                attempt.ended("exit", _sentence(end.error), code=1, cpu_ms=end.cpu_ms)
+                attempt.ended("exit", _sentence(end.error), code=end.code, cpu_ms=end.cpu_ms)
 
 
 def _given(launch: Launch, script: Script) -> bytes:
