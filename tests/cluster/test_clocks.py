@@ -95,3 +95,23 @@ def test_a_wrong_clock_does_no_harm(cluster: Cluster, tmp_path: Path) -> None:
     assert set(counted.values()) == {1}
     assert sorted(counted) == list(range(min(counted), max(counted) + 1))
     assert len(counted) > 5
+
+
+def test_a_node_that_boots_with_a_fast_clock_starts_and_ends_nothing_early(
+    cluster: Cluster,
+) -> None:
+    wrong, well, _ = cluster.nodes
+    set_clock(wrong, 0)
+    cluster.start()
+    later = well.submit(cmd="true", trigger={"delay": "1h"})
+    expiring = well.submit(cmd="true", placement={"node": "absent"}, expires="1h")
+    hourly = {"name": "hourly", "type": "command", "cmd": "true", "trigger": {"every": "1h"}}
+    well.call("PUT", "/schedules/hourly", hourly)
+    until(lambda: wrong.call("GET", "/schedules")["items"])
+    wrong.stop()
+    set_clock(wrong, 2 * _HOUR_MS)
+    wrong.start()
+    here = wrong.submit(cmd="true", placement={"node": wrong.name})
+    assert well.ended(here)["state"] == "succeeded"
+    states = {job["id"]: job["state"] for job in well.call("GET", "/jobs")["items"]}
+    assert states == {later: "scheduled", expiring: "pending", here: "succeeded"}

@@ -19,14 +19,13 @@ _STATEMENTS: Final = 32  # of each node, on how far it had applied
 class Peers:
     """What is said in passing: `keeps_time`, whether this node may propose what depends on time
     (its clock is not off); `in_contact`, whether it may begin: a majority of voters is there, and
-    the cluster's time is known.
+    the cluster's time is known. With other `voters`, both are false until the detector says so.
     """
 
-    def __init__(self, node: str) -> None:
+    def __init__(self, node: str, voters: tuple[str, ...] = ()) -> None:
         self.node = node
-        self.keeps_time = True
-        self.in_contact = True
-        self._voters: tuple[str, ...] = (node,)
+        self._voters = voters or (node,)
+        self.keeps_time = self.in_contact = self._voters == (node,)
         self._alive = frozenset({node})
         self._leader = node
         self._heartbeats: dict[str, Heartbeat] = {}

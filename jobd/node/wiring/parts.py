@@ -98,7 +98,8 @@ class NodeParts:
         self.group = self._recovered_group()
         _warn_of_late_peers(config, self.group.epoch)
         directory.belong(self.group.epoch.cluster)  # a crash may have been between the two
-        self.peers = Peers(directory.node_id)
+        voters = self.group.epoch.nodes if config.cluster.enabled else ()
+        self.peers = Peers(directory.node_id, voters)
         self.keys = open_keys(
             directory.path, config.cluster, self.clock, self.state, lambda: self.group.epoch
         )

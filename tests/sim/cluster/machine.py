@@ -149,7 +149,7 @@ class Process:
         self._actors = PinnedActors(cast(Any, SimpleNamespace(spawn=self._spawn_here)))
         self._spawn = self._actors.spawn
         self.state, self._bus, self._start_order = self._order()
-        self.peers = Peers(name)
+        self.peers = Peers(name, machine.order.voters)
         self._clock = ClusterClock(machine.clock, name, wait_ms=TIMEOUT_MS)
         self.served: dict[str, Served] = {}
         host.set_clock(name, self._clock)
