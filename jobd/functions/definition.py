@@ -202,7 +202,9 @@ def _wants_marks(function: Callable[..., Any], signature: Signature, keys: dict[
     if isinstance(function, type):
         methods = public_methods(function, object()).values()
         return any(Annotations(each).result.has_models for each in methods)
-    is_call = all(str(key).startswith(("at", "delay")) for key in keys.get("trigger") or ())
+    is_call = all(
+        str(key).startswith(("at", "delay", "scheduled")) for key in keys.get("trigger") or ()
+    )
     return signature.result.has_models and is_call and not keys.get("output_schema")
 
 

@@ -12,11 +12,14 @@ from actors.core.spec.sources import BESIDE_EVENT, EVENT, WEBHOOK, take_beside_e
 from actors.core.spec.stream import STREAM
 from actors.model.spec import Trigger
 
+_DELAY: Final = durations(
+    "delay", "delay_ms", "start this long after the submission", least_ms=0, default=""
+)
 _ONCE: Final = {
     "at": Field("at_ms", MOMENT, "start at this time (RFC 3339, with a time zone)"),
-    **durations(
-        "delay", "delay_ms", "start this long after the submission", least_ms=0, default=""
-    ),
+    **_DELAY,
+    "scheduled": Field("at_ms", MOMENT, "another name for `at`"),
+    "delayed": _DELAY["delay"]._replace(doc="another name for `delay`"),
 }
 _SOURCES: Final = {
     "event": Field(

@@ -475,3 +475,10 @@ concurrency: [{key: "for ${input.who}", max: 1}]
         ("$.environment.B", 6),
     ]
     assert found[0].message.startswith("${input.who} is not filled in here; ")
+
+
+def test_scheduled_and_delayed_are_other_names_for_at_and_delay():
+    at = "2027-02-01T09:00:00Z"
+    assert job(trigger={"scheduled": at}) == job(trigger={"at": at})
+    assert job(trigger={"delayed": "5m"}) == job(trigger={"delay": "5m"})
+    assert "duplicates delay" in problems(trigger={"delay": "1m", "delayed": "5m"})[0]
