@@ -119,7 +119,8 @@ class Guard:
             raise ended_sign_in(self._gateway.view, shown) or Unauthenticated(
                 "the request has no valid token",
                 remedy=(
-                    "Send `Authorization: Bearer jobd_…`. The node's admin token is in admin.token."
+                    "Send `Authorization: Bearer jobd_…`. With curl, in the node's data directory, "
+                    'add -H "Authorization: Bearer $(cat admin.token)".'
                 ),
             )
         if route is not None and not route.admits(principal):

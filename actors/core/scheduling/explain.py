@@ -345,7 +345,10 @@ def _on_nodes(view: View, spec: JobSpec, nodes: Sequence[NodeRoom]) -> _Obstacle
     elif not any(spec.type in node.capacity.executors for node in (*nodes, *recorded)):
         text = f"no node can run jobs of type {spec.type}"
         if JOB_TYPES[spec.type].needs_engine:
-            text += ": no node has access to a container engine, such as Docker"
+            text += (
+                ": no node has access to a container engine, such as Docker;"
+                " `jobctl node doctor NODE` says how to add one"
+            )
         elif (extra := JOB_TYPES[spec.type].extra) is not None:
             text += f": {extra.remedy}"
         reasons.append(_reason("executor", text))

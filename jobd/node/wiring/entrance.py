@@ -47,6 +47,7 @@ from actors.runtime.transport.keys import Keys
 from actors.runtime.transport.monitor import UNKNOWN_KEY
 from actors.store.incoming import FetchSnapshot, Incoming
 from jobd.config import Config
+from jobd.discovery.this_machine import is_loopback
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.wiring.invited import is_out_of_reach, why_give_up
 from jobd.node.wiring.link_trouble import LinkTrouble
@@ -57,6 +58,7 @@ from jobd.node.wiring.stores import holds_state
 
 _log: Final = logging.getLogger(__name__)
 _PAUSE_S: Final = 0.1
+_FIND_SELF_S: Final = 2.0  # a node finds itself among its peers by dialling them
 _QUIET_TRIES: Final = 20
 _ASK_S: Final = 30.0
 _NEWCOMER: Final = (
@@ -163,10 +165,33 @@ class Entrance:
             lambda: Founder(directory.node_id, present, linked=self._mesh.guests, decided=decide),
             addresses.FORMATION,
         )
+        check = self._loop.call_later(_FIND_SELF_S, self._warn_if_out_of_reach)
         outcome = await self._unless_failed(decided)
+        check.cancel()
         if isinstance(outcome, Refuse):
             raise outcome.error
         await self._begin(outcome.epoch)
+
+    def _warn_if_out_of_reach(self) -> None:
+        """Print the missing settings of a node on loopback that is none of its bootstrap peers."""
+        settings = self._config.cluster
+        if self._own_peer() or not is_loopback(self.bound.rpartition(":")[0]):
+            return
+        names = {self._config.node.name, socket.gethostname().lower()}
+        peers = settings.bootstrap_peers
+        own = next((peer for peer in peers if peer.rpartition(":")[0] in names), "")
+        keys = ", ".join(f'"{peer}": "{settings.keys.get(peer, "KEY")}"' for peer in peers)
+        _log.error(
+            "the cluster can't form, because this node listens only on %s, which is none of "
+            "cluster.bootstrap_peers. On each node, run `jobd keys new --data %s`, which prints "
+            "its KEY. Then add these lines to its cluster section, and start it again:\n"
+            '  bind: "0.0.0.0:%s"\n  advertise: "%s"\n  keys: {%s}',
+            self.bound,
+            self._directory.path,
+            (own or peers[0]).rpartition(":")[2],
+            own or "THIS NODE'S ENTRY IN bootstrap_peers",
+            keys,
+        )
 
     @property
     def _own_key(self) -> bytes:

@@ -289,7 +289,7 @@ def test_a_container_builds_an_image_where_its_operator_lets_it(
     assert lines(node, ended(node, image="myapp", command=["cat", "/a"])) == ["sent"]
     refused = ended(node, image="other:test", command=["docker", "ps"])
     assert refused["reason"] == "exit"
-    assert "execution.container.engine_socket" in refused["detail"]
+    assert "execution: {container: {engine_socket: [" in refused["detail"]
 
 
 # -- ends

@@ -53,8 +53,9 @@ def advice_on(engine: Engine, container: Container, code: int, complaints: Set[s
     image = container.image
     if "no_engine" in complaints and not container.engine_socket:
         return Advice(
-            f"containers of {image} can't use this node's engine; its operator can add the image to"
-            " execution.container.engine_socket"
+            f"containers of {image} can't use this node's engine; to give them its socket, and thus"
+            " root access, add this to the node's configuration and restart it:"
+            f' execution: {{container: {{engine_socket: ["{image}"]}}}}'
         )
     if "not_first" in complaints:
         return Advice(f"the program of {image} must be the first process; set `init: false`")
