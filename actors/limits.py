@@ -773,9 +773,16 @@ PARTIAL_COPY_KEEP_S: Final = 24 * 3600
 FILE_SOURCES: Final = 100
 # Entries in a job's `artifacts`. More are rejected with InvalidSpec.
 ARTIFACT_PATTERNS: Final = 64
-# Jobs and tasks whose artifacts are kept. Beyond that, the artifacts of the oldest jobs are
-# deleted.
+# Jobs and tasks whose artifacts are kept. Beyond that, those of cheap work are deleted first, and
+# the job name with the most loses its oldest.
 RESULTS: Final = 20_000
+# Jobs and runs that stay beyond their age for their costly results. Beyond that, the name with the
+# most loses its oldest.
+OVERDUE_RECORDS: Final = 1_000
+# Jobs that `jobctl job keep` keeps. A further job is rejected with Conflict (409).
+KEEPS: Final = 1_000
+# Their tasks, and the steps of their runs. More are rejected with Conflict (409).
+KEEP_TASKS: Final = 10_000
 # Deleted results for which a download still says when and why they went.
 DELETIONS: Final = 5_000
 # Results of jobs with `cache`. Beyond that, each new result displaces one of the oldest.

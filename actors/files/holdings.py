@@ -27,8 +27,10 @@ from actors.core.store.level import too_new
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.text.sizes import size_text
+from actors.core.worth import Result, for_room, in_order
 from actors.errors import AskTimeout, Busy, Conflict, ReadOnly, TooLarge
 from actors.files.threads import FileThreads
+from actors.model.keeping import Reason
 from actors.runtime import LoopHost
 from actors.store.replica_messages import SubmitTxn
 
@@ -309,42 +311,45 @@ class Holdings:
             return await self._sweep_all(before) if unswept else freed
 
     async def _free(self, size_bytes: int) -> None:
-        """Evict spare sets, then backups, and then kept jobs and runs if they make up the rest."""
+        """Evict spare sets, then backups, and then finished work if it makes up the rest."""
         size_bytes -= await self.evict(size_bytes)
         if size_bytes > 0 and self._peers.node == backup_worker(self._view, self._peers.voters()):
             size_bytes -= await self.evict(size_bytes, with_backups=True)
         if size_bytes <= 0 or not self._peers.in_contact:
             return
         async with self._evicting:
-            sizes = await self._kept_sets()
+            results = await self.results()
             before = (await self._usage()).used_bytes
-            if min(sizes.total(), before) < size_bytes:  # sets may share their chunks
+            if min(sum(e.size_bytes for e in results), before) < size_bytes:  # sets share chunks
                 return
-            usage: Usage = await self._host.ask(addresses.EVICTOR, GetUsage())
-            for digest, _ in sizes.most_common():  # the largest sets cost the fewest jobs
-                is_free = await self._free_kept(digest, usage.recorded)
+            now_ms = self._now_ms()
+            chosen = for_room(results, now_ms, size_bytes)
+            for result in dict.fromkeys((*chosen, *in_order(results, now_ms, by_size=True))):
+                is_free = await self.free_result(result.key, "disk")
                 if is_free and await self._sweep_all(before) >= size_bytes:
                     return
 
-    async def _kept_sets(self) -> Counter[str]:
-        """Return the sizes of the sets on this disk that only kept jobs and runs hold."""
-        sizes, now_ms = Counter[str](), self._now_ms()
+    async def results(self) -> list[Result]:
+        """Return the sets on this disk that only kept jobs and runs, or overdue artifacts, hold."""
+        results, now_ms = [], self._now_ms()
         room = Room(self._view, self._view.revision + 1, now_ms)
         for digest, used_ms in (await self._threads.run(self._store.marked)).items():
-            record = holders.record_of(self._view, digest)
             is_idle = used_ms < now_ms - limits.FILE_PIN_S * 1000 and not self._in_use[digest]
-            if record is not None and is_idle and room.can_free(digest):
-                sizes[digest] = record.size_bytes
+            if is_idle and (result := room.result(digest)) is not None:
+                results.append(result)
             await asyncio.sleep(0)
-        return sizes
+        return results
 
-    async def _free_kept(self, digest: str, recorded: int) -> bool:
-        while await self.commit(lambda now_ms: Room(self._view, recorded, now_ms).free(digest)):
+    async def free_result(self, digest: str, reason: Reason) -> bool:
+        """Release one of the `results`, unless it is needed by now. A sweep then frees the room."""
+        usage: Usage = await self._host.ask(addresses.EVICTOR, GetUsage())
+        room = partial(Room, self._view, usage.recorded, node=self._peers.node, reason=reason)
+        while await self.commit(lambda now_ms: room(now_ms).free(digest)):
             pass
         if not await self.release(digest, "room"):
             return False
         self.evictions += 1
-        _log.warning("made room for files by deleting the set %s of finished jobs or runs", digest)
+        _log.warning("made room by deleting the file set %s of finished jobs or runs", digest)
         return True
 
     async def _sweep_all(self, used_before: int) -> int:

@@ -1,31 +1,50 @@
-"""The controller for artifacts and cached results: deletes their records when they expire."""
+"""The controller for artifacts, cached results and the promises of `jobctl job keep`.
+
+It deletes their records when they expire, and the artifacts that exceed their limit. While default
+ages are running, it also records the hours in which its node is up.
+"""
 
 from __future__ import annotations
 
-from typing import ClassVar
+from collections.abc import Iterator
+from typing import ClassVar, Final
 
+from actors import limits
+from actors.core.cluster.lacked_sets import is_member
+from actors.core.cluster.peers import Peers
 from actors.core.dag.reuses import Reuses
 from actors.core.job import cache
-from actors.core.retention.artifacts import expire, expiry_of
-from actors.core.store.txn import Txn
-from actors.core.store.view import Change, Entry
+from actors.core.job.artifact_records import name_and_cost
+from actors.core.retention.artifacts import expire, expiry_of, trimming
+from actors.core.retention.keep import end_keep, keep_ends_ms
+from actors.core.retention.uptime import HOUR_MS, add_hours, up_since_ms
+from actors.core.store.level import level_of
+from actors.core.store.txn import Txn, as_read
+from actors.core.store.view import Change, Entry, View
 from actors.homes.home import Home
 from actors.model import keys
-from actors.runtime import Effects
+from actors.model.keeping import KEEPING_SCHEMA
+from actors.runtime import Effect, Effects
+
+_PAUSE_S: Final = 0.002  # between two pages of `trimming`
 
 
 class ExpiryHome(Home):
     """One per node."""
 
-    kinds: ClassVar = (keys.ARTIFACTS, keys.CACHED)
-    follows: ClassVar = ("result", "cache", "session", "cluster", "run")
+    kinds: ClassVar = (keys.ARTIFACTS, keys.CACHED, keys.KEEPS, keys.UPTIMES)
+    follows: ClassVar = ("result", "cache", "session", "cluster", "run", "uptime")
     scans_in_pages: ClassVar = True
+
+    def __init__(self, view: View, peers: Peers) -> None:
+        super().__init__(view, peers)
+        self._trimming: Iterator[Txn | None] | None = None
+        self._newest_ms = 0  # of the costly artifacts
+        self._hour_ms: int | None = None  # the monotonic time at which the current hour began
 
     def rescan(self) -> Effects:
         """Derive everything from the state."""
-        self._reuses = Reuses()
-        for key, entry in self.view.scan(keys.RUNS):
-            self._reuses.update(keys.last(key), entry.noun)
+        self._reuses, self._trimming = Reuses.of(self.view), None
         return super().rescan()
 
     def changed(self, change: Change) -> Effects:
@@ -37,20 +56,65 @@ class ExpiryHome(Home):
             self._reuses.update(keys.last(change.key), entry.noun if entry is not None else None)
         return super().changed(change)
 
+    def update(self, key: str) -> None:
+        """Update when a record is due, and since when the node's hours matter."""
+        if keys.is_under(key, keys.ARTIFACTS) and (entry := self.view.get(key)) is not None:
+            _, is_costly = name_and_cost(self.view, key, entry.noun)
+            self._newest_ms = max(self._newest_ms, entry.noun.created_ms * is_costly)
+        super().update(key)
+
+    def decide(self) -> Iterator[Effect]:
+        """Do what is due, count the node's hours, and enforce the limit on artifacts."""
+        yield from self._count_hours()
+        yield from self._trim()
+        yield from super().decide()
+
+    def _count_hours(self) -> Iterator[Effect]:
+        node, awake_ms = self._peers.node, int(self.clock.monotonic_s() * 1000)
+        is_aged = up_since_ms(self.view, node, self._newest_ms) >= limits.FINISHED_KEEP_S * 1000
+        if self._hour_ms is None or not self._newest_ms or is_aged or not self._peers.in_contact:
+            self._hour_ms = awake_ms
+        elif hours := (awake_ms - self._hour_ms) // HOUR_MS:
+            self._hour_ms += hours * HOUR_MS
+            if level_of(self.view) >= KEEPING_SCHEMA and self._peers.keeps_time:
+                txn = add_hours(self.view, node, hours, self.clock.now_ms())
+                yield from self.submit(keys.uptime(node), txn)
+
+    def _trim(self) -> Iterator[Effect]:
+        if self._trimming is None and self.view.count("result") > limits.RESULTS:
+            if self._homes.rank(keys.ARTIFACTS) != 0 or not self._peers.keeps_time:
+                return
+            self._trimming = trimming(self.view, self._reuses, self.clock.now_ms())
+        if self._trimming is None or self.undecided(keys.ARTIFACTS):
+            return
+        for txn in self._trimming if self._cursor == self.view.revision else [None]:
+            yield from self.submit(keys.ARTIFACTS, txn) if txn else [self.look_again(_PAUSE_S)]
+            return
+        self._trimming = None
+        yield self.look_again()
+
     def due_at(self, key: str) -> int | None:
         """Return when a record expires."""
+        view = self.view
+        if keys.is_under(key, keys.ARTIFACTS):
+            return expiry_of(view, key, self._reuses)
         if keys.is_under(key, keys.CACHED):
-            return cache.expiry_of(self.view, key)
-        return (
-            expiry_of(self.view, key, self._reuses) if keys.is_under(key, keys.ARTIFACTS) else None
-        )
+            return cache.expiry_of(view, key)
+        if keys.is_under(key, keys.KEEPS):
+            return keep_ends_ms(view, keys.last(key))
+        return 0 if view.get(key) is not None and not is_member(view, keys.last(key)) else None
 
     def due(self, key: str, now_ms: int) -> Txn | None:
         """Return the transaction that deletes a record that has expired."""
+        if keys.is_under(key, keys.ARTIFACTS):
+            return expire(self.view, key, self._reuses, self._cursor, now_ms)
         if keys.is_under(key, keys.CACHED):
             return cache.expire(self.view, key, now_ms)
-        assert keys.is_under(key, keys.ARTIFACTS), "only these two kinds fall due"
-        return expire(self.view, key, self._reuses, self._cursor, now_ms)
+        if (due_ms := self.due_at(key)) is None or due_ms > now_ms:
+            return None
+        if keys.is_under(key, keys.KEEPS):
+            return end_keep(self.view, keys.last(key), now_ms)
+        return Txn((as_read(self.view, key),), ((key, None),), now_ms=now_ms)
 
     def check(self, key: str, entry: Entry[object]) -> Effects:
         """Notice a record that no run needs any more. Only this pass does, so it is no repair."""

@@ -32,7 +32,7 @@ from actors.model.invite import Invite
 from actors.model.job import Attempt, Job, Output, Permit, Task
 from actors.model.job_files import ArtifactRecord
 from actors.model.join_token import JoinToken
-from actors.model.keeping import KEEPING_SCHEMA, Deletion, Keep
+from actors.model.keeping import KEEPING_SCHEMA, Deletion, Keep, Uptime
 from actors.model.leader import Leader
 from actors.model.level import Level
 from actors.model.login import Login
@@ -147,7 +147,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         if job.parent or job.awaits
         else 1
     ),
-    ArtifactRecord: lambda record: 7 if record.has_result else 5,
+    ArtifactRecord: lambda record: (
+        KEEPING_SCHEMA if record.is_costly else 7 if record.has_result else 5
+    ),
     Invite: lambda invite: 6 if invite.only else 5,
     JobSpec: schema_of_spec,
     Keep: lambda _: KEEPING_SCHEMA,
@@ -214,6 +216,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         if trigger.stream
         else 1
     ),
+    Uptime: lambda _: KEEPING_SCHEMA,
 }
 
 NOUNS: Final[dict[str, Any]] = {
@@ -278,6 +281,7 @@ NOUNS: Final[dict[str, Any]] = {
     "token": Token,
     "topic": Topic,
     "trigger": TriggerRecord,
+    "uptime": Uptime,
     "webhook": str,
 }
 _DECODERS: Final = {kind: msgspec.msgpack.Decoder(noun) for kind, noun in NOUNS.items()}

@@ -99,6 +99,8 @@ class ArtifactRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True)
     expires_ms: int = 0  # counts only if it `has_own_keep`
     keeps_a_week: bool = False
     has_result: bool = False  # the output of a Python function names some of the files
+    is_costly: bool = False  # read it with `name_and_cost`, because older records lack it
+    name: str = ""  # of its job, if it `is_costly`
 
     @property
     def has_own_keep(self) -> bool:

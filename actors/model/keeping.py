@@ -31,3 +31,9 @@ class Deletion(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     at_ms: int
     size_bytes: int = 0
     node: str = ""
+
+
+class Uptime(msgspec.Struct, frozen=True, array_like=True):
+    """uptime/<node>: when each of the latest hours ended in which a node was up."""
+
+    hours: tuple[int, ...]

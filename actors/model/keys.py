@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from actors.model.job import Attempt, Job, Output, Permit, Task
     from actors.model.job_files import ArtifactRecord
     from actors.model.join_token import JoinToken
-    from actors.model.keeping import Deletion, Keep
+    from actors.model.keeping import Deletion, Keep, Uptime
     from actors.model.leader import Leader
     from actors.model.level import Level
     from actors.model.login import Login
@@ -115,6 +115,7 @@ TEMPLATES: Final[Key[JobSpec]] = "template/"
 APPS: Final[Key[App]] = "app/"
 TOPICS: Final[Key[Topic]] = "topic/"
 TRIGGERS: Final[Key[TriggerRecord]] = "trigger/"
+UPTIMES: Final[Key[Uptime]] = "uptime/"
 
 # The records of the cluster itself.
 AUTHORITY: Final[Key[Authority]] = "authority/cluster"
@@ -357,6 +358,11 @@ def session(node_id: str) -> Key[Session]:
 def node(node_id: str) -> Key[NodeRecord]:
     """What a node says of itself that must survive (name, labels, cordon)."""
     return f"node/{node_id}"
+
+
+def uptime(node_id: str) -> Key[Uptime]:
+    """The latest hours in which a node was up."""
+    return f"uptime/{node_id}"
 
 
 def pool(name: str) -> Key[PoolLease]:

@@ -89,9 +89,9 @@ class StoreActor(LoopActor):
     def refused(self, entity: str) -> None:
         """Note that a transaction was not ordered at all; `decide` runs again in a moment."""
 
-    def look_again(self) -> Effect:
+    def look_again(self, delay_s: float = _RETRY_S) -> Effect:
         """Return the timer after which `decide` runs again, whether or not anything has changed."""
-        return After(_RETRY_S, _DecideAgain(), key="decide again")
+        return After(delay_s, _DecideAgain(), key="decide again")
 
     def undecided(self, entity: str) -> bool:
         """Return whether this entity has a pending transaction."""

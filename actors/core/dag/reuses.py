@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Set
 
+from actors.core.store.view import View
+from actors.model import keys
 from actors.model.run import RUN_SUCCEEDED, Run
 
 
@@ -13,6 +15,14 @@ class Reuses:
     def __init__(self) -> None:
         self._earlier: dict[str, tuple[str, ...]] = {}  # by rerun
         self._reruns: dict[str, set[str]] = {}  # by earlier run
+
+    @classmethod
+    def of(cls, view: View) -> Reuses:
+        """Return the index of all runs in a view."""
+        reuses = cls()
+        for key, entry in view.scan(keys.RUNS):
+            reuses.update(keys.last(key), entry.noun)
+        return reuses
 
     def __contains__(self, run_id: object) -> bool:
         return run_id in self._reruns

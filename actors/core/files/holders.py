@@ -139,6 +139,19 @@ def release(
     return _write(view, digest, rest if others else None, now_ms)
 
 
+def has_other_holder(view: View, digest: str, node: str) -> bool:
+    """Return whether a set would stay on another node without this node's copy (H4)."""
+    return any(e != node and not is_draining(view, e) for e in holders_of(view, digest))
+
+
+def need_no_copies(view: View, digest: str, now_ms: int) -> Txn | None:
+    """Return the transaction that lets the voters release a set, or None if they already may."""
+    record = record_of(view, digest)
+    if record is None or record.copies == "none":
+        return None
+    return _write(view, digest, replace(record, copies="none"), now_ms)
+
+
 def duty(view: View, digest: str, node: str, *, is_marked: bool) -> Duty | None:
     """Return what a node must do to make its disk and the record agree.
 

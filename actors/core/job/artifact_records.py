@@ -5,43 +5,44 @@ Rules:
    attempt. A record refers to its file set.
 2. A record is deleted when it expires (`actors/core/retention/artifacts.py`) or its job is deleted.
    A record with a function's result lasts at least as long as finished jobs do.
-3. Once there are `RESULTS` records, each new one deletes a record of the oldest job. It spares
-   those of unfinished runs and durable functions if it can, and then those of failed runs.
+3. The record of costly work says so and has its job's name, because the job's record may go first.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from itertools import islice
-from typing import Final
 
 from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.references import drop, gain
+from actors.core.files.work_port import is_costly
 from actors.core.job.calls import is_needed
-from actors.core.job.work import Work
+from actors.core.job.work import Work, load
 from actors.core.records.content import Change
 from actors.core.records.retention_policy import policy_of
+from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import Entry, View
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.job import Summary
 from actors.model.job_files import ArtifactRecord, Artifacts
+from actors.model.keeping import KEEPING_SCHEMA
 from actors.model.keys import Key
-from actors.model.run import RUN_SUCCEEDED, RUN_TERMINAL, Run
-
-_SEARCHED: Final = 256  # of the oldest records, for one that no run needs
+from actors.model.run import Run
 
 
 def keep_artifacts(
-    view: View, work: Work, node: str, record: ArtifactRecord | None, now_ms: int
+    view: View, work: Work, node: str, record: ArtifactRecord | None, now_ms: int, *ended: Summary
 ) -> Change:
     """Return the part of a finish that records an attempt's artifacts, if any (rules 1 and 3)."""
     if record is None:
         return Change()
     wanted = work.spec.artifacts or Artifacts(())
     key = keys.artifacts(work.job_id, work.task_index)
+    is_marked = _is_costly(work, record, *ended) and level_of(view) >= KEEPING_SCHEMA
     record = replace(
         record,
         tasks=work.spec.tasks,
@@ -50,19 +51,28 @@ def keep_artifacts(
         created_ms=now_ms,
         expires_ms=now_ms + wanted.keep_ms,
         keeps_a_week=wanted.keeps_a_week,
+        is_costly=is_marked,
+        name=work.job.name if is_marked else "",
     )
     kept = gain(view, key, [record.set])
-    going = [key] if view.get(key) is not None else _displaced(view)
-    gone = _deletion(view, going)
+    gone = _deletion(view, [key])
     ops = dict((*gone.ops, *kept.ops, (key, encode(record))))
     return Change((*gone.checks, *kept.checks), tuple(ops.items()))
 
 
-def _displaced(view: View) -> list[Key[ArtifactRecord]]:
-    if view.count("result") < limits.RESULTS:
-        return []
-    oldest = (key for key, _ in islice(view.scan(keys.ARTIFACTS), _SEARCHED))
-    return [min(oldest, key=lambda key: _need(view, key))]
+def _is_costly(work: Work, record: ArtifactRecord, *ended: Summary) -> bool:
+    has_checkpoint, has_gpu = bool(work.spec.checkpoint), bool(work.spec.gpu)
+    return record.files > 0 and any(
+        is_costly(each.ended_ms - each.started_ms, has_checkpoint=has_checkpoint, has_gpu=has_gpu)
+        for each in (*work.record.last, *ended)
+    )
+
+
+def name_and_cost(view: View, key: Key[ArtifactRecord], record: ArtifactRecord) -> tuple[str, bool]:
+    """Return the name of a record's job, or "" if it is unknown, and whether it was costly."""
+    if record.is_costly or (work := load(view, *keys.task_parts(key))) is None:
+        return record.name, record.is_costly
+    return work.job.name, _is_costly(work, record)
 
 
 def expires_ms(view: View, record: ArtifactRecord) -> int:
@@ -72,15 +82,9 @@ def expires_ms(view: View, record: ArtifactRecord) -> int:
     return max(due_ms, record.created_ms + policy.finished_ms) if record.has_result else due_ms
 
 
-def run_of(view: View, key: Key[ArtifactRecord]) -> str:
-    """Return the id of the run whose step left a record, or "" if the store knows of none."""
-    job = view.get(keys.job(key.split("/")[1]))
-    return job.noun.run if job is not None else ""
-
-
-def runs_of(view: View, key: Key[ArtifactRecord]) -> dict[str, Entry[Run]]:
-    """Return the runs whose steps can use a record: its own, and those that enclose it."""
-    runs, run_id = {}, run_of(view, key)
+def runs_of(view: View, job_id: str) -> dict[str, Entry[Run]]:
+    """Return the runs whose steps can use a job's artifacts: its own, and those that enclose it."""
+    runs, run_id = {}, job.noun.run if (job := view.get(keys.job(job_id))) is not None else ""
     while run_id and (entry := view.get(keys.run(run_id))) is not None:
         runs[run_id], run_id = entry, entry.noun.of_run
     return runs
@@ -106,10 +110,3 @@ def _deletion(view: View, records: Iterable[Key[ArtifactRecord]]) -> Change:
             checks.append(at(key, entry.revision))
             ops += (*drop(key, [entry.noun.set]), (key, None))
     return Change(tuple(checks), tuple(ops))
-
-
-def _need(view: View, key: Key[ArtifactRecord]) -> int:
-    if has_open_parent(view, key):
-        return 2
-    states = {entry.noun.state for entry in runs_of(view, key).values()}
-    return 0 if states <= RUN_SUCCEEDED else 1 if states <= RUN_TERMINAL else 2

@@ -20,6 +20,7 @@ from msgspec.structs import replace
 from actors.core.files.datasets import as_seen, check_held, contents_of
 from actors.core.files.patterns import names_of
 from actors.core.files.references import drop, gain, holders_of
+from actors.core.job.keeping import why_deleted
 from actors.core.records.content import Change
 from actors.core.store.txn import Check, Op
 from actors.core.store.view import View
@@ -142,7 +143,9 @@ def _problem(view: View, source: FileSource) -> str:
         return f"job {source.job} has not finished; wait for it, or use a pipeline"
     if next(_of_job(view, source), None) is None:
         whose = "job" if source.task is None else f"task {source.task} of job"
-        return f"{whose} {source.job} has no artifacts: it left none, or they have expired"
+        gone = why_deleted(view, source.job, "artifacts")
+        why = f"they were {gone}" if gone else "it left none, or they have expired"
+        return f"{whose} {source.job} has no artifacts: {why}"
     return ""
 
 

@@ -322,7 +322,7 @@ def _end(
         ops.append(put(keys.output(job_id, index), ending.output))
         if part_of(work.job) or work.job.parent:
             held = keep_output(view, keys.output(job_id, index), ending.data)
-    kept = keep_artifacts(view, work, summary.node, ending.artifacts, now_ms)
+    kept = keep_artifacts(view, work, summary.node, ending.artifacts, now_ms, summary)
     if work.spec.cache is not None and record.state == "succeeded" and not work.stopping:
         record, cached = _cached(view, work, record, ending, inputs)
         held, kept = Change(), combined(held, kept, cached)

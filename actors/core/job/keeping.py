@@ -22,6 +22,7 @@ from actors.model import keys
 from actors.model.event import EventDraft
 from actors.model.keeping import KEEPING_SCHEMA, Deletion, Reason, ResultKind
 
+HOW_TO_KEEP: Final = "Run the job again. To protect a result, use `jobctl job keep JOB`."
 _SEARCHED: Final = 64  # of the oldest jobs' deletions, for the earliest
 _REASONS: Final[dict[Reason, str]] = {
     "age": "at the end of the time that its spec or an admin had set",
@@ -58,11 +59,10 @@ def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
     return Txn((as_read(view, keys.keep(job_id)),), stored, (event,), deletion.at_ms)
 
 
-def why_deleted(view: View, job_id: str, *kinds: ResultKind) -> str:
-    """Return "deleted on DATE, because …" for the first of these kinds that went, or ""."""
-    for kind in kinds:
-        if (entry := view.get(keys.deletion(job_id, kind))) is not None:
-            when = datetime.fromtimestamp(entry.noun.at_ms / 1000, UTC)
-            why = _REASONS[entry.noun.reason].format(node=name_of(view, entry.noun.node))
-            return f"deleted on {when:%Y-%m-%d at %H:%M} UTC, {why}"
-    return ""
+def why_deleted(view: View, job_id: str, kind: ResultKind) -> str:
+    """Return "deleted on DATE, because …", or "" if no such deletion is recorded."""
+    if (entry := view.get(keys.deletion(job_id, kind))) is None:
+        return ""
+    when = datetime.fromtimestamp(entry.noun.at_ms / 1000, UTC)
+    why = _REASONS[entry.noun.reason].format(node=name_of(view, entry.noun.node))
+    return f"deleted on {when:%Y-%m-%d at %H:%M} UTC, {why}"

@@ -12,6 +12,7 @@ from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_w
 from actors.core.job.work import Work
 from actors.core.store.level import level_of
 from actors.core.store.view import View
+from actors.model import keys
 from actors.model.job import Job, Task
 from actors.model.leftovers import LEFTOVERS_SCHEMA, LeftFiles, Leftovers
 from actors.model.spec import JobSpec
@@ -98,6 +99,16 @@ def with_leftovers(view: View, spec: JobSpec, record: Job | Task, new: Leftovers
     return replace(record, left=left if is_stored else None)
 
 
+def _was_deleted(view: View, work: Work, left: LeftFiles) -> bool:
+    """A job has one `Deletion` for all of its folders, so this is a guess for a fan-out."""
+    if (gone := view.get(keys.deletion(work.job_id, left.place))) is None:
+        return False
+    ended_ms = max(
+        (each.ended_ms for each in work.record.last if each.n == left.attempt), default=0
+    )
+    return gone.noun.node == left.node and gone.noun.at_ms >= ended_ms
+
+
 def left_files(view: View, work: Work) -> Iterator[tuple[LeftFiles, int | None]]:
     """Yield the files that a task has left, each with its deadline if it has one yet."""
     directory = directory_of(work.job_id, work.job)
@@ -105,6 +116,8 @@ def left_files(view: View, work: Work) -> Iterator[tuple[LeftFiles, int | None]]
     moved_to = node_with(custody.elsewhere, work.task_index)
     is_readable = custody.owner == work.job_id and work.record.state != "running"
     for left in work.record.left.files if work.record.left is not None else ():
+        if _was_deleted(view, work, left):
+            continue
         if not _is_in_job_folder(work.spec, left):
             yield left, left.until_ms
         elif is_readable and (node := moved_to or left.node) not in custody.freed:

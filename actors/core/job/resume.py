@@ -27,6 +27,7 @@ from actors.core.job.checkpoint import (
 from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.copies import fallback
 from actors.core.job.evict import is_partly_evicted
+from actors.core.job.keeping import why_deleted
 from actors.core.job.moves import why_immovable
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
@@ -108,6 +109,8 @@ def why_not_saved(view: View, work: Work) -> str:
         return "its spec has no `checkpoint`"
     if owner := resumed_by(view, work.job_id, work.job):
         return f"job {owner} has taken its checkpoint over"
+    if gone := why_deleted(view, work.job_id, "checkpoint"):
+        return f"its checkpoint was {gone}"
     if work.job.state == "succeeded":
         return "it has succeeded, and its checkpoint was empty or has been deleted since"
     if node := has_given_up(view, work):

@@ -1,37 +1,95 @@
-"""Decide when the artifacts of jobs expire, and delete their records.
+"""Give the artifacts of jobs their worth (`actors/core/worth.py`), and delete their records.
 
 Rules:
-X1  A record doesn't expire while its job's parent, its run or a rerun that reuses it is unfinished.
+X1  A record is needed while its job's parent, its run or a rerun that reuses it is unfinished.
     The runs that enclose a sub-run count as its runs too.
-X2  Nor does it expire while such a run is in the store as a failure, unless its spec set `keep`.
+X2  While such a run is in the store as a failure, the record doesn't expire unless its spec set
+    `keep`, and it is promised for as long as finished runs are.
 X3  The deletion checks the revision of the record's run, which the start of a rerun changes. So
     either the deletion conflicts, or the rerun sees that the record is gone and repeats the step.
+X4  The default age of costly artifacts passes only while a node that has them is up. Afterwards,
+    they stay until such a node wants the room (`room.py`).
+X5  Beyond `RESULTS` records, those of the least worth go. Unless they are costly, a hundredth of
+    the limit goes at once, because choosing them means reading all records.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from itertools import chain, islice, takewhile
+from typing import Final, Literal
+
+from actors import limits
 from actors.core.dag.reuses import Reuses
-from actors.core.job.artifact_records import delete_artifacts, expires_ms, has_open_parent, runs_of
-from actors.core.records.retention_policy import same_policy
-from actors.core.store.txn import Txn, at, with_checks
-from actors.core.store.view import View
+from actors.core.files.references import holders_of
+from actors.core.job.artifact_records import (
+    delete_artifacts,
+    expires_ms,
+    has_open_parent,
+    name_and_cost,
+    runs_of,
+)
+from actors.core.job.keeping import kept_until_ms, record_deletion
+from actors.core.records.retention_policy import default_policy, policy_of, same_policy
+from actors.core.retention.uptime import postponed_ms
+from actors.core.store.txn import Txn, at, merged
+from actors.core.store.view import View, walk
+from actors.core.worth import Result, Worth, in_order, worth_of
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord
+from actors.model.keeping import FOREVER_MS, Deletion, Reason
 from actors.model.keys import Key
-from actors.model.run import RUN_SUCCEEDED, RUN_TERMINAL
+from actors.model.run import RUN_SUCCEEDED, RUN_TERMINAL, Run
+
+_READ_PER_STEP: Final = 64
+_DELETED_PER_TXN: Final = 32
+
+
+def result_of(
+    view: View, key: Key[ArtifactRecord], record: ArtifactRecord, reuses: Reuses, now_ms: int
+) -> Result:
+    """Return the facts on which the worth of a record depends."""
+    policy, runs = policy_of(view), _users(view, key, reuses)
+    name, is_costly = name_and_cost(view, key, record)
+    until_ms = expires_ms(view, record)
+    dated_by: Literal["default", "admin", "spec"] = "spec"
+    if not record.has_own_keep:
+        dated_by = "default" if policy.artifacts_ms == default_policy().artifacts_ms else "admin"
+        if failed := [run.since_ms for run in runs if run.state not in RUN_SUCCEEDED]:  # X2
+            until_ms = max(until_ms, max(failed) + policy.finished_ms)
+            dated_by = dated_by if is_costly else "spec"
+    if is_costly and dated_by == "default":
+        holders = holders_of(view, record.set)
+        until_ms = postponed_ms(view, holders, record.created_ms, until_ms, now_ms)
+    return Result(
+        key=key,
+        name=name,
+        ended_ms=record.created_ms,
+        until_ms=until_ms,
+        dated_by=dated_by,
+        size_bytes=record.size_bytes,
+        is_costly=is_costly,
+        is_needed=has_open_parent(view, key) or any(e.state not in RUN_TERMINAL for e in runs),
+        kept_until_ms=kept_until_ms(view, keys.task_parts(key)[0]),
+    )
+
+
+def _users(view: View, key: Key[ArtifactRecord], reuses: Reuses) -> list[Run]:
+    own = runs_of(view, keys.task_parts(key)[0])
+    ids = (each for run_id in own for each in (run_id, *reuses.reruns_of(run_id)))
+    return [entry.noun for each in ids if (entry := view.get(keys.run(each))) is not None]
 
 
 def expiry_of(view: View, key: Key[ArtifactRecord], reuses: Reuses) -> int | None:
-    """Return when a record expires, or None if it is gone or can't expire yet."""
-    entry = view.get(key)
-    if entry is None or has_open_parent(view, key):
+    """Return when a record expires, or None if it is gone or no age ends it for now."""
+    if (entry := view.get(key)) is None:
         return None
-    for run_id in runs_of(view, key):
-        done = RUN_TERMINAL if entry.noun.has_own_keep else RUN_SUCCEEDED
-        runs = (view.get(keys.run(each)) for each in (run_id, *reuses.reruns_of(run_id)))
-        if any(run is not None and run.noun.state not in done for run in runs):
-            return None
-    return expires_ms(view, entry.noun)
+    record, states = entry.noun, {run.state for run in _users(view, key, reuses)}
+    if not (record.has_own_keep or states <= RUN_SUCCEEDED):  # X2
+        return None
+    result = result_of(view, key, record, reuses, 0)
+    due_ms = max(result.until_ms, result.kept_until_ms)
+    return due_ms if due_ms < FOREVER_MS and worth_of(result, due_ms) == Worth.EXPIRED else None
 
 
 def expire(
@@ -41,13 +99,48 @@ def expire(
     due_ms = expiry_of(view, key, reuses)
     if due_ms is None or due_ms > now_ms:
         return None
-    is_known = all(run.revision <= as_of for run in runs_of(view, key).values())
-    return deletion(view, key, now_ms) if is_known else None
+    runs = runs_of(view, keys.task_parts(key)[0]).values()
+    return deletion(view, key, now_ms, "age") if all(e.revision <= as_of for e in runs) else None
 
 
-def deletion(view: View, key: Key[ArtifactRecord], now_ms: int) -> Txn | None:
-    """Return the transaction that deletes a record, unless a rerun or a new policy comes first."""
-    runs = runs_of(view, key).items()
-    checks = [same_policy(view), *(at(keys.run(id_), run.revision) for id_, run in runs)]  # X3
-    txn = delete_artifacts(view, [key], now_ms)
-    return txn and with_checks(txn, checks)
+def trimming(view: View, reuses: Reuses, now_ms: int) -> Iterator[Txn | None]:
+    """Yield the transactions of X5, and None between pages. The state may change at each yield."""
+    results: list[Result] = []
+    for key, entry in walk(view, keys.ARTIFACTS):
+        results.append(result_of(view, key, entry.noun, reuses, now_ms))
+        if len(results) % _READ_PER_STEP == 0:
+            yield None
+    needed = (each for each in results if each.is_needed and each.kept_until_ms <= now_ms)
+    ordered = chain(in_order(results, now_ms), needed)
+    going = list(islice(ordered, max(0, len(results) - limits.RESULTS)))
+    if going and not going[-1].is_costly and (worth := worth_of(going[-1], now_ms)) < Worth.KEPT:
+        peers = takewhile(lambda each: worth_of(each, now_ms) == worth, ordered)
+        going += islice(peers, limits.RESULTS // 100)
+    for start in range(0, len(going), _DELETED_PER_TXN):
+        parts = []
+        for result in going[start : start + _DELETED_PER_TXN]:
+            key = keys.artifacts(*keys.task_parts(result.key))
+            if (now := view.get(key)) and result_of(view, key, now.noun, reuses, now_ms) == result:
+                parts.append(deletion(view, key, now_ms, "limit"))
+        yield merged(now_ms, *parts) if parts else None
+
+
+def deletion(
+    view: View, key: Key[ArtifactRecord], now_ms: int, reason: Reason, node: str = ""
+) -> Txn | None:
+    """Return the transaction that deletes a record, unless a rerun or a new policy comes first.
+
+    Its deletion is recorded if the work was costly, or if the record goes before its `keep` ends.
+    """
+    if (entry := view.get(key)) is None:
+        return None
+    job_id, record = keys.task_parts(key)[0], entry.noun
+    runs = (at(keys.run(id_), run.revision) for id_, run in runs_of(view, job_id).items())  # X3
+    parts = [delete_artifacts(view, [key], now_ms), Txn((same_policy(view), *runs), ())]
+    if name_and_cost(view, key, record)[1] or (record.has_own_keep and reason != "age"):
+        size_bytes = record.size_bytes
+        gone = Deletion(
+            kind="artifacts", reason=reason, at_ms=now_ms, size_bytes=size_bytes, node=node
+        )
+        parts.append(record_deletion(view, job_id, gone))
+    return merged(now_ms, *parts)

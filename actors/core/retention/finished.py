@@ -4,13 +4,15 @@ A record passes through these stages:
 
     recent   for `TERMINAL_KEEP_S`, or less if there are too many of its kind
     kept     until the policy's age, within its budget (`kept.py`), if it can be run again
+    overdue  beyond that age, while it has a costly result
     held     while it is a run that an unfinished or failed rerun reuses
     leaving  until the history has it, and its eviction commits
 
 A run's jobs and sub-runs belong to its unit, and become recent only when the run is gone. The
 stages aren't stored. Each node derives them from the state, and starts over if the policy changes.
 The remainder of an interrupted eviction is never kept. The children of a durable function become
-recent when their parent finishes, each as a unit of its own.
+recent when their parent finishes, each as a unit of its own. The jobs of `jobctl job keep` and
+their runs are in no stage.
 """
 
 from __future__ import annotations
@@ -27,6 +29,7 @@ from actors.core.dag.reuses import Reuses
 from actors.core.job.evict import is_partly_evicted
 from actors.core.job.work import part_of
 from actors.core.records.retention_policy import policy_of, same_policy
+from actors.core.retention.keep import kept_records
 from actors.core.retention.kept import Kept
 from actors.core.retention.unit import Unit, measure_job, measure_run
 from actors.core.store.state import State
@@ -56,6 +59,7 @@ class Finished:
             "job": job.Retention(),
         }
         self._kept = Kept(policy.finished_ms, policy.budget_bytes)
+        self._exempt = kept_records(state)
         self._held: dict[str, int] = {}  # the cost of each run
         self._held_bytes = 0
         self._leaving: dict[str, OrderedDict[str, None]] = {kind: OrderedDict() for kind in KINDS}
@@ -98,7 +102,8 @@ class Finished:
             self._add("broadcast", key, record.since_ms, "")
 
     def _add(self, kind: str, key: str, ended_ms: int, whole: str) -> None:
-        if not (key in self._kept.units or key in self._held or key in self._leaving[kind]):
+        is_known = key in self._kept.units or key in self._held or key in self._leaving[kind]
+        if not (is_known or key in self._exempt):
             is_part = whole and self._state.raw(whole) is not None
             self._recent[kind].add(key, ended_ms, whole if is_part else "")
 
@@ -119,9 +124,12 @@ class Finished:
             recent.release(key)
         if kind == "run":
             self._update_run(key, None)
-            if (unit := self._older_runs.pop(key, None)) is not None:
-                self._older.runs -= unit.runs
-                self._older.steps -= unit.steps
+            self._drop_older(key)
+
+    def _drop_older(self, key: str) -> None:
+        if (unit := self._older_runs.pop(key, None)) is not None:
+            self._older.runs -= unit.runs
+            self._older.steps -= unit.steps
 
     def _take_out(self, kind: str, key: str) -> None:
         self._recent[kind].discard(key)
@@ -148,10 +156,13 @@ class Finished:
 
     def _moves(self, now_ms: int) -> Iterator[None]:
         while True:
-            if key := self._kept.surplus(now_ms, self._held_bytes):
+            due = self._kept.due(now_ms)
+            if due is not None and due.has_result:
+                yield from self._keep(due.key, now_ms)
+            elif key := due.key if due is not None else self._kept.surplus(self._held_bytes):
                 self.let_go(key)
             elif key := self._no_longer_recent(now_ms):
-                yield from self._keep(key)
+                yield from self._keep(key, now_ms)
             else:
                 return
             yield
@@ -171,14 +182,15 @@ class Finished:
     def _finished_runs(self) -> int:
         return self._state.count("run") - len(self._open_runs)
 
-    def _keep(self, key: str) -> Iterator[None]:
-        """Measure a recent record's unit, and keep it or let it go."""
+    def _keep(self, key: str, now_ms: int) -> Iterator[None]:
+        """Measure a record's unit, and keep it or let it go."""
         state, (kind, _, id_) = self._state, key.partition("/")
         record = entry.noun if (entry := state.get(key)) is not None else None
         unit = None
         if isinstance(record, Run):
             run = Unit(key, record.pipeline, record.since_ms, record.state not in RUN_SUCCEEDED)
-            yield from measure_run(state, id_, run)
+            yield from measure_run(state, id_, run, now_ms)
+            self._drop_older(key)
             self._older_runs[key] = run
             self._older.runs += run.runs
             self._older.steps += run.steps
@@ -186,10 +198,11 @@ class Finished:
                 unit = run
         elif isinstance(record, Job) and self._keeps and _stands_alone(state, id_, record):
             unit = Unit(key, record.name, record.since_ms, record.state != "succeeded")
-            yield from measure_job(state, id_, unit)
+            yield from measure_job(state, id_, unit, now_ms)
+        self._kept.discard(key)
         if state.raw(key) is None:
             self._forget(key)
-        elif unit is not None and self._kept.add(unit):
+        elif unit is not None and self._kept.add(unit, now_ms):
             self._recent[kind].discard(key)
         else:
             self.let_go(key)

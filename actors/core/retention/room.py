@@ -1,4 +1,4 @@
-"""Free a file set that only finished work holds, for a node that would have to refuse files.
+"""Free a file set that only finished work holds, for a node that needs the room.
 
 Rules:
 F1  A set is freed only if all of its references can go. Recent jobs and runs stay, as do those that
@@ -6,7 +6,8 @@ F1  A set is freed only if all of its references can go. Recent jobs and runs st
 F2  Artifacts that only a failure holds go without their run, whose rerun then repeats that step.
 F3  The set is then marked idle at once, so that the node may release the last copy.
 F4  A cached result goes before its time, because its job can run again.
-F5  Work that can be resumed stays, because its checkpoint would go with it.
+F5  Work that can be resumed stays, because its checkpoint would go with it. So does kept work.
+F6  Costly artifacts go once they are overdue. If another node has them, only this node's copy goes.
 """
 
 from __future__ import annotations
@@ -16,19 +17,29 @@ from collections.abc import Callable
 from functools import cached_property, partial
 from typing import Final
 
+from msgspec.structs import replace
+
 from actors import limits
 from actors.core import dag, job
 from actors.core.dag.evict import in_use
 from actors.core.dag.resumed_steps import steps_with_checkpoints
-from actors.core.files import references
+from actors.core.dag.reuses import Reuses
+from actors.core.files import holders, references
 from actors.core.job import cache
-from actors.core.job.artifact_records import expires_ms, run_of
+from actors.core.job.artifact_records import expires_ms, runs_of
 from actors.core.job.checkpoint import awaits_resume
-from actors.core.retention.artifacts import deletion
-from actors.core.store.txn import Txn
+from actors.core.records.retention_policy import same_policy
+from actors.core.retention.artifacts import deletion, result_of
+from actors.core.retention.keep import kept_records
+from actors.core.retention.unit import has_costly_files
+from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import View
+from actors.core.worth import Result, Worth, worth_of
 from actors.model import keys
 from actors.model.job import TERMINAL
+from actors.model.job_files import ArtifactRecord
+from actors.model.keeping import FOREVER_MS, Reason
+from actors.model.keys import Key
 from actors.model.run import RUN_TERMINAL
 
 _MOST_OWNERS: Final = 1_000  # no set is worth more jobs, and reading them would stall the loop
@@ -38,7 +49,11 @@ _Step = Callable[[], Txn | None]
 class Room:
     """Decides from one revision of a view. At a later one, `can_free` is only an estimate."""
 
-    def __init__(self, view: View, recorded: int, now_ms: int) -> None:
+    def __init__(
+        self, view: View, recorded: int, now_ms: int, node: str = "", reason: Reason = "disk"
+    ) -> None:
+        self._node = node
+        self._reason = reason
         self._view = view
         self._recorded = recorded
         self._now_ms = now_ms
@@ -47,19 +62,54 @@ class Room:
         """Return whether a set has references, all of which can go (F1)."""
         return self._first_step(digest) is not None
 
+    def result(self, digest: str) -> Result | None:
+        """Return a set that `can_free` as a result: its newest overdue artifacts, or else cheap."""
+        if (record := holders.record_of(self._view, digest)) is None or not self.can_free(digest):
+            return None
+        result = Result(key=digest, name=digest, ended_ms=0, until_ms=FOREVER_MS)
+        if overdue := self._overdue(digest):
+            result = max(overdue, key=lambda each: each.ended_ms)
+            users = (
+                keys.last(each) for each in self._owners(digest) if each.startswith(keys.SPECS)
+            )
+            if any(has_costly_files(self._view, each, 0, self._now_ms) for each in users):
+                return None  # a later result would lose its record
+        return replace(result, key=digest, size_bytes=record.size_bytes)
+
     def free(self, digest: str) -> Txn | None:
         """Return the next transaction that frees a set, or None if it is idle or must stay."""
         if not references.is_referenced(self._view, digest):
             return references.expire(self._view, digest, self._now_ms)  # F3
-        step = self._first_step(digest)
-        return None if step is None else step()
+        if (step := self._first_step(digest)) is None:
+            return None
+        if self._overdue(digest) and holders.has_other_holder(self._view, digest, self._node):
+            txn = holders.need_no_copies(self._view, digest, self._now_ms)  # F6
+        else:
+            txn = step()
+        return txn and with_checks(txn, [same_policy(self._view)])
 
     def _first_step(self, digest: str) -> _Step | None:
-        prefix = keys.file_references_of(digest)
-        if self._view.count(prefix) > _MOST_OWNERS:
+        if self._view.count(keys.file_references_of(digest)) > _MOST_OWNERS:
             return None
-        owners = (key.removeprefix(prefix) for key, _ in self._view.scan(prefix))
-        return _first_of_all([self._drop(owner) for owner in owners])
+        return _first_of_all([self._drop(owner) for owner in self._owners(digest)])
+
+    def _owners(self, digest: str) -> list[str]:
+        prefix = keys.file_references_of(digest)
+        return [key.removeprefix(prefix) for key, _ in self._view.scan(prefix)]
+
+    def _overdue(self, digest: str) -> list[Result]:
+        owners = (e for e in self._owners(digest) if keys.is_under(e, keys.ARTIFACTS))
+        records = ((each, entry.noun) for each in owners if (entry := self._view.get(each)))
+        results = (
+            self._result(key, record)
+            for key, record in records
+            if expires_ms(self._view, record) <= self._now_ms
+        )
+        return [each for each in results if worth_of(each, self._now_ms) == Worth.OVERDUE]
+
+    def _result(self, key: Key[ArtifactRecord], record: ArtifactRecord) -> Result:
+        reuses = self._reuses if runs_of(self._view, keys.task_parts(key)[0]) else Reuses()
+        return result_of(self._view, key, record, reuses, self._now_ms)
 
     def _drop(self, owner: str) -> _Step | None:
         """Return the next step towards deleting a record that refers to a set, if it may go."""
@@ -73,10 +123,19 @@ class Room:
         if keys.is_under(owner, keys.CACHED):
             return partial(cache.delete, view, owner, self._now_ms)  # F4
         if keys.is_under(owner, keys.ARTIFACTS) and (record := view.get(owner)) is not None:
-            is_old = expires_ms(view, record.noun) <= self._now_ms
-            if is_old and self._evict_run(run_of(view, owner)):
-                return partial(deletion, view, owner, self._now_ms)  # F2
+            return self._delete_artifacts(owner, record.noun)
         return None
+
+    def _delete_artifacts(self, key: Key[ArtifactRecord], record: ArtifactRecord) -> _Step | None:
+        result = self._result(key, record)
+        if result.is_costly:
+            may_go = worth_of(result, self._now_ms) == Worth.OVERDUE  # F6
+        else:
+            is_old = max(expires_ms(self._view, record), result.kept_until_ms) <= self._now_ms
+            runs = runs_of(self._view, keys.task_parts(key)[0])
+            may_go = is_old and bool(self._evict_run(next(iter(runs), "")))  # F2
+        delete = partial(deletion, self._view, key, self._now_ms, self._reason, self._node)
+        return delete if may_go else None
 
     def _collect(self, digest: str) -> _Step | None:
         users = self._users[digest]
@@ -87,7 +146,7 @@ class Room:
 
     def _evict_job(self, job_id: str) -> _Step | None:
         entry = self._view.get(keys.job(job_id))
-        if entry is None or entry.noun.state not in TERMINAL:
+        if entry is None or entry.noun.state not in TERMINAL or keys.job(job_id) in self._exempt:
             return None
         if job.held_by(self._view, entry.noun):
             return self._evict_run(entry.noun.run)
@@ -106,13 +165,21 @@ class Room:
             return self._evict_run(entry.noun.of_run)
         if not self._is_kept(entry.revision, entry.noun.since_ms):
             return None
-        if steps_with_checkpoints(view, run_id):
+        if keys.run(run_id) in self._exempt or steps_with_checkpoints(view, run_id):
             return None
         return partial(dag.evict_runs, view, [run_id], now_ms=self._now_ms, reused=self._in_use)
 
     def _is_kept(self, revision: int, ended_ms: int) -> bool:
         is_recent = self._now_ms < ended_ms + limits.TERMINAL_KEEP_S * 1000
         return revision < self._recorded and not is_recent
+
+    @cached_property
+    def _exempt(self) -> set[str]:
+        return kept_records(self._view)
+
+    @cached_property
+    def _reuses(self) -> Reuses:
+        return Reuses.of(self._view)
 
     @cached_property
     def _in_use(self) -> dict[str, str]:

@@ -7,9 +7,8 @@ from typing import Literal, NamedTuple
 
 from actors import limits
 from actors.core.cluster.absence import obstacles
-from actors.core.cluster.node_state import is_draining
 from actors.core.files.datasets import dataset_of
-from actors.core.files.holders import record_of
+from actors.core.files.holders import has_other_holder, record_of
 from actors.core.files.references import is_referenced
 from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_of_task
 from actors.core.job.moves import earlier_move
@@ -36,7 +35,7 @@ def of_set(view: View, node: str, digest: str) -> Iterator[SoleCopy]:
     record = record_of(view, digest)
     if record is None or node not in record.holders or not is_referenced(view, digest):
         return
-    if any(each != node and not is_draining(view, each) for each in record.holders):
+    if has_other_holder(view, digest, node):
         return
     prefix = keys.file_reference(digest, keys.ARTIFACTS)
     if name := dataset_of(view, digest):

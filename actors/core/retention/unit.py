@@ -7,9 +7,14 @@ from typing import Final
 
 import msgspec
 
+from actors.core.dag.reuses import Reuses
 from actors.core.job.checkpoint import awaits_resume
+from actors.core.job.leftovers import left_files
+from actors.core.job.work import load
+from actors.core.retention.artifacts import result_of
 from actors.core.store.state import State
-from actors.core.store.view import walk
+from actors.core.store.view import View, walk
+from actors.core.worth import Worth, worth_of
 from actors.model import keys
 
 # A record's cost beyond its value: its key, its entries in indexes, and its decoded copy.
@@ -27,10 +32,22 @@ class Unit(msgspec.Struct, gc=False):
     shared: dict[str, int] = {}  # the sizes of its blobs and definitions, by key
     runs: int = 0
     steps: int = 0
-    has_checkpoint: bool = False
+    has_result: bool = False  # of costly work
+    worth: Worth = Worth.CHEAP
+    due_ms: int = 0  # when it expires, or has to be measured again
 
 
-def measure_job(state: State, job_id: str, unit: Unit) -> Iterator[None]:
+def has_costly_files(view: View, job_id: str, index: int, now_ms: int) -> bool:
+    """Return whether a task has artifacts or files on its node for which its job's record stays."""
+    if (entry := view.get(key := keys.artifacts(job_id, index))) is not None:
+        result = result_of(view, key, entry.noun, Reuses(), now_ms)
+        if result.is_costly and worth_of(result, now_ms) != Worth.EXPIRED:
+            return True
+    work = load(view, job_id, index)
+    return work is not None and work.record.left is not None and any(left_files(view, work))
+
+
+def measure_job(state: State, job_id: str, unit: Unit, now_ms: int) -> Iterator[None]:
     """Add a job's records to a unit. This yields after each task, and the state may then change."""
     spec = state.peek(keys.spec(job_id))
     if spec is None:
@@ -39,9 +56,10 @@ def measure_job(state: State, job_id: str, unit: Unit) -> Iterator[None]:
     unit.size_bytes += len(spec.noun.files) * RECORD_BYTES  # its references
     _add_blobs(state, unit, spec.noun.input_digest, spec.noun.module_digest)
     if spec.noun.checkpoint is not None:
-        unit.has_checkpoint |= awaits_resume(state, job_id)
+        unit.has_result |= awaits_resume(state, job_id)
         unit.size_bytes += _size(state, keys.custody(job_id))
     for index in range(spec.noun.tasks):
+        unit.has_result = unit.has_result or has_costly_files(state, job_id, index, now_ms)
         unit.size_bytes += _size(state, keys.task(job_id, index))
         if (output := state.peek(key := keys.output(job_id, index))) is not None:
             unit.size_bytes += _size(state, key)
@@ -52,7 +70,7 @@ def measure_job(state: State, job_id: str, unit: Unit) -> Iterator[None]:
         yield
 
 
-def measure_run(state: State, run_id: str, unit: Unit) -> Iterator[None]:
+def measure_run(state: State, run_id: str, unit: Unit, now_ms: int) -> Iterator[None]:
     """Like `measure_job`, for a run. The job of a reused step belongs to the earlier run."""
     run = state.get(keys.run(run_id))
     if run is None:
@@ -67,9 +85,9 @@ def measure_run(state: State, run_id: str, unit: Unit) -> Iterator[None]:
         unit.size_bytes += _size(state, key)
         yield
         if step.job and not step.reused:
-            yield from measure_job(state, step.job, unit)
+            yield from measure_job(state, step.job, unit, now_ms)
         elif step.run and not step.reused:
-            yield from measure_run(state, step.run, unit)
+            yield from measure_run(state, step.run, unit, now_ms)
 
 
 def _add_blobs(state: State, unit: Unit, *digests: str | None) -> None:

@@ -12,9 +12,10 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 import msgspec
 
 from actors import limits
+from actors.core.dag.reuses import Reuses
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import names_of
-from actors.core.job.artifact_records import expires_ms
+from actors.core.retention.artifacts import result_of
 from actors.core.store.view import Entry, View
 from actors.errors import NotFound
 from actors.files.listing_pages import ListingPages
@@ -69,18 +70,22 @@ class ChunksBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 async def list_results(call: Call[ListQuery, None]) -> Reply:
     """List the file sets that a job's tasks have left as `artifacts`.
 
-    They outlive the job's record, and are kept for the time that `artifacts.keep` or the
-    cluster's retention gives.
+    They outlive the job's record, and are kept until `expires_at`. Those of costly work stay longer
+    while there is room, unless `artifacts.keep` or an admin has set their age.
     """
     job_id = call.path("id")
     if not call.gateway.job_files.has_artifacts(job_id):
         await view_of(call.gateway, job_id)  # an unknown job is an error
-    shown = partial(_record_view, call.gateway.view)
+    shown = partial(_record_view, call.gateway.view, job_id, call.clock())
     return Reply(ResultPage(*page_of(call, keys.artifacts_of(job_id), shown)))
 
 
-def _record_view(view: View, task: str, entry: Entry[ArtifactRecord]) -> ResultView:
+def _record_view(
+    view: View, job_id: str, now_ms: int, task: str, entry: Entry[ArtifactRecord]
+) -> ResultView:
     record = entry.noun
+    result = result_of(view, keys.artifacts(job_id, int(task)), record, Reuses(), now_ms)
+    kept_ms = min(result.kept_until_ms, now_ms + limits.DURATION_MS)
     return ResultView(
         task=int(task),
         attempt=record.attempt,
@@ -91,7 +96,7 @@ def _record_view(view: View, task: str, entry: Entry[ArtifactRecord]) -> ResultV
         skipped=record.skipped,
         node=record.node,
         created_at=stamp(record.created_ms),
-        expires_at=stamp(expires_ms(view, record)),
+        expires_at=stamp(max(result.until_ms, kept_ms)),
     )
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from actors import limits
 from actors.core import job
 from actors.core.cluster import session
 from actors.core.dag.reuses import Reuses
@@ -86,17 +85,6 @@ def test_a_later_attempt_replaces_the_result_which_no_job_can_use_before_the_end
     leave(given, job_id, B)
     assert (is_referenced(given.state, A), is_referenced(given.state, B)) == (False, True)
     assert given.state.get(keys.artifacts(job_id, 0)).noun.attempt == 2
-
-
-@pytest.mark.limits("RESULTS")
-def test_at_the_limit_a_new_result_displaces_that_of_the_oldest_job(monkeypatch):
-    monkeypatch.setattr(limits, "RESULTS", 2)
-    given = Given()
-    jobs = [given.accept(artifacts=KEPT) for _ in range(3)]
-    for job_id, digest in zip(jobs, (A, B, B), strict=True):
-        leave(given, job_id, digest)
-    assert [key.split("/")[1] for key, _ in given.state.scan(keys.ARTIFACTS)] == jobs[1:]
-    assert not is_referenced(given.state, A)
 
 
 def test_a_template_refers_to_its_current_sets_only():

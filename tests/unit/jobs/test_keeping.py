@@ -30,7 +30,7 @@ def test_a_deletion_is_recorded_even_after_the_eviction_of_its_job(given):
     given.finish(given.claim(job_id := given.accept()))
     evict(given, job_id)
     assert given.commit(deletion(given, job_id)) == ["jobd:job:result_deleted"]
-    assert why_deleted(given.state, job_id, "checkpoint", "folder") == (
+    assert why_deleted(given.state, job_id, "folder") == (
         "deleted on 2023-11-14 at 22:14 UTC, because node first was short of disk space"
     )
     assert not why_deleted(given.state, job_id, "artifacts")

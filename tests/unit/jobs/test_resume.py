@@ -107,13 +107,14 @@ def test_a_job_with_a_checkpoint_is_evicted_last(given):
     units = []
     for job_id in [failed(given), *(failed(given, checkpoint=None) for _ in range(2))]:
         unit = Unit(job_id, "work", len(units), is_failure=True)
-        list(measure_job(given.state, job_id, unit))
+        list(measure_job(given.state, job_id, unit, 0))
         units.append(msgspec.structs.replace(unit, size_bytes=40))
     kept = Kept(keep_ms=100, budget_bytes=100)
-    assert all(map(kept.add, units))
-    assert kept.surplus(0) == units[1].key
+    assert all(kept.add(unit, 0) for unit in units)
+    assert kept.surplus() == units[1].key
+    assert kept.due(0) is None
     kept.resumed(units[0].key)
-    assert kept.surplus(0) == units[0].key
+    assert kept.due(0) == units[0]
 
 
 @pytest.mark.parametrize("checkpoint", [None, Checkpoint()])

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import msgspec
-import pytest
 
 from actors.core import dag
 from actors.core.store.txn import Txn
@@ -17,8 +16,7 @@ from tests.unit.pipelines.world import World
 STEP = {"type": "command", "cmd": "true", "cache": "1h", "artifacts": ["model"]}
 
 
-@pytest.mark.limits(RESULTS=3)
-def test_each_hit_of_a_map_displaces_a_result_of_its_own():
+def test_each_hit_of_a_map_has_a_result_of_its_own():
     given = World({"each": STEP | {"map": {"over": [0, 1, 2]}}})
     given.go_on()
     for index in range(3):
@@ -27,7 +25,7 @@ def test_each_hit_of_a_map_displaces_a_result_of_its_own():
     given.begin()
     given.go_on()
     assert (given.run.state, given.step("each").reason) == ("succeeded", "cached")
-    assert given.state.count(keys.ARTIFACTS) == 3
+    assert given.state.count(keys.ARTIFACTS) == 6
 
 
 def test_a_cached_step_and_a_run_without_the_cache_need_schema_6():
