@@ -33,6 +33,7 @@ from jobd.api.jobs import (
     job_details,
     job_files,
     job_folders,
+    job_keeping,
     job_logs,
     job_metrics,
     job_plan,
@@ -57,6 +58,7 @@ from jobd.api.triggers import events, hooks, registrations, servers, triggers, w
 ROUTES: Final[tuple[Route, ...]] = (
     *jobs.ROUTES,
     *queue.ROUTES,
+    *job_keeping.ROUTES,
     *job_plan.ROUTES,
     *job_details.ROUTES,
     *job_files.ROUTES,

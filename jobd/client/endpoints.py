@@ -98,6 +98,8 @@ class Ops:
     hold_job = Endpoint("POST /jobs/{id}/hold", "safe")
     release_job = Endpoint("POST /jobs/{id}/release", "safe")
     update_job = Endpoint("POST /jobs/{id}/update", "safe")
+    keep_job = Endpoint("POST /jobs/{id}/keep", "safe")
+    unkeep_job = Endpoint("DELETE /jobs/{id}/keep", "safe")
     cancel_job = Endpoint("POST /jobs/{id}/cancel", "safe")
     retry_job = Endpoint("POST /jobs/{id}/retry", "keyed")
     plan_job = Endpoint("POST /jobs/plan", "safe", _YAML)

@@ -191,6 +191,16 @@ class JobVerbs(Verbs[C]):
         return Ops.update_job(id_of(job), body=body).into(JobDetail)
 
     @verb
+    def keep(self, job: JobLike, duration: str | timedelta | None = None) -> Operation[None]:
+        """Keep a job with its files for some time from now, or else until you delete it."""
+        return Ops.keep_job(id_of(job), body={"duration": with_durations(duration)})
+
+    @verb
+    def unkeep(self, job: JobLike) -> Operation[None]:
+        """Let the usual ages and limits apply to a kept job again."""
+        return Ops.unkeep_job(id_of(job))
+
+    @verb
     def retry(
         self,
         job: JobLike,

@@ -11,6 +11,7 @@ from actors import limits
 from actors.core.files.bundle import HEADER_BYTES, bundle
 from actors.core.files.listing import FileEntry, read_root
 from actors.core.job.artifact_records import delete_artifacts
+from actors.core.job.keeping import HOW_TO_KEEP, why_deleted
 from actors.core.store.txn import Txn
 from actors.errors import NotFound
 from actors.files.node_files import NodeFiles
@@ -38,6 +39,9 @@ class JobFiles:
         entry = self._state.get(keys.artifacts(job_id, task))
         if entry is not None:
             return entry.noun
+        whose = f"task {task} of job" if task else "job"
+        if why := why_deleted(self._state, job_id, "artifacts"):
+            raise NotFound(f"the artifacts of {whose} {job_id} were {why}", remedy=HOW_TO_KEEP)
         job, spec = self._state.get(keys.job(job_id)), self._state.get(keys.spec(job_id))
         if spec is not None and spec.noun.artifacts is None:
             remedy = (
@@ -56,7 +60,6 @@ class JobFiles:
             )
         else:
             remedy = "Check the id. The job may never have started, or its artifacts have expired."
-        whose = f"task {task} of job" if task else "job"
         raise NotFound(f"there are no artifacts of {whose} {job_id}", remedy=remedy)
 
     async def read(self, digest: str, entry: FileEntry, offset: int) -> AsyncGenerator[bytes, None]:

@@ -1,4 +1,4 @@
-"""Read and change the cluster's retention policy for the API."""
+"""Read and change the cluster's retention policy for the API, and keep single jobs beyond it."""
 
 from __future__ import annotations
 
@@ -8,16 +8,18 @@ from msgspec.structs import replace
 
 from actors import addresses
 from actors.core.records.retention_policy import policy_of, same_policy
+from actors.core.retention.keep import end_keep, keep_job
 from actors.core.retention.usage import GetUsage, Usage
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.keeping import FOREVER_MS
 from actors.runtime import LoopHost
 from jobd.api.gateway.repeats import Repeats
 
 
 class Retention:
-    """Writes `cluster/retention`, and asks the evictor about the budget."""
+    """Writes `cluster/retention` and `keep/`, and asks the evictor about the budget."""
 
     def __init__(self, repeats: Repeats, host: LoopHost) -> None:
         self._state = repeats.state
@@ -36,5 +38,25 @@ class Retention:
         def decide() -> Txn:
             put = (keys.RETENTION, encode(replace(policy_of(self._state), **fields)))
             return Txn((same_policy(self._state),), (put,), now_ms=self._clock.now_ms())
+
+        return await self._writer.write(decide, frees=True)
+
+    async def keep(self, job_id: str, duration_ms: int | None) -> int:
+        """Keep a job for some time from now, or else without an end. Raises Conflict."""
+
+        def decide() -> Txn:
+            now_ms = self._clock.now_ms()
+            until_ms = FOREVER_MS if duration_ms is None else now_ms + duration_ms
+            return keep_job(self._state, job_id, until_ms, now_ms)
+
+        return await self._writer.write(decide, frees=True)
+
+    async def end_keep(self, job_id: str) -> int:
+        """Stop keeping a job, if it is kept. Return the revision."""
+
+        def decide() -> Txn | int:
+            if self._state.get(keys.keep(job_id)) is None:
+                return self._state.revision
+            return end_keep(self._state, job_id, self._clock.now_ms())
 
         return await self._writer.write(decide, frees=True)

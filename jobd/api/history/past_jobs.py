@@ -11,6 +11,7 @@ from actors.core.history.history import EndedJob
 from actors.core.history.history_port import ListJobs
 from actors.core.history.list_order import Order, Rank
 from actors.core.history.past_job import PastJob
+from actors.core.job.keeping import why_deleted
 from actors.core.storage.ports import EventPage
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict, NotFound, Unavailable
@@ -39,8 +40,9 @@ async def view_of(gateway: Gateway, job_id: str) -> View:
 async def check_present(gateway: Gateway, job_id: str) -> None:
     """Reject a change to a job that is only in the history. Raises NotFound, Conflict."""
     if await view_of(gateway, job_id) is not gateway.view:
+        gone = why_deleted(gateway.view, job_id, "checkpoint")
         raise Conflict(
-            f"job {job_id} has moved to the history",
+            f"job {job_id} has moved to the history" + f"; its checkpoint was {gone}" * bool(gone),
             remedy="Submit its spec as a new job. `jobctl cluster retention` sets how long jobs "
             "can be run again.",
         )

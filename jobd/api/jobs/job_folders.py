@@ -18,6 +18,7 @@ from actors.core.files.kept import KeptFolder, Selection, Source, is_job_folder
 from actors.core.files.listing import FileEntry
 from actors.core.job.artifacts import has_own_folder, is_uncollected, secret_places
 from actors.core.job.checkpoint import custody_of, directory_of, saved
+from actors.core.job.keeping import HOW_TO_KEEP, why_deleted
 from actors.core.job.leftovers import left_files
 from actors.core.job.resume import why_not_saved
 from actors.core.job.work import load, load_job
@@ -30,6 +31,8 @@ from actors.folders.archives import tar_size
 from actors.model import keys
 from actors.model.checkpoint import CUSTODY_SCHEMA
 from actors.model.job import TERMINAL, Summary
+from actors.model.leftovers import Place
+from actors.model.spec import JobSpec
 from jobd.api.base.reading import beside_loop
 from jobd.api.base.stamp import stamp
 from jobd.api.history.past_jobs import view_of
@@ -194,6 +197,7 @@ async def _folder(call: Call[Any, Any], view: View, is_open: bool) -> Source:
         if not (folders := [each for each in found if n in (0, each.attempt)]):
             if away:
                 raise NodeUnreachable.at(away[0], "the job's folder")
+            _check_not_deleted(call.gateway.view, job_id, "folder", spec_of(view, job_id))
             raise _no_folder(view, job_id, query.task, n)
         node, n = folders[-1].node, folders[-1].attempt
     attempt, artifacts = keys.attempt(job_id, query.task, n), spec_of(view, job_id).artifacts
@@ -207,6 +211,8 @@ def _checkpoint(call: Call[Any, Any], recorded: View) -> Source:
     view, job_id, query = call.gateway.view, call.path("id"), call.query
     work, progress = load_job(view, job_id), progress_of(recorded, job_id, query.task)
     node = next((node for node, tasks in saved(view, job_id).items() if query.task in tasks), "")
+    if not node:
+        _check_not_deleted(view, job_id, "checkpoint", spec_of(recorded, job_id))
     if work is None:  # its node may still keep it
         node = progress.last[-1].node if progress is not None and progress.last else ""
     elif not node and (task := load(view, job_id, query.task)):  # it can't be resumed
@@ -222,6 +228,12 @@ def _checkpoint(call: Call[Any, Any], recorded: View) -> Source:
     attempt = keys.attempt(job_id, query.task, n)
     directory = directory_of(job_id, find_job(recorded, job_id).noun)
     return Source(node, Selection(attempt, query.path or (".",), checkpoint=directory))
+
+
+def _check_not_deleted(view: View, job_id: str, place: Place, spec: JobSpec) -> None:
+    """Raise NotFound with the time and the reason of a deletion that has been recorded."""
+    if why := why_deleted(view, job_id, "checkpoint" if spec.is_resumable else place):
+        raise NotFound(f"the {place} of job {job_id} was {why}", remedy=HOW_TO_KEEP)
 
 
 def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
@@ -246,7 +258,7 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
         remedy = (
             "A node keeps a folder only after a failure or an unmatched pattern, or with the "
             "uncollected files of a job that has a checkpoint or a GPU, or ran for a minute. It "
-            "does so for a day by default, and deletes the folder earlier if it needs the space."
+            "does so for a day by default, and longer for costly work while it has room."
         )
     whose = f"attempt {n} of " * bool(n) + f"task {task} of " * spec.fanned_out
     return NotFound(f"no node keeps a folder of {whose}job {job_id}", remedy=remedy)

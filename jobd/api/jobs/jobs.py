@@ -59,6 +59,7 @@ from jobd.api.routing.query import ChangeQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON, Route
 from jobd.api.routing.submitter import permitted, submitter_of, with_origin
 from jobd.api.view_builders.jobs import detail_of, find_job
+from jobd.api.view_builders.kept import with_kept
 from jobd.api.views.job_views import (
     Accepted,
     BatchItem,
@@ -260,6 +261,8 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
         view = await view_of(call.gateway, job_id)
     detail = detail_of(view, job_id, find_job(view, job_id), has_spec=not call.query.output)
     detail = _with_local_end(call, _with_local_cancel(call, detail))
+    if not call.query.output:
+        detail = with_kept(call.gateway.view, detail, call.clock())
     if call.query.output and detail.tasks == 1 and (output := output_of(view, job_id, 0)):
         with suppress(UnicodeDecodeError):  # the output's own route returns any bytes
             detail = replace(detail, output_json=output.json.decode() if output.json else None)

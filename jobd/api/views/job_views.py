@@ -8,6 +8,7 @@ import msgspec
 
 from actors.model.cause import CauseKind
 from actors.model.job import JobState, Outcome, Standing
+from actors.model.keeping import ResultKind
 from actors.model.metric import Resource
 from jobd.api.base.problem import Place, ProblemDetails
 from jobd.api.base.stamp import Stamp
@@ -150,6 +151,30 @@ class LeftFilesView(msgspec.Struct, frozen=True, kw_only=True):
     expires_at: Stamp | None
 
 
+KeptKind = Literal["record", ResultKind]
+
+
+class KeptView(msgspec.Struct, frozen=True):
+    """A part of a job that these `nodes` keep `until` a time, or else until you delete the job.
+
+    A part that `stays_longer` is the result of costly work, and remains while there is room.
+    """
+
+    kind: KeptKind
+    nodes: list[str]
+    until: Stamp | None
+    stays_longer: bool
+
+
+class DeletedView(msgspec.Struct, frozen=True):
+    """The latest deletion of one kind of a job's results. `detail` says when and why it went."""
+
+    kind: ResultKind
+    at: Stamp
+    reason: str
+    detail: str
+
+
 class JobDetail(JobView, frozen=True, kw_only=True):
     """A job with its normalized spec and, for a fan-out, the number of tasks in each state.
 
@@ -163,6 +188,9 @@ class JobDetail(JobView, frozen=True, kw_only=True):
 
     `left_files` exist only on the job's nodes, and `file_warnings` name the files that JobD didn't
     collect or replace although you might expect it. For a fan-out, both cover the first tasks.
+
+    For a job with files, `kept` and `deleted` say which parts remain, and `is_kept` says that
+    somebody has asked to keep them. Only `GET /jobs/{id}` fills these fields.
 
     `commits` has the commit of each Git URL#REF in `files`. A step's commits are in its run.
 
@@ -184,6 +212,9 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     resumed_by: str | None = None
     left_files: list[LeftFilesView] = []
     file_warnings: list[str] = []
+    kept: list[KeptView] = []
+    deleted: list[DeletedView] = []
+    is_kept: bool = False
     copies: list[CheckpointCopyView] = []
     copy_problem: str | None = None
     output_json: str | None = None

@@ -24,6 +24,10 @@ def retention(session: Session, /, form: str, **settings: str | None) -> None:
     A change needs the admin scope. It also applies to existing data, so a shorter age deletes older
     data at once. A spec's own `artifacts.keep` wins over --artifacts.
 
+    Under the default ages, the results of costly work stay longer while there is room. The
+    checkpoint of a failed job follows --finished. Each node keeps other checkpoints and folders for
+    its `storage.failed_folders.keep`. To keep a single job, use `jobctl job keep`.
+
     \b
     Example:
       jobctl cluster retention --finished 14d --logs 30d --artifacts 30d

@@ -46,6 +46,7 @@ from jobd.cli.jobs.job_details import (
 from jobd.cli.jobs.job_exec import exec_
 from jobd.cli.jobs.job_files import download, files
 from jobd.cli.jobs.job_forward import forward
+from jobd.cli.jobs.job_keep import keep, kept_rows
 from jobd.cli.jobs.job_metrics import last_values, metrics, progress_text
 from jobd.cli.jobs.left_files import note_left_files
 from jobd.cli.jobs.queue import hold, next_, release, update
@@ -110,8 +111,9 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     if "gpu" in job.get("spec", ()) and job["node"]:
         uses = session.client.call(Ops.get_usage(job["id"])).get("gpus", ())
         names["gpu"] = "; ".join(map(use_text, uses))
-    shown = {key: each for key, each in job.items() if key not in ("left_files", "file_warnings")}
-    return shown | names | {"output": shown_output(session.client, job)}
+    apart = ("left_files", "file_warnings", "kept", "deleted")
+    shown = {key: each for key, each in job.items() if key not in apart}
+    return shown | names | kept_rows(session, job) | {"output": shown_output(session.client, job)}
 
 
 @click.group()
@@ -134,6 +136,7 @@ for _command in (
     output,
     output_files,
     hold,
+    keep,
     next_,
     release,
     update,

@@ -41,7 +41,7 @@ def note_left_files(job: dict[str, Any]) -> None:
         if left["place"] == "folder" and (job["tasks"] > 1 or left["attempt"] != job["attempt"]):
             flags += f" --attempt {left['attempt']}"
         amount = files_text(left["files"], left["size_bytes"])
-        until = f" until {_minute(left['expires_at'])}" if left["expires_at"] else ""
+        until = f" until {minute(left['expires_at'])}" if left["expires_at"] else ""
         others = left["files"] - len(left["paths"])
         paths = ", ".join(path if path.isprintable() else repr(path) for path in left["paths"])
         note(
@@ -55,7 +55,7 @@ def mention_folder(client: Client, job_id: str) -> None:
     """Print the commands that read a job's folder, if a node keeps it."""
     with suppress(JobdError):
         if folders := client.call(Ops.list_job_folders(job_id))["items"]:
-            until = _minute(min(each["expires_at"] for each in folders))
+            until = minute(min(each["expires_at"] for each in folders))
             task = f" --task {folders[0]['task']}" if folders[0]["task"] else ""
             note(
                 f"jobctl: the job's folder is kept until {until}. To list or fetch its files:",
@@ -64,5 +64,6 @@ def mention_folder(client: Client, job_id: str) -> None:
             )
 
 
-def _minute(stamp: str) -> str:
+def minute(stamp: str) -> str:
+    """Return a timestamp to the minute."""
     return f"{stamp[:16].replace('T', ' ')} UTC"

@@ -170,6 +170,10 @@ class Site:
         call(
             "POST", "/jobs", {"name": "kept", "type": "command", "cmd": "true", "trigger": "manual"}
         )
+        brief = {"checkpoint": {}, "artifacts": {"paths": ["out"], "keep": "1s"}}
+        job = succeeded(self.cloud, self.cloud.submit(shell="touch out", **brief))
+        until(lambda: self.cloud.job(job)["deleted"])
+        call("POST", f"/jobs/{job}/keep", {})
         old, new = (call("POST", "/tokens", {"name": n, "scopes": ["run"]})["id"] for n in "ab")
         self.at(self.cloud)("token", "revoke", old, "--replace-with", new, code=0)
 
@@ -273,7 +277,7 @@ def test_nothing_changes_in_an_upgrade_or_a_recovery(tmp_path):
         (before, unanswered), old = read_all(site.cloud), id_of(site.cloud)
         assert not unanswered, "store something that these routes show, or add them to UNREAD"
         backup = site.recover()
-        assert kinds_in(backup) == set(NOUNS)
+        assert kinds_in(backup) == set(NOUNS) - {"uptime"}  # a node writes it after an hour
         before = with_new_voter(before, old, id_of(site.cloud))
         check_unchanged(site.cloud, before, AFTER_A_RECOVERY, ids)
 

@@ -171,7 +171,7 @@ SCOPE_OF: Final = {
         *("delete_app", "deploy_app", "put_app", "roll_back_app"),
         "delete_group",
         "delete_hook",
-        "delete_job",
+        *("delete_job", "keep_job", "unkeep_job"),
         "delete_run",
         "delete_module",
         "delete_pipeline",

@@ -153,6 +153,24 @@ async def cancel_job(a: Node, b: Node) -> None:
     assert (await b.ask("cancel_job", {}, id=job_id)).value.state == "cancelled"
 
 
+@case
+async def keep_job(a: Node, b: Node) -> None:
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    await b.ask("keep_job", {}, id=(job_id := await submitted(a)))
+    assert (await b.ask("get_job", id=job_id)).value.is_kept
+
+
+@case
+async def unkeep_job(a: Node, b: Node) -> None:
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    job_id = await submitted(a)
+    b.replica.catch_up()
+    await a.ask("keep_job", {}, id=job_id)
+    await b.ask("unkeep_job", id=job_id)
+    b.replica.catch_up()
+    assert not (await b.ask("get_job", id=job_id)).value.is_kept
+
+
 async def on_hold(a: Node, b: Node) -> str:
     """Return a job of whose hold only the first node knows."""
     a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))

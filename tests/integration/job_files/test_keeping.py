@@ -1,0 +1,53 @@
+"""A real node keeps a model through a week of being switched off, and through many small jobs."""
+
+from __future__ import annotations
+
+import re
+from contextlib import ExitStack
+
+from tests.integration.job_files.conftest import artifacts, succeeded
+from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import InProcess
+
+LATER = """
+import time
+from actors.runtime.hosts.clock import SystemClock
+SystemClock.now_ms = lambda _: int((time.time() + 15 * 86_400) * 1000)
+"""
+
+
+def test_a_model_outlasts_small_jobs_and_two_weeks_without_power(
+    tmp_path, monkeypatch, capfdbinary
+) -> None:
+    with ExitStack() as stack:
+        node = NodeProcess(tmp_path / "data").lower(RESULTS=6)
+        stack.callback(node.end)
+        node.start()
+        monkeypatch.setenv("JOBD_DATA", str(node.data))
+        jobctl = InProcess(capfdbinary)
+
+        def leaving(name: str, keep: dict, **spec) -> str:
+            kept = {"paths": ["out"], **keep}
+            return node.submit(name=name, shell=f"echo {name} >out", artifacts=kept, **spec)
+
+        model = succeeded(node, leaving("train", {}, checkpoint={}))
+        yearly = succeeded(node, leaving("yearly", {"keep": "365d"}))
+        daily = succeeded(node, leaving("daily", {"keep": "1d"}, checkpoint={}))
+        failed = node.submit(shell="echo w >$JOBD_CHECKPOINT/w; exit 1", checkpoint={})
+        small = succeeded(node, leaving("small", {"keep": "1d"}, tasks=6))
+        until(lambda: len(node.call("GET", f"/jobs/{small}/results")["items"]) == 3)
+        line = r"artifacts_kept +on \S+ until .* UTC, and then while there is room"
+        assert re.search(line, jobctl("job", "get", model, code=0).text)
+        assert "until you delete the job" in jobctl("job", "keep", small, code=0).text
+
+        node.ended(failed)
+        node.stop()
+        node.patch(LATER)
+        node.start()
+        until(lambda: not node.call("GET", f"/jobs/{daily}/results")["items"])
+        assert "were deleted on" in jobctl("job", "download", daily).err
+        assert artifacts(node, model) == {"out": b"train\n"}
+        assert artifacts(node, yearly) == {"out": b"yearly\n"}
+        assert artifacts(node, small, "task=5") == {"out": b"small\n"}
+        until(lambda: node.call("GET", f"/jobs/{yearly}")["archived"])
+        jobctl("job", "retry", failed, "--resume", code=0)

@@ -1,0 +1,270 @@
+"""The results of costly work: their promise, their order of deletion, and `job keep`."""
+
+from __future__ import annotations
+
+from functools import partial
+
+import msgspec
+import pytest
+
+from actors import addresses, limits
+from actors.core.job import Ending
+from actors.core.store.txn import Txn
+from actors.homes.expiry import ExpiryHome
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.job_files import ArtifactRecord
+from actors.model.level import Level
+from tests.integration.node_process import Refused
+from tests.unit.limits.kept import DAY_S, HOUR_S, half_failed, ran
+from tests.unit.limits.kept_files import send
+from tests.unit.limits.node import STEP
+from tests.unit.limits.reaching import reach, refused
+from tests.unit.limits.runs import put, trigger
+
+pytestmark = pytest.mark.slow
+
+WEEK_S = 7 * DAY_S
+
+
+@pytest.fixture(autouse=True)
+def upgraded(node) -> None:
+    node.do(node.node.commit, Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+
+
+def left(node, ran_s: int = 0, keep: str = "", size_bytes: int = 10, job_id="", **spec) -> str:
+    """Run a job that leaves artifacts. It is costly from a minute on."""
+    artifacts = {"paths": ["out"]} | ({"keep": keep} if keep else {})
+    job_id = job_id or node.submit(artifacts=artifacts, **spec)
+    attempt = node.do(node.node.start, job_id)
+    node.pass_time(ran_s)
+    record = ArtifactRecord(set=send(node, size_bytes), files=1, size_bytes=size_bytes)
+    node.do(node.node.end, attempt, Ending("succeeded", "exit", artifacts=record))
+    node.pass_time(0.001)
+    return job_id
+
+
+trained = partial(left, ran_s=limits.COSTLY_WORK_S)
+
+
+def results(node) -> list[str]:
+    return node.do(lambda: [key.split("/")[1] for key, _ in node.node.state.scan("result/")])
+
+
+def deletions(node) -> list[tuple[str, str]]:
+    events = node.call("GET", "/events?types=jobd:job:result_deleted")["items"]
+    return [(each["data"]["job"], each["data"]["reason"]) for each in events]
+
+
+def kept(node, job_id: str) -> dict[str, dict]:
+    return {each["kind"]: each for each in node.call("GET", f"/jobs/{job_id}")["kept"]}
+
+
+def keep(node, job_id: str, duration: str | None = None) -> None:
+    node.call("POST", f"/jobs/{job_id}/keep", {"duration": duration})
+    node.pass_time(0)
+
+
+def switch_off(node, seconds: int) -> None:
+    node.do(node.node.host.stop, addresses.EXPIRY)
+    node.pass_time(seconds)
+    restarted = partial(ExpiryHome, node.node.state, node.node.peers)
+    node.do(node.node.host.spawn, restarted, addresses.EXPIRY)
+    node.pass_time(0)
+
+
+def trim(node) -> None:
+    for _ in range(4):
+        node.pass_time(1)
+
+
+# -- ages
+
+
+def test_a_costly_result_stays_with_its_record_while_there_is_room(node) -> None:
+    model, cheap = trained(node), left(node)
+    shown = kept(node, model)
+    assert shown["artifacts"]["until"].startswith("2027-01-22T08:01")
+    assert shown["artifacts"]["nodes"] == ["n1"]
+    assert [each["stays_longer"] for each in shown.values()] == [True] * 3
+    assert not any(each["stays_longer"] for each in kept(node, cheap).values())
+    node.pass_time(100 * DAY_S)
+    assert results(node) == node.stored("job") == [model]
+    assert kept(node, model) == shown
+
+
+def test_a_keep_and_an_admins_age_delete_on_time_and_say_so(node) -> None:
+    own, plain = trained(node, keep="30d"), trained(node)
+    node.pass_time(30 * DAY_S - 120)
+    assert results(node) == node.stored("job") == [own, plain]
+    node.pass_time(120)
+    with pytest.raises(Refused, match=r"were deleted on 2027-02-14 at 08:02 UTC, at the end of"):
+        node.call("GET", f"/jobs/{own}/files")
+    node.call("POST", "/cluster/retention", {"artifacts": "20d"})
+    node.pass_time(0)
+    assert deletions(node) == [(own, "age"), (plain, "age")]
+    node.pass_time(DAY_S)
+    assert node.stored("job") == []
+
+
+def test_an_admins_age_for_records_leaves_the_artifacts_their_promise(node) -> None:
+    node.call("POST", "/cluster/retention", {"finished": "1d"})
+    model = trained(node)
+    node.pass_time(30 * DAY_S)
+    assert (node.stored("job"), results(node)) == ([], [model])
+
+
+def test_only_the_time_in_which_the_node_is_up_ends_the_promise(small) -> None:
+    model = trained(small, size_bytes=600_000)
+    for _ in range(2):
+        small.pass_time(3 * DAY_S)
+        switch_off(small, 20 * DAY_S)
+    assert kept(small, model)["artifacts"]["until"].startswith("2027-03-03")
+    small.pass_time(DAY_S - HOUR_S)
+    with pytest.raises(Refused, match="room"):
+        send(small)
+    small.pass_time(3 * HOUR_S)
+    send(small)
+    with pytest.raises(Refused, match="because node n1 was short of disk space"):
+        small.call("GET", f"/jobs/{model}/files")
+    assert small.call("GET", f"/jobs/{model}")["deleted"][0]["reason"] == "disk"
+
+
+def test_overdue_results_stay_unless_they_end_the_shortage(small) -> None:
+    old = trained(small, size_bytes=100_000)
+    small.pass_time(2 * WEEK_S)
+    new = trained(small, size_bytes=600_000)
+    small.pass_time(DAY_S)
+    with pytest.raises(Refused, match="room"):
+        send(small)
+    assert results(small) == [old, new]
+
+
+def test_a_record_of_0_5_0_is_costly_if_its_job_was(node) -> None:
+    model, cheap = trained(node), left(node)
+
+    def rewrite() -> None:
+        for key, entry in list(node.node.state.scan("result/")):
+            old = b"\x05" + msgspec.msgpack.encode(msgspec.structs.astuple(entry.noun)[:12])
+            node.node.commit(Txn((), ((key, old),)))
+
+    node.do(rewrite)
+    node.pass_time(WEEK_S - 1)
+    assert results(node) == [model, cheap]
+    node.pass_time(4 * WEEK_S)
+    assert results(node) == node.stored("job") == [model]
+
+
+def test_only_a_costly_record_needs_the_new_schema() -> None:
+    record = ArtifactRecord(set="a", files=1, size_bytes=1)
+    assert (encode(record)[0], encode(msgspec.structs.replace(record, is_costly=True))[0]) == (5, 9)
+
+
+# -- limits
+
+
+@pytest.mark.limits(RESULTS=4)
+def test_cheap_results_go_first_and_then_those_of_the_name_with_the_most(node) -> None:
+    model, report = trained(node, name="train"), left(node, keep="365d", name="report")
+    noisy = [left(node, keep="1d", name="noisy") for _ in range(3)]
+    left(node, name="plain")
+    trim(node)
+    assert results(node) == [model, report, *noisy[1:]]
+    sweep = [trained(node, name="sweep") for _ in range(4)]
+    trim(node)
+    assert results(node) == [model, *sweep[1:]]
+    assert {*deletions(node)} == {(each, "limit") for each in (*noisy, report, sweep[0])}
+
+
+@pytest.mark.limits(RESULTS=1)
+def test_the_artifacts_of_an_open_run_go_last(node) -> None:
+    put(node, "p", a=STEP | {"artifacts": ["out"]}, b=STEP | {"needs": ["a"]})
+    trigger(node, "p")
+    node.pass_time(0)
+    step = left(node, job_id=node.stored("job")[0])
+    trained(node)
+    trim(node)
+    assert results(node) == [step]
+
+
+@pytest.mark.limits(KEPT_BYTES=20_000)
+def test_cheap_failures_do_not_evict_the_record_of_a_costly_result(node) -> None:
+    model = trained(node)
+    for _ in range(12):
+        ran(node, 1)
+    node.pass_time(HOUR_S)
+    assert node.stored("job")[0] == model
+    assert len(node.stored("job")) < 13
+
+
+@pytest.mark.limits(OVERDUE_RECORDS=3)
+def test_the_name_with_the_most_overdue_records_loses_its_oldest(node) -> None:
+    model = trained(node, name="train")
+    nightly = [trained(node, name="nightly") for _ in range(3)]
+    node.pass_time(2 * WEEK_S)
+    assert node.stored("job") == [model, *nightly[1:]]
+
+
+# -- job keep
+
+
+@pytest.mark.limits(RESULTS=1, KEPT_BYTES=1)
+def test_a_kept_job_outlasts_every_age_and_limit_until_that_is_undone(small) -> None:
+    keep(small, job_id := left(small, keep="1d", size_bytes=600_000))
+    assert [each["until"] for each in kept(small, job_id).values()] == [None] * 3
+    trained(small)
+    trim(small)
+    small.pass_time(400 * DAY_S)
+    with pytest.raises(Refused, match="room"):
+        send(small)
+    assert results(small) == small.stored("job") == [job_id]
+    small.call("DELETE", f"/jobs/{job_id}/keep")
+    trim(small)
+    assert results(small) == small.stored("job") == []
+
+
+def test_a_duration_extends_the_ages_but_never_shortens_them(node) -> None:
+    long, short = left(node), left(node)
+    keep(node, long, "30d")
+    keep(node, short, "1h")
+    node.pass_time(WEEK_S - 60)
+    assert (results(node), node.stored("keep")) == ([long, short], [long])
+    node.pass_time(23 * DAY_S)
+    assert results(node) == node.stored("job") == [long]
+    node.pass_time(60)
+    trim(node)
+    assert results(node) == node.stored("job") == node.stored("keep") == []
+
+
+def test_a_kept_step_keeps_its_run(node) -> None:
+    run_id = half_failed(node)
+    keep(node, node.stored("job")[0])
+    node.pass_time(100 * DAY_S)
+    assert (node.stored("run"), len(node.stored("job"))) == ([run_id], 2)
+
+
+def test_a_keep_overtakes_an_eviction_that_waits_for_the_history(node) -> None:
+    node.history_is_down = True
+    job_id = ran(node)
+    node.pass_time(3 * WEEK_S)
+    keep(node, job_id)
+    node.history_is_down = False
+    trim(node)
+    assert node.stored("job") == [job_id]
+
+
+@pytest.mark.parametrize("duration", ["", "0s", "soon", "99999d"])
+def test_a_bad_duration_keeps_nothing(node, duration) -> None:
+    with pytest.raises(Refused, match="not a valid duration"):
+        keep(node, ran(node), duration)
+    assert node.do(node.node.state.count, keys.KEEPS) == 0
+
+
+@pytest.mark.limits(KEEPS=2, KEEP_TASKS=3)
+def test_the_kept_jobs_are_bounded(node) -> None:
+    jobs = [ran(node) for _ in range(3)]
+    refused("KEEP_TASKS", partial(keep, node, node.submit(tasks=4))).advises("--undo")
+    with reach("KEEPS", lambda n: keep(node, jobs[n])).remedy("delete that job"):
+        node.pass_time(60)
+        node.call("DELETE", f"/jobs/{jobs[0]}")
+        node.pass_time(60)
