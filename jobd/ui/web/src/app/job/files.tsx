@@ -35,13 +35,13 @@ function Artifacts({ place }: { place: Place }) {
 }
 
 function TaskFiles({ job, record }: { job: JobDetail; record: ResultView }) {
-  const { task, files, size_bytes, expires_at, unmatched, skipped = [] } = record;
+  const { task, files, size_bytes, unmatched, skipped = [] } = record;
   const place = { id: job.id, task };
   return (
     <>
       <div className="row spread">
         <span className="mute">
-          {count(files, "file")}, {bytes(size_bytes)}, to be deleted <Time at={expires_at} />
+          {count(files, "file")}, {bytes(size_bytes)}
         </span>
         {files > 0 && fitsBrowser(record) && (
           <DownloadArchive job={job} record={record} label="Download all" />
@@ -65,7 +65,7 @@ function KeptFolder({ id }: { id: string }) {
   return (
     <>
       <p>
-        The node still has the job&apos;s working directory, and will delete it{" "}
+        The node still has the job&apos;s working directory, and may delete it{" "}
         <Time at={folder.expires_at} />. To download it:
       </p>
       <Snippet text={asJobctl({ path: "", jobctl: ["job", "download", id, "--folder"] })} />

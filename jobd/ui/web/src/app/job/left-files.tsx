@@ -1,25 +1,19 @@
 // The files that only a job's node has, and the warnings about its files and checkpoint.
 
-import { Snippet, Time } from "@/components/text";
+import { Snippet } from "@/components/text";
 import { asJobctl } from "@/lib/command";
 import { bytes, count } from "@/lib/format";
 import type { JobDetail, LeftFilesView } from "@/lib/schema";
 
 function Place({ job, left }: { job: JobDetail; left: LeftFilesView }) {
-  const { task, attempt, place, paths, files, size_bytes, expires_at } = left;
+  const { task, attempt, place, paths, files, size_bytes } = left;
   const jobctl = ["job", "download", job.id, `--${place}`];
   if (job.tasks > 1) jobctl.push("--task", `${task}`);
   if (place === "folder") jobctl.push("--attempt", `${attempt}`);
   return (
     <>
       <p>
-        The job&apos;s node keeps {count(files, "file")} ({bytes(size_bytes)})
-        {expires_at && (
-          <>
-            , to be deleted <Time at={expires_at} />
-          </>
-        )}
-        : {paths.join(", ")}
+        The job&apos;s node keeps {count(files, "file")} ({bytes(size_bytes)}): {paths.join(", ")}
         {files > paths.length && ` and ${count(files - paths.length, "other")}`}
       </p>
       <Snippet text={asJobctl({ path: "", jobctl })} />

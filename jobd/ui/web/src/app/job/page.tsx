@@ -26,6 +26,7 @@ import { Calls } from "./calls";
 import { Checkpoint } from "./checkpoint";
 import { Data } from "./data";
 import { Files, hasFiles } from "./files";
+import { Keep, keptFacts } from "./kept";
 import { LeftFiles } from "./left-files";
 import { Training, useUsage } from "./training";
 
@@ -45,6 +46,7 @@ function Actions({ job }: { job: JobDetail }) {
             Resume with changes
           </ButtonTo>
         )}
+        <Keep job={job} />
         <Delete
           noun="job"
           name={name}
@@ -119,6 +121,7 @@ function JobFacts({ job }: { job: JobDetail }) {
         "Rerun of": job.retry_of && <Subject of={`job/${job.retry_of}`} />,
         "Retried by": job.retried_by && <Subject of={`job/${job.retried_by}`} />,
         "Checkpoint on": job.checkpoints?.map(({ node }) => nodeName(node)).join(", "),
+        ...keptFacts(job, nodeName),
         "Resumed by": job.resumed_by && <Subject of={`job/${job.resumed_by}`} />,
         "Latest results": namesakes && namesakes.last.length > 1 && (
           <Results kind="job" results={namesakes.last} />

@@ -1,0 +1,65 @@
+// Which parts of a job are kept, where and until when, and the action that keeps them.
+
+import type { ReactNode } from "react";
+import { Action } from "@/components/action";
+import { Time } from "@/components/text";
+import { json, url } from "@/lib/api";
+import { verb } from "@/lib/command";
+import { displayName } from "@/lib/format";
+import type { JobDetail } from "@/lib/schema";
+
+const capitalized = (word: string) => word[0].toUpperCase() + word.slice(1);
+
+export function keptFacts(job: JobDetail, nodeName: (id: string) => ReactNode) {
+  const facts: Record<string, ReactNode> = {};
+  for (const { kind, detail } of job.deleted ?? []) facts[`${capitalized(kind)} deleted`] = detail;
+  for (const { kind, nodes, until, stays_longer } of job.kept ?? [])
+    facts[`${capitalized(kind)} kept`] = (
+      <>
+        {nodes.length > 0 && `on ${nodes.map(nodeName).join(", ")}, `}
+        {until ? (
+          <>
+            {stays_longer ? "while there is room; the promise ends" : "to be deleted"}{" "}
+            <Time at={until} />
+          </>
+        ) : (
+          "until you delete the job"
+        )}
+      </>
+    );
+  return facts;
+}
+
+export function Keep({ job }: { job: JobDetail }) {
+  const { id } = job;
+  if (job.is_kept)
+    return (
+      <Action
+        label="Stop keeping"
+        title={`Stop keeping ${displayName(job)}`}
+        note="The usual ages and limits apply again, so JobD may delete the job's files at once."
+        scopes={["write"]}
+        command={() => ({
+          method: "DELETE",
+          path: url("/jobs/{id}/keep", { id }),
+          jobctl: ["job", "keep", id, "--undo"],
+        })}
+      />
+    );
+  if (job.archived && !job.kept?.length) return null;
+  return (
+    <Action
+      label="Keep"
+      title={`Keep ${displayName(job)}`}
+      note="The job stays with its artifacts, folders, checkpoints and logs, even if a disk runs short."
+      scopes={["write"]}
+      fields={{
+        duration: { label: "Duration", help: "Such as 90d. Leave it empty to keep the job for good." },
+      }}
+      command={({ duration }) => ({
+        ...verb("job", "keep", id, ...(duration ? [duration] : [])),
+        ...json({ duration: duration || undefined }),
+      })}
+    />
+  );
+}
