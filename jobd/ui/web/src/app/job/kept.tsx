@@ -8,7 +8,7 @@ import { verb } from "@/lib/command";
 import { displayName } from "@/lib/format";
 import type { JobDetail } from "@/lib/schema";
 
-const capitalized = (word: string) => word[0].toUpperCase() + word.slice(1);
+const capitalized = (word: string) => word.charAt(0).toUpperCase() + word.slice(1);
 
 export function keptFacts(job: JobDetail, nodeName: (id: string) => ReactNode) {
   const facts: Record<string, ReactNode> = {};
@@ -54,7 +54,10 @@ export function Keep({ job }: { job: JobDetail }) {
       note="The job stays with its artifacts, folders, checkpoints and logs, even if a disk runs short."
       scopes={["write"]}
       fields={{
-        duration: { label: "Duration", help: "Such as 90d. Leave it empty to keep the job for good." },
+        duration: {
+          label: "Duration",
+          help: "Such as 90d. Leave it empty to keep the job for good.",
+        },
       }}
       command={({ duration }) => ({
         ...verb("job", "keep", id, ...(duration ? [duration] : [])),
