@@ -754,7 +754,7 @@ METRIC_BACKLOG_CHUNKS: Final = 16
 USAGE_AFTER_S: Final = 10.0
 # The time between the samples of those charts. A shorter spike may be missed.
 USAGE_SAMPLE_S: Final = 5.0
-# The default of `storage.logs.max_size`. Beyond that, the oldest logs are deleted.
+# The default of `storage.logs.max_size`. Beyond that, logs are deleted, those of cheap work first.
 LOG_KEEP_BYTES: Final = 4 * 1024 * 1024 * 1024
 # Older job logs are deleted, unless `jobctl cluster retention` sets another age.
 LOG_KEEP_S: Final = 7 * 24 * 3600
@@ -792,14 +792,18 @@ CACHED_RESULTS: Final = 10_000
 CACHED_BYTES: Final = 128 * 1024 * 1024
 # How long a working directory is kept if its artifacts could not be collected.
 UNCOLLECTED_KEEP_S: Final = 24 * 3600
-# Folders of failed attempts on one node. Beyond that, the job name with the most loses its oldest.
+# Folders of cheap failures on one node. Beyond that, the job name with the most loses its oldest.
 KEPT_FOLDERS: Final = 20
 # The run time from which a job without a checkpoint or a GPU leaves its uncollected files behind.
 COSTLY_WORK_S: Final = 60
-# Folders with such files on one node. Beyond that, the folder of the shortest work is deleted.
+# Folders with such files on one node. Beyond that, the name with the most loses its oldest.
 LEFT_FOLDERS: Final = 200
-# Their size, without the largest folder. Beyond that, the folder of the shortest work is deleted.
+# Their size, without the largest folder. Beyond that, the name with the most loses its oldest.
 LEFT_FOLDERS_BYTES: Final = 50 * 1024 * 1024 * 1024
+# Costly results that one node keeps after their date. The name with the most loses its oldest.
+OVERDUE_RESULTS: Final = 500
+# The share of the node's disk that those results may use.
+OVERDUE_DISK_PERCENT: Final = 10
 # The search for such files. After that, the folder stays, and the job names the files found so far.
 LEFT_FILES_SEARCH_S: Final = 5
 # Kept folders that one node hashes at once. A request for a further folder gets Busy (429).

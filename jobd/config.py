@@ -118,12 +118,12 @@ class FilesSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class FailedFoldersSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """storage.failed_folders: how long the folder of a finished job or attempt stays."""
 
-    keep: Annotated[str, _DURATION] = "1d"
+    keep: Annotated[str, _DURATION] | None = None  # a day, and costly work stays longer
 
     @property
     def keep_ms(self) -> int:
         """The time in milliseconds. With 0, only uncollected artifacts stay."""
-        return duration_ms(self.keep) or 0
+        return duration_ms(self.keep or "1d") or 0
 
 
 class SizeSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

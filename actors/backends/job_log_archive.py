@@ -10,7 +10,7 @@ import shutil
 import sqlite3
 import struct
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -25,6 +25,7 @@ from actors.backends.job_supervisor.spool import (
     chunks_of,
     directory_name,
 )
+from actors.core.storage.ports import StoredLog
 
 VERSION: Final = 1
 _SEGMENT_BYTES: Final = 16 * 1024 * 1024
@@ -212,52 +213,37 @@ class Archive:
                 file.write(_ENTRY.pack(body, 0, header) + bytes(size - _ENTRY.size))
         self._index.execute("DELETE FROM log WHERE job = ?", (job_id,))
 
-    def prune(self, before_ms: int, keep_bytes: int) -> int:
-        """Remove what ended before a time, then the oldest until `keep_bytes` hold the rest."""
-        units = self._units()
-        total = sum(size for _, size, _ in units)
-        gone = 0
-        for ended_ms, size, key in units:
-            if ended_ms >= before_ms and total <= keep_bytes:
-                break
-            total -= size
-            gone += self._drop(key)
-        return gone
-
-    def shrink(self, needed_bytes: int) -> int:
-        """Remove the oldest until `needed_bytes` are freed, or nothing is left."""
-        gone = 0
-        for _, size, key in self._units():
-            if needed_bytes <= 0:
-                break
-            needed_bytes -= size
-            gone += self._drop(key)
-        return gone
-
-    def _units(self) -> list[tuple[int, int, int | str]]:
-        """What can be removed at once, oldest first: (last end, bytes, segment or attempt)."""
-        units: list[tuple[int, int, int | str]] = []
-        for number, path in self._segments():
-            (ended,) = self._index.execute(
+    def stored(self, segment: str = "") -> list[StoredLog]:
+        """Return the large logs and the segments, or else the logs in one segment."""
+        rows = self._index.execute(
+            "SELECT attempt, ended_ms, bytes FROM log WHERE segment IS ?",
+            (int(segment) if segment else None,),
+        )
+        logs = [StoredLog(*row) for row in rows]
+        for number, path in () if segment else self._segments():
+            (ended_ms,) = self._index.execute(
                 "SELECT max(ended_ms) FROM log WHERE segment = ?", (number,)
             ).fetchone()
-            if number != self._segment or ended is not None:
-                units.append((ended or 0, path.stat().st_size, number))
-        units += self._index.execute(
-            "SELECT ended_ms, bytes, attempt FROM log WHERE segment IS NULL"
-        ).fetchall()
-        return sorted(units, key=lambda unit: unit[0])
+            if number != self._segment or ended_ms is not None:
+                logs.append(StoredLog(str(number), ended_ms or 0, path.stat().st_size))
+        return logs
 
-    def _drop(self, key: int | str) -> int:
-        if isinstance(key, str):
-            shutil.rmtree(self._large / directory_name(key), ignore_errors=True)
-            condition = "attempt = ?"
-        else:
-            if key == self._segment:
-                self._next_segment()
-            self._segment_path(key).unlink(missing_ok=True)
-            condition = "segment = ?"
-        return self._index.execute(f"DELETE FROM log WHERE {condition}", (key,)).rowcount  # noqa: S608
+    def drop(self, log: StoredLog, spared: Iterable[str] = ()) -> int:
+        """Remove a large log or a segment, whose `spared` logs first get files of their own."""
+        if not log.is_segment:
+            shutil.rmtree(self._large / directory_name(log.key), ignore_errors=True)
+            return self._index.execute("DELETE FROM log WHERE attempt = ?", (log.key,)).rowcount
+        if (number := int(log.key)) == self._segment:
+            if self._size != log.size_bytes:
+                return 0  # the caller hasn't seen its newest logs
+            self._next_segment()
+        for packed in filter(None, map(self.find, spared)):
+            directory = self._large / directory_name(packed.attempt)
+            directory.mkdir(mode=0o700, exist_ok=True)
+            (directory / chunk_name(packed.first_seq)).write_bytes(b"".join(self.chunks(packed, 0)))
+            self.move(packed._replace(segment=None, offset=0), [])
+        self._segment_path(number).unlink(missing_ok=True)
+        return self._index.execute("DELETE FROM log WHERE segment = ?", (number,)).rowcount
 
     # -- segments and index
 

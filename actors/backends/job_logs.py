@@ -41,7 +41,7 @@ from actors.backends.job_supervisor.spool import (
     read_exit,
 )
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.storage.ports import LogPage
+from actors.core.storage.ports import LogPage, StoredLog
 from actors.core.supervisor.log_record import LogRecord, line_count, lines_of, sound_records
 from actors.errors import NotFound
 from actors.limits import LOG_CHUNK_BYTES, LOG_PAGE_BYTES
@@ -119,17 +119,14 @@ class JobLogs:
         self._archive.delete(job_id)
 
     @refusing("the job logs")
-    def prune(self, now_ms: int, keep_s: int, keep_bytes: int) -> int:
-        """Remove archived logs that ended too long ago, then the oldest until the rest fits.
-
-        Returns how many logs went. Packed logs go with their whole segment.
-        """
-        return self._archive.prune(now_ms - keep_s * 1000, keep_bytes)
+    def stored(self, segment: str = "") -> list[StoredLog]:
+        """Return the large logs and the segments, or else the logs in one segment."""
+        return self._archive.stored(segment)
 
     @refusing("the job logs")
-    def shrink(self, needed_bytes: int) -> int:
-        """Remove the oldest archived logs until this much is freed; return how many went."""
-        return self._archive.shrink(needed_bytes)
+    def drop(self, log: StoredLog, spared: Iterable[str] = ()) -> int:
+        """Delete a log, or a segment except for some attempts. Return how many logs went."""
+        return self._archive.drop(log, spared)
 
     @refusing("the job logs")
     def since(self, since_ms: int) -> list[str]:

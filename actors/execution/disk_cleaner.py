@@ -1,22 +1,34 @@
 """List the contents of a node's disks, and delete some when space is low or an admin asks.
 
-Nothing here writes to the disk or the store. A user that fails or hangs is reported, and doesn't
-keep the other users from freeing space. The decisions are in `actors/core/storage/cleaning.py`.
+Spare items go first, and then the results of jobs. A user that fails or hangs is reported, and
+doesn't keep the others from freeing space. The decisions are in `actors/core/storage/cleaning.py`.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Collection, Sequence
-from contextlib import suppress
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
+from itertools import groupby
 from typing import Final, NamedTuple
 
 from actors import limits
-from actors.core.storage.cleaning import has_shrunk, in_cleaning_order, named_items, next_deletion
-from actors.core.storage.disk_users import DiskItem, Disks, DiskUser, UnmeasuredError
+from actors.core.storage.cleaning import (
+    beyond_share,
+    can_make_room,
+    deletable,
+    has_shrunk,
+    in_cleaning_order,
+    named_items,
+    next_deletion,
+    results_to_delete,
+)
+from actors.core.storage.disk_users import DiskItem, Disks, DiskUser, ResultOwner, UnmeasuredError
 from actors.core.text.sizes import size_text
+from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError
+from actors.model.keeping import Reason
 from actors.runtime import Clock
 
 _log: Final = logging.getLogger(__name__)
@@ -39,6 +51,7 @@ class DiskCleaner:
         measure: Callable[[], Disks],
         users: Sequence[DiskUser],
         manual: Sequence[DiskUser] = (),
+        owners: Sequence[ResultOwner] = (),
     ) -> None:
         self._clock = clock
         self._measure = measure
@@ -46,7 +59,10 @@ class DiskCleaner:
         self._manual = manual
         self._cleaned: Disks | None = None  # as the last cleaning left them
         self._again_s = 0.0
-        self._had_room_ms = 0  # at the latest measurement that found room for files
+        self._owners = owners
+        self._ageing = Ageing(clock)
+        self._turn = asyncio.Lock()
+        self.deletable: tuple[DiskItem, ...] | None = None  # as in `Disks`
 
     async def survey(self) -> Outcome:
         """List all items."""
@@ -75,7 +91,7 @@ class DiskCleaner:
     def is_due(self, disks: Disks) -> bool:
         """Note a measurement, and return whether it calls for `clean`."""
         if disks.has_room:
-            self._had_room_ms = self._clock.now_ms()
+            self.deletable = None
         if not disks.is_low:
             self._cleaned = None
             return False
@@ -84,21 +100,70 @@ class DiskCleaner:
 
     async def clean(self) -> None:
         """Delete items until no disk is low, or until nothing is left that may go."""
-        owners, problems = await _listed(self._users)
-        left = in_cleaning_order(owners)
         with suppress(OSError):  # the disk watch reports a data directory that is gone
-            while True:
-                self._cleaned = disks = await asyncio.to_thread(self._measure)
-                deletion = next_deletion(left, disks, self._clock.now_ms(), self._had_room_ms)
-                if deletion is None:
-                    break
-                item, wanted_bytes = deletion
-                left.remove(item)
-                if problem := await _delete(owners[item], item, wanted_bytes):
-                    problems.append(problem)
-        for problem in problems:
-            _log.warning("the disk is low on space, and %s", problem)
+            await self._clean(0)
+            self._cleaned = disks = await self._disks()
+            if not disks.has_room and self.deletable is None:
+                self.deletable = deletable((await self.survey()).items, disks)
         self._again_s = self._clock.monotonic_s() + _AGAIN_S
+
+    async def make_room(self, size_bytes: int) -> None:
+        """Clean as if this many bytes of files had arrived, provided that they will then fit."""
+        items, disks = await self._results(), await self._disks(size_bytes - 1)
+        if can_make_room(items, disks, self._ageing.now_ms()):
+            await self._clean(size_bytes)
+
+    async def trim(self) -> None:
+        """Keep the overdue results within their share."""
+        async with self._turn:
+            items = await self._results()
+            going = beyond_share(items, await self._disks(), self._ageing.now_ms())
+            await _release(items, going, "share")
+
+    async def _disks(self, arriving_bytes: int = 0) -> Disks:
+        disks = await asyncio.to_thread(self._measure)
+        return disks._replace(data=disks.data._replace(used=disks.data.used + arriving_bytes))
+
+    async def _clean(self, arriving_bytes: int) -> None:
+        async with self._turn:
+            users, problems = await _listed(self._users)
+            left = in_cleaning_order(users)
+            while going := next_deletion(
+                left, await self._disks(arriving_bytes), self._clock.now_ms()
+            ):
+                item, wanted_bytes = going
+                left.remove(item)
+                if problem := await _delete(users[item], item, wanted_bytes):
+                    problems.append(problem)
+            for problem in problems:
+                _log.warning("the disk is low on space, and %s", problem)
+            items, disks = await self._results(), await self._disks(arriving_bytes)
+            for why, some in results_to_delete(items, left, disks, self._ageing.now_ms()).items():
+                await _release(items, some, why)
+
+    async def _results(self) -> dict[DiskItem, ResultOwner]:
+        items: dict[DiskItem, ResultOwner] = {}
+        for owner in self._owners:
+            async with _step("listed"):
+                items.update(dict.fromkeys(await owner.results(), owner))
+        return items
+
+
+async def _release(
+    owners: Mapping[DiskItem, ResultOwner], items: Sequence[DiskItem], reason: Reason
+) -> None:
+    for owner, some in groupby(items, owners.__getitem__):
+        async with _step("deleted"):
+            await owner.release(list(some), reason)
+
+
+@asynccontextmanager
+async def _step(done: str) -> AsyncIterator[None]:
+    try:
+        async with asyncio.timeout(limits.DISK_STEP_S):
+            yield
+    except (JobdError, OSError) as error:
+        _log.warning("some results of jobs can't be %s: %s", done, _cause(error))
 
 
 async def _listed(users: Sequence[DiskUser]) -> tuple[dict[DiskItem, DiskUser], list[str]]:
@@ -126,7 +191,7 @@ async def _delete(user: DiskUser, item: DiskItem, wanted_bytes: int) -> str:
             await user.delete(item, wanted_bytes)
     except (JobdError, OSError) as error:
         return f"{item.kind} {item.name} was not deleted: {_cause(error)}"
-    if item.kind not in ("files", "logs"):  # these go in parts, which their owners count
+    if item.kind != "files":  # these go in parts, which their owner counts
         _log.info("deleted %s %s (%s)", item.kind, item.name, size_text(item.size_bytes))
     return ""
 

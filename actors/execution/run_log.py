@@ -1,4 +1,4 @@
-"""The actor that reads, archives and expires this node's job logs and outputs, and their copies."""
+"""The actor that reads, archives and deletes this node's job logs and outputs, and their copies."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from actors.core.metrics.summary import AttemptMetrics, ReadMetrics, SummaryStor
 from actors.core.metrics.usage import UsageSampled
 from actors.core.records.retention_policy import default_policy
 from actors.core.spec import read_output
-from actors.core.storage.ports import JobLogStore, OutputStore
+from actors.core.storage.ports import JobLogStore, OutputStore, StoredLog
 from actors.core.storage.voter_copies import (
     CopyPieces,
     Inbox,
@@ -88,10 +88,17 @@ class Forget(msgspec.Struct, frozen=True):
     job_id: str
 
 
-class MakeRoom(msgspec.Struct, frozen=True):
-    """Delete the oldest logs until this many bytes are free, because the disk is filling up."""
+class ListStored(msgspec.Struct, frozen=True):
+    """Answered with the large logs and the segments, or with the logs in one segment."""
 
-    needed_bytes: int
+    segment: str = ""
+
+
+class DropLog(msgspec.Struct, frozen=True):
+    """Delete a log, or a segment except for some attempts. Answered with how many logs went."""
+
+    log: StoredLog
+    spared: tuple[str, ...] = ()
 
 
 class ReadOutbox(msgspec.Struct, frozen=True):
@@ -112,10 +119,9 @@ class Copies(NamedTuple):
 
 
 class Keeping(NamedTuple):
-    """How long the cluster keeps logs and outputs, and how much of them this node keeps."""
+    """How long the cluster keeps outputs, and how much of them this node keeps."""
 
     policy: Callable[[], RetentionPolicy] = default_policy
-    logs_bytes: int = limits.LOG_KEEP_BYTES
     outputs_bytes: int = limits.OUTPUT_KEEP_BYTES
 
 
@@ -276,17 +282,15 @@ class RunLog(ThreadActor):
             return [After(_RETRY_S, message)]
         return None
 
-    @handles(MakeRoom)
-    def make_room(self, message: MakeRoom, context: Context) -> Effects:
-        """Delete the oldest logs early."""
-        with suppress(JobdError):  # the disk refuses: the next look at it asks again
-            gone = self._logs.shrink(message.needed_bytes)
-            if gone:
-                _log.warning(
-                    "the disk is filling up: deleted the logs of the %d oldest attempts", gone
-                )
-        assert context.reply is not None, "MakeRoom is an ask"
-        return [Reply(context.reply)]
+    @handles(ListStored)
+    def list_stored(self, message: ListStored, context: Context) -> Effects:
+        """Answer with the sizes and ages of archived logs."""
+        return _answer(context, lambda: self._logs.stored(message.segment))
+
+    @handles(DropLog)
+    def drop(self, message: DropLog, context: Context) -> Effects:
+        """Delete logs that `KeptLogs` has chosen."""
+        return _answer(context, lambda: self._logs.drop(message.log, message.spared))
 
     def on_stop(self) -> None:
         """Release the files."""
@@ -296,11 +300,10 @@ class RunLog(ThreadActor):
 
     @handles(_Prune)
     def prune(self, message: _Prune, context: Context) -> Effects:
-        """Delete the oldest logs and output files above the limits."""
+        """Delete the oldest output files above the limits."""
         with suppress(JobdError):  # the disk refuses: the next round does it
             now_ms = self._ageing.now_ms()
             keeping, policy = self._keeping, self._keeping.policy()
-            self._logs.prune(now_ms, policy.logs_ms // 1000, keeping.logs_bytes)
             self._outputs.prune(now_ms, policy.artifacts_ms // 1000, keeping.outputs_bytes)
             if self._copies is not None:
                 self._copies.inbox.prune()

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextlib import contextmanager
 from functools import partial
 from typing import Any, Final, Literal, TypeVar
@@ -54,6 +54,7 @@ class Holdings:
         self._threads = threads
         self._in_use: Counter[str] = Counter()
         self._changing: dict[str, asyncio.Task[Any]] = {}  # the last change that waits for a set
+        self.clean_disk: Callable[[int], Awaitable[None]] | None = None  # for this many bytes
         self._evicting = asyncio.Lock()
         self._sweeping = asyncio.Lock()
         self._is_loaded = False
@@ -254,6 +255,7 @@ class Holdings:
             )
         if size_bytes and size_bytes > usage.room_bytes:
             await self._free(size_bytes - usage.room_bytes)
+            await self._clean_for(size_bytes)
             usage = await self._usage()
             if size_bytes > usage.room_bytes:
                 rule = (
@@ -287,6 +289,12 @@ class Holdings:
         lacking_bytes = size_bytes - usage.spare_bytes
         if size_bytes and 0 < lacking_bytes <= usage.used_bytes and not usage.is_windows_drive:
             await self._free(lacking_bytes)
+        if size_bytes and lacking_bytes > 0:
+            await self._clean_for(size_bytes)
+
+    async def _clean_for(self, size_bytes: int) -> None:
+        if self.clean_disk is not None and size_bytes > (await self._usage()).spare_bytes:
+            await self.clean_disk(size_bytes)
 
     async def evict(self, size_bytes: int, *, with_backups: bool = False) -> int:
         """Free this many bytes if possible, least recently used sets first. Return how many."""

@@ -10,7 +10,7 @@ KEEPING_SCHEMA: Final = 9
 FOREVER_MS: Final = 1 << 62  # later than every deadline
 
 ResultKind = Literal["artifacts", "folder", "checkpoint", "logs"]
-Reason = Literal["age", "share", "limit", "disk", "replaced", "pruned"]
+Reason = Literal["age", "share", "limit", "disk", "replaced", "pruned", "record"]
 
 
 class Keep(msgspec.Struct, frozen=True, array_like=True):

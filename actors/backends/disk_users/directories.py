@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import stat
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -32,21 +32,20 @@ def size_of(top: Path, check: Callable[[], None] = lambda: None) -> int:
 
 
 class OldLogs:
-    """Implements `DiskUser` for the logs of finished attempts. `shrink` deletes the oldest."""
+    """Implements `DiskUser` for the logs of finished attempts."""
 
-    def __init__(self, directory: Path, shrink: Callable[[int], Awaitable[object]]) -> None:
+    def __init__(self, directory: Path) -> None:
         self._directory = directory
-        self._shrink = shrink
 
     async def items(self) -> list[DiskItem]:
         """List all logs as one item."""
         size_bytes = await asyncio.to_thread(size_of, self._directory)
-        item = DiskItem(kind="logs", name="jobs", size_bytes=size_bytes, is_expendable=True)
+        item = DiskItem(kind="logs", name="jobs", size_bytes=size_bytes)
         return [item] if size_bytes else []
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
-        """Delete the oldest logs."""
-        await self._shrink(wanted_bytes)
+        """Refuse, because each log has its own worth."""
+        raise Conflict("logs go with their jobs, or by `jobctl cluster retention --logs`")
 
 
 class OtherData:

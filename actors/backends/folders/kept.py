@@ -52,6 +52,15 @@ class KeptDirectories:
             )
         return "ready" in names and not names.isdisjoint((FILES, MOUNTED, IN_ENGINE, ARCHIVE))
 
+    def exists(self, name: str) -> bool:
+        """Return whether a folder is there."""
+        old = _old_part(self._work, name)
+        return self._work.path(name).exists() or (old is not None and old.exists())
+
+    def is_in_engine(self, name: str) -> bool:
+        """Return whether a folder's files are in a volume of the container engine."""
+        return IN_ENGINE in self._work.names(name)
+
     def marker(self, name: str) -> KeptFolder | None:
         """Return a folder's marker."""
         found = next(filter(None, map(_MARKER.fullmatch, self._work.names(name))), None)
@@ -92,7 +101,7 @@ class KeptDirectories:
 
     def measure(self, names: Collection[str], check: Check) -> dict[str, FolderSize]:
         """Return the size of each folder."""
-        in_engine = {each: 0 for each in names if IN_ENGINE in self._work.names(each)}
+        in_engine = dict.fromkeys(filter(self.is_in_engine, names), 0)
         problem, sizes = "", {}
         if in_engine:
             try:
@@ -108,7 +117,7 @@ class KeptDirectories:
     @refusing(_WHAT)
     def delete(self, name: str, check: Check) -> None:
         """Delete a folder. If the engine is away, the job supervisor or a sweep catches up."""
-        if IN_ENGINE in self._work.names(name):
+        if self.is_in_engine(name):
             try:
                 self._connect().drop(name)
             except JobdError as error:

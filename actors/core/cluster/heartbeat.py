@@ -17,6 +17,7 @@ from actors.model.gpu import Card, GpuWorker
 # Conditions: what keeps a node from all that it could do.
 CLOCK_SKEW: Final = "clock_skew"  # its clock is off: it decides nothing that depends on time
 DISK_LOW: Final = "disk_low"  # it deletes caches and old logs early
+DISK_SHORT: Final = "disk_short"  # it has no room for files, and only an admin can make some
 ENGINE_AWAY: Final = "engine_away"  # its container engine doesn't answer any more
 ISOLATED: Final = "isolated"  # no majority of voters is in contact: it starts nothing new
 NOT_READY: Final = "not_ready"  # it has not finished starting

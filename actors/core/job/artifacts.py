@@ -29,7 +29,7 @@ from actors.core.files.work_port import is_costly
 from actors.core.job import launch
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.poll import is_unmet_check
-from actors.core.job.work import brief, put
+from actors.core.job.work import brief, load, put
 from actors.core.python.variables import RESULT_FILES
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn, at
@@ -168,6 +168,16 @@ def work_of(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> int:
         return 0
     is_repeated = ending.awaits or is_unmet_check(spec, ending.reason, ending.exit_code)
     return 0 if is_repeated or exit_.reason == "spawn" else ran_ms
+
+
+def recorded_work(view: View, attempt: str) -> int:
+    """Like `work_of`, for an attempt that has ended, as far as its job's record still knows."""
+    job_id, index, n = keys.attempt_parts(attempt)
+    if (work := load(view, job_id, index)) is None:
+        return 0
+    ran_ms = max([1, *(e.ended_ms - e.started_ms for e in work.record.last if e.n == n)])
+    spec = work.spec
+    return ran_ms * is_costly(ran_ms, has_checkpoint=bool(spec.checkpoint), has_gpu=bool(spec.gpu))
 
 
 def may_forget_artifacts(spec: JobSpec, ending: Ending) -> bool:

@@ -30,6 +30,7 @@ _REASONS: Final[dict[Reason, str]] = {
     "limit": "because JobD had reached a limit on the number or size of results",
     "disk": "because node {node} was short of disk space",
     "replaced": "to make room for later runs of the same job on node {node}",
+    "record": "after the job's record had moved to the history",
     "pruned": "by `jobctl node prune` on node {node}",
 }
 

@@ -2,42 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Final
 
 from actors import limits
 from actors.core.storage.disk_users import DiskItem, Disks
+from actors.core.storage.ports import DiskUsage
 from actors.core.text.image_names import short_name
+from actors.core.worth import Worth, beyond, for_room, worth_of
+from actors.model.keeping import Reason
 
-CLEANING_ORDER: Final = ("tree", "files", "environment", "image", "folder", "logs", "checkpoint")
+CLEANING_ORDER: Final = ("tree", "files", "environment", "image")
+_NAMED: Final = 4  # items that an alert suggests deleting
 
 
 def in_cleaning_order(items: Iterable[DiskItem]) -> list[DiskItem]:
-    """Return the items that the node may delete by itself: by kind, the cheapest, the oldest."""
-    free = (e for e in items if (e.is_spare or e.is_expendable) and not e.kept_for)
-    return sorted(
-        (item for item in free if item.kind in CLEANING_ORDER),
-        key=lambda item: (CLEANING_ORDER.index(_rank(item)), item.work_ms, item.used_ms),
-    )
-
-
-def _rank(item: DiskItem) -> str:
-    """A folder with costly work is as hard to replace as a checkpoint."""
-    return "checkpoint" if item.work_ms else item.kind
+    """Return the unused items that can be recreated: by kind, and then the oldest first."""
+    spare = (e for e in items if e.is_spare and not e.kept_for and e.kind in CLEANING_ORDER)
+    return sorted(spare, key=lambda item: (CLEANING_ORDER.index(item.kind), item.used_ms))
 
 
 def next_deletion(
-    items: Iterable[DiskItem], disks: Disks, now_ms: int, had_room_ms: int = 0
+    items: Iterable[DiskItem], disks: Disks, now_ms: int
 ) -> tuple[DiskItem, int] | None:
     """Return the first of some ordered items that has to go now, and how many bytes are wanted.
 
     An item that was just used stays while its disk has room for files, so that a series of jobs
-    doesn't pull the same image each time. It counts as freed, so no log is deleted in its place.
-    A checkpoint can't be replaced, so it too stays while there is room for files. If its work has
-    ended since the disks last had room, which may be why it ended, it stays for a day in any case.
-    Logs that are too small to end the shortage also stay while there is room for files.
+    doesn't pull the same image each time. It counts as freed, so nothing is deleted in its place.
     """
-    spared_from_ms = max(had_room_ms, now_ms - limits.UNCOLLECTED_KEEP_S * 1000)
     deferred_bytes = {disks.data: 0, disks.engine: 0}
     for item in items:
         disk = disks.of(item)
@@ -45,14 +37,65 @@ def next_deletion(
             continue
         if (wanted_bytes := disk.excess_bytes - deferred_bytes[disk]) <= 0:
             continue
-        if _rank(item) == "checkpoint" and (disk.spare_bytes > 0 or item.used_ms > spared_from_ms):
-            continue
-        if item.kind == "logs" and disk.spare_bytes > 0 and item.size_bytes < wanted_bytes:
-            continue
-        if disk.spare_bytes <= 0 or now_ms - item.used_ms >= limits.DISK_GRACE_S * 1000:
+        if not _is_deferred(item.used_ms, disk, now_ms):
             return item, wanted_bytes
         deferred_bytes[disk] += item.size_bytes
     return None
+
+
+def _is_deferred(used_ms: int, disk: DiskUsage, now_ms: int) -> bool:
+    return disk.spare_bytes > 0 and now_ms - used_ms < limits.DISK_GRACE_S * 1000
+
+
+def results_to_delete(
+    items: Collection[DiskItem], spares: Collection[DiskItem], disks: Disks, now_ms: int
+) -> dict[Reason, list[DiskItem]]:
+    """Return the results that low disks take, once `next_deletion` has left these `spares`.
+
+    A disk has up to three shortages: it is low, it refuses files, and it refuses work. While it
+    has room for files, even cheap results stay unless they end the first.
+    """
+    going: dict[Reason, list[DiskItem]] = {"disk": [], "replaced": []}
+    for disk in {disks.data, disks.engine}:
+        if disk is None or disk.is_windows_drive or not disk.excess_bytes:
+            continue
+        here = {each.result: each for each in items if each.result and disks.of(each) == disk}
+        low_bytes = disk.excess_bytes - sum(e.size_bytes for e in spares if disks.of(e) == disk)
+        shortages = low_bytes, 1 - disk.spare_bytes, 1 + disk.floor_bytes - disk.free_bytes
+        chosen = for_room(here, now_ms, *shortages)
+        if disk.spare_bytes <= 0 or sum(each.size_bytes for each in chosen) >= low_bytes:
+            for each in chosen:
+                if not _is_deferred(here[each].used_ms, disk, now_ms):
+                    is_early = worth_of(each, now_ms) > Worth.OVERDUE
+                    going["replaced" if is_early else "disk"].append(here[each])
+    return going
+
+
+def can_make_room(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> bool:
+    """Return whether deleting results could give the data directory's disk room for files."""
+    here = (each.result for each in items if each.result and disks.of(each) == disks.data)
+    lacking_bytes = 1 - disks.data.spare_bytes
+    return 0 < lacking_bytes <= sum(e.size_bytes for e in for_room(here, now_ms, lacking_bytes))
+
+
+def beyond_share(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> list[DiskItem]:
+    """Return the overdue results that exceed their share of a node."""
+    results = {each.result: each for each in items if each.result}
+    overdue = (each for each in results if worth_of(each, now_ms) == Worth.OVERDUE)
+    size_bytes = disks.data.total * limits.OVERDUE_DISK_PERCENT // 100
+    going = beyond(overdue, now_ms, count=limits.OVERDUE_RESULTS, size_bytes=size_bytes)
+    return [results[each] for each in going]
+
+
+def deletable(items: Iterable[DiskItem], disks: Disks) -> tuple[DiskItem, ...]:
+    """Return the largest items whose deletion by an admin would give a short disk some space."""
+    useful = [
+        item
+        for item in items
+        if item.size_bytes and not item.kept_for and item.kind != "logs"
+        if (disk := disks.of(item)) and disk.spare_bytes <= 0 and not disk.is_windows_drive
+    ]
+    return tuple(sorted(useful, key=lambda item: -item.size_bytes)[:_NAMED])
 
 
 def has_shrunk(before: Disks, now: Disks) -> bool:

@@ -8,6 +8,8 @@ from typing import Final, NamedTuple, Protocol
 import msgspec
 
 from actors.core.storage.ports import DiskUsage
+from actors.core.worth import Result
+from actors.model.keeping import Reason
 from actors.model.spec import JobSpec
 
 BUILD_CACHE: Final = ("cache", "build")  # the kind and name of its item
@@ -18,10 +20,9 @@ RunningJobs = Callable[[], Mapping[str, JobSpec]]  # the jobs that run on this m
 class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     """Something that takes space on a node, such as an image, a volume or the job logs.
 
-    A spare item can be recreated, so a prune deletes it without being given its name. When space is
-    low, the node deletes spare and expendable items by itself. An item can't be deleted while
-    `kept_for` names its user, such as "job ID". `used_ms` is its last use, or 0 if that is unknown.
-    `work_ms` is how long a job took to write files that exist only here.
+    A spare item can be recreated, so a low disk or a prune without names deletes it. An item can't
+    be deleted while `kept_for` names its user, such as "job ID". `used_ms` is its last use, or 0 if
+    that is unknown. Only the items of a `ResultOwner` have a `result`.
     """
 
     kind: str
@@ -29,10 +30,9 @@ class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     size_bytes: int
     used_ms: int = 0
     is_spare: bool = False
-    is_expendable: bool = False
     kept_for: str = ""
     is_in_engine: bool = False
-    work_ms: int = 0
+    result: Result | None = None
 
 
 class UnmeasuredError(Exception):
@@ -48,11 +48,13 @@ class Disks(NamedTuple):
 
     An engine that neither has its own disk nor `is_shared` keeps its data out of the node's sight.
     If both apply, its images are on the data directory's disk, and its volumes are on its own.
+    `deletable` are the largest items that only an admin may delete, if cleaning has left no room.
     """
 
     data: DiskUsage
     engine: DiskUsage | None = None
     is_shared: bool = False
+    deletable: tuple[DiskItem, ...] | None = None
 
     @property
     def is_low(self) -> bool:
@@ -81,3 +83,13 @@ class DiskUser(Protocol):
         This has to work on a full disk. Raises Conflict if the item is in use by now, and
         otherwise JobdError, OSError.
         """
+
+
+class ResultOwner(Protocol):
+    """The owner of files that jobs have left on a node. Methods raise JobdError, OSError."""
+
+    async def results(self) -> Sequence[DiskItem]:
+        """List the items, each with its `result`. This runs regularly, so it must be cheap."""
+
+    async def release(self, items: Sequence[DiskItem], reason: Reason) -> None:
+        """Delete listed items, except those that have become needed or kept since."""

@@ -241,6 +241,19 @@ class SupervisorPort(Protocol):
         """
 
 
+class StoredLog(NamedTuple):
+    """An attempt's archived log, or a numbered segment of small logs, which ended with its last."""
+
+    key: str
+    ended_ms: int
+    size_bytes: int
+
+    @property
+    def is_segment(self) -> bool:
+        """Whether the key is the number of a segment instead of an attempt."""
+        return self.key.isdigit()
+
+
 class JobLogStore(Protocol):
     """The job logs on this node's disk: first in the spool, then in the archive. Calls block.
 
@@ -264,11 +277,11 @@ class JobLogStore(Protocol):
     def delete(self, job_id: str) -> None:
         """Forget a job's records."""
 
-    def prune(self, now_ms: int, keep_s: int, keep_bytes: int) -> int:
-        """Delete the oldest logs beyond these limits, and return how many were deleted."""
+    def stored(self, segment: str = "") -> list[StoredLog]:
+        """Return the large logs and the segments, or else the logs in one segment."""
 
-    def shrink(self, needed_bytes: int) -> int:
-        """Delete the oldest logs until this much space is freed, and return their number."""
+    def drop(self, log: StoredLog, spared: Iterable[str] = ()) -> int:
+        """Delete a log, or a segment except for some attempts. Return how many logs went."""
 
     def close(self) -> None:
         """Release the files."""

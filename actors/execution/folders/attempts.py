@@ -249,7 +249,9 @@ class AttemptFolders:
         tally = Tally()
         if work_ms:
             tally = await self._tally(Selection(attempt, _ALL), own_files(spec, is_saved=is_saved))
-        if stays or has_failed or (work_ms and tally):
+        if not (tally or is_uncollected):  # then the folder holds nothing of the work
+            work_ms = 0
+        if stays or has_failed or work_ms:
             await self.kept.keep(attempt, is_uncollected, is_left=not has_failed, work_ms=work_ms)
         return Leftovers(self._named(attempt, {"folder": tally}), tuple(warnings))
 

@@ -9,28 +9,41 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections import defaultdict
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection
-from contextlib import asynccontextmanager
+from collections.abc import (
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Collection,
+    Iterable,
+    Mapping,
+    Sequence,
+)
+from contextlib import AsyncExitStack, asynccontextmanager, nullcontext, suppress
 from functools import cached_property
 from typing import Final, NamedTuple, Protocol
 from weakref import WeakValueDictionary
 
 from msgspec.structs import replace
 
-from actors import limits
 from actors.core.files.kept import FolderSize, KeptFolder, Selection, is_job_folder
 from actors.core.files.work_port import Check
-from actors.core.job.artifacts import has_record
-from actors.core.job.checkpoint import give_up, is_promised
+from actors.core.job.artifacts import has_record, works_in_node_folder
 from actors.core.job.folders import (
     is_needed,
     job_folder_of,
     kept_until,
     owner_of,
-    surplus,
     user_of,
     work_in,
+)
+from actors.core.job.work import load_job
+from actors.core.retention.folders import (
+    FolderAge,
+    FolderGroup,
+    before_deletion,
+    groups_of,
+    surplus,
+    with_superseded,
 )
 from actors.core.storage.disk_users import DiskItem, UnmeasuredError
 from actors.core.store.txn import Committed, Txn
@@ -40,6 +53,7 @@ from actors.errors import Busy, Conflict, JobdError, NotFound
 from actors.execution.folders.readings import FolderReadings, Open
 from actors.files.threads import FileThreads
 from actors.model import keys
+from actors.model.keeping import Reason
 from actors.runtime import Clock
 
 _log: Final = logging.getLogger(__name__)
@@ -53,6 +67,12 @@ class KeptStore(Protocol):
 
     def has_files(self, name: str) -> bool:
         """Return whether a folder has a working directory that can be read."""
+
+    def exists(self, name: str) -> bool:
+        """Return whether a folder is there."""
+
+    def is_in_engine(self, name: str) -> bool:
+        """Return whether a folder's files are in a volume of the container engine."""
 
     def take(self, attempt: str, source: str) -> None:
         """Move a temporary working directory out of a spool, unless that is done already."""
@@ -89,7 +109,7 @@ class Membership(NamedTuple):
 
 
 class KeptFolders:
-    """The folders of this node. It is a `DiskUser`. Those of finished work stay for `keep_ms`."""
+    """The folders of this node. It is a `DiskUser` and a `ResultOwner`."""
 
     def __init__(
         self,
@@ -98,14 +118,14 @@ class KeptFolders:
         membership: Membership,
         threads: FileThreads,
         clock: Clock,
-        keep_ms: int,
+        age: FolderAge,
     ) -> None:
         self._store = store
         self.node, self._view, self._has_session, self._submit = membership
         self._threads = threads
         self._clock = clock
         self._ageing = Ageing(clock)
-        self.keep_ms = keep_ms
+        self._age, self.keep_ms = age, age.keep_ms
         self._started_s = clock.monotonic_s()
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         # The attempts with a job folder that slots hold. Even a superseded one may still be saving.
@@ -178,11 +198,8 @@ class KeptFolders:
     def _from_now(self, name: str, is_uncollected: bool) -> KeptFolder:
         self._ageing.now_ms()  # so that it notices a sleep before the first sweep
         now_ms = self._clock.now_ms()
-        until_ms = now_ms + self._lifetime_ms(is_uncollected)
+        until_ms = now_ms + self._age.lifetime_ms(is_uncollected)
         return KeptFolder(name, until_ms, is_uncollected, max(now_ms, self._started_ms))
-
-    def _lifetime_ms(self, is_uncollected: bool) -> int:
-        return max(self.keep_ms, limits.UNCOLLECTED_KEEP_S * 1000 if is_uncollected else 0)
 
     async def settle(self, attempt: str, is_uncollected: bool) -> None:
         """Delete the folder of an attempt that has left the store, unless it is to be kept."""
@@ -259,7 +276,9 @@ class KeptFolders:
         if selection.move:
             self._check_at_rest(attempt)
             return selection
-        if not (selection.checkpoint or is_job_folder(attempt)):
+        work = load_job(self._view, keys.attempt_parts(attempt)[0])
+        is_stub = work is not None and work.spec.is_resumable and works_in_node_folder(work.spec)
+        if not (selection.checkpoint or is_job_folder(attempt) or is_stub):
             own = await self._marker(attempt)
             is_carried = selection.is_artifacts and (own is None or own.is_left)
             if await self._threads.run(self._store.has_files, attempt) and not is_carried:
@@ -283,69 +302,81 @@ class KeptFolders:
 
     # -- the disk
 
-    async def _by_item(self) -> dict[DiskItem, list[KeptFolder]]:
-        """Return items without sizes. The job folders of a fan-out are one item."""
-        groups: dict[tuple[str, bool], list[KeptFolder]] = defaultdict(list)
-        for folder in await self._all():
-            is_shared, is_idle = is_job_folder(folder.attempt), self._is_idle(folder.attempt)
-            if is_shared or is_idle:
-                stays = not is_idle or is_needed(self._view, self.node, folder)
-                groups[folder.job_id if is_shared else folder.attempt, stays].append(folder)
-        items: dict[DiskItem, list[KeptFolder]] = defaultdict(list)
-        for (_, stays), folders in groups.items():
-            items[self._item(folders, stays)] += folders
-        return items
-
-    def _item(self, folders: list[KeptFolder], stays: bool) -> DiskItem:
-        first, owner = folders[0], owner_of(self._view, folders[0])
-        job = self._view.get(keys.job(owner))
-        used_ms = first.until_ms - self._lifetime_ms(first.is_uncollected)
-        if is_shared := is_job_folder(first.attempt):
-            used_ms = job.noun.since_ms if job is not None else 0
-        return DiskItem(
-            kind="checkpoint" if is_shared else "folder",
-            name=owner,
-            size_bytes=0,
-            used_ms=used_ms,
-            is_expendable=not any(map(self._is_spared, folders)),
-            kept_for=f"job {owner}" if stays else "",
-            work_ms=sum(work_in(self._view, each) for each in folders),
-        )
-
-    def _is_spared(self, folder: KeptFolder) -> bool:
-        is_only_copy = folder.is_uncollected and folder.until_ms > self._ageing.now_ms()
-        return is_only_copy or folder.is_protected or self.readings.is_read(folder.attempt)
+    async def _groups(self) -> list[FolderGroup]:
+        """Return all folders but those of running attempts. A job folder in use is needed."""
+        folders = [
+            e for e in await self._all() if is_job_folder(e.attempt) or self._is_idle(e.attempt)
+        ]
+        return [
+            each
+            if self._has_session() and all(self._is_idle(e.attempt) for e in each.folders)
+            else each._replace(result=replace(each.result, is_needed=True))
+            for each in groups_of(self._view, self.node, folders, self._age)
+        ]
 
     async def _measure(self, names: Collection[str]) -> dict[str, FolderSize]:
         return await self._threads.run_long(
             "disk", lambda worker: self._store.measure(names, worker.check)
         )
 
+    def _item(self, group: FolderGroup, sizes: Mapping[str, FolderSize]) -> DiskItem:
+        size_bytes = sum(sizes[each.attempt].size_bytes for each in group.folders)
+        is_used = not all(self._is_idle(each.attempt) for each in group.folders)
+        is_used |= any(is_needed(self._view, self.node, each) for each in group.folders)
+        is_read = any(self.readings.is_read(each.attempt) for each in group.folders)
+        return DiskItem(
+            kind=group.kind,
+            name=group.job_id,
+            size_bytes=size_bytes,
+            used_ms=group.result.ended_ms,
+            kept_for=f"job {group.job_id}" if is_used else "",
+            is_in_engine=sizes[group.result.key].is_in_engine,
+            result=replace(
+                group.result, size_bytes=size_bytes, is_needed=group.result.is_needed or is_read
+            ),
+        )
+
     async def items(self) -> list[DiskItem]:
-        """List the folders with their sizes. Raises UnmeasuredError."""
-        groups = await self._by_item()
-        sizes = await self._measure([each.attempt for group in groups.values() for each in group])
-        items = [
-            replace(
-                item,
-                size_bytes=sum(sizes[each.attempt].size_bytes for each in group),
-                is_in_engine=sizes[group[0].attempt].is_in_engine,
-            )
-            for item, group in groups.items()
-        ]
+        """List the folders with their present sizes. Raises UnmeasuredError."""
+        groups = await self._groups()
+        sizes = await self._measure([each.attempt for group in groups for each in group.folders])
+        items = [self._item(each, sizes) for each in groups]
         if problem := max((each.problem for each in sizes.values()), default=""):
             raise UnmeasuredError(f"the sizes of containers' folders are unknown: {problem}", items)
         return items
 
+    async def results(self) -> list[DiskItem]:
+        """List the folders that aren't needed, with the sizes in their markers where possible."""
+        groups = with_superseded(self._view, self.node, await self._groups(), self._clock.now_ms())
+        groups = [each for each in groups if not each.result.is_needed]
+        known = {each.attempt: each.size_bytes for group in groups for each in group.folders}
+        in_engine = await self._threads.run(lambda: set(filter(self._store.is_in_engine, known)))
+        sizes = {name: FolderSize(size, name in in_engine) for name, size in known.items()}
+        sizes |= await self._measure([name for name, size in known.items() if not size])
+        return [self._item(each, sizes) for each in groups]
+
     # -- deleting
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
-        """Delete the folders of a listed item. Raises Conflict."""
-        folders = (await self._by_item()).get(replace(item, size_bytes=0, is_in_engine=False))
-        if folders is None:
-            raise Conflict("it has just been resumed, read or deleted")
-        for folder in folders:
-            await self._free(folder, item.size_bytes)
+        """Delete the folders of a listed item for an admin. Raises Conflict."""
+        groups = await self._unchanged([item])
+        if not groups:
+            raise Conflict("it has just been resumed or deleted")
+        await self._free(groups[0], "pruned")
+
+    async def release(self, items: Sequence[DiskItem], reason: Reason) -> None:
+        """Delete the folders of listed results."""
+        await self._free_each([(each, reason) for each in await self._unchanged(items)])
+
+    async def _unchanged(self, items: Sequence[DiskItem]) -> list[FolderGroup]:
+        """Return the groups of listed items, with the listed sizes, unless a job has taken them."""
+        sizes = {(each.result.key, each.name): each.size_bytes for each in items if each.result}
+        return [
+            each._replace(result=replace(each.result, size_bytes=size_bytes))
+            for each in await self._groups()
+            if (size_bytes := sizes.get((each.result.key, each.job_id))) is not None
+            if all(self._is_idle(folder.attempt) for folder in each.folders)
+        ]
 
     async def forget(self, job_id: str) -> None:
         """Delete the folders of a job that has been deleted.
@@ -381,35 +412,45 @@ class KeptFolders:
 
     async def trim(self) -> None:
         """Delete the folders that have expired, or that exceed the node's limits."""
-        idle = {each.attempt: each for each in await self._all() if self._is_idle(each.attempt)}
-        if new := [name for name, each in idle.items() if each.is_left and not each.size_bytes]:
+        groups = await self._groups()
+        sized = (e for e in groups if e.limit != "failed" and not e.result.is_needed)
+        if new := [each.attempt for e in sized for each in e.folders if not each.size_bytes]:
             for name, size in (await self._measure(new)).items():
                 if not size.problem:
-                    idle[name] = replace(idle[name], size_bytes=max(size.size_bytes, 1))
-                    await self._update(name, size_bytes=idle[name].size_bytes)
-        now_ms = self._ageing.now_ms()
-        for folder in surplus(self._view, self.node, idle.values(), self.keep_ms, now_ms):
-            try:
-                if not self.readings.is_read(folder.attempt):
-                    await self._free(folder, None)
-            except JobdError as error:
-                _log.warning("the folder of %s will go later: %s", folder.attempt, error.message)
+                    await self._update(name, size_bytes=max(size.size_bytes, 1))
+            groups = await self._groups()
+        await self._free_each(surplus(self._view, groups, self._ageing.now_ms()))
 
-    async def _free(self, folder: KeptFolder, size_bytes: int | None) -> None:
-        """Delete a folder, unless a resume comes first (K5). An expiry has no `size_bytes`."""
-        name, view, owner = folder.attempt, self._view, owner_of(self._view, folder)
-        creator, index, n = keys.attempt_parts(name)
-        async with self._lock(name):
-            marker = None if n else await self._marker(name)
-            if marker is not None and marker.until_ms > folder.until_ms:
-                raise Conflict("it has just been used or replaced")
-            if not n and is_promised(view, self.node, creator, index):
-                if size_bytes is None and kept_until(view, self.node, folder, 0) is None:
-                    return  # it was resumed meanwhile
-                txn = give_up(view, owner, self.node, size_bytes, self._clock.now_ms())
-                if not isinstance(await self._submit(txn), Committed):
-                    raise Conflict("its job has just been resumed or deleted")
-            await self._remove(name)
+    async def _free_each(self, going: Iterable[tuple[FolderGroup, Reason]]) -> None:
+        for group, reason in going:
+            what = f"the {group.kind} of job {group.job_id}"
+            if any(self.readings.is_read(each.attempt) for each in group.folders):
+                continue
+            try:
+                await self._free(group, reason)
+            except JobdError as error:
+                _log.warning("%s will go later: %s", what, error.message)
+            else:
+                if group.result.is_costly or reason == "disk":
+                    _log.info("deleted %s (reason: %s)", what, reason)
+
+    async def _free(self, group: FolderGroup, reason: Reason) -> None:
+        """Delete a group's folders, unless a resume or a `job keep` comes first (K5)."""
+        async with AsyncExitStack() as locks:
+            for folder in group.folders:
+                await locks.enter_async_context(self._lock(folder.attempt))
+                marker = await self._marker(folder.attempt)
+                if marker is not None and marker.until_ms > folder.until_ms:
+                    raise Conflict("it has just been used or replaced")
+            if not await self._threads.run(self._store.exists, group.result.key):
+                return  # another deletion had the lock
+            txn = before_deletion(self._view, self.node, group, reason, self._clock.now_ms())
+            needs_no_commit = reason == "pruned" and group.kind == "folder"  # only for its event
+            with suppress(JobdError) if needs_no_commit else nullcontext():
+                if txn is not None and not isinstance(await self._submit(txn), Committed):
+                    raise Conflict("its job has just been resumed, kept or deleted")
+            for folder in group.folders:
+                await self._remove(folder.attempt)
 
     async def _remove(self, name: str) -> None:
         self.readings.close(name)

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from actors import addresses
-from actors.core.cluster.heartbeat import DISK_LOW, ENGINE_AWAY
+from actors.core.cluster.heartbeat import DISK_LOW, DISK_SHORT, ENGINE_AWAY
 from actors.core.cluster.node_names import name_of
 from actors.core.job import output_of, text_of_output
 from actors.core.job.moves import awaited_by
@@ -159,7 +159,7 @@ def _held_by_the_node(gateway: Gateway) -> list[dict[str, Any]]:
     return [
         {"code": held.type, "message": held.message}
         for held in gateway.node().conditions
-        if held.type not in (DISK_LOW, ENGINE_AWAY, ENGINE_DISK_FULL)  # other jobs start
+        if held.type not in (DISK_LOW, DISK_SHORT, ENGINE_AWAY, ENGINE_DISK_FULL)  # others start
     ]
 
 

@@ -7,6 +7,7 @@ import os
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import count
 from pathlib import Path
 from typing import Any, Final
 
@@ -18,13 +19,13 @@ from actors.backends.disk_users.directories import OldLogs, OtherData
 from actors.backends.disk_users.engine import EngineData, Images, open_store, with_engine
 from actors.backends.disk_users.environments import Environments
 from actors.core.job.work import load_job
-from actors.core.storage.disk_users import Disks, DiskUser
+from actors.core.storage.disk_users import Disks, DiskUser, ResultOwner
 from actors.core.store.view import View
 from actors.core.text.sizes import size_text
-from actors.errors import AskTimeout, Busy, ConfigError
+from actors.errors import AskTimeout, Busy, ConfigError, JobdError
 from actors.execution.disk_cleaner import DiskCleaner, Outcome
 from actors.execution.disk_watch import DiskWatch
-from actors.execution.run_log import MakeRoom
+from actors.execution.kept_logs import KeptLogs
 from actors.model import keys
 from actors.model.spec import JobSpec
 from actors.runtime import LoopHost
@@ -45,6 +46,8 @@ _COVERED: Final = (
     "work/*.0000",
 )
 _FIND_ENGINE_S: Final = 5.0
+_TRIM_EVERY_S: Final = 60.0
+_ROUNDS_PER_SHARE: Final = 10
 
 
 def set_floor(data: Path, min_free_bytes: int | None) -> None:
@@ -63,7 +66,7 @@ def set_floor(data: Path, min_free_bytes: int | None) -> None:
 
 
 class DiskSpace:
-    """Implements `NodeDisk`, and cleans the disks when they are low. `users` may still grow."""
+    """Implements `NodeDisk`, and cleans the disks when they are low. Its lists may still grow."""
 
     def __init__(
         self, host: LoopHost, view: View, directory: NodeDirectory, users: list[DiskUser]
@@ -77,18 +80,32 @@ class DiskSpace:
         self._reserve.release()  # a node that restarts in place may have left it
         self._users = users
         users.append(Environments(data / "python/environments", self._running))
-        users.append(OldLogs(data / "joblogs", lambda n: host.ask(addresses.RUN_LOG, MakeRoom(n))))
+        users.append(OldLogs(data / "joblogs"))
+        self.owners: list[ResultOwner] = []
         self._manual: list[DiskUser] = [OtherData(data, _COVERED)]
-        self._cleaner = DiskCleaner(host.clock, self._measure, users, self._manual)
+        self._cleaner = DiskCleaner(host.clock, self._measure, users, self._manual, self.owners)
+        self.make_room = self._cleaner.make_room
         self._engine_roots: list[Path] = []
         self._tasks: dict[str, asyncio.Task[Any]] = {}  # at most one of each kind runs
         self._is_open = False
 
-    def start(self, actors: PinnedActors, engine: str, on_gone: Callable[[], None]) -> None:
+    def start(
+        self, actors: PinnedActors, logs: KeptLogs, engine: str, on_gone: Callable[[], None]
+    ) -> None:
         """Start to watch the disks. `engine` is the configured address, if there is one."""
         watch = partial(DiskWatch, self._measure, self._measured, on_gone)
         self._tasks["engine"] = self._host.beside(self._start(engine_sockets(engine, os.environ)))
+        self.owners.append(logs)
+        self._tasks["trim"] = self._host.beside(self._trim(logs))
         actors.spawn(addresses.DISK_WATCH, watch)
+
+    async def _trim(self, logs: KeptLogs) -> None:
+        for round_ in count():
+            await asyncio.sleep(_TRIM_EVERY_S)
+            with suppress(JobdError, OSError):  # the disk refuses: the next round does it
+                await logs.trim()
+                if round_ % _ROUNDS_PER_SHARE == 0:
+                    await self._cleaner.trim()
 
     def close(self) -> None:
         """Stop cleaning."""
@@ -119,7 +136,8 @@ class DiskSpace:
     def _measure(self) -> Disks:
         self._directory.check_in_place()
         data = self._directory.path
-        return with_engine(disk_usage(data), data, self._engine_roots)
+        disks = with_engine(disk_usage(data), data, self._engine_roots)
+        return disks._replace(deletable=self._cleaner.deletable)
 
     def _measured(self, disks: Disks) -> None:
         self._reserve.adjust(disks.data)

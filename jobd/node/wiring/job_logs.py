@@ -34,8 +34,7 @@ def start_job_logs(
     meter: Callable[[], GpuMeter],
 ) -> None:
     """Spawn the actors that own the logs and outputs in `data`, send them, and sample the usage."""
-    sizes = config.storage.logs.max_bytes, config.storage.outputs.max_bytes
-    keeping = Keeping(partial(stored_policy, state), *sizes)
+    keeping = Keeping(partial(stored_policy, state), config.storage.outputs.max_bytes)
 
     def run_log() -> RunLog:
         logs = JobLogs(data, config.execution.pools)

@@ -23,6 +23,7 @@ from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError
 from actors.execution.agent import ClaimsForbidden, Leave
 from actors.execution.folders.attempts import AttemptFolders
+from actors.execution.kept_logs import KeptLogs
 from actors.execution.trees import Trees
 from actors.files.pushes import UnfinishedPushes
 from actors.files.spare_sets import SpareSets
@@ -108,7 +109,12 @@ class Node(NodeParts):
             actors, state, self.peers, data, self.outputs, self.config, lambda: self.gpus.meter
         )
         actors.spawn(addresses.PEER_DOOR, lambda: PeerDoor(self.gateway.past.forget))
-        self.space.start(actors, self.config.execution.container.address, self.directory_gone)
+        ask, member = (
+            partial(self.host.ask, addresses.RUN_LOG),
+            membership_of(self.host, state, self.directory),
+        )
+        logs = KeptLogs(ask, member, self.clock, self.config.storage.logs.max_bytes)
+        self.space.start(actors, logs, self.config.execution.container.address, self.directory_gone)
         self.host.entities(
             addresses.task_set(""),
             lambda address: TaskSet(state, keys.last(address), homes),
@@ -172,6 +178,7 @@ class Node(NodeParts):
         data, member = self.directory.path, membership_of(self.host, self.state, self.directory)
         folders = open_folders(member, self.files, self.host, self.peers, data, self.config)
         self.disk_users.append(folders.kept)
+        self.space.owners.append(folders.kept)
         return folders
 
     def _start_trees(self) -> Trees:

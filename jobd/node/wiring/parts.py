@@ -124,6 +124,7 @@ class NodeParts:
         logs = UnknownLogs(self.host, directory, self.files, self.outputs)
         self.switch = ClusterSwitch(config, directory, self.state, self.group, self.links, logs)
         self.space = DiskSpace(self.host, self.state, directory, self.disk_users)
+        self.files.holdings.clean_disk = self.space.make_room
         self.history = HistoryProcess(self.host, directory, config, disk_usage)
         self.served: dict[str, Served] = {}
         self.inspector = self._make_inspector()

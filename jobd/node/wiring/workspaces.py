@@ -27,6 +27,7 @@ from actors.backends.s3 import S3Objects
 from actors.backends.work_directories import WorkDirectories
 from actors.core.cluster.peers import Peers
 from actors.core.files.work_port import WORK_ROOT
+from actors.core.retention.folders import FolderAge
 from actors.core.security.sealing import Vault
 from actors.core.security.url_policy import parse_networks
 from actors.core.store.view import View
@@ -83,8 +84,9 @@ def open_folders(
     sockets = engine_sockets(config.execution.container.address, os.environ)
     work, connect = WorkDirectories(data / WORK_ROOT), partial(_volumes, sockets, data)
     store, contents = KeptDirectories(work, connect), FolderContents(work, connect)
-    keep_ms, clock = config.storage.failed_folders.keep_ms, host.clock
-    kept = KeptFolders(store, contents.open, membership, files.threads, clock, keep_ms)
+    section, clock = config.storage.failed_folders, host.clock
+    age = FolderAge(section.keep_ms, is_set=section.keep is not None)
+    kept = KeptFolders(store, contents.open, membership, files.threads, clock, age)
     shared = JobDirectories(work, connect)
     drop_arrivals(work)
     others = JobFolders(host, membership.view, peers, files)

@@ -108,7 +108,7 @@ def test_an_engine_with_its_own_full_disk_stops_only_containers(engine, tmp_path
 
         pull()
         filler = fill_to(engine.directory / "data", 98)
-        until(lambda: laptop.conditions() == {"engine_disk_full"})
+        until(lambda: laptop.conditions() == {"engine_disk_full", "disk_short"})
         until(lambda: PULLED not in engine.images())
         waiting = laptop.container("true")
         laptop.succeeds(laptop.cloud.submit(cmd="true", placement={"node": "pc"}))

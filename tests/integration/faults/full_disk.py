@@ -21,10 +21,10 @@ def fill(place: Path) -> Path:
     return filler
 
 
-def fill_to(place: Path, percent: int) -> Path:
+def fill_to(place: Path, percent: float) -> Path:
     """Have this much of the file system in use."""
     found = os.statvfs(place)
-    taken = found.f_blocks * percent // 100 - (found.f_blocks - found.f_bfree)
+    taken = int(found.f_blocks * percent / 100) - (found.f_blocks - found.f_bfree)
     assert taken > 0, f"{percent} % are in use already"
     filler = place / f"filler-{percent}"
     with filler.open("wb") as file:

@@ -186,19 +186,32 @@ def test_a_node_ends_with_its_cause_when_its_directory_is_moved(
         node.data = tmp_path / "moved"  # where its job supervisor is found
 
 
-def test_a_full_disk_frees_a_finished_jobs_checkpoint_with_an_event(small_disk: Path) -> None:
-    spec = {"shell": "head -c 8000000 /dev/zero >$JOBD_CHECKPOINT/weights; false", "checkpoint": {}}
+def test_a_game_takes_no_checkpoint_and_the_node_names_it(small_disk: Path) -> None:
     with running(small_disk / "data") as node:
-        waits = node.submit(**spec, retry={"max_attempts": 2, "delay": "5m", "jitter": "none"})
-        until(lambda: node.job(waits)["state"] == "scheduled")
+        shell = "head -c 8000000 /dev/zero >last.pt; test -e ran || ! touch ran"
+        spec = {"name": "train", "shell": shell, "checkpoint": {"folder": True}}
         failed = node.ended(node.submit(**spec))["id"]
-        time.sleep(3)  # until the node has seen that this job didn't fill the disk
-        fill(small_disk)
-        until(lambda: not node.checkpoint(failed).exists())
-        query = "/events?types=jobd:job:checkpoint_deleted"
-        events = until(lambda: node.call("GET", query)["items"])
-        assert [event["data"]["job"] for event in events] == [failed]
-        assert (node.checkpoint(waits) / "weights").exists()
+        game = fill_to(small_disk, 94.5)
+        until(lambda: f"you could delete checkpoint {failed}" in str(node.call("GET", "/nodes")))
+        game.unlink()
+        until(lambda: "disk_" not in str(node.call("GET", "/nodes")["items"][0]["conditions"]))
+        resumed = node.call("POST", f"/jobs?resume={failed}", {"type": "command", **spec})
+        assert node.ended(resumed["id"])["state"] == "succeeded"
+
+
+def test_a_short_disk_takes_the_checkpoint_of_a_schedules_earlier_run(small_disk: Path) -> None:
+    shell = "head -c 8000000 /dev/zero >$JOBD_CHECKPOINT/weights; false"
+    spec = {"type": "command", "name": "night", "shell": shell, "checkpoint": {}}
+    with running(small_disk / "data") as node:
+        node.call("PUT", "/schedules/night", spec | {"trigger": {"cron": "0 0 29 2 *"}})
+        fire = "POST", "/schedules/night/fire", {}
+        first, second = (node.ended(node.call(*fire)["id"])["id"] for _ in range(2))
+        fill_to(small_disk, 94.5)
+        until(lambda: not node.checkpoint(first).exists())
+        query = "/events?types=jobd:job:checkpoint_deleted,jobd:job:result_deleted"
+        events = [each["data"] for each in node.call("GET", query)["items"]]
+        assert [(e["job"], e.get("reason")) for e in events] == [(first, None), (first, "replaced")]
+        assert (node.checkpoint(second) / "weights").exists()
 
 
 @pytest.mark.parametrize("folder", [False, True])
@@ -206,8 +219,6 @@ def test_a_full_disk_spares_a_model_that_it_could_not_collect(
     small_disk: Path, folder: bool
 ) -> None:
     with running(small_disk / "data") as node:
-        other = node.ended(node.submit(shell="touch $JOBD_CHECKPOINT/a", checkpoint={}))["id"]
-        time.sleep(3)  # until the node has seen that this job didn't fill the disk
         size = shutil.disk_usage(small_disk).free * 11 // 20
         shell = f"test -e $JOBD_CHECKPOINT/a && exec head -c {size} /dev/urandom >last.pt"
         shell += f"; echo best | tee best.pt $JOBD_CHECKPOINT/a; {WAITS}"
@@ -216,7 +227,11 @@ def test_a_full_disk_spares_a_model_that_it_could_not_collect(
         node.call("POST", f"/jobs/{job_id}/release")
         assert node.ended(job_id)["reason"] == "artifacts"
         # The node regains space as it drops the chunks that it had already stored.
-        until(lambda: fill(Path(mkdtemp(dir=small_disk))) and not node.checkpoint(other).exists())
-        time.sleep(3)  # for another cleaning
+        until(
+            lambda: (
+                fill(Path(mkdtemp(dir=small_disk)))
+                and "disk_short" in str(node.call("GET", "/nodes"))
+            )
+        )
         kept = kept_files(node, job_id, "artifacts=true")
         assert (kept["best.pt"], len(kept["last.pt"])) == (b"best\n", size)

@@ -6,6 +6,7 @@ import hashlib
 import json
 import shutil
 import socket
+from functools import partial
 
 import pytest
 
@@ -15,7 +16,7 @@ from jobd.client import Client
 from jobd.dev.free_port import free_port
 from tests.integration.faults.full_disk import fill
 from tests.integration.job_files.conftest import fetch, kept_files, succeeded, work_directories
-from tests.integration.node_process import running, until
+from tests.integration.node_process import NodeProcess, running, until
 from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.shares_node
@@ -84,6 +85,22 @@ def test_the_failed_tasks_of_a_fan_out_download_into_numbered_folders(node, tmp_
     assert sorted(tmp_path.glob("*/*")) == [tmp_path / "1/b", tmp_path / "2/b"], ran.err
     hint = Laptop(node, tmp_path)("job", "download", job_id, "b").err
     assert f"job files {job_id} --folder --task 1" in hint  # task 0 has no folder
+
+
+def test_quick_failures_leave_the_models_of_long_trainings_alone(tmp_path):
+    node = NodeProcess(tmp_path / "data").lower(COSTLY_WORK_S=3, KEPT_FOLDERS=1)
+    try:
+        node.start()
+        train = partial(node.submit, name="train")
+        shell = "echo weights >model.pt; sleep 3.1"
+        models = [train(shell=f"{shell}; exit 1"), train(shell=shell, artifacts=["modle.pt"])]
+        for job_id in models:
+            node.ended(job_id)
+        typos = [node.ended(train(shell=": >log.txt; exit 1"))["id"] for _ in range(4)]
+        until(lambda: not all(work_directories(node, each) for each in typos))
+        assert [kept_files(node, each) for each in models] == [{"model.pt": b"weights\n"}] * 2
+    finally:
+        node.end()
 
 
 @pytest.fixture

@@ -7,9 +7,10 @@ and an output is taken only while it is there.
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Iterable
 from pathlib import Path
 
-from actors.core.storage.ports import LogPage
+from actors.core.storage.ports import LogPage, StoredLog
 from actors.errors import NotFound
 from tests.sim.node.supervisor import Spool
 
@@ -37,10 +38,10 @@ class SimJobLogs:
     def close(self) -> None:
         pass
 
-    def shrink(self, needed_bytes: int) -> int:
-        return 0
+    def stored(self, segment: str = "") -> list[StoredLog]:
+        return []
 
-    def prune(self, now_ms: int, keep_s: int, keep_bytes: int) -> int:
+    def drop(self, log: StoredLog, spared: Iterable[str] = ()) -> int:
         return 0
 
 

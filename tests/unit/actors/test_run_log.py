@@ -18,7 +18,7 @@ from actors.backends.job_supervisor.spool import Spool
 from actors.backends.output_files import OutputFiles
 from actors.core.records.retention_policy import default_policy
 from actors.core.supervisor.supervisor_protocol import ExitRecord
-from actors.errors import NotFound, ReadOnly
+from actors.errors import ReadOnly
 from actors.execution.run_log import Archive, Archived, Forget, Keeping, ReadLog, RunLog
 from actors.model.ids import make_id
 from actors.runtime import SimHost
@@ -60,7 +60,7 @@ def answer(host: SimHost, message: object) -> Callable[[], Any]:
     return future.get
 
 
-def test_logs_and_outputs_follow_the_current_policy(tmp_path: Path) -> None:
+def test_outputs_follow_the_current_policy(tmp_path: Path) -> None:
     logs, outputs, host = JobLogs(tmp_path), OutputFiles(tmp_path / "artifacts"), SimHost(1)
     policy = replace(default_policy(), artifacts_ms=3_600_000)
     host.spawn(lambda: RunLog(logs, outputs, keeping=Keeping(lambda: policy)), "/run_log")
@@ -70,11 +70,6 @@ def test_logs_and_outputs_follow_the_current_policy(tmp_path: Path) -> None:
     assert outputs.jobs() == {JOB}
     host.run_for(2 * 3600)
     assert not outputs.jobs()
-    answer(host, ReadLog(ATTEMPT, 0, 10))()
-    policy = replace(policy, logs_ms=3_600_000)
-    host.run_for(120)
-    with pytest.raises(NotFound):
-        answer(host, ReadLog(ATTEMPT, 0, 10))()
     logs.close()
 
 

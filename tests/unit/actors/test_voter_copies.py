@@ -34,6 +34,7 @@ from actors.model.codec import SCHEMA, encode
 from actors.model.ids import make_id
 from actors.model.level import Level
 from actors.runtime import SimHost
+from tests.support.log_pruning import prune
 
 ENDED_MS = 1_700_000_000_000
 JOB = make_id(ENDED_MS, 1)
@@ -190,7 +191,7 @@ def test_copies_expire_when_their_originals_do(worker, voter):
     worker.send(voter)
     for age_s, gone in ((99, 0), (101, 1)):
         limit = (ENDED_MS + age_s * 1000, 100, 1 << 30)
-        assert (voter.logs.prune(*limit), voter.outputs.prune(*limit)) == (gone, gone)
+        assert (prune(voter.logs, *limit), voter.outputs.prune(*limit)) == (gone, gone)
 
 
 def test_an_abandoned_partial_copy_is_deleted(worker, voter):
@@ -350,4 +351,4 @@ def test_usage_outlives_a_restart_and_is_copied_with_a_log_of_any_length(worker,
     assert [gpu.peak_bytes for gpu in usage.peaks] == [14]
     assert voter.log(ATTEMPT) == worker.log(ATTEMPT)
     for disk in (worker, voter):  # the summary counts toward the size limit
-        assert disk.logs.prune(ENDED_MS, 60, keep_bytes=1) == 1
+        assert prune(disk.logs, ENDED_MS, 60, keep_bytes=1) == 1

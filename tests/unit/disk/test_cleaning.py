@@ -9,11 +9,14 @@ import pytest
 
 from actors.backends.disk_users.cri_store import CriStore
 from actors.backends.disk_users.engine import EngineData
+from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.storage.disk_users import DiskItem, Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.state import State
+from actors.core.worth import Result
 from actors.errors import AskTimeout, Busy, Conflict
 from actors.execution.disk_cleaner import DiskCleaner
+from actors.model.keeping import FOREVER_MS
 from actors.runtime.hosts.clock import SystemClock
 from jobd.api.view_builders.disks import disk_report
 from jobd.node.data.data_directory import NodeDirectory
@@ -24,10 +27,26 @@ def item(kind, name="a", size_bytes=10, **more):
     return DiskItem(kind=kind, name=name, size_bytes=size_bytes, **more)
 
 
-LOGS = item("logs", is_expendable=True)
+def result(kind, name="a", size_bytes=10, until_ms=FOREVER_MS, ended_ms=1, **facts):
+    made = Result(
+        key=kind + name,
+        name=name,
+        ended_ms=ended_ms,
+        until_ms=until_ms,
+        size_bytes=size_bytes,
+        **facts,
+    )
+    return item(kind, name, size_bytes, result=made)
+
+
+def overdue(name, size_bytes=10, **facts):
+    return result("checkpoint", name, size_bytes, until_ms=1, is_costly=True, **facts)
+
+
+LOGS = result("logs", ended_ms=2)
 IMAGE = item("image", is_spare=True, is_in_engine=True)
 FILES = item("files", is_spare=True)
-FOLDER = item("folder", is_expendable=True)
+FOLDER = result("folder")
 BUSY = item("image", "busy", is_spare=True, kept_for="job 7")
 PRECIOUS = [item("volume"), item("image", "mine, mine:2"), item("folder", "results"), BUSY]
 
@@ -36,8 +55,8 @@ class Disk:
     def __init__(self, free, *items, engine=None, is_shared=True):
         self.free, self.left, self.deleted = free, list(items), []
         self.measure = lambda: Disks(DiskUsage(1000 - self.free, 1000), engine, is_shared)
-        self.users = [self]
-        self.cleaner = DiskCleaner(SystemClock(), self.measure, self.users)
+        self.users, self.reasons = [self], []
+        self.cleaner = DiskCleaner(SystemClock(), self.measure, self.users, owners=[self])
 
     async def items(self):
         return self.left
@@ -48,6 +67,14 @@ class Disk:
         self.left.remove(item)
         self.deleted.append(item)
         self.free += item.size_bytes
+
+    async def results(self):
+        return [each for each in self.left if each.result]
+
+    async def release(self, items, reason):
+        self.reasons += [reason] * len(items)
+        for each in items:
+            await self.delete(each, 0)
 
     def clean(self):
         asyncio.run(self.cleaner.clean())
@@ -170,22 +197,49 @@ def test_a_report_lists_the_largest_items_and_counts_the_rest():
     assert ([each.size_bytes for each in report.items], report.omitted) == ([4, 3], 3)
 
 
-@pytest.mark.parametrize(("free", "count"), [(51, 1), (50, 2), (0, 3)])
-def test_checkpoints_go_last_and_only_while_there_is_no_room_for_files(free, count):
-    order = [LOGS, *(item("checkpoint", is_expendable=True, used_ms=ms) for ms in (1, 2))]
+def test_a_game_takes_no_promised_result_and_the_owner_learns_what_to_delete():
+    model = result("checkpoint", "train", 500, is_costly=True)
+    disk = Disk(55, model, overdue("small", 1), item("volume", "hf", 70), BUSY)
+    assert disk.clean() == []
+    disks = disk.measure()._replace(deletable=disk.cleaner.deletable)
+    assert disk_conditions(disks, "pc")["disk_short"] == (
+        "its disk has 55 B free, which leaves no room for files; you could delete checkpoint train "
+        "(500 B), volume hf (70 B), checkpoint small (1 B); see `jobctl node disk pc`"
+    )
+    disk.free = 61
+    disk.cleaner.is_due(disk.measure())
+    assert disk.cleaner.deletable is None
+
+
+@pytest.mark.parametrize(
+    ("free", "count"), [(151, 0), (131, 2), (120, 0), (55, 1), (21, 3), (20, 0)]
+)
+def test_overdue_results_go_only_if_they_end_a_shortage(free, count):
+    order = [overdue("a", ended_ms=ms) for ms in (1, 2, 3)]
     assert Disk(free, *reversed(order)).clean() == order[:count]
 
 
-@pytest.mark.limits("UNCOLLECTED_KEEP_S")
-@pytest.mark.parametrize("kind", ["checkpoint", "folder"])
-def test_work_that_ends_on_a_full_disk_stays_for_a_day(kind):
-    def work(ago_s):
-        ended_ms = int((time.time() - ago_s) * 1000)
-        return item(kind, is_expendable=True, work_ms=1, used_ms=ended_ms)
+def test_a_promised_folder_gives_way_only_to_later_runs_and_after_all_else():
+    night = result("folder", "night", 100, is_costly=True, is_superseded=True)
+    disk = Disk(40, night, overdue("old"), LOGS)
+    assert disk.clean() == [LOGS, overdue("old"), night]
+    assert disk.reasons == ["disk", "disk", "replaced"]
 
-    earlier, disk = work(60), Disk(500)
-    assert not disk.cleaner.is_due(disk.measure())
-    disk.free, disk.left = 0, [earlier, work(-1)]
-    assert disk.clean() == [earlier]
-    expired = work(25 * 3600)
-    assert Disk(0, earlier, expired).clean() == [expired], "after a restart"
+
+@pytest.mark.parametrize(("size_bytes", "count"), [(140, 0), (141, 2), (240, 2), (241, 0)])
+def test_files_that_would_be_refused_displace_overdue_results_if_they_then_fit(size_bytes, count):
+    order = [IMAGE, overdue("old", 100)]
+    disk = Disk(200, *order)
+    asyncio.run(disk.cleaner.make_room(size_bytes))
+    assert disk.deleted == order[:count]
+
+
+@pytest.mark.limits("OVERDUE_DISK_PERCENT", OVERDUE_RESULTS=3)
+@pytest.mark.parametrize(("size_bytes", "count"), [(1, 1), (40, 2)])
+def test_overdue_results_have_a_share_of_an_empty_disk(size_bytes, count):
+    nights = [overdue("night", size_bytes, ended_ms=ms) for ms in (2, 3, 4)]
+    disk = Disk(
+        900, overdue("model", 50), result("folder", size_bytes=999, is_costly=True), *nights
+    )
+    asyncio.run(disk.cleaner.trim())
+    assert disk.deleted == nights[:count] and set(disk.reasons) == {"share"}

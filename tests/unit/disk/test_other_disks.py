@@ -11,8 +11,9 @@ from actors.backends.disk_users import docker_store
 from actors.backends.disk_users.docker_store import DockerStore
 from actors.backends.disk_users.engine import with_engine
 from actors.core.cluster.disk_conditions import disk_conditions
-from actors.core.storage.cleaning import next_deletion
+from actors.core.storage.cleaning import next_deletion, results_to_delete
 from actors.core.storage.disk_users import DiskItem, Disks
+from actors.core.worth import Result
 from actors.errors import ReadOnly
 from actors.folders import windows_drive
 from jobd.node.backup.backup_files import need_room
@@ -43,8 +44,10 @@ def test_wsl_is_as_full_as_its_windows_drive(tmp_path, monkeypatch, folder, size
     monkeypatch.setattr(os, "statvfs", statvfs)
     assert disk_usage(Path("/")).free_bytes == free_mib * MIB
     disks = Disks(disk_usage(Path("/")))
-    checkpoint = DiskItem(kind="checkpoint", name="train", size_bytes=MIB, is_expendable=True)
-    assert next_deletion([checkpoint], disks, 0) is None, "that would free nothing in Windows"
+    log = Result(key="a", name="a", ended_ms=0, until_ms=0, size_bytes=1000 * MIB)
+    items = [DiskItem(kind="image", name="a", size_bytes=MIB, is_spare=True, result=log)]
+    assert next_deletion(items, disks, 10**9) is None, "that would free nothing in Windows"
+    assert not any(results_to_delete(items, [], disks, 10**9).values())
     assert ("Windows drive" in disk_conditions(disks, "pc").get("disk_full", "")) == (free_mib == 1)
     check_room(Path("/proc"), 100 * MIB)  # another file system
     with pytest.raises(ReadOnly, match=f"has {free_mib} MiB free"):

@@ -11,12 +11,14 @@ from contextlib import asynccontextmanager
 import pytest
 
 from actors.backends.folders.kept import protect_folder
-from actors.core.files.kept import Selection
+from actors.core.files.kept import Selection, job_folder
 from actors.core.files.listing import digest_of
 from actors.core.files.patterns import Patterns
+from actors.core.job import accept
 from actors.core.job.finish import Ending
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.core.worth import for_room
 from actors.errors import Busy, Corrupt, InvalidInput, NotFound
 from actors.execution.folders import readings as folder_readings
 from actors.files.messages import ReadChunks
@@ -26,6 +28,7 @@ from actors.model import keys
 from actors.model.codec import encode
 from actors.model.ids import make_id
 from actors.model.job import Job
+from actors.model.spec import Checkpoint, JobSpec
 from tests.unit.files.nodes import MIB, cluster, on_loop, pass_time
 from tests.unit.files.workspaces import LEAVES, Bench
 
@@ -81,6 +84,7 @@ async def test_a_schedule_that_keeps_failing_displaces_only_its_own_folders(tmp_
         assert set(bench.directories.folders()) == {training, *pings[-2:]}
 
 
+@pytest.mark.limits("UNCOLLECTED_KEEP_S")
 @on_loop
 async def test_a_machine_that_sleeps_past_the_deadline_keeps_the_folder_for_a_day(tmp_path):
     async with bench_in(tmp_path) as bench:
@@ -141,7 +145,7 @@ async def test_only_a_user_deletes_the_folders_that_a_restored_cluster_does_not_
             stay_awake([bench.node], 25 * HOUR_S)
             await bench.kept.sweep()
         items = await bench.kept.items()
-        assert [item.is_expendable for item in items] == [False, False]
+        assert len(items) == 2 and not await bench.kept.results()
         for item in items:
             await bench.kept.delete(item, 0)
         assert not bench.directories.folders()
@@ -155,7 +159,7 @@ async def test_cleaning_spares_uncollected_artifacts_and_folders_that_are_being_
         read = await fail(bench, "read")
         await bench.kept.readings.describe(Selection(read, (".",)))
         items = {item.name: item for item in await bench.kept.items()}
-        assert [name for name, item in items.items() if item.is_expendable] == ["failed"]
+        assert [e.name for e in for_room([e.result for e in items.values()], 0, MIB)] == ["failed"]
         await bench.kept.delete(items["model"], 0)
         assert len(bench.directories.folders()) == 2
         stay_awake([bench.node], 25 * HOUR_S)
@@ -183,6 +187,21 @@ async def test_long_work_leaves_its_files_for_a_day_even_if_it_cannot_name_them(
 
 
 @on_loop
+async def test_a_resumable_job_is_read_from_its_job_folder_before_its_attempt_is_cleaned_up(
+    tmp_path,
+):
+    async with bench_in(tmp_path) as bench:
+        job_id = make_id(1, 1)
+        spec = JobSpec(name="j", type="command", checkpoint=Checkpoint(folder=True))
+        bench.node.commit(
+            accept(bench.node.state, spec, job_id, now_ms=1, principal="", body_hash="")
+        )
+        bench.directories.fill(attempt := keys.attempt(job_id, 0, 1), [], None, bytes)
+        (bench.directories.path(shared := job_folder(job_id, 0)) / "files/a").mkdir(parents=True)
+        assert (await bench.kept.locate(Selection(attempt, (".",)))).attempt == shared
+
+
+@on_loop
 async def test_a_checkpoint_that_0_4_0_has_protected_stays_until_it_is_pruned(tmp_path):
     (old := tmp_path / "checkpoints" / make_id(1, 1) / "0").mkdir(parents=True)
     old.with_name("protected").touch()
@@ -191,7 +210,7 @@ async def test_a_checkpoint_that_0_4_0_has_protected_stays_until_it_is_pruned(tm
             stay_awake([bench.node], 25 * HOUR_S)
             await bench.kept.sweep()
         (item,) = await bench.kept.items()
-        assert (item.kind, item.is_expendable) == ("checkpoint", False)
+        assert item.kind == "checkpoint" and not await bench.kept.results()
         await bench.kept.delete(item, 0)
         assert not old.parent.exists() and not bench.directories.folders()
 

@@ -206,8 +206,8 @@ def test_an_ordinary_job_has_no_subject() -> None:
 def test_a_node_is_unhealthy_by_its_conditions_or_as_a_lost_voter() -> None:
     world, peers = Watched(), Peers(NODE)
     world.lose_node()
-    own = {"disk_low": "low", "certificate": "it can't be renewed"}
-    assert list(node_problems(world.state, peers, own, world.now)) == [f"node/{NODE}/certificate"]
+    own = {"disk_low": "low", "disk_short": "you could delete a checkpoint"}
+    assert list(node_problems(world.state, peers, own, world.now)) == [f"node/{NODE}/disk_short"]
     later_ms = world.now + limits.HEALTH_VOTER_AWAY_S * 1000
     assert list(node_problems(world.state, peers, {}, later_ms)) == [f"node/{NODE}/lost"]
     assert not node_problems(world.state, Peers("the only voter"), {}, later_ms)

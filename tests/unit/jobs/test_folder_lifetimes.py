@@ -1,18 +1,30 @@
 """How long a node keeps the folders of a job with a checkpoint, and which go first."""
 
 import pytest
+from msgspec.structs import replace
 
 from actors.core import job
 from actors.core.files.kept import KeptFolder, job_folder
 from actors.core.job.artifacts import is_uncollected, work_of
 from actors.core.job.checkpoint import give_up, is_promised
-from actors.core.job.folders import is_needed, kept_until, surplus
-from actors.core.storage.cleaning import in_cleaning_order
-from actors.core.storage.disk_users import DiskItem
+from actors.core.job.folders import is_needed, kept_until
+from actors.core.job.keeping import why_deleted
+from actors.core.job.work import put
+from actors.core.retention.folders import (
+    FolderAge,
+    before_deletion,
+    groups_of,
+    surplus,
+    with_superseded,
+)
+from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.core.worth import Worth, worth_of
 from actors.errors import Conflict
 from actors.model import keys
+from actors.model.cause import Cause
 from actors.model.gpu import GpuRequest
+from actors.model.keeping import FOREVER_MS, Keep
 from actors.model.leftovers import Leftovers
 from actors.model.spec import Checkpoint, JobSpec
 from tests.unit.jobs.given import NODE, Given
@@ -20,6 +32,7 @@ from tests.unit.jobs.resuming import NEWEST, failed, resume
 from tests.unit.spec import parsing
 
 DAY_MS = 86_400_000
+DEFAULT = FolderAge(DAY_MS)
 
 
 @pytest.fixture
@@ -31,6 +44,20 @@ def given():
 
 def left(name, until_ms=1, **fields):
     return KeptFolder(name, until_ms, False, 0, is_left=True, **fields)
+
+
+def going(given, folders, now_ms=0, age=DEFAULT):
+    groups = groups_of(given.state, NODE, folders, age)
+    return [(group.job_id, reason) for group, reason in surplus(given.state, groups, now_ms)]
+
+
+def ended(given, name, ended_ms, *, cause=None, **fields):
+    """Return the folder of a new job that has failed."""
+    job_id = given.accept()
+    record = replace(given.job(job_id), name=name, state="failed", cause=cause)
+    record = replace(record, submitted_ms=ended_ms - 1, since_ms=ended_ms)
+    given.commit(Txn((), (put(keys.job(job_id), record),)))
+    return KeptFolder(keys.attempt(job_id, 0, 1), ended_ms + DAY_MS, False, 0, **fields)
 
 
 def succeed(given, job_id):
@@ -49,7 +76,7 @@ def test_the_day_of_a_job_folder_starts_with_the_success_of_its_last_resume(give
     ended_ms = given.job(succeed(given, second)).since_ms
     assert kept_until(given.state, NODE, folder, DAY_MS) == ended_ms + DAY_MS
     resume(given, second)
-    assert not surplus(given.state, NODE, [folder], DAY_MS, ended_ms + 9 * DAY_MS)
+    assert not going(given, [folder], ended_ms + 9 * DAY_MS, FolderAge(DAY_MS, is_set=True))
 
 
 def test_an_expiry_ends_the_offer_to_resume_without_an_event(given):
@@ -72,24 +99,67 @@ def test_the_folder_of_a_failed_attempt_waits_for_the_end_of_its_job(given):
     assert is_needed(given.state, NODE, KeptFolder(keys.attempt(job_id, 0, 1), 1, False, 0))
 
 
-@pytest.mark.limits(LEFT_FOLDERS=4, LEFT_FOLDERS_BYTES=10)
-@pytest.mark.parametrize(("size_bytes", "going"), [(1, ["short"]), (5, ["short", "medium"])])
-def test_the_cheapest_work_goes_first_but_never_at_once(given, size_bytes, going):
-    work = {"huge": 9, "long": 8, "short": 2, "medium": 5, "newest": 1}
-    sizes = dict.fromkeys(work, size_bytes) | {"huge": 1000}
-    folders = [
-        left(keys.attempt(name, 0, 1), until_ms, work_ms=work[name], size_bytes=sizes[name])
-        for until_ms, name in enumerate(work, 1)
-    ]
-    assert [each.job_id for each in surplus(given.state, NODE, folders, DAY_MS, 0)] == going
+@pytest.mark.limits(KEPT_FOLDERS=2)
+def test_quick_failures_displace_only_each_other(given):
+    model = ended(given, "train", 1, work_ms=61_000)
+    typos = [ended(given, "train", ms) for ms in (2, 3, 4)]
+    assert going(given, [model, *typos]) == [(typos[0].job_id, "limit")]
 
 
-def test_a_full_disk_takes_the_cheapest_work_first_whatever_its_kind():
-    order = [("folder", 0), ("logs", 0), ("folder", 1), ("checkpoint", 2), ("folder", 3)]
-    items = [
-        DiskItem(kind=k, name="", size_bytes=1, is_expendable=True, work_ms=w) for k, w in order
+@pytest.mark.limits(LEFT_FOLDERS=4, LEFT_FOLDERS_BYTES=12)
+@pytest.mark.parametrize(("size_bytes", "count"), [(1, 1), (5, 2)])
+def test_the_name_that_takes_the_most_loses_its_oldest_but_never_at_once(given, size_bytes, count):
+    huge = ended(given, "huge", 1, work_ms=1, size_bytes=1000)
+    other = ended(given, "other", 2, work_ms=1, size_bytes=1)
+    sweep = [ended(given, "sweep", ms, work_ms=9, size_bytes=size_bytes) for ms in (3, 4)]
+    sweep.append(ended(given, "sweep", 5, work_ms=1, size_bytes=10))
+    assert going(given, [huge, other, *sweep]) == [(e.job_id, "limit") for e in sweep[:count]]
+
+
+def test_a_costly_folder_outlasts_its_date_unless_an_admin_set_it_or_its_record_is_gone(given):
+    model, typo = ended(given, "a", 1, work_ms=1), ended(given, "a", 1)
+    orphan, both = replace(model, attempt=keys.attempt("gone", 0, 1)), [model, typo]
+    assert going(given, [*both, orphan], DAY_MS) == []
+    assert going(given, [*both, orphan], DAY_MS + 1) == [(typo.job_id, "age"), ("gone", "record")]
+    assert len(going(given, both, DAY_MS + 1, FolderAge(DAY_MS, is_set=True))) == 2
+
+
+@pytest.mark.limits(LEFT_FOLDERS=0)
+def test_the_checkpoint_of_a_failure_is_promised_for_the_age_of_records(given):
+    job_id = failed(given)
+    ended_ms, off_ms = given.job(job_id).since_ms, 21 * DAY_MS
+    folder = left(job_folder(job_id, 0), ended_ms + 1000).resumed(off_ms)
+    (group,) = groups_of(given.state, NODE, [folder], FolderAge(1000, is_set=True))
+    date_ms = ended_ms + off_ms + 14 * DAY_MS
+    assert [worth_of(group.result, date_ms - ms) for ms in (1, 0)] == [
+        Worth.PROMISED,
+        Worth.OVERDUE,
     ]
-    assert in_cleaning_order(items[::-1]) == items
+    assert not surplus(given.state, [group], ended_ms)
+    given.commit(txn := before_deletion(given.state, NODE, group, "disk", date_ms))
+    assert [e.type for e in txn.events] == [
+        "jobd:job:checkpoint_deleted",
+        "jobd:job:result_deleted",
+    ]
+    assert "short of disk space" in why_deleted(given.state, job_id, "checkpoint")
+
+
+@pytest.mark.limits(KEPT_FOLDERS=0)
+def test_a_kept_job_is_beyond_every_age_and_limit(given):
+    folder = ended(given, "a", 1)
+    (group,) = groups_of(given.state, NODE, [folder], DEFAULT)
+    given.commit(Txn((), (put(keys.keep(folder.job_id), Keep(FOREVER_MS)),)))
+    assert not going(given, [folder]) and not going(given, [folder], 999 * DAY_MS)
+    with pytest.raises(Conflict, match="just been kept"):
+        before_deletion(given.state, NODE, group, "disk", 0)
+
+
+def test_only_a_later_costly_run_of_a_definition_supersedes_a_folder(given):
+    nightly, other = (Cause("schedule", f"{name}@0") for name in ("nightly", "other"))
+    runs = [(nightly, 1), (nightly, 1), (nightly, 0), (other, 1), (None, 1), (None, 1)]
+    folders = [ended(given, "a", 9 * n, cause=c, work_ms=w) for n, (c, w) in enumerate(runs, 1)]
+    groups = with_superseded(given.state, NODE, groups_of(given.state, NODE, folders, DEFAULT), 99)
+    assert [e.job_id for e in groups if e.result.is_superseded] == [folders[0].job_id]
 
 
 @pytest.mark.parametrize(

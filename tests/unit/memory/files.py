@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
+from collections.abc import Iterable
 from pathlib import Path
 
 from actors.backends.job_logs import _counted, _page
-from actors.core.storage.ports import LogPage
+from actors.core.storage.ports import LogPage, StoredLog
 from actors.core.supervisor.log_record import LogRecord, encode_record, line_count
 from actors.errors import JobdError, NotFound
 
@@ -48,10 +49,10 @@ class MemoryJobLogs:
     def close(self) -> None:
         pass
 
-    def shrink(self, needed_bytes: int) -> int:
-        return 0
+    def stored(self, segment: str = "") -> list[StoredLog]:
+        return []
 
-    def prune(self, now_ms: int, keep_s: int, keep_bytes: int) -> int:
+    def drop(self, log: StoredLog, spared: Iterable[str] = ()) -> int:
         return 0
 
 

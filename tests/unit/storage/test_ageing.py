@@ -102,7 +102,7 @@ def is_kept(host: SimHost, tmp_path: Path) -> bool:
 
 
 @pytest.mark.slow
-def test_logs_and_outputs_outlive_wrong_clocks(host: SimHost, tmp_path: Path, monkeypatch) -> None:
+def test_outputs_outlive_wrong_clocks(host: SimHost, tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(limits, "LOG_KEEP_S", 25 * 3600)  # a leap would count after a day
     monkeypatch.setattr(limits, "ARTIFACT_KEEP_S", limits.LOG_KEEP_S)
     host.run_for(120)

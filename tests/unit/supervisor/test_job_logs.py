@@ -16,6 +16,7 @@ from actors.backends.job_supervisor.spool import chunks_behind
 from actors.core.supervisor.log_record import STDOUT
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import InvalidInput, NotFound, StorageFailed
+from tests.support.log_pruning import prune
 
 
 def key(job: str) -> str:
@@ -188,22 +189,21 @@ def test_deleted_bytes_are_gone(tmp_path: Path) -> None:
     logs.close()
 
 
-@pytest.mark.limits("LOG_KEEP_BYTES", "LOG_KEEP_S")
 def test_retention_by_age_and_by_size(tmp_path: Path) -> None:
     logs = JobLogs(tmp_path)
     archived(tmp_path, logs, "old", LARGE, ended_ms=1_000)
     archived(tmp_path, logs, "mid", LARGE, ended_ms=50_000)
     archived(tmp_path, logs, "new", LARGE, ended_ms=90_000)
-    assert logs.prune(100_000, keep_s=1_000, keep_bytes=10**12) == 0
-    assert logs.prune(100_000, keep_s=60, keep_bytes=10**12) == 1
+    assert prune(logs, 100_000, keep_s=1_000, keep_bytes=10**12) == 0
+    assert prune(logs, 100_000, keep_s=60, keep_bytes=10**12) == 1
     with pytest.raises(NotFound):
         logs.read(key("old"))
-    assert logs.prune(100_000, keep_s=60, keep_bytes=len(LARGE) * 3 // 2) == 1
+    assert prune(logs, 100_000, keep_s=60, keep_bytes=len(LARGE) * 3 // 2) == 1
     with pytest.raises(NotFound):
         logs.read(key("mid"))
     assert text_of(logs, "new") == LARGE
     archived(tmp_path, logs, "packed", b"p\n", ended_ms=90_000)
-    assert logs.prune(10**9, keep_s=60, keep_bytes=10**12) == 2
+    assert prune(logs, 10**9, keep_s=60, keep_bytes=10**12) == 2
     archived(tmp_path, logs, "after", b"q\n", ended_ms=10**9)
     assert text_of(logs, "after") == b"q\n"
     logs.close()
@@ -228,7 +228,7 @@ def test_segments_are_begun_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     for i in range(20):
         archived(tmp_path, logs, f"j{i}", b"x" * 400 + b"\n", ended_ms=i)
     assert len(list((tmp_path / "joblogs" / "packed").glob("*.seg"))) > 3
-    gone = logs.prune(0, keep_s=0, keep_bytes=5_000)
+    gone = prune(logs, 0, keep_s=1, keep_bytes=5_000)
     assert 5 <= gone < 20
     assert text_of(logs, "j19") == b"x" * 400 + b"\n"
     logs.close()
@@ -281,7 +281,7 @@ def test_a_trickle_of_logs_expires_although_it_fills_no_segment(tmp_path: Path) 
     logs, gone = JobLogs(tmp_path), 0
     for day in range(30):
         archived(tmp_path, logs, f"j{day}", b"text\n", ended_ms=day * 86_400_000)
-        gone += logs.prune(day * 86_400_000, keep_s=7 * 86_400, keep_bytes=10**12)
+        gone += prune(logs, day * 86_400_000, keep_s=7 * 86_400, keep_bytes=10**12)
     assert gone == 22
     assert text_of(logs, "j22") == b"text\n"
     logs.close()
