@@ -34,7 +34,7 @@ from actors.model.codec import SCHEMA, encode
 from actors.model.ids import make_id
 from actors.model.level import Level
 from actors.runtime import SimHost
-from tests.support.log_pruning import prune
+from tests.support.archived_logs import prune
 
 ENDED_MS = 1_700_000_000_000
 JOB = make_id(ENDED_MS, 1)

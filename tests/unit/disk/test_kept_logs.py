@@ -18,11 +18,12 @@ from actors.execution.run_log import RunLog
 from actors.model import keys
 from actors.model.gpu import GpuRequest
 from actors.model.keeping import FOREVER_MS, Keep
+from tests.support.archived_logs import archived, text_of
 from tests.unit.files.nodes import cluster, on_loop, pass_time
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST
-from tests.unit.supervisor.test_job_logs import LARGE, archived, text_of
 
+LARGE = b"line of a large log\n" * 40_000
 DAY_MS = 86_400_000
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
-import msgspec
 import pytest
 
 from actors.backends import job_logs
@@ -14,39 +13,8 @@ from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.spool import chunks_behind
 from actors.core.supervisor.log_record import STDOUT
-from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import InvalidInput, NotFound, StorageFailed
-from tests.support.log_pruning import prune
-
-
-def key(job: str) -> str:
-    return f"attempt/{job}/00000/0001"
-
-
-def spooled(data: Path, job: str, text: bytes) -> Path:
-    """Leave an exited attempt in the spool."""
-    directory = data / "spool" / f"{job}.00000.0001"
-    directory.mkdir(parents=True)
-    writer = LogWriter(str(directory))
-    for start in range(0, len(text), 65536):
-        writer.feed(STDOUT, text[start : start + 65536], 0)
-    writer.close(0)
-    end = ExitRecord(reason="exit", code=0, log_seq=writer.chunks.next_seq)
-    (directory / "exit").write_bytes(msgspec.json.encode((1, end)))
-    return directory
-
-
-def archived(data: Path, logs: JobLogs, job: str, text: bytes, ended_ms: int = 0) -> None:
-    directory = spooled(data, job, text)
-    logs.archive(key(job), ended_ms)
-    shutil.rmtree(directory)
-
-
-def text_of(logs: JobLogs, job: str) -> bytes:
-    page = logs.read(key(job), limit=1_000_000)
-    assert page.gaps == []
-    assert page.end
-    return b"".join(record.data for record in page.records)
+from tests.support.archived_logs import archived, key, prune, spooled, text_of
 
 
 def test_a_reader_goes_on_while_the_middle_of_a_log_goes(
