@@ -468,6 +468,8 @@ MAP_ITEMS: Final = 10_000
 # Pipeline runs in the store, including finished runs. A further run is rejected with Busy (429),
 # and a step that would start a sub-run fails.
 RUNS: Final = 20_000
+# Steps that wait for an event or a webhook at once. A further step fails.
+EVENT_WAITS: Final = 1_000
 # Earlier runs whose steps a rerun can reuse. A rerun that needs more fails with Conflict.
 REUSED_RUNS: Final = 16
 # Operations in one transaction of a run. The rest go into the next transaction.

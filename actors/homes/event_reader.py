@@ -115,6 +115,10 @@ class EventReader(Home):
         """Return the transaction for the first of these events, None when none is possible now."""
         raise NotImplementedError
 
+    def report_gap(self, key: Key[Record], floor: Place, now_ms: int) -> Txn | None:
+        """Return the transaction that skips the events that no node has, and reports that."""
+        return miss(self.view, key, floor, now_ms)
+
     # -- the feed
 
     def on_start(self) -> Iterator[Effect]:
@@ -258,7 +262,7 @@ class EventReader(Home):
                 since_ms = self._lacking_ms.setdefault(key, now_ms)
                 waits = now_ms - since_ms < limits.EVENT_GAP_WAIT_S * 1000
                 if tag.search.is_sure or not waits:
-                    yield from self.submit(key, miss(self.view, key, floor, self.clock.now_ms()))
+                    yield from self.submit(key, self.report_gap(key, floor, self.clock.now_ms()))
         lacking_less = {key: place for key, place in tag.lacking.items() if place >= floor}
         if lacking_less:
             yield from self._search_for(lacking_less)

@@ -121,7 +121,7 @@ class HealthWatch(StoreActor):
         if self.view.get(keys.health(key)) is not None:
             return True
         step = self.view.get(key) if keys.is_under(key, keys.STEPS) else None
-        return step is not None and step.noun.state == "waiting"
+        return step is not None and step.noun.needs_approval
 
     def decide(self) -> None:
         """Leave all decisions to the next look."""

@@ -1,13 +1,15 @@
 """The actor for event triggers, which starts a job or a run exactly once for each matching event.
 
-It handles `trigger/` records and hooks that start work. `actors/core/trigger/firing.py` makes the
-decisions, and `actors/homes/event_reader.py` determines when they are made.
+It handles `trigger/` records, hooks that start work, and steps that wait for an event.
+`actors/core/trigger/firing.py` and `actors/core/dag/wait.py` make the decisions, and
+`actors/homes/event_reader.py` determines when they are made.
 """
 
 from __future__ import annotations
 
 from typing import ClassVar
 
+from actors.core.dag.wait import skip_lost_events, take_event
 from actors.core.records import buckets
 from actors.core.store.txn import Txn
 from actors.core.trigger import SearchResult, fire, fires_for, may_fire
@@ -23,11 +25,13 @@ from actors.model.keys import Key
 class Triggers(EventReader):
     """One per node."""
 
-    kinds: ClassVar = (keys.TRIGGERS, keys.HOOKS)
-    follows: ClassVar = ("trigger", "hook", "session")
+    kinds: ClassVar = (keys.TRIGGERS, keys.HOOKS, keys.WAITS)
+    follows: ClassVar = ("trigger", "hook", "wait", "session")
 
     def watches(self, key: str, noun: Record) -> bool:
-        """Return whether a record is an event trigger, or a hook that starts something."""
+        """Return whether a record is an event trigger, a step's wait, or a hook with a target."""
+        if key.startswith(keys.WAITS):
+            return True
         if isinstance(noun, HookRecord):
             return noun.target is not None and not noun.disabled
         is_live = may_fire(self.view, key, noun.fires, self.clock.now_ms())
@@ -40,7 +44,9 @@ class Triggers(EventReader):
     def respond(
         self, key: Key[Record], matched: list[Event], upto: Place, now_ms: int
     ) -> Txn | None:
-        """Return what starts the target of a record."""
+        """Return what starts the target of a record, or gives a waiting step its event."""
+        if key.startswith(keys.WAITS):
+            return take_event(self.view, key, matched, now_ms)
         return fire(
             self.view,
             key,
@@ -48,6 +54,12 @@ class Triggers(EventReader):
             new_id=lambda: self._mint(now_ms),
             now_ms=now_ms,
         )
+
+    def report_gap(self, key: Key[Record], floor: Place, now_ms: int) -> Txn | None:
+        """Report a gap in a step's search on that step."""
+        if key.startswith(keys.WAITS):
+            return skip_lost_events(self.view, key, floor, now_ms)
+        return super().report_gap(key, floor, now_ms)
 
     def _mint(self, now_ms: int) -> str:
         """Return a new id, of a time in which jobs are accepted."""

@@ -46,7 +46,7 @@ from actors.model.receipt import Receipt
 from actors.model.registration import Registration
 from actors.model.restore import RESTORE_SCHEMA, Restore
 from actors.model.retention import RetentionPolicy
-from actors.model.run import WARNINGS_SCHEMA, Run, RunSlot, Step
+from actors.model.run import WAIT_SCHEMA, WARNINGS_SCHEMA, Run, RunSlot, Step
 from actors.model.schedule import Schedule
 from actors.model.secret import SealKey, Secret
 from actors.model.session import FORMER_SCHEMA, Session
@@ -175,7 +175,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     RetentionPolicy: lambda _: 6,
     RevokedToken: lambda _: REVOKED_SCHEMA,
     Run: lambda run: (
-        8
+        WAIT_SCHEMA
+        if run.after
+        else 8
         if run.stop_cause or run.timeout_ms
         else 7
         if run.commits or run.date or run.resumes or run.latest
@@ -191,7 +193,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Session: lambda session: (
         max(FORMER_SCHEMA, _NEEDS[NodeRecord](session.former.record)) if session.former else 1
     ),
-    Step: lambda step: WARNINGS_SCHEMA if step.warnings else 8 if step.retries else 1,
+    Step: lambda step: (
+        WAIT_SCHEMA if step.wait else WARNINGS_SCHEMA if step.warnings else 8 if step.retries else 1
+    ),
     Task: lambda task: (
         8 if _has_shared_fields_of_8(task) else 7 if any(_TASK_FIELDS_OF_7(task)) else 1
     ),
@@ -282,6 +286,7 @@ NOUNS: Final[dict[str, Any]] = {
     "topic": Topic,
     "trigger": TriggerRecord,
     "uptime": Uptime,
+    "wait": TriggerRecord,
     "webhook": str,
 }
 _DECODERS: Final = {kind: msgspec.msgpack.Decoder(noun) for kind, noun in NOUNS.items()}

@@ -116,6 +116,7 @@ APPS: Final[Key[App]] = "app/"
 TOPICS: Final[Key[Topic]] = "topic/"
 TRIGGERS: Final[Key[TriggerRecord]] = "trigger/"
 UPTIMES: Final[Key[Uptime]] = "uptime/"
+WAITS: Final[Key[TriggerRecord]] = "wait/"
 
 # The records of the cluster itself.
 AUTHORITY: Final[Key[Authority]] = "authority/cluster"
@@ -327,6 +328,11 @@ def run(run_id: str) -> Key[Run]:
 def step(run_id: str, name: str, index: int | None = None) -> Key[Step]:
     """A step of a run, or the member of a mapped one."""
     return f"step/{run_id}/{name}" if index is None else f"step/{run_id}/{name}/{index:05d}"
+
+
+def wait(run_id: str, name: str) -> Key[TriggerRecord]:
+    """The events that a step waits for, and how far they were searched."""
+    return f"wait/{run_id}/{name}"
 
 
 def steps_of(run_id: str) -> Key[Step]:

@@ -14,7 +14,7 @@ from actors.model.origin import Origin
 
 
 class Gate(msgspec.Struct, frozen=True, array_like=True):
-    """A step that waits for a person's approval. A `timeout_ms` of 0 waits forever."""
+    """A step's wait for approval or for its trigger. A `timeout_ms` of 0 waits forever."""
 
     timeout_ms: int = 0
     on_timeout: Literal["approve", "reject"] = "reject"
@@ -52,6 +52,24 @@ class StepSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     map: MapOver | None = None
     continue_on_failure: bool = False
     is_final: bool = False  # one of `finally`
+
+    @property
+    def has_work(self) -> bool:
+        """Whether the step runs a job or a pipeline. Otherwise it only waits."""
+        return bool(self.pipeline) or "type" in self.job
+
+    @property
+    def trigger(self) -> Any:
+        """The trigger that the step waits for, as written. A job waits for one time by itself."""
+        written = self.job.get("trigger")
+        names = written if isinstance(written, dict) else [written]
+        is_once = not any(name in ("manual", "cron", "event", "webhook") for name in names)
+        return None if is_once and "type" in self.job and self.gate is None else written
+
+    @property
+    def needs_approval(self) -> bool:
+        """Whether the step waits for a person."""
+        return self.trigger == "manual" or (self.gate is not None and not self.trigger)
 
 
 class RunLimit(msgspec.Struct, frozen=True, array_like=True):

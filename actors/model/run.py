@@ -8,6 +8,8 @@ import msgspec
 
 from actors.model.cause import Cause
 from actors.model.end_cause import EndCause
+from actors.model.event import Place
+from actors.model.trigger import EventSource
 
 RunState = Literal[
     "pending", "running", "succeeded", "succeeded_with_warnings", "failed", "cancelled"
@@ -16,6 +18,7 @@ StepState = Literal["running", "waiting", "succeeded", "failed", "cancelled", "s
 StepKind = Literal["job", "pipeline", "gate"]
 
 WARNINGS_SCHEMA: Final = 9
+WAIT_SCHEMA: Final = 9
 RUN_SUCCEEDED: Final = frozenset(("succeeded", "succeeded_with_warnings"))
 RUN_TERMINAL: Final = RUN_SUCCEEDED | {"failed", "cancelled"}
 STEP_TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "skipped", "omitted"))
@@ -61,6 +64,18 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     date: str = ""  # so that it outlasts the schedule and the earlier runs
     stop_cause: EndCause = ""
     timeout_ms: int = 0  # of the step that began it; its pipeline may have a shorter one
+    after: Place | None = None  # its steps take the events that follow this position
+
+
+class Wait(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
+    """A step's trigger, with its templates filled in. Without events or a time, it is manual."""
+
+    events: EventSource | None = None
+    path: str = ""  # of a webhook, whose requests are the events
+    after: Place = (0, 0)  # where the search for events began
+    until_ms: int = 0
+    payload: str = ""  # the digest of what has arrived
+    payload_name: str = ""  # its name in the input: event, webhook or approval
 
 
 class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
@@ -83,6 +98,12 @@ class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     by: str = ""  # whose token approved or rejected it
     retries: int = 0  # how many sub-runs failed before `run`
     warnings: tuple[str, ...] = ()  # about missing values; they change no state
+    wait: Wait | None = None
+
+    @property
+    def needs_approval(self) -> bool:
+        """Whether the step is waiting for a person."""
+        return self.state == "waiting" and self.reason == "gate"
 
 
 class StepSummary(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -19,6 +19,7 @@ from actors.model.topic import Start
 
 KEEP_SCHEMA: Final = 8
 INHERITED_DATE_SCHEMA: Final = 9
+WEBHOOK_EVENT: Final = "jobd:webhook:received"  # a request to the webhook of a step
 MANUAL_SCHEMA: Final = 9  # manual triggers, and paused triggers for events and webhooks
 
 

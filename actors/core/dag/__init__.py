@@ -1,8 +1,9 @@
 """Pipeline logic as pure functions: (view, ids, time) -> one conditional transaction, or None.
 
 `graph` finds the dependencies of each step, and `advance` reacts to steps that have finished.
-`trigger` and `rerun` start a run, `stop` cancels a run, and `gate` approves or rejects a step. Each
-file states its rules. `docs/internals/pipelines.md` describes the records.
+`trigger` and `rerun` start a run, `stop` cancels a run, and `gate` approves or rejects a step.
+`wait` makes a step wait for its trigger. Each file states its rules.
+`docs/internals/pipelines.md` describes the records.
 """
 
 from actors.core.dag.advance import advance

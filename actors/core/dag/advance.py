@@ -41,8 +41,9 @@ from actors.core.dag.reused_steps import reusable
 from actors.core.dag.standing import Standing, standing_of
 from actors.core.dag.states import first_step, move_step
 from actors.core.dag.step_end import end_of_map, end_of_step, is_hopeless
-from actors.core.dag.step_start import grow, retried, start_step
+from actors.core.dag.step_start import continue_step, grow, retried, start_step
 from actors.core.dag.stop import TIMEOUT, asked_to_stop, stop
+from actors.core.dag.wait import is_over, with_start
 from actors.core.job.cancel import cancel
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
@@ -73,8 +74,10 @@ def advance(
     if standing.reuse is None:
         standing.reuse = reusable(view, entry.noun, plan.graph)
     draft = Draft(view, run_id, plan, standing, now_ms=now_ms, new_id=new_id)
-    if draft.run.state == "pending" and not admit(draft):
-        return None if draft.is_empty else draft.txn()
+    if draft.run.state == "pending":
+        draft.run = with_start(draft.run, plan, entry.revision)
+        if not admit(draft):
+            return None if draft.is_empty else draft.txn()
     _time_out(draft)
     with suppress(FullError):
         _take_ends(draft)
@@ -102,7 +105,7 @@ def _is_stopped(draft: Draft, name: str) -> bool:
 
 
 def _take_ends(draft: Draft) -> None:
-    """Record the steps that have finished, and continue the mapped steps (V2)."""
+    """Record the steps that have finished, and continue those with a map or a trigger (V2)."""
     for name, step in list(draft.steps.items()):
         if draft.is_full:
             return
@@ -110,8 +113,10 @@ def _take_ends(draft: Draft) -> None:
             continue
         if step.members >= 0:
             _take_members(draft, name, step)
-            continue
-        _take_end(draft, name, step)
+        elif not is_over(spec := draft.plan.graph.nodes[name].spec, step, draft.now_ms):
+            _take_end(draft, name, step)
+        elif not _is_stopped(draft, name):
+            continue_step(draft, spec, step)
 
 
 def _take_end(draft: Draft, name: str, step: Step, index: int | None = None) -> None:

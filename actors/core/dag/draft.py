@@ -113,6 +113,12 @@ class Draft:
         self.rest_on(name, index)
         self._add(keys.step(self.run_id, name, index), encode(step))
         if index is None:
+            if (
+                step.wait
+                and step.state != "waiting"
+                and self.view.get(keys.wait(self.run_id, name))
+            ):
+                self.delete(keys.wait(self.run_id, name))
             self.steps[name] = step
         else:
             census = self.census(name)

@@ -15,7 +15,7 @@ from collections.abc import Container, Iterable, Iterator
 from actors.core.dag.carried import let_go
 from actors.core.dag.definition import plan_of
 from actors.core.records import buckets
-from actors.core.records.content import Change
+from actors.core.records.content import Change, release
 from actors.core.records.deletion import delete
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
@@ -67,8 +67,11 @@ def has_lost_steps(view: View, run_id: str, run: Run) -> bool:
 
 def _parts_of(view: View, run_id: str, going: Container[str]) -> Iterator[Change]:
     """Yield what deletes the records of a run, its own last."""
-    for key, _ in view.scan(keys.steps_of(run_id)):
-        yield Change(ops=((key, None),))
+    for key, step in view.scan(keys.steps_of(run_id)):
+        wait, held = step.noun.wait, Change()
+        if wait and wait.payload and not step.noun.reused:
+            held = release(view, key, wait.payload, going)
+        yield Change(held.checks, (*held.ops, (key, None)))
     entry = view.get(keys.run(run_id))
     assert entry is not None, "the caller has seen the run in this view"
     yield let_go(view, run_id, entry.noun, going)

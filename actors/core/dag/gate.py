@@ -1,4 +1,4 @@
-"""Approve or reject a gate.
+"""Approve or reject a gate, or a step that waits for its trigger.
 
 The transaction checks `at(step)`, so only the first of two decisions, or of a decision and a
 timeout, counts. A gate can still be decided after its run was asked to stop, because it may be part
@@ -9,8 +9,10 @@ from __future__ import annotations
 
 import msgspec
 
+from actors.core.dag.definition import plan_of
 from actors.core.dag.draft import run_event
 from actors.core.dag.states import move_step
+from actors.core.dag.wait import with_payload
 from actors.core.job.work import brief
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
@@ -27,7 +29,7 @@ def answer_gate(
     run, step = view.get(keys.run(run_id)), view.get(key)
     if run is None or run.noun.state in RUN_TERMINAL:
         return None
-    if step is None or step.noun.state != "waiting":
+    if step is None or step.noun.state != "waiting" or (step.noun.wait and step.noun.wait.payload):
         return None
     cause, word = ("approve", "approved") if approve else ("reject", "rejected")
     target: StepState = "succeeded" if approve else "failed"
@@ -41,7 +43,13 @@ def answer_gate(
         due_ms=0,
         by=by or "local",
     )
+    held, plan = Txn((), ()), plan_of(view, run.noun.definition)
+    if approve and plan is not None and plan.graph.nodes[name].spec.has_work:
+        approval = {"approved_by": answered.by, "comment": answered.detail}
+        approved = msgspec.structs.replace(step.noun, by=answered.by)
+        answered, held = with_payload(view, key, approved, "approval", approval)
+    search = [(wait, None) for wait in [keys.wait(run_id, name)] if view.get(wait) is not None]
     told = run_event(word, run_id, run.noun, step=name, by=answered.by)
     event = msgspec.structs.replace(told, type=f"jobd:step:{word}")
-    checks = (at(keys.run(run_id), run.revision), at(key, step.revision))
-    return Txn(checks, ((key, encode(answered)),), (event,), now_ms)
+    checks = (at(keys.run(run_id), run.revision), at(key, step.revision), *held.checks)
+    return Txn(checks, ((key, encode(answered)), *held.ops, *search), (event,), now_ms)

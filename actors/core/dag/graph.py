@@ -62,8 +62,8 @@ class Node(NamedTuple):
 
     @property
     def kind(self) -> StepKind:
-        """Whether the step is a gate, a sub-pipeline or a job."""
-        return "gate" if self.spec.gate is not None else "pipeline" if self.spec.pipeline else "job"
+        """Whether the step runs a sub-pipeline or a job, or only waits."""
+        return "pipeline" if self.spec.pipeline else "job" if self.spec.has_work else "gate"
 
 
 class Graph(NamedTuple):

@@ -29,7 +29,7 @@ from actors.core.dag.step_changes import FILES, GIT_COMMIT, GIT_REF, MIN_SUCCESS
 from actors.core.dag.step_files import entries_of
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.run import Run, Step
+from actors.model.run import Run, Step, Wait
 
 
 class Reuse:
@@ -142,6 +142,22 @@ def _continued(view: View, run: Run, node: Node, steps: Mapping[str, Step]) -> S
     return entry.noun
 
 
+def earlier_wait(view: View, run: Run, node: Node, steps: Mapping[str, Step]) -> Wait | None:
+    """Return the earlier wait of a repeated step, unless the rerun should wait anew."""
+    spec = node.spec
+    if not run.reuses or spec.is_final or (spec.name == run.rerun_from and not spec.has_work):
+        return None
+    entry = view.get(keys.step(run.parent_run, spec.name))
+    if entry is None or not all(steps[waited].reused for waited in node.waits_for):
+        return None
+    return entry.noun.wait if _has_payload_still(view, entry.noun) else None
+
+
+def _has_payload_still(view: View, step: Step) -> bool:
+    digest = step.wait.payload if step.wait else ""
+    return not digest or view.get(keys.content(digest)) is not None
+
+
 def earlier_sub_run(view: View, run: Run, node: Node, steps: Mapping[str, Step], index: int) -> str:
     """Return the sub-run whose steps a new sub-run may reuse, or "". `index` is an item's or -1."""
     step = _continued(view, run, node, steps)
@@ -188,7 +204,7 @@ def _lacks_needed_artifacts(view: View, run: Run, place: str, name: str, step: S
 def _kept(view: View, run: Run, place: str, step: Step) -> Step | None:
     """Return a record as a run takes it over, None when its job or run can't be kept for that."""
     origin = step.reused or place
-    if origin not in run.reuses or not _is_there(view, step):
+    if origin not in run.reuses or not _is_there(view, step) or not _has_payload_still(view, step):
         return None
     first_step("reuse", step.state)
     return msgspec.structs.replace(step, reused=origin)

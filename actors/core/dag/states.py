@@ -37,6 +37,7 @@ STEP: Final = rows("""
     new      empty    succeeded
     running  retry    running
     running  finish   succeeded|failed|cancelled
+    waiting  trigger  running|succeeded|failed
     waiting  approve  succeeded
     waiting  reject   failed
     waiting  timeout  succeeded|failed

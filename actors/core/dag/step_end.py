@@ -13,6 +13,7 @@ from actors.core.dag.standing import Census
 from actors.core.dag.states import move_step
 from actors.core.dag.step_start import needed_of
 from actors.core.dag.verdict import why_it_ended
+from actors.core.dag.wait import awaited
 from actors.core.job.failure_text import failure_text
 from actors.core.job.work import brief
 from actors.core.store.view import View
@@ -89,9 +90,11 @@ def _finish(
 def _timed_out(spec: StepSpec, step: Step, now_ms: int) -> Step | None:
     if not step.due_ms or now_ms < step.due_ms:
         return None
-    assert spec.gate is not None, "only a gate waits"
+    assert spec.gate is not None, "only a gate has a timeout"
     target: StepState = "succeeded" if spec.gate.on_timeout == "approve" else "failed"
     detail = f"the gate timed out: {spec.gate.on_timeout}"
+    if step.wait and (missed := awaited(step.wait, with_filter=False)):
+        detail = brief(f"it timed out while it waited for the {missed}")
     return move_step(
         step, "timeout", target, now_ms=now_ms, reason="gate_timeout", detail=detail, due_ms=0
     )

@@ -19,6 +19,7 @@ from actors.core.spec.job import fields_as_written, readable_part
 from actors.core.spec.pools import pool_hints
 from actors.core.spec.problems import TooManyProblemsError
 from actors.model.pipeline import PipelineSpec, StepSpec, scheduled_inputs
+from actors.model.run import WAIT_SCHEMA
 from actors.model.spec_needs import DeclaredKey, keys_with_needs, schema_of_spec
 
 
@@ -40,6 +41,8 @@ def schema_of_pipeline(spec: PipelineSpec) -> int:
 
 def schema_of_step(step: StepSpec) -> int:
     """Return the schema version that a valid step needs."""
+    if step.trigger:
+        return WAIT_SCHEMA
     if step.gate is not None:
         return 8 if step.job.get("notify") else 5 if step.gate.description else 1
     job = step.job

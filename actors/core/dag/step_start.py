@@ -36,18 +36,20 @@ from actors.core.dag.step_files import entries_of
 from actors.core.dag.sub_run_policy import POLICY_KEYS, policy_as_job
 from actors.core.dag.sub_run_retry import retry_delay_ms
 from actors.core.dag.template import CODE, TemplateError, fill, refs_in
-from actors.core.dag.trigger import NotBegun, trigger
+from actors.core.dag.trigger import NotBegun, takes_input, trigger
 from actors.core.dag.values import Values
 from actors.core.dag.verdict import so_far
+from actors.core.dag.wait import begin_wait
 from actors.core.job.accept import accept
 from actors.core.job.cache import refreshing
 from actors.core.job.checkpoint import CHECKPOINT_GONE
 from actors.core.job.resume import with_updates
 from actors.core.job.work import brief
+from actors.core.records.content import value_of
 from actors.core.spec.job import job_from_mapping
 from actors.core.spec.problems import shown
 from actors.core.store.level import level_of, too_new
-from actors.errors import Busy, Conflict, InvalidSpec, NotFound, TooLarge
+from actors.errors import Busy, Conflict, InvalidInput, InvalidSpec, NotFound, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.pipeline import StepSpec
@@ -87,6 +89,26 @@ def start_step(draft: Draft, node: Node) -> None:
         step = Step(state=state, since_ms=now_ms, reason="if", detail=why)
     if warnings and level_of(draft.view) >= WARNINGS_SCHEMA:
         step = msgspec.structs.replace(step, warnings=warnings)
+    _put(draft, name, step)
+
+
+def continue_step(draft: Draft, spec: StepSpec, waiting: Step) -> None:
+    """Start the work of a step whose trigger has fired, or finish a step that has no work."""
+    step = Step(state="succeeded", since_ms=0, started_ms=waiting.started_ms, reason="trigger")
+    if spec.has_work:
+        try:
+            step = _begin_work(draft, spec, draft.values(so_far(draft)))
+        except _Unstartable as error:
+            step = _failed(draft, error)
+    before = msgspec.structs.replace(_with_history(step, waiting), state="waiting")
+    _put(draft, spec.name, move_step(before, "trigger", step.state, now_ms=draft.now_ms))
+
+
+def _with_history(step: Step, before: Step) -> Step:
+    return msgspec.structs.replace(step, warnings=before.warnings, wait=before.wait, by=before.by)
+
+
+def _put(draft: Draft, name: str, step: Step) -> None:
     draft.put_step(name, step)
     if step.members > 0:
         grow(draft, name)
@@ -124,11 +146,22 @@ def _holds(draft: Draft, depends: Expression) -> bool:
 
 def _begin(draft: Draft, spec: StepSpec, values: Values) -> Step:
     """Return the first record of a step. Raises _Unstartable."""
+    if spec.gate is None and not spec.trigger:
+        return _begin_work(draft, spec, values)
+    try:
+        return begin_wait(draft, spec, values)
+    except TemplateError as error:
+        raise _Unstartable("template", str(error)) from None
+    except InvalidSpec as error:
+        raise _Unstartable("spec", _first_problems(error)) from None
+    except InvalidInput as error:
+        raise _Unstartable("spec", error.message) from None
+    except Busy as error:
+        raise _Unstartable("busy", error.message) from None
+
+
+def _begin_work(draft: Draft, spec: StepSpec, values: Values) -> Step:
     now_ms = draft.now_ms
-    if spec.gate is not None:
-        due_ms = now_ms + spec.gate.timeout_ms if spec.gate.timeout_ms else 0
-        state = first_step("gate", "waiting")
-        return Step(state=state, since_ms=now_ms, started_ms=now_ms, reason="gate", due_ms=due_ms)
     if spec.map is None:
         with draft.checking():
             return _work(draft, spec, values)
@@ -243,8 +276,8 @@ def retried(
     except _Unstartable as error:
         detail = brief(str(error))
         return msgspec.structs.replace(failed, due_ms=0, reason=error.reason, detail=detail)
-    kept = {"started_ms": step.started_ms, "warnings": step.warnings}
-    return msgspec.structs.replace(again, retries=attempts, **kept)
+    again = _with_history(again, step)
+    return msgspec.structs.replace(again, started_ms=step.started_ms, retries=attempts)
 
 
 def _policy(draft: Draft, mapping: dict[str, Any]) -> JobSpec:
@@ -257,7 +290,8 @@ def _policy(draft: Draft, mapping: dict[str, Any]) -> JobSpec:
 
 def _filled(spec: StepSpec, values: Values) -> tuple[tuple[Any] | None, dict[str, Any]]:
     """Return a step's input, and its other keys but for its code. Raises _Unstartable."""
-    written = {key: item for key, item in spec.job.items() if key not in ("input", *CODE)}
+    left_out = ("input", "trigger", *CODE) if spec.trigger else ("input", *CODE)
+    written = {key: item for key, item in spec.job.items() if key not in left_out}
     try:
         return _input(spec, values), fill(written, values.resolve)
     except TemplateError as error:
@@ -270,6 +304,7 @@ def _work(draft: Draft, spec: StepSpec, values: Values, after: str = "") -> Step
     `after` is the failed sub-run that the new one replaces.
     """
     given, mapping = _filled(spec, values)
+    given = _with_payload(draft, spec, given)
     resumes = _to_resume(draft, spec, values.index) if draft.run.resumes else ""
     if spec.pipeline:
         node, index = draft.plan.graph.nodes[spec.name], values.index
@@ -285,6 +320,17 @@ def _work(draft: Draft, spec: StepSpec, values: Values, after: str = "") -> Step
         mapping["input"] = given[0]
     name = spec.name if values.index < 0 else f"{spec.name}/{values.index}"
     return _job(draft, name, {"name": spec.name} | mapping, resumes)
+
+
+def _with_payload(draft: Draft, spec: StepSpec, given: tuple[Any] | None) -> tuple[Any] | None:
+    """Add the payload of a step's trigger to its input, as the trigger of a job or a run does."""
+    wait = draft.steps[spec.name].wait if spec.trigger else None
+    own = given[0] if given is not None and given[0] is not None else {}
+    if wait is None or not wait.payload or not isinstance(own, dict):
+        return given
+    if spec.pipeline and not takes_input(draft.view, spec.pipeline, wait.payload_name):
+        return given
+    return (own | {wait.payload_name: value_of(draft.view, wait.payload)},)
 
 
 def _to_resume(draft: Draft, spec: StepSpec, index: int) -> str:

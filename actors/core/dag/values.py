@@ -21,11 +21,12 @@ from actors.core.dag.path import Path, text_of_path
 from actors.core.dag.template import Ref, TemplateError
 from actors.core.job.output import output_of, value_of_output
 from actors.core.job.run_date import date_of
+from actors.core.records.content import value_of
 from actors.core.store.view import View
 from actors.errors import TooLarge
 from actors.model import keys
 from actors.model.json_path import MISSING, follow
-from actors.model.run import Run, Step
+from actors.model.run import Run, Step, Wait
 
 _NO_ITEM: Final[Any] = object()
 
@@ -118,9 +119,14 @@ class Values:
         if step.run:
             child = self._view.get(keys.run(step.run))
             return whole(self._view, child.noun).outputs if child is not None else None
+        if step.wait and step.reason == "trigger":
+            return self._payload(step.wait)
         if not step.job:  # a gate; null is nobody: its time was over
             return {"approved_by": step.by or None, "comment": step.detail}
         return self._of_job(name, step.job)
+
+    def _payload(self, wait: Wait) -> Any:
+        return value_of(self._view, wait.payload) if wait.payload else {"time": iso(wait.until_ms)}
 
     def _of_member(self, name: str, step: Step, index: int) -> Any:
         """Return the output of one item, or null if the item didn't succeed.

@@ -15,24 +15,24 @@ from actors.model.run import RUN_TERMINAL, Run
 def gates_of(view: View, run_id: str, run: Run) -> Iterator[str]:
     """Yield the keys of an unfinished run's gates."""
     plan = plan_of(view, run.definition) if run.state not in RUN_TERMINAL else None
-    return (keys.step(run_id, each.name) for each in (plan.spec.steps if plan else ()) if each.gate)
+    steps = plan.spec.steps if plan else ()
+    return (keys.step(run_id, each.name) for each in steps if each.needs_approval)
 
 
 def assess_gate(view: View, key: str) -> HealthRecord | None:
     """Return a gate's record, which exists only while there is something to report."""
     run_id, name, _ = keys.step_parts(key)
     step, run = view.get(keys.step(run_id, name)), view.get(keys.run(run_id))
-    if step is None or run is None or step.noun.state != "waiting":
+    if step is None or run is None or not step.noun.needs_approval:
         return None
     if stored := view.get(keys.health(key)):
         return stored.noun
     plan = plan_of(view, run.noun.definition)
     assert plan is not None, "a run keeps its definition"
     spec = plan.graph.nodes[name].spec
-    assert spec.gate is not None, "only a gate waits"
     inherited = any(notifies(view, each) for each in runs_around(view, run.noun))
     if not spec.job.get("notify", inherited):
         return None
-    detail = spec.gate.description or spec.job.get("description", "")
+    detail = (spec.gate and spec.gate.description) or spec.job.get("description", "")
     waiting = HealthFinding("waiting", step.noun.since_ms, detail, keys.run(run_id))
     return HealthRecord(last=shortened(waiting))

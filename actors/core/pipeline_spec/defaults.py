@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from actors.core.dag.sub_run_policy import POLICY_KEYS
 from actors.core.pipeline_spec.files import without_place
-from actors.core.pipeline_spec.form import SECTIONS, STEP, job_type_of, steps_as_written
+from actors.core.pipeline_spec.form import SECTIONS, STEP, job_type_of, only_waits, steps_as_written
 from actors.core.spec.form import COMMON
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.job_types.command import COMMAND
@@ -104,7 +104,12 @@ def _place_for(key: str, step: dict[str, Any]) -> str:
     if step.get("pipeline"):
         is_own = key in POLICY_KEYS or key == "input"
         return "on that step" if is_own else f"in the pipeline {step['pipeline']}"
-    return "" if step.get("gate") is None else _OF_GATES.get(_UNIT.sub("", key), "")
+    return _OF_GATES.get(_UNIT.sub("", key), "") if _is_gate(step) else ""
+
+
+def _is_gate(step: dict[str, Any]) -> bool:
+    """A step that has only a trigger may get its whole job from the defaults."""
+    return step.get("gate") is not None and only_waits(step)
 
 
 def written_at(pipeline: Any, path: Path) -> Path:
@@ -115,7 +120,7 @@ def written_at(pipeline: Any, path: Path) -> Path:
 
 
 def _fitting(defaults: dict[str, Any], step: Any, has_python: bool) -> dict[str, Any]:
-    if type(step) is not dict or step.get("gate") is not None or step.get("pipeline"):
+    if type(step) is not dict or _is_gate(step) or step.get("pipeline"):
         return {}
     job_type = job_type_of(step.get("type", defaults.get("type")))
     foreign = _OF_SOME_TYPES - job_type.form.keys() if job_type else set()

@@ -107,8 +107,6 @@ def _compare(source: StepSpec, path: DataPath, wanted: Any) -> Iterator[tuple[st
 
 def _output_schema(source: StepSpec) -> Any:
     """What a step puts out, as a schema; _UNKNOWN where nothing is said."""
-    if source.gate is not None or source.pipeline:
-        return _UNKNOWN
     schema = source.job.get("output_schema", _UNKNOWN)
     if schema is _UNKNOWN:
         return _UNKNOWN

@@ -110,7 +110,7 @@ _MAP: Final = {
     ),
 }
 _GATE: Final = {
-    **durations("timeout", "timeout_ms", "how long to wait for approval"),
+    **durations("timeout", "timeout_ms", "how long to wait"),
     "on_timeout": Field(
         "on_timeout",
         choice("approve", "reject"),
@@ -214,7 +214,11 @@ STEP: Final[dict[str, Field]] = {
         "continue_on_failure", BOOLEAN, "treat a failure of this step as a warning", "false"
     ),
     "pipeline": Field("pipeline", NAME, "run this pipeline instead of a job"),
-    "gate": Field("gate", record(_GATE, Gate), "wait for an approval instead of running a job"),
+    "gate": Field(
+        "gate",
+        record(_GATE, Gate),
+        "wait for an approval, or limit the wait for the step's `trigger`",
+    ),
 }
 
 
@@ -225,6 +229,14 @@ def steps_as_written(pipeline: dict[str, Any]) -> Iterator[tuple[str, str, dict[
         for name, step in steps.items() if type(steps) is dict else ():
             if type(step) is dict:
                 yield section, name, step
+
+
+def only_waits(step: dict[str, Any]) -> bool:
+    """Return whether a written step is a gate, or has a trigger and nothing to run."""
+    given = {key for key, value in step.items() if value is not None}
+    if not step.get("trigger"):
+        return "gate" in given
+    return given <= (STEP.keys() - {"pipeline"}) | {"trigger", "description", "notify"}
 
 
 def job_type_of(written: Any) -> JobType[Any, Any] | None:

@@ -32,7 +32,8 @@ from actors.core.dag.trigger import NotBegun, inputs_of
 from actors.core.pipeline_spec.defaults import ignored_defaults, with_defaults, written_at
 from actors.core.pipeline_spec.edges import edge_problems
 from actors.core.pipeline_spec.files import SharedFiles
-from actors.core.pipeline_spec.form import PIPELINE, STEP, STEP_NAME
+from actors.core.pipeline_spec.form import PIPELINE, STEP, STEP_NAME, only_waits
+from actors.core.pipeline_spec.step_triggers import StepTriggers, foreign_keys
 from actors.core.pipeline_spec.unfilled import shell_lines, unfilled_problems, without_holes
 from actors.core.pipeline_spec.unsatisfiable import constant_comparisons, missing_input
 from actors.core.spec.document import Document, read_document
@@ -61,13 +62,13 @@ from actors.model.json_path import MISSING, follow
 from actors.model.pipeline import InputFrom, MapOver, PipelineSpec, StepSpec, scheduled_inputs
 from actors.model.recurrence import Recurrence
 from actors.model.spec import Trigger
+from actors.model.trigger import WebhookSource
 
 Values = dict[str, Any]
 
 _SHOWN_STEPS: Final = 8
 # `${input.x}` is their own: the job's input, JavaScript's
 _OWN: Final = ("concurrency", "code", "modules")
-_STEP_TRIGGER: Final = ("at", "delay", "delay_secs", "delay_ms")
 
 
 class Named(NamedTuple):
@@ -89,6 +90,7 @@ class ReadPipeline(NamedTuple):
     # whether there are such, only the store knows
     children: tuple[Named, ...] = ()
     secrets: tuple[Named, ...] = ()
+    webhooks: tuple[WebhookSource, ...] = ()  # that its steps wait for
 
 
 def parse_pipeline(source: bytes, *, now_ms: int, filename: str = "") -> ReadPipeline:
@@ -133,7 +135,8 @@ def _accept(value: Any, problems: Problems, place: Place, now_ms: int) -> ReadPi
         tuple([Named(format_path(path), *place(path), name) for path, name in named])
         for named in (reader.children(spec.steps), reader.secrets(spec.steps))
     )
-    return ReadPipeline(spec, listed, reader.recurrence, reader.source, children, secrets)
+    webhooks = tuple(reader.triggers.webhooks.values())
+    return ReadPipeline(spec, listed, reader.recurrence, reader.source, children, secrets, webhooks)
 
 
 class _Reader:
@@ -147,6 +150,7 @@ class _Reader:
         self._where: dict[str, Path] = {}  # step → its place
         self.recurrence: Recurrence | None = None
         self.source: Trigger | None = None
+        self.triggers = StepTriggers(problems, follow(obj, ("trigger",)), now_ms)
 
     def read(self, shared: SharedFiles) -> PipelineSpec | None:
         """Return the spec, None when something is wrong."""
@@ -216,11 +220,14 @@ class _Reader:
                 yield (*self._where[step.name], "pipeline"), step.pipeline
 
     def secrets(self, steps: Iterable[StepSpec]) -> Iterator[tuple[Path, str]]:
-        """Yield where steps name the secrets of their environments and files."""
+        """Yield where steps name the secrets of their environments, files and webhooks."""
         for step in steps:
             for _, name in entries_of(step.job, "secret"):
                 if "${" not in name:
                     yield (*self._where[step.name], "files"), name
+            webhook = self.triggers.webhooks.get(follow(step.trigger, ("webhook", "path")))
+            for name in webhook.secrets if webhook else ():
+                yield (*self._where[step.name], "trigger", "webhook", "auth"), name
             given = step.job.get("environment")
             for variable, value in given.items() if isinstance(given, dict) else ():
                 if isinstance(value, dict) and "${" not in value["secret"]:
@@ -302,10 +309,14 @@ class _Reader:
     def _check_work(self, step: StepSpec, path: Path) -> None:
         """Check what a step does: one of a job, a pipeline and a gate."""
         problems, job = self._problems, step.job
-        if step.gate is not None or step.pipeline:
-            kind = "gate" if step.gate is not None else "pipeline"
-            allowed = ("input", *POLICY_KEYS) if step.pipeline else ()
-            if step.gate is not None and step.pipeline:
+        if "trigger" in job:
+            for where, message in self.triggers.check(step, path):
+                self._warn(where, message)
+        is_gate = only_waits(job | {"gate": step.gate, "pipeline": step.pipeline or None})
+        if is_gate or step.pipeline:
+            kind = "gate" if is_gate else "pipeline"
+            allowed = ("trigger", "input", *POLICY_KEYS) if step.pipeline else ("trigger",)
+            if is_gate and step.pipeline:
                 problems.add((*path, "gate"), "a step is a gate or a pipeline, not both")
             for key in job:
                 if key == "description" or (key, kind) == ("notify", "gate"):
@@ -317,7 +328,7 @@ class _Reader:
                     problems.add(
                         (*path, key), f"{key} applies only to jobs, but this step is a {kind}"
                     )
-            if step.gate is not None and (step.map is not None or step.input_from):
+            if is_gate and (step.map is not None or step.input_from):
                 key = "map" if step.map is not None else "input_from"
                 problems.add((*path, key), f"a gate can't have {key}")
             if step.pipeline:
@@ -335,7 +346,7 @@ class _Reader:
         """Read the job as POST /jobs would, without what only a run knows (rule 2)."""
         known = {"name": step.name, **step.job}
         dynamic = step.input_from or step.map is not None or any(refs_in(known.get("input")))
-        if dynamic:
+        if dynamic or step.trigger:
             known.pop("input", None)
             schema = known.get("input_schema")
             if isinstance(schema, dict):
@@ -349,16 +360,8 @@ class _Reader:
                 (*path, "idempotency"),
                 "idempotency applies only to submitted jobs; a run starts each step only once",
             )
-        trigger = known.get("trigger")
-        if isinstance(trigger, dict) and (odd := [k for k in trigger if k not in _STEP_TRIGGER]):
-            self._problems.add(
-                (*path, "trigger", str(odd[0])),
-                f"{odd[0]} can't trigger a step; a step starts after its dependencies, and its "
-                "trigger accepts only delay or at",
-            )
+        if step.trigger or any(foreign_keys(step)):
             known.pop("trigger")
-        if trigger == "manual":
-            self._problems.add((*path, "trigger"), "to wait for a person, give the step a `gate`")
         self._problems.take(unfilled_problems(known, self._now_ms), path)
         for where, message in chain(
             job_warnings(known),

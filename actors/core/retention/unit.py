@@ -82,6 +82,7 @@ def measure_run(state: State, run_id: str, unit: Unit, now_ms: int) -> Iterator[
     for key, entry in walk(state, keys.steps_of(run_id)):
         step = entry.noun
         unit.steps += 1
+        _add_blobs(state, unit, step.wait.payload if step.wait and not step.reused else None)
         unit.size_bytes += _size(state, key)
         yield
         if step.job and not step.reused:

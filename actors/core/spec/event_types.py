@@ -127,6 +127,7 @@ EVENT_FIELDS: Final = {
         paused="detail group job offset partition reason",
         redriven="dead_letters group",
     ),
+    **_types("webhook", "body headers id path pipeline query", received=""),
     **_types("pool", "attempts name node pool previous reason", taken_over=""),
 }
 

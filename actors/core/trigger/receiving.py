@@ -19,12 +19,13 @@ from actors.core.store.view import View
 from actors.core.trigger.deliveries import delivery_of
 from actors.core.trigger.firing import beside, chained
 from actors.core.trigger.start import Refused, start
+from actors.core.trigger.step_webhooks import pipeline_of
 from actors.core.webhook.holes import fill_text
 from actors.core.webhook.payload import Payload
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.event import EventDraft, cause_of
-from actors.model.trigger import TriggerRecord
+from actors.model.trigger import WEBHOOK_EVENT, TriggerRecord
 
 _EVENT_TYPE: Final = re.compile("(?!jobd:)[!-~]{1,128}")
 
@@ -53,10 +54,14 @@ def receive(
     check = at(keys.trigger(name), entry.revision)
     if isinstance(cause, Refused):
         return cause
+    told = {"path": path, "id": delivery, **payload.as_data()}
+    if pipeline := pipeline_of(record):
+        data = {"pipeline": pipeline, **told}
+        event = EventDraft(WEBHOOK_EVENT, f"webhook/{path}", data, trace, cause)
+        return Txn((check,), (), (event,), now_ms=now_ms)
     if record.target is None:
         made = _emitted(record, path, payload, cause, trace)
         return made if isinstance(made, Refused) else Txn((check,), (), (made,), now_ms=now_ms)
-    told = {"path": path, "id": delivery, **payload.as_data()}
     started = start(
         view,
         record.target,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from functools import partial
 from typing import Any, Final
 
@@ -24,6 +24,7 @@ from actors.core.trigger.definition import (
     remove_trigger,
 )
 from actors.core.trigger.start import Refused
+from actors.core.trigger.step_webhooks import define_step_webhooks
 from actors.errors import Busy, Conflict, Forbidden, NotFound
 from actors.model import keys
 from actors.model.cause import Cause
@@ -32,7 +33,7 @@ from actors.model.origin import Origin
 from actors.model.pipeline import Pipeline
 from actors.model.run import RUN_TERMINAL, Run
 from actors.model.target import Target
-from actors.model.trigger import TriggerRecord
+from actors.model.trigger import TriggerRecord, WebhookSource
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import RequestKey, Written
 from jobd.api.gateway.eviction import evict_now
@@ -100,6 +101,7 @@ class Pipelines:
                 warnings=warnings,
             )
             record = with_source(self._state, record, text)
+            started = self._with_webhooks(started, spec.name, read.webhooks, principal)
             is_same = entry is not None and _is_same(entry.noun, record)
             if entry and is_same and not (timed[1] or started.ops or self._is_orphan(entry.noun)):
                 return entry.revision
@@ -166,6 +168,14 @@ class Pipelines:
             return Change((at(keys.trigger(name), entry.revision),), ())
         return define_trigger(self._state, name, record)
 
+    def _with_webhooks(
+        self, change: Change, name: str, webhooks: Sequence[WebhookSource], principal: str
+    ) -> Change:
+        """Add what makes the webhooks of a pipeline's steps those that its spec names."""
+        now_ms = self._clock.now_ms()
+        more = define_step_webhooks(self._state, name, webhooks, principal=principal, now_ms=now_ms)
+        return Change((*change.checks, *more.checks), (*change.ops, *more.ops))
+
     def _untrigger(self, name: str) -> Change:
         entry = self._state.get(keys.trigger(name))
         if entry is None or _OWN not in entry.noun.spec:
@@ -183,7 +193,7 @@ class Pipelines:
             entry = self._pipeline(name)
             check_match(entry.revision, if_match)
             checks, ops, events = self._unschedule(Target("pipeline", name))
-            started = self._untrigger(name)
+            started = self._with_webhooks(self._untrigger(name), name, (), "")
             return Txn(
                 (at(key, entry.revision), *checks, *started.checks),
                 ((key, None), *ops, *started.ops),

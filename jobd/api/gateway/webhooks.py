@@ -17,6 +17,7 @@ from actors.core.store.txn import Txn
 from actors.core.trigger import receive
 from actors.core.trigger.definition import find_trigger
 from actors.core.trigger.start import Refused
+from actors.core.trigger.step_webhooks import pipeline_of
 from actors.core.webhook.inbound import Unproven, prove
 from actors.core.webhook.payload import is_quick, payload_of
 from actors.core.webhook.sender import answer_to_test, is_ping, manner_of, patience_ms
@@ -138,7 +139,7 @@ class Webhooks:
             return self._state.revision
 
         answer = answer_to_test(headers, payload.body)
-        is_test = bool(answer) or (is_ping(headers) and target is not None)
+        is_test = bool(answer) or (is_ping(headers) and self._starts_work(name))
         if is_test or not is_where(payload.as_data(), webhook.where):
             revision = await self._writer.write(unchanged)
             self.outcomes["filtered"] += 1
@@ -170,6 +171,10 @@ class Webhooks:
             self.counts.fire(name, made)
         wait_ms = patience_ms(headers, webhook.wait_ms)
         return Taken(kind, made, name, written.revision, written.replayed, wait_ms, "", manner)
+
+    def _starts_work(self, name: str) -> bool:
+        entry = self._state.get(keys.trigger(name))
+        return entry is not None and bool(entry.noun.target or pipeline_of(entry.noun))
 
     def _trigger_of(self, path: str) -> tuple[str, WebhookSource, Target | None]:
         held = self._state.get(keys.webhook(path))

@@ -79,8 +79,8 @@ async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
         raise InvalidInput(
             f"the pipeline is named {read.spec.name!r} in the spec, but {name!r} in the path"
         )
-    if read.secrets or read.children or read.source:  # names, and where its trigger begins
-        await catch_up_of_request().by(call.gateway.barrier)
+    if read.secrets or read.children or read.source or read.webhooks:
+        await catch_up_of_request().by(call.gateway.barrier)  # names, and where its trigger begins
     _check_names(call.gateway.view, read)
     await _check_pools(call, read.spec)
     call.principal.check_defines()
@@ -198,7 +198,7 @@ async def _warnings(view: View, read: ReadPipeline) -> list[Place]:
         if (message := unknown(view, "pipeline", child.name))
     ]
     own = [Place(*warning) for warning in read.warnings]
-    gates = (step.job.get("notify") for step in read.spec.steps if step.gate)
+    gates = (step.job.get("notify") for step in read.spec.steps if step.needs_approval)
     if (read.spec.notify or any(gates)) and not destinations(view):
         own.append(Place("$", 0, 0, "nobody will be notified until you run `jobctl alert add`"))
     return [*own, *children, *_risks(view, read), *await _unshared_key(view, read.spec)]

@@ -11,11 +11,13 @@ import msgspec
 from actors.core import dag
 from actors.core.dag.rerun import is_outdated
 from actors.core.dag.resumed_steps import steps_with_checkpoints
+from actors.core.dag.wait import awaited
 from actors.core.job.sentence import sentence_of
 from actors.core.job.work import load_job
 from actors.core.pipeline_spec import written_form
 from actors.core.records.names import unknown
 from actors.core.store.view import Entry, View
+from actors.core.trigger.step_webhooks import receives
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.job import TERMINAL
@@ -93,10 +95,8 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
     """Return a run with its steps. A narrow token doesn't learn what their jobs wait for."""
     run = summary.run
     graph = [
-        _with_texts(
-            view, run, step if step.kind == "gate" else _with_wait(view, step, is_narrow=is_narrow)
-        )
-        for step in _graph(summary)
+        _with_texts(view, run, _with_wait(view, run, told, is_narrow=is_narrow))
+        for told in summary.steps
     ]
     has_failures = run.state in RUN_TERMINAL and run.state != "succeeded"
     return RunDetail(
@@ -115,7 +115,7 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
 
 def _waiting_gates(view: View, run_id: str, run: Run) -> list[WaitingGate]:
     steps = view.scan(keys.steps_of(run_id))
-    names = (keys.step_parts(key)[1] for key, entry in steps if entry.noun.state == "waiting")
+    names = (keys.step_parts(key)[1] for key, entry in steps if entry.noun.needs_approval)
     return [
         WaitingGate(name, _shortened(_description(view, run, name), _TEXT_CHARS))
         for name in islice(names, _LISTED_GATES)
@@ -166,8 +166,13 @@ def _with_texts(view: View, run: Run, step: StepView) -> StepView:
     )
 
 
-def _with_wait(view: View, step: StepView, *, is_narrow: bool) -> StepView:
-    """Return a step whose detail says so if the step is running but its job is not."""
+def _with_wait(view: View, run: Run, told: StepSummary, *, is_narrow: bool) -> StepView:
+    """Return a step whose detail says what it waits for, or what its job waits for."""
+    step, wait = _step(run, told), told.step.wait if told.step else None
+    if step.state == "waiting" and wait and (text := awaited(wait, with_filter=not is_narrow)):
+        if wait.path and not receives(view, run.pipeline, wait.path):
+            text += ", which no longer exists; apply a pipeline that has it, or cancel the run"
+        return msgspec.structs.replace(step, detail=f"it waits for the {text}", waits_for=text)
     work = load_job(view, step.job) if step.job and step.state == "running" else None
     if work is None or work.job.state in (*TERMINAL, "running"):
         return step

@@ -55,7 +55,8 @@ class StepView(msgspec.Struct, frozen=True, kw_only=True):
     `reused` is the id of the earlier run whose result was reused. `description` is the step's
     description, which the history does not keep. `answered_by_name` is the name of the token
     `answered_by`, or empty if that token no longer exists. `warnings` name missing values, and
-    change no state.
+    change no state. A `waiting` step needs approval, unless `waits_for` names a time, an event or
+    a webhook.
     """
 
     name: str
@@ -77,6 +78,7 @@ class StepView(msgspec.Struct, frozen=True, kw_only=True):
     answered_by_name: str = ""
     description: str = ""
     warnings: list[str] = []
+    waits_for: str = ""
 
 
 class WaitingGate(msgspec.Struct, frozen=True):

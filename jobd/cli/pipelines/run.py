@@ -227,6 +227,8 @@ def approve(session: Session, reference: str, step: str | None, reject: bool, co
 
     Name the gate as RUN STEP or RUN/STEP. You can omit STEP if only one gate is waiting. For RUN,
     you can give a pipeline's name if it has exactly one active run.
+
+    Name a step that waits for a time, an event or a webhook to continue without that trigger.
     """
     if "/" in reference and not step:
         reference, _, step = reference.rpartition("/")
@@ -239,13 +241,15 @@ def approve(session: Session, reference: str, step: str | None, reject: bool, co
 
 def _waiting(session: Session, run_id: str) -> str:
     steps = session.client.call(Ops.get_run(run_id))["graph"]
-    waiting = [str(step["name"]) for step in steps if step["state"] == "waiting"]
+    asking = (step for step in steps if step["state"] == "waiting" and not step.get("waits_for"))
+    waiting = [str(step["name"]) for step in asking]
     if len(waiting) == 1:
         return waiting[0]
     if not waiting:
         raise Failure(
             f"run {run_id} has no gate that is waiting for approval",
-            remedy=f"`jobctl runs graph {run_id}` shows its steps.",
+            remedy=f"`jobctl runs graph {run_id}` shows its steps. To continue a step without its "
+            "trigger, add the step's name.",
             exit_code=CONFLICT,
         )
     raise Failure(

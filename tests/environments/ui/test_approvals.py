@@ -39,3 +39,16 @@ def test_the_right_one_of_two_gates_is_approved(tab, new_tab):
     other = new_tab(node)
     other.log_in(f"/run?id={run}&step=publish", reader["token"])
     other.sees("Decided byada")
+
+
+def test_a_step_says_which_event_it_waits_for(tab):
+    paid = {"trigger": {"event": "order:paid", "filter": {"order": 42}}}
+    tab.node.call("PUT", "/pipelines/order", {"name": "order", "jobs": {"paid": paid}})
+    run = tab.node.call("POST", "/pipelines/order/trigger", {})["run_id"]
+    tab.log_in(f"/run?id={run}")
+    expect(tab.main.get_by_role("button", name="event order:paid")).to_be_visible()
+    tab.sees("it waits for the event order:paid with order = 42")
+    expect(tab.main).not_to_contain_text("needs approval")
+    tab.button("Continue").click()
+    tab.confirm()
+    tab.sees("Decided by")

@@ -176,6 +176,9 @@ class Site:
         call("POST", f"/jobs/{job}/keep", {})
         old, new = (call("POST", "/tokens", {"name": n, "scopes": ["run"]})["id"] for n in "ab")
         self.at(self.cloud)("token", "revoke", old, "--replace-with", new, code=0)
+        call("PUT", "/pipelines/paid", {"name": "paid", "jobs": {"a": {"trigger": {"event": "x"}}}})
+        run = call("POST", "/pipelines/paid/trigger", {})["run_id"]
+        until(lambda: "waiting" in call("GET", f"/runs/{run}")["steps"])
 
     def recover(self):
         """Lose the cloud machine, and replace it by one that is given only its addresses."""

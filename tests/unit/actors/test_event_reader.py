@@ -29,6 +29,7 @@ from actors.runtime import Context, Effects, Fail, LoopActor, Reply, SimHost, Te
 from actors.store.event_bus import EventsCame, FollowEvents
 from actors.store.image_writer import ReadEvents
 from actors.store.replica import Nudge, SubmitTxn, Subscribe
+from tests.unit.pipelines.world import World as RunWorld
 
 ME, OTHER = "n1", "n2"
 
@@ -335,3 +336,20 @@ def test_what_can_not_be_done_yet_is_tried_again_each_second(
     world.start()
     assert len(tries) == Triggers.per_turn + 1
     assert set(tries.values()) <= {5, 6}, "in the five seconds since it began"
+
+
+@pytest.mark.parametrize("comes_again", [False, True])
+def test_a_step_says_that_its_event_may_be_gone(world: World, comes_again: bool) -> None:
+    jobs = {"b": {"trigger": {"event": "paid"}}}
+    run = RunWorld(jobs)
+    run.state = world.state
+    run.define("p", jobs)
+    run.begin()
+    run.go_on()
+    world.emit("paid")
+    world.floor = world.others_floor = world.events[-1].place
+    world.emit("paid" if comes_again else "other")
+    world.start()
+    run.go_on()
+    assert run.step("b").state == ("succeeded" if comes_again else "waiting")
+    assert "no longer kept" in run.step("b").warnings[0]

@@ -61,7 +61,7 @@ jobs:
   g: {needs: [g]}
 finally:
   a: {type: command, cmd: echo}
-  z: {type: command, cmd: echo, needs: [a], trigger: {cron: "* * * * *"}}
+  z: {type: command, cmd: echo, needs: [a], trigger: {every: 1m}}
 outputs: {x: "${steps.nope.output}"}
 concurrency: {max: 1, key: "${steps.a.output}"}
 """
@@ -104,9 +104,8 @@ _TOLD = [
     (
         13,
         55,
-        "$.finally.z.trigger.cron",
-        "cron can't trigger a step; a step starts after its dependencies,"
-        " and its trigger accepts only delay or at",
+        "$.finally.z.trigger.every",
+        "every doesn't apply to a step, because a step waits only once",
     ),
     (14, 11, "$.outputs.x", 'there is no step "nope"'),
     (

@@ -81,9 +81,9 @@ export function Running({ since, stopping }: { since: string | null; stopping?: 
 }
 
 export const runState = (run: RunView) =>
-  run.state === "running" && run.steps.waiting ? "needs_approval" : run.state;
+  run.state === "running" && run.gates?.length ? "needs_approval" : run.state;
 export const stepState = (step: StepView) =>
-  step.state === "waiting" ? "needs_approval" : step.state;
+  step.state === "waiting" && !step.waits_for ? "needs_approval" : step.state;
 
 /** A step with `continue_on_failure` may fail without failing its run. */
 export const failsItsRun = (step: StepView) => step.state === "failed" && !step.continued;
@@ -101,7 +101,9 @@ export function StepState({ step }: { step: StepView }) {
   return step.state === "running" ? (
     <Running since={step.started_at} />
   ) : (
-    <State state={stepState(step)}>{step.reason === "cached" ? "cached" : undefined}</State>
+    <State state={stepState(step)}>
+      {step.waits_for || (step.reason === "cached" ? "cached" : undefined)}
+    </State>
   );
 }
 

@@ -166,7 +166,7 @@ async function readAttention() {
   const broken = [...pipelines, ...jobs.names];
   const distinct = problems.filter((each) => !isRepeated(each, broken, problems));
   const { failures, warnings } = oncePerMap(broken, distinct);
-  const gated = runs.items.filter((run) => run.steps.waiting);
+  const gated = runs.items.filter((run) => run.gates?.length);
   const lost = nodes.items.filter((node) => node.state === "lost");
   const failing = failures.filter((failure) => !hasRecovered(failure));
   const count = failing.length + gated.length + lost.length + warnings.length;

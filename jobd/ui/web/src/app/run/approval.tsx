@@ -53,6 +53,7 @@ function Context({ run, step }: { run: RunDetail; step: StepView }) {
         Run {shortId(run.id)} of {run.pipeline}
       </p>
       <Description step={step} />
+      {step.waits_for && <p className="notice">The step stops waiting for the {step.waits_for}.</p>}
       <Section title="Inputs">
         <Json value={run.inputs} />
       </Section>
@@ -79,12 +80,12 @@ export function Answer({
   step: StepView;
   approve: boolean;
 }) {
-  const label = approve ? "Approve" : "Reject";
+  const label = approve ? (step.waits_for ? "Continue" : "Approve") : "Reject";
   return (
     <Action
       label={label}
       title={`${label} step ${step.name}`}
-      main={approve}
+      main={approve && !step.waits_for}
       destructive={!approve}
       scopes={["run"]}
       context={<Context run={run} step={step} />}

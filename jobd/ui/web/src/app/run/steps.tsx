@@ -97,7 +97,9 @@ function Step({ run, step }: { run: RunDetail; step: StepView }) {
           Duration: step.started_at && step.finished_at && (
             <Elapsed from={step.started_at} to={step.finished_at} />
           ),
-          "Times out": state === "waiting" && step.due_at && <Time at={step.due_at} />,
+          [step.waits_for ? "Waits until" : "Times out"]: state === "waiting" && step.due_at && (
+            <Time at={step.due_at} />
+          ),
           "Decided by": decider(step),
           Job: step.job && <Subject of={`job/${step.job}`} />,
           Run: step.run && <Subject of={`run/${step.run}`} />,
