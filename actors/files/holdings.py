@@ -319,15 +319,19 @@ class Holdings:
             return await self._sweep_all(before) if unswept else freed
 
     async def _free(self, size_bytes: int) -> None:
-        """Evict spare sets, then backups, and then finished work if it makes up the rest."""
+        """Evict spare sets, then backups, and then finished work if it makes up the rest.
+
+        On a short disk, overdue artifacts are left to the cleaner, which has cheaper things too.
+        """
         size_bytes -= await self.evict(size_bytes)
         if size_bytes > 0 and self._peers.node == backup_worker(self._view, self._peers.voters()):
             size_bytes -= await self.evict(size_bytes, with_backups=True)
         if size_bytes <= 0 or not self._peers.in_contact:
             return
         async with self._evicting:
-            results = await self.results()
-            before = (await self._usage()).used_bytes
+            usage = await self._usage()
+            results = await self.results(overdue=usage.room_bytes < usage.spare_bytes)
+            before = usage.used_bytes
             if min(sum(e.size_bytes for e in results), before) < size_bytes:  # sets share chunks
                 return
             now_ms = self._now_ms()
@@ -337,19 +341,22 @@ class Holdings:
                 if is_free and await self._sweep_all(before) >= size_bytes:
                     return
 
-    async def results(self) -> list[Result]:
+    async def results(self, *, cheap: bool = True, overdue: bool = True) -> list[Result]:
         """Return the sets on this disk that only kept jobs and runs, or overdue artifacts, hold."""
         results, now_ms = [], self._now_ms()
         room = Room(self._view, self._view.revision + 1, now_ms)
         for digest, used_ms in (await self._threads.run(self._store.marked)).items():
             is_idle = used_ms < now_ms - limits.FILE_PIN_S * 1000 and not self._in_use[digest]
-            if is_idle and (result := room.result(digest)) is not None:
+            is_wanted = is_idle and (overdue if room.overdue(digest) else cheap)
+            if is_wanted and (result := room.result(digest)) is not None:
                 results.append(result)
             await asyncio.sleep(0)
         return results
 
     async def free_result(self, digest: str, reason: Reason) -> bool:
         """Release one of the `results`, unless it is needed by now. A sweep then frees the room."""
+        if self._in_use[digest] or not self._peers.in_contact:
+            return False
         usage: Usage = await self._host.ask(addresses.EVICTOR, GetUsage())
         room = partial(Room, self._view, usage.recorded, node=self._peers.node, reason=reason)
         while await self.commit(lambda now_ms: room(now_ms).free(digest)):

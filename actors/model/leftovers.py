@@ -21,6 +21,7 @@ class LeftFiles(msgspec.Struct, frozen=True, array_like=True, gc=False):
     files: int
     size_bytes: int
     until_ms: int
+    stays_longer: bool = False  # it needs no schema, since an older node wouldn't honor it
 
 
 class Leftovers(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -101,7 +101,8 @@ def with_leftovers(view: View, spec: JobSpec, record: Job | Task, new: Leftovers
 
 def _was_deleted(view: View, work: Work, left: LeftFiles) -> bool:
     """A job has one `Deletion` for all of its folders, so this is a guess for a fan-out."""
-    if (gone := view.get(keys.deletion(work.job_id, left.place))) is None:
+    kind = "checkpoint" if _is_in_job_folder(work.spec, left) else "folder"
+    if (gone := view.get(keys.deletion(work.job_id, kind))) is None:
         return False
     ended_ms = max(
         (each.ended_ms for each in work.record.last if each.n == left.attempt), default=0

@@ -67,7 +67,7 @@ class Room:
         if (record := holders.record_of(self._view, digest)) is None or not self.can_free(digest):
             return None
         result = Result(key=digest, name=digest, ended_ms=0, until_ms=FOREVER_MS)
-        if overdue := self._overdue(digest):
+        if overdue := self.overdue(digest):
             result = max(overdue, key=lambda each: each.ended_ms)
             users = (
                 keys.last(each) for each in self._owners(digest) if each.startswith(keys.SPECS)
@@ -82,22 +82,23 @@ class Room:
             return references.expire(self._view, digest, self._now_ms)  # F3
         if (step := self._first_step(digest)) is None:
             return None
-        if self._overdue(digest) and holders.has_other_holder(self._view, digest, self._node):
+        if self.overdue(digest) and holders.has_other_holder(self._view, digest, self._node):
             txn = holders.need_no_copies(self._view, digest, self._now_ms)  # F6
         else:
             txn = step()
         return txn and with_checks(txn, [same_policy(self._view)])
 
     def _first_step(self, digest: str) -> _Step | None:
-        if self._view.count(keys.file_references_of(digest)) > _MOST_OWNERS:
-            return None
         return _first_of_all([self._drop(owner) for owner in self._owners(digest)])
 
     def _owners(self, digest: str) -> list[str]:
         prefix = keys.file_references_of(digest)
+        if self._view.count(prefix) > _MOST_OWNERS:
+            return []
         return [key.removeprefix(prefix) for key, _ in self._view.scan(prefix)]
 
-    def _overdue(self, digest: str) -> list[Result]:
+    def overdue(self, digest: str) -> list[Result]:
+        """Return the overdue artifacts that refer to a set, unless it has too many references."""
         owners = (e for e in self._owners(digest) if keys.is_under(e, keys.ARTIFACTS))
         records = ((each, entry.noun) for each in owners if (entry := self._view.get(each)))
         results = (

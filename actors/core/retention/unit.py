@@ -44,7 +44,9 @@ def has_costly_files(view: View, job_id: str, index: int, now_ms: int) -> bool:
         if result.is_costly and worth_of(result, now_ms) != Worth.EXPIRED:
             return True
     work = load(view, job_id, index)
-    return work is not None and work.record.left is not None and any(left_files(view, work))
+    if work is None or work.record.left is None:
+        return False
+    return any(each.stays_longer for each, _ in left_files(view, work))
 
 
 def measure_job(state: State, job_id: str, unit: Unit, now_ms: int) -> Iterator[None]:

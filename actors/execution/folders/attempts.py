@@ -299,7 +299,14 @@ class AttemptFolders:
         n, until_ms = keys.attempt_parts(attempt)[2], self._clock.now_ms() + self.kept.keep_ms
         return tuple(
             LeftFiles(
-                place, n, self.kept.node, tally.paths, tally.files, tally.size_bytes, until_ms
+                place,
+                n,
+                self.kept.node,
+                tally.paths,
+                tally.files,
+                tally.size_bytes,
+                until_ms,
+                not self.kept.age.is_set,
             )
             for place, tally in tallies.items()
             if tally.files

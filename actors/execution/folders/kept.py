@@ -125,7 +125,7 @@ class KeptFolders:
         self._threads = threads
         self._clock = clock
         self._ageing = Ageing(clock)
-        self._age, self.keep_ms = age, age.keep_ms
+        self.age, self.keep_ms = age, age.keep_ms
         self._started_s = clock.monotonic_s()
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         # The attempts with a job folder that slots hold. Even a superseded one may still be saving.
@@ -198,7 +198,7 @@ class KeptFolders:
     def _from_now(self, name: str, is_uncollected: bool) -> KeptFolder:
         self._ageing.now_ms()  # so that it notices a sleep before the first sweep
         now_ms = self._clock.now_ms()
-        until_ms = now_ms + self._age.lifetime_ms(is_uncollected)
+        until_ms = now_ms + self.age.lifetime_ms(is_uncollected)
         return KeptFolder(name, until_ms, is_uncollected, max(now_ms, self._started_ms))
 
     async def settle(self, attempt: str, is_uncollected: bool) -> None:
@@ -311,7 +311,7 @@ class KeptFolders:
             each
             if self._has_session() and all(self._is_idle(e.attempt) for e in each.folders)
             else each._replace(result=replace(each.result, is_needed=True))
-            for each in groups_of(self._view, self.node, folders, self._age)
+            for each in groups_of(self._view, self.node, folders, self.age)
         ]
 
     async def _measure(self, names: Collection[str]) -> dict[str, FolderSize]:

@@ -73,8 +73,9 @@ def _on_nodes(view: View, work: Work, job: JobDetail) -> Iterator[_Kept]:
         )
         yield "checkpoint", nodes, work.job.since_ms + finished_ms, stays
     for place in ("checkpoint", "folder"):
-        if dated := [(until_ms, e.node) for e, until_ms in files if e.place == place and until_ms]:
-            yield place, [node for _, node in dated], min(dated)[0], True
+        if dated := [e for e, until_ms in files if e.place == place and until_ms]:
+            first = min(dated, key=lambda each: each.until_ms)
+            yield place, [each.node for each in dated], first.until_ms, first.stays_longer
 
 
 def _own(view: View, work: Work, *, is_costly: bool) -> Iterator[_Kept]:

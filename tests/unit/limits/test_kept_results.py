@@ -9,7 +9,11 @@ import pytest
 
 from actors import addresses, limits
 from actors.core.job import Ending
+from actors.core.storage.disk_users import Disks
+from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
+from actors.execution.disk_cleaner import DiskCleaner
+from actors.files.overdue_sets import OverdueSets
 from actors.homes.expiry import ExpiryHome
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -138,6 +142,39 @@ def test_overdue_results_stay_unless_they_end_the_shortage(small) -> None:
     with pytest.raises(Refused, match="room"):
         send(small)
     assert results(small) == [old, new]
+
+
+def cleaner_of(node, used_bytes: int) -> DiskCleaner:
+    def measure() -> Disks:
+        return Disks(DiskUsage(used_bytes, 2_000_000))
+
+    return DiskCleaner(node.node.clock, measure, [], [], [OverdueSets(node.node.files.holdings)])
+
+
+@pytest.mark.limits("OVERDUE_DISK_PERCENT")
+def test_overdue_artifacts_get_a_tenth_of_the_disk(node) -> None:
+    model = trained(node, name="train", size_bytes=70_000)
+    nightly = [trained(node, name="nightly", size_bytes=50_000) for _ in range(4)]
+    node.pass_time(2 * WEEK_S)
+    promised = trained(node, name="nightly", size_bytes=500_000)
+    node.pass_time(DAY_S)
+    before = node.node.files.store.usage().used_bytes
+    node.wait(cleaner_of(node, 0).trim())
+    assert results(node) == [model, *nightly[2:], promised]
+    assert deletions(node) == [(each, "share") for each in nightly[:2]]
+    assert before - node.node.files.store.usage().used_bytes >= 100_000
+    node.pass_time(DAY_S)
+    assert node.stored("job") == results(node)
+
+
+@pytest.mark.parametrize(("size_bytes", "goes"), [(10_000, False), (200_000, True)])
+def test_a_game_takes_overdue_artifacts_only_if_that_helps(node, size_bytes, goes) -> None:
+    old = trained(node, size_bytes=size_bytes)
+    node.pass_time(2 * WEEK_S)
+    new = trained(node, size_bytes=500_000)
+    node.pass_time(DAY_S)
+    node.wait(cleaner_of(node, 1_950_000).clean())
+    assert results(node) == ([new] if goes else [old, new])
 
 
 def test_a_record_of_0_5_0_is_costly_if_its_job_was(node) -> None:
