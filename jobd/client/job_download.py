@@ -68,6 +68,10 @@ class JobDownload:
             sets = self._checkpoints(job or {})
         else:
             sets = self._kept() if self.is_kept else self._artifacts(is_cut_off)
+        kind = "checkpoint" if self.checkpoint else "folder" if self.is_kept else "artifacts"
+        for gone in job.get("deleted", ()) if job and job["tasks"] > 1 else ():
+            if gone["kind"] == kind and self.task is None:
+                self.warn(f"the files of some tasks were {gone['detail']}")
         is_fan_out = job["tasks"] > 1 if job else any(each.task for each in sets)
         spec = job["spec"] if job and not self.checkpoint else None
         sent, received = Sent(spec, folder, self._read_listing), Received(folder)

@@ -6,7 +6,7 @@ from typing import Any
 
 import click
 
-from jobd.cli.base.output import output_option, print_lines, print_one
+from jobd.cli.base.output import note, output_option, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 
@@ -37,6 +37,7 @@ def retention(session: Session, /, form: str, **settings: str | None) -> None:
     body = session.client.call(Ops.get_retention())
     if form == "table":
         print_lines(_lines(body))
+        note("jobctl: for folders and checkpoints, see --help; to keep one job, use `job keep`")
     else:
         print_one(form, body, name="cluster/retention")
 

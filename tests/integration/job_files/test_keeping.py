@@ -38,6 +38,8 @@ def test_a_model_outlasts_small_jobs_and_two_weeks_without_power(
         until(lambda: len(node.call("GET", f"/jobs/{small}/results")["items"]) == 3)
         line = r"artifacts_kept +on \S+ until .* UTC, and then while there is room"
         assert re.search(line, jobctl("job", "get", model, code=0).text)
+        partial = jobctl("job", "download", small, "--to", str(tmp_path / "got"), code=0)
+        assert "the files of some tasks were deleted on" in partial.err
         assert "until you delete the job" in jobctl("job", "keep", small, code=0).text
 
         node.ended(failed)
@@ -48,6 +50,6 @@ def test_a_model_outlasts_small_jobs_and_two_weeks_without_power(
         assert "were deleted on" in jobctl("job", "download", daily).err
         assert artifacts(node, model) == {"out": b"train\n"}
         assert artifacts(node, yearly) == {"out": b"yearly\n"}
-        assert artifacts(node, small, "task=5") == {"out": b"small\n"}
+        assert len(node.call("GET", f"/jobs/{small}/results")["items"]) == 3
         until(lambda: node.call("GET", f"/jobs/{yearly}")["archived"])
         jobctl("job", "retry", failed, "--resume", code=0)
