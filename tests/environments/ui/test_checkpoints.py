@@ -39,6 +39,15 @@ def test_a_checkpoint_is_downloaded_and_resumed(tab):
     expect(tab.button("Resume")).to_have_count(0)
 
 
+def test_a_job_shows_its_dates_and_can_be_kept(tab):
+    tab.log_in(f"/job?id={failed_job(tab.node, 'keeper')}")
+    tab.sees("while there is room; the promise ends")
+    tab.act("Keep")
+    tab.sees("until you delete the job")
+    tab.act("Stop keeping")
+    tab.sees("while there is room; the promise ends")
+
+
 def test_a_job_resumes_with_a_changed_spec(tab):
     tab.log_in(f"/job?id={failed_job(tab.node, 'tune')}")
     tab.press("Resume with changes")
