@@ -73,9 +73,10 @@ export function StoredDefinition<Checked>({
   kind,
   name,
   check,
-}: { kind: "pipeline" | "schedule"; name: string } & Pick<Props<Checked>, "check">) {
+}: { kind: "pipeline" | "schedule" | "trigger"; name: string } & Pick<Props<Checked>, "check">) {
+  const params = { name, ...(kind === "trigger" && { with_trigger: true }) };
   return (
-    <Loaded source={useApi(`/${kind}s/{name}/source`, { name })} what="the definition">
+    <Loaded source={useApi(`/${kind}s/{name}/source`, params)} what="the definition">
       {({ source, revision }) => (
         <Definition kind={kind} source={source} existing={{ name, revision }} check={check} />
       )}

@@ -19,7 +19,10 @@ export const REACTION_COLUMNS: Column<Reaction>[] = [
   },
 ];
 
-export const reactionSummary = (row: Reaction) => `Reacts to ${stimulus(row)} and ${effect(row)}`;
+export const reactionSummary = (row: Reaction) =>
+  "manual" in row && row.manual
+    ? "A saved job, which runs when you start it"
+    : `Reacts to ${stimulus(row)} and ${effect(row)}`;
 
 export function reactionFacts(row: Reaction) {
   const last = lastStarted(row);

@@ -56,10 +56,17 @@ export const submitJob = (spec: string, format = yaml): Command => ({
   jobctl: ["job", "create", "-f", "-"],
 });
 
+/** Run a finished job again, with the flags that are set. */
+export function retryJob(id: string, flags: { resume?: boolean; latest?: boolean }): Command {
+  const set = Object.entries(flags).filter(([, isSet]) => isSet);
+  const retry = verb("job", "retry", id, ...set.map(([name]) => `--${name}`));
+  return { ...retry, path: url(retry.path, Object.fromEntries(set)) };
+}
+
 /** Continue from a finished job's checkpoint, with its own spec or with another. */
 export function resumeJob(id: string, spec?: string): Command {
-  const retry = verb("job", "retry", id, "--resume");
-  if (spec === undefined) return { ...retry, path: url(retry.path, { resume: true }) };
+  const retry = retryJob(id, { resume: true });
+  if (spec === undefined) return retry;
   return {
     ...submitJob(spec),
     path: url("/jobs", { resume: id }),

@@ -14,7 +14,9 @@ export function stimulus({
   webhook,
   stream,
   serve,
-}: Partial<Pick<TriggerView, "event" | "webhook" | "stream" | "serve">>) {
+  manual,
+}: Partial<Pick<TriggerView, "event" | "webhook" | "stream" | "serve" | "manual">>) {
+  if (manual) return "manual starts";
   if (serve) return "requests";
   if (stream) return `records in ${stream.topic}`;
   if (event?.types.length === 0) return "changes of health";

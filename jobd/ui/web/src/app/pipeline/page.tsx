@@ -5,6 +5,7 @@ import { StoredDefinition } from "@/components/definition";
 import { Empty } from "@/components/feedback";
 import { More } from "@/components/more";
 import { ObjectPage, Page, Tabs } from "@/components/page";
+import { effectOfPause, Pause } from "@/components/pause";
 import { PIPELINE_CHECK } from "@/components/pipeline/check";
 import { RunTable } from "@/components/pipeline/runs";
 import { Start } from "@/components/pipeline/start";
@@ -13,7 +14,27 @@ import { Trend } from "@/components/trend";
 import { useParams } from "@/lib/address";
 import { count } from "@/lib/format";
 import { useApi } from "@/lib/queries";
+import type { PipelineDetail } from "@/lib/schema";
 import { Grid } from "./grid";
+
+/** Pause the pipeline's own schedule or trigger, if it has one. */
+function PauseStarts({ name, spec }: PipelineDetail) {
+  const { event, webhook } = (spec.trigger ?? {}) as Record<string, unknown>;
+  if (event || webhook) return <PauseTrigger name={name} />;
+  return Boolean(spec.trigger || spec.schedule) && <PauseSchedule name={name} />;
+}
+
+function PauseTrigger({ name }: { name: string }) {
+  const trigger = useApi("/triggers/{name}", { name }).data;
+  if (!trigger) return null;
+  return <Pause noun="trigger" name={name} paused={trigger.paused} note={effectOfPause(trigger)} />;
+}
+
+function PauseSchedule({ name }: { name: string }) {
+  const state = useApi("/schedules/{name}", { name }).data?.state;
+  if (!state || state === "finished") return null;
+  return <Pause noun="schedule" name={name} paused={state === "paused"} />;
+}
 
 export default function Pipeline() {
   const { name = "", tab } = useParams();
@@ -32,6 +53,7 @@ export default function Pipeline() {
             <>
               <Start pipeline={pipeline} label="Run" main={tab !== "definition"} />
               <More>
+                <PauseStarts {...pipeline} />
                 <Delete noun="pipeline" name={name} />
               </More>
             </>

@@ -6,16 +6,18 @@ import { PLAN_CHECK } from "@/components/job/spec-preview";
 import { Linked, Subject } from "@/components/link";
 import { More } from "@/components/more";
 import { Facts, ObjectPage, Page, Tabs } from "@/components/page";
+import { Pause } from "@/components/pause";
+import { RunNow } from "@/components/run-now";
 import { ScheduleState, startedKind } from "@/components/schedule-state";
 import { Time } from "@/components/text";
 import { Trend } from "@/components/trend";
-import { pageOf, useParams } from "@/lib/address";
+import { useParams } from "@/lib/address";
 import { json } from "@/lib/api";
 import { verb } from "@/lib/command";
 import { rhythm } from "@/lib/describe";
 import { count, exact, sentence, typedTime, zoneName } from "@/lib/format";
 import { useApi } from "@/lib/queries";
-import type { Fired, ScheduleDetail } from "@/lib/schema";
+import type { ScheduleDetail } from "@/lib/schema";
 import { ComingFires, PastFires } from "./fires";
 
 function Backfill({ name }: { name: string }) {
@@ -56,27 +58,13 @@ function Backfill({ name }: { name: string }) {
 
 function Actions({ schedule }: { schedule: ScheduleDetail }) {
   const { name, state } = schedule;
-  const toggle = state === "paused" ? "resume" : "pause";
+  const main = useParams().tab !== "definition";
   return (
     <>
-      <Action
-        label="Run now"
-        title={`Run ${name} now`}
-        main={useParams().tab !== "definition"}
-        scopes={["run"]}
-        command={() => verb("schedule", "fire", name)}
-        goTo={({ id }: Fired) => pageOf(startedKind(schedule), id)}
-      />
+      <RunNow noun="schedule" name={name} starts={startedKind(schedule)} main={main} />
       <More>
         <Backfill name={name} />
-        {state !== "finished" && (
-          <Action
-            label={sentence(toggle)}
-            title={`${sentence(toggle)} ${name}`}
-            scopes={["write"]}
-            command={() => verb("schedule", toggle, name)}
-          />
-        )}
+        {state !== "finished" && <Pause noun="schedule" name={name} paused={state === "paused"} />}
         <Delete noun="schedule" name={name} />
       </More>
     </>

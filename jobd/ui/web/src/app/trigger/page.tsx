@@ -1,22 +1,28 @@
 "use client";
 
 import { Delete } from "@/components/action";
+import { Definition, StoredDefinition } from "@/components/definition";
 import { EventFeed } from "@/components/events";
 import { Empty, SpecWarnings } from "@/components/feedback";
 import { useJobColumns } from "@/components/job/columns";
+import { PLAN_CHECK } from "@/components/job/spec-preview";
+import { Subject } from "@/components/link";
 import { More } from "@/components/more";
 import { Facts, ObjectPage, Page, Tabs } from "@/components/page";
+import { effectOfPause, Pause } from "@/components/pause";
 import { RunTable } from "@/components/pipeline/runs";
 import { reactionFacts, reactionSummary } from "@/components/reaction";
+import { RunNow } from "@/components/run-now";
 import { PauseServer, serverFacts } from "@/components/server";
 import { ListTable } from "@/components/table";
-import { Json, Time, Value } from "@/components/text";
+import { Time, Value } from "@/components/text";
 import { DeadLetters, PauseOrResume, Standstill, streamFacts } from "@/components/topic/consumer";
 import { useParams } from "@/lib/address";
 import { API } from "@/lib/api";
 import { useFeed } from "@/lib/feed";
 import { useApi } from "@/lib/queries";
 import type { TriggerDetail } from "@/lib/schema";
+import { toYaml } from "@/lib/yaml";
 
 const NOTHING = <Empty>This trigger has no activity yet.</Empty>;
 
@@ -33,8 +39,51 @@ function JobsNamed({ name }: { name?: string }) {
   );
 }
 
-function Traffic({ name, event, stream, serve, emits, starts, spec }: TriggerDetail) {
-  const types = stream || serve ? null : (event?.types ?? emits);
+/** The editor, or else the place where the trigger is defined. */
+function Spec({ name, starts, spec, revision, registered_by }: TriggerDetail) {
+  if (registered_by)
+    return (
+      <p>
+        The code of <Subject of={`job/${registered_by}`} /> has registered this trigger. To change
+        it, edit that code and run it again.
+      </p>
+    );
+  if (starts?.startsWith("job/"))
+    return <StoredDefinition kind="trigger" name={name} check={PLAN_CHECK} />;
+  if (spec)
+    return <Definition kind="trigger" source={toYaml(spec)} existing={{ name, revision }} />;
+  return (
+    <p>
+      This trigger is part of the definition of <Subject of={`pipeline/${name}`} />.
+    </p>
+  );
+}
+
+function Actions(trigger: TriggerDetail) {
+  const { name, stream, serve, starts, paused } = trigger;
+  const main = useParams().tab !== "definition";
+  const kind = starts?.startsWith("job/") ? "job" : "run";
+  const runNow = starts && !serve && (
+    <RunNow noun="trigger" name={name} starts={kind} main={main && !stream} />
+  );
+  return (
+    <>
+      {stream ? <PauseOrResume name={name} stream={stream} main={main} /> : runNow}
+      {serve && <PauseServer {...serve} />}
+      <More>
+        {stream && runNow}
+        {!stream && !serve && (
+          <Pause noun="trigger" name={name} paused={paused} note={effectOfPause(trigger)} />
+        )}
+        <Delete noun="trigger" name={name} />
+      </More>
+    </>
+  );
+}
+
+function Traffic(trigger: TriggerDetail) {
+  const { name, event, stream, serve, manual, emits, starts } = trigger;
+  const types = stream || serve || manual ? null : (event?.types ?? emits);
   const [kind, target] = starts?.split("/") ?? [];
   return (
     <Tabs
@@ -48,7 +97,7 @@ function Traffic({ name, event, stream, serve, emits, starts, spec }: TriggerDet
             empty={<Empty>This trigger has not rejected any events.</Empty>}
           />
         ),
-        Spec: spec && <Json value={spec} />,
+        Definition: <Spec {...trigger} />,
       }}
     />
   );
@@ -63,15 +112,7 @@ export default function Trigger() {
           title={name}
           description={trigger.spec?.description}
           summary={reactionSummary(trigger)}
-          actions={
-            <>
-              {trigger.stream && <PauseOrResume name={name} stream={trigger.stream} main />}
-              {trigger.serve && <PauseServer {...trigger.serve} />}
-              <More>
-                <Delete noun="trigger" name={name} />
-              </More>
-            </>
-          }
+          actions={<Actions {...trigger} />}
         >
           <Facts
             facts={{
@@ -81,9 +122,15 @@ export default function Trigger() {
               Authentication: trigger.webhook?.scheme,
               ...(trigger.stream && streamFacts(trigger.stream)),
               ...(trigger.serve && serverFacts(trigger.serve)),
-              ...reactionFacts(trigger),
+              ...(!trigger.manual && reactionFacts(trigger)),
+              Skipped: trigger.skipped || undefined,
             }}
           />
+          {trigger.paused && !trigger.stream && !trigger.serve && (
+            <div className="notice ask">
+              <p>This trigger is paused. {effectOfPause(trigger)}</p>
+            </div>
+          )}
           <SpecWarnings warnings={trigger.warnings} />
           {trigger.waits && (
             <div className="notice ask">

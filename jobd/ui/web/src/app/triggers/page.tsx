@@ -10,10 +10,10 @@ import { count } from "@/lib/format";
 import { useList } from "@/lib/queries";
 import type { TriggerView } from "@/lib/schema";
 
-function TriggerState({ stream, serve, waits, refused_at, last_at }: TriggerView) {
+function TriggerState({ stream, serve, paused, waits, refused_at, last_at }: TriggerView) {
   const letters = useDeadLetters(stream);
   if (serve) return <ServerState {...serve} />;
-  if (stream?.paused) return <State state="paused" />;
+  if (paused) return <State state="paused" />;
   if (stream && isStopped(stream)) return <State state="degraded">partitions paused</State>;
   if (stream?.waits) return <State state="degraded">not reading</State>;
   if (waits) return <State state="degraded">events may wait</State>;
@@ -35,7 +35,7 @@ export default function Triggers() {
       empty={
         <Empty command="jobctl job create ship --on-event order:made -- echo shipping">
           There are no triggers yet. A trigger starts work when an event, a webhook or a record
-          arrives.
+          arrives. With <code>trigger: manual</code>, it saves a job for you to start.
         </Empty>
       }
     />

@@ -1,16 +1,28 @@
 import type { ReactNode } from "react";
 import { pageOf, pageOfGroup } from "@/lib/address";
-import { resumeJob, verb } from "@/lib/command";
+import { retryJob } from "@/lib/command";
 import type { Accepted, JobDetail, JobView } from "@/lib/schema";
 import { Action, ButtonTo } from "../action";
 import { Archived } from "../archived";
 import { More } from "../more";
 
-type Job = JobView & Pick<JobDetail, "checkpoints">;
+type Job = JobView & Pick<JobDetail, "checkpoints" | "outdated">;
 
 export const hasCheckpoint = (job: Job) => Boolean(job.checkpoints?.length);
 
-const pageOfNewJob = ({ id }: Accepted) => pageOf("job", id);
+const definition = {
+  label: "Definition",
+  help: "The definition has changed since this job. Either way, the input and the date stay the same.",
+  options: { latest: "The current definition", same: "The definition of this job" },
+};
+
+/** The parts of a dialog that repeats a job. If its definition has changed, it offers both. */
+const retrying = (job: Job, resume: boolean) => ({
+  fields: job.outdated ? { definition } : undefined,
+  command: (values: Record<"definition", string>) =>
+    retryJob(job.id, { resume, latest: values.definition === "latest" }),
+  goTo: ({ id }: Accepted) => pageOf("job", id),
+});
 
 /** Return the buttons that repeat a finished job. The likeliest comes first. */
 function repeating(job: Job, main?: boolean) {
@@ -28,7 +40,9 @@ function repeating(job: Job, main?: boolean) {
   if (job.archived) return [<Archived label="Run again" noun="job" />];
   const note = job.run
     ? "This starts a separate job outside the pipeline. To continue the pipeline, open the run and rerun this step there."
-    : "This starts a new job with the same spec, and with any files as they were sent.";
+    : job.outdated
+      ? "This starts a new job."
+      : "This starts a new job with the same spec, and with any files as they were sent.";
   const canResume = hasCheckpoint(job);
   const shouldResume = canResume && job.state !== "succeeded";
   const again = (
@@ -45,8 +59,7 @@ function repeating(job: Job, main?: boolean) {
       }
       main={main && !shouldResume}
       scopes={["run"]}
-      command={() => verb("job", "retry", job.id)}
-      goTo={pageOfNewJob}
+      {...retrying(job, false)}
     />
   );
   const resume = canResume && (
@@ -57,8 +70,7 @@ function repeating(job: Job, main?: boolean) {
       context={<p>The new job takes over the checkpoint, and runs on the node that has it.</p>}
       main={main && shouldResume}
       scopes={["run"]}
-      command={() => resumeJob(job.id)}
-      goTo={pageOfNewJob}
+      {...retrying(job, true)}
     />
   );
   return shouldResume ? [resume, again] : [again, resume];

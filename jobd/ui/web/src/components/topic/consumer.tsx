@@ -2,13 +2,13 @@
 
 import { pageOf, pageOfGroup, pageOfRecords } from "@/lib/address";
 import { get, url } from "@/lib/api";
-import { verb } from "@/lib/command";
 import { openDeadLetters } from "@/lib/dead-letters";
 import { count, duration, words } from "@/lib/format";
 import { POLLED, useRead } from "@/lib/queries";
 import type { Redriven, StreamView } from "@/lib/schema";
 import { Action } from "../action";
 import { Link } from "../link";
+import { Pause } from "../pause";
 
 export const streamFacts = (stream: StreamView) => ({
   Topic: stream.waits ? (
@@ -40,21 +40,8 @@ export function PauseOrResume({
   stream: StreamView;
   main?: boolean;
 }) {
-  const label = isStopped(stream) ? "Resume" : "Pause";
-  return (
-    <Action
-      label={label}
-      main={main}
-      title={`${label} trigger ${name}`}
-      note={
-        isStopped(stream)
-          ? undefined
-          : "The trigger starts no new jobs until you resume it. Running jobs continue."
-      }
-      scopes={["write"]}
-      command={() => verb("trigger", label.toLowerCase(), name)}
-    />
-  );
+  const note = "The trigger starts no new jobs until you resume it. Running jobs continue.";
+  return <Pause noun="trigger" name={name} paused={isStopped(stream)} note={note} main={main} />;
 }
 
 /** Why a stream trigger starts no jobs, in all partitions or in some. */
