@@ -52,7 +52,7 @@ class TriggerCounts:
         self._writing: asyncio.Task[None] | None = None
 
     def fire(self, name: str, made: str) -> None:
-        """Count what a webhook has started or emitted."""
+        """Count what a webhook has started or emitted, or a run of a saved job."""
         count = self._counts.setdefault(name, _Count())
         count.fires += 1
         count.last, count.last_ms = made, self._clock.now_ms()

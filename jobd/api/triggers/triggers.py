@@ -133,7 +133,8 @@ async def resume_trigger(call: Call[ChangeQuery, None]) -> Reply:
 async def fire_trigger(call: Call[ChangeQuery, FireBody]) -> Reply:
     """Start a saved job, or the job or pipeline of another trigger, now and with your token."""
     name = name_of(call.path("name"))
-    call.body.check_target(find_trigger(call.gateway.view, name).noun.target)
+    record = find_trigger(call.gateway.view, name).noun
+    call.body.check_target(record.target)
     written, made = await call.gateway.hooks.fire(
         name,
         call.body.input,
@@ -141,6 +142,8 @@ async def fire_trigger(call: Call[ChangeQuery, FireBody]) -> Reply:
         request=call.request_key(f"fire trigger {name}"),
         cause=await submitter_of(call),
     )
+    if record.is_manual and not written.replayed:  # other triggers count their events
+        call.gateway.webhooks.counts.fire(name, made)
     return once(written, Fired(made, written.key))
 
 

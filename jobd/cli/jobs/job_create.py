@@ -421,10 +421,10 @@ def _refreshing(spec: _Spec) -> _Spec:
 
 
 def _without_manual_trigger(spec: _Spec) -> _Spec:
-    """Return the spec of a job that starts now, if the spec would only save that job."""
-    if isinstance(spec, dict):
-        return spec | {"trigger": None} if spec.get("trigger") == "manual" else spec
-    if _noun_of(spec) != "trigger" or values_of(spec)["trigger"] != "manual":
+    """Return the spec of a job that starts now, if its file would only save that job."""
+    if isinstance(spec, dict) or _noun_of(spec) != "trigger":
+        return spec
+    if values_of(spec)["trigger"] != "manual":
         return spec
     from jobd.cli.specs.overrides import overridden
 

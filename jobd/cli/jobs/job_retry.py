@@ -34,8 +34,8 @@ def retry(
 ) -> None:
     """Run a finished job again as a new job.
 
-    The name of a schedule means its newest finished job. You can give another name if exactly one
-    finished job has that name. If there are several, they are listed and nothing is submitted.
+    The name of a schedule or a saved job means its newest finished job. You can give another name
+    if exactly one finished job has it. If there are several, they are listed and nothing is run.
 
     The new job runs the files that were sent with the old job. To resume with your edits, or with
     other flags, use `jobctl run --resume JOB --send .`.

@@ -38,12 +38,23 @@ _REQUESTS: Final = {
 }
 
 
+class _ArgumentsAfterDashes(click.Command):
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Refuse a stray word, which would silently replace the job's arguments."""
+        after = args[args.index("--") + 1 :] if "--" in args else []
+        left = super().parse_args(ctx, args)
+        if len(words := ctx.params.get("args") or ()) > len(after) and not ctx.resilient_parsing:
+            ctx.fail(f"Got unexpected extra argument ({words[0]}). A job's arguments follow `--`.")
+        return left
+
+
 def add_run(group: click.Group, verb: str, text: str) -> None:
     """Add the command that starts a definition now."""
     nouns = _NOUNS[str(group.name)]
 
     @group.command(
         verb,
+        cls=_ArgumentsAfterDashes,
         help=f"{text}\n\nThe flags change only this run. ARGS, after `--`, replace a job's "
         "arguments, or a container's `command`. A pipeline takes only --input.",
     )

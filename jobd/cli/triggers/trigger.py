@@ -71,9 +71,10 @@ _common.add_delete(Ops.delete_trigger, "Delete a trigger and the job template th
 
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a trigger."""
-    print_one(
-        form, readable(form, session.client.call(Ops.get_trigger(name))), name=f"trigger/{name}"
-    )
+    body = readable(form, session.client.call(Ops.get_trigger(name)))
+    if form == "table" and body.get("manual"):  # the API calls it an event, for older clients
+        body |= {"kind": "manual", "event": None, "manual": None}
+    print_one(form, body, name=f"trigger/{name}")
 
 
 add_run(

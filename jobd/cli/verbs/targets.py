@@ -92,12 +92,13 @@ class _Finder:
         return self._session.one_job(text, ended=self._ended, resume_in=["."] * self._resume)
 
     def _scheduled_job(self, text: str) -> str:
-        """Return the newest finished job of the schedule that has this name, or ""."""
-        schedule = text and not is_id(text) and peek(self._session.client, "schedule", text)
-        if not schedule or schedule["starts"] != "job":
-            return ""
-        jobs = Started(self._session.current, "schedule", schedule).newest_first(ended=True)
-        return next((self._chosen("job", job["id"], text) for job in jobs), "")
+        """Return the newest finished job of the schedule or the saved job of this name, or ""."""
+        for noun in ("schedule", "trigger") if text and not is_id(text) else ():
+            found = peek(self._session.client, noun, text)
+            if found and (found["starts"] == "job" or found.get("manual")):
+                jobs = Started(self._session.current, noun, found).newest_first(ended=True)
+                return next((self._chosen("job", job["id"], text) for job in jobs), "")
+        return ""
 
     def _run(self, text: str) -> str:
         if self._ended is False:

@@ -11,6 +11,8 @@ from actors.core.trigger.firing import SearchResult, fire
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.event import Event
+from jobd.cli.base.client import Client as CommandClient
+from jobd.cli.base.health_columns import readable
 from jobd.client import Client
 from tests.unit.cli.jobs import newest, spec_of, worker
 
@@ -131,6 +133,36 @@ def test_latest_keeps_the_date_of_a_backfilled_day(jobctl, served):
     assert spec_of(served, new)["argv"] == ["echo", "new"]
 
 
+def test_a_saved_jobs_name_means_its_newest_job_and_its_runs_are_counted(jobctl, served):
+    save(served)
+    *_, last = [failed(served, started(jobctl, "trigger", "run", "ship")) for _ in range(2)]
+    assert served.api("GET", f"/jobs/{started(jobctl, 'retry', 'ship')}").json["retry_of"] == last
+    shown = dict(
+        line.split(None, 1) for line in started(jobctl, "get", "trigger/ship").splitlines()
+    )
+    assert (shown["kind"], shown["fires"], "event" in shown) == ("manual", "2", False)
+
+
+def test_health_is_shown_in_words_except_as_json():
+    health = {"state": "failed", "failures": 2, "work": "job/1", "problem": "exit code 3"}
+    shown = readable("table", {"health": health})
+    assert (shown["health"], shown["problem"]) == ("failed (2 in a row)", "job/1: exit code 3")
+    assert readable("json", {"health": health}) == {"health": health}
+
+
+def test_a_node_of_0_5_0_runs_a_triggers_job_from_its_text(jobctl, served, monkeypatch):
+    find = CommandClient.find
+
+    def find_as_older(self, request):
+        return {key: value for key, value in find(self, request).items() if key != "paused"}
+
+    save(served, trigger={"event": "x"})
+    monkeypatch.setattr(CommandClient, "find", find_as_older)
+    assert "earlier release" in jobctl("trigger", "run", "ship", "-e", "A=1").err
+    job_id = started(jobctl, "trigger", "run", "ship", "--input", "n=1")
+    assert spec_of(served, job_id)["input"] == {"n": 1}
+
+
 def test_latest_needs_a_definition(jobctl, served):
     old = failed(served, served.api("POST", "/jobs", JOB | {"trigger": None}).json["id"])
     assert "no saved job, schedule or trigger is named ship" in jobctl("retry", old, "--latest").err
@@ -158,6 +190,7 @@ def test_a_registration_takes_a_time_zone_and_runs_with_changes(jobctl, served):
     ("keys", "flags", "problem"),
     [
         ({}, ("--tasks", "0"), "tasks"),
+        ({}, ("order=7",), "arguments follow `--`"),
         ({}, ("-e", "1 A=b"), "environment"),
         ({"cache": "1d"}, ("--tasks", "2"), "cache"),
         ({"tasks": 10, "min_success": "80%"}, ("--tasks", "50"), "min_success"),
