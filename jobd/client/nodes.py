@@ -170,6 +170,7 @@ class NodeVerbs(Verbs[C]):
         images: Sequence[str] = (),
         folders: Sequence[str] = (),
         checkpoints: Sequence[str] = (),
+        caches: Sequence[str] = (),
         build_cache: bool = False,
         dry_run: bool = False,
     ) -> Operation[DiskReport]:
@@ -178,8 +179,8 @@ class NodeVerbs(Verbs[C]):
         The result lists the deleted `items`. Check its `problems` for items that had to stay.
         """
         names = {"volumes": volumes, "images": images, "folders": folders}
-        if checkpoints:  # older nodes reject the field
-            names["checkpoints"] = checkpoints
+        newer = {"checkpoints": checkpoints, "caches": caches}  # older nodes reject these fields
+        names |= {key: each for key, each in newer.items() if each}
         asked = {**names, "build_cache": build_cache, "dry_run": dry_run}
         return Ops.prune_node(node, body=json_of(asked)).into(DiskReport)
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final, TypeVar
 
 from actors.errors import ConfigError
-from jobd.service.layout import SYSTEM_USER
+from jobd.system.user_folders import SYSTEM_USER
 
 _T = TypeVar("_T")
 ENGINE_GROUP: Final = "docker"

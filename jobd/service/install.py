@@ -28,7 +28,7 @@ from jobd.service.acme import await_certificate, end_back_off, switch_port_80
 from jobd.service.apparmor import load_profile, remove_profile
 from jobd.service.diagnosis import diagnose
 from jobd.service.enrolment import enrol, has_joined, has_served
-from jobd.service.layout import SYSTEM_USER, Layout
+from jobd.service.layout import Layout
 from jobd.service.local_node import drained_by_uninstall, running_node, why_not_ready
 from jobd.service.packages import install_packages
 from jobd.service.plan import Plan, make_plan
@@ -37,6 +37,7 @@ from jobd.service.restoring import check_restore, restore_service
 from jobd.service.sharing import share
 from jobd.service.systemd import Systemd
 from jobd.service.wsl import is_under_wsl, windows_steps
+from jobd.system.user_folders import SYSTEM_USER
 from jobd.tls.recovery_key import RecoveryKey
 
 Say = Callable[[str], None]

@@ -13,11 +13,10 @@ from actors.errors import ConfigError
 from jobd import config as configuration
 from jobd.config import Config, NodeSection
 from jobd.discovery import SYSTEM_DATA
-from jobd.system.user_folders import config_folder, state_folder
+from jobd.system.user_folders import SYSTEM_HOME, config_folder, state_folder
 
 UNIT: Final = "jobd.service"
 SOCKET_UNIT: Final = "jobd.socket"
-SYSTEM_USER: Final = "jobd"
 
 
 class Layout(NamedTuple):
@@ -64,7 +63,7 @@ SYSTEM: Final = Layout(
     unit=Path("/etc/systemd/system", UNIT),
     polkit_rule=Path("/etc/polkit-1/rules.d/50-jobd.rules"),
     old_polkit_rule=Path("/etc/polkit-1/localauthority/50-local.d/jobd.pkla"),
-    home=Path("/var/lib/jobd-home"),
+    home=SYSTEM_HOME,
     root=Path("/"),
 )
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from actors.limits import SHUTDOWN_GRACE_S
 from jobd.doctor.apparmor import UNIT_SETTING
-from jobd.service.layout import SYSTEM_USER
+from jobd.system.user_folders import SYSTEM_USER
 
 # Before `DelegateSubgroup`, systemd can't restart a service that has divided its cgroup among jobs.
 DELEGATES_SINCE: Final = 254

@@ -5,6 +5,10 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping
 from pathlib import Path
+from typing import Final
+
+SYSTEM_USER: Final = "jobd"
+SYSTEM_HOME: Final = Path("/var/lib/jobd-home")  # of that user, for the system service's jobs
 
 
 def config_folder(env: Mapping[str, str]) -> Path:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import stat
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Container
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -16,12 +16,15 @@ from actors.errors import Conflict
 WORTH_LISTING_BYTES: Final = 2**20
 
 
-def size_of(top: Path, check: Callable[[], None] = lambda: None) -> int:
+def size_of(
+    top: Path, check: Callable[[], None] = lambda: None, without: Container[str] = ()
+) -> int:
     """Return the space of the readable files in a tree. Hard links share their file's space."""
     size_bytes, left = 0, [str(top)]
     while left:
         check()
-        path = left.pop()
+        if (path := left.pop()) in without:
+            continue
         with suppress(OSError):
             status = os.lstat(path)
             if stat.S_ISDIR(status.st_mode):
@@ -60,16 +63,13 @@ class OtherData:
         return await asyncio.to_thread(self._items)
 
     def _items(self) -> list[DiskItem]:
-        covered = {path for pattern in self._covered for path in self._data.glob(pattern)}
-        items = []
-        for entry in self._data.iterdir():
-            is_split = any(each.parent == entry for each in covered)
-            parts = set(entry.iterdir() if is_split else [entry]) - covered
-            if (size := sum(map(size_of, parts))) >= WORTH_LISTING_BYTES:
-                items.append(
-                    DiskItem(kind="data", name=entry.name, size_bytes=size, kept_for="the node")
-                )
-        return items
+        covered = {str(path) for pattern in self._covered for path in self._data.glob(pattern)}
+        sizes = {each.name: size_of(each, without=covered) for each in self._data.iterdir()}
+        return [
+            DiskItem(kind="data", name=name, size_bytes=size, kept_for="the node")
+            for name, size in sizes.items()
+            if size >= WORTH_LISTING_BYTES
+        ]
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
         """Refuse, because each entry has its own retention."""

@@ -21,32 +21,38 @@ from actors.folders.removing import remove_tree
 from actors.model.spec import JobSpec
 
 _CACHE: Final = "cache"
+_ISOLATED: Final = "isolated"
 _IN_USE: Final = "a job is using it"
 
 
 class Environments:
-    """Implements `DiskUser`. `root` has a folder of environments for each user."""
+    """Implements `DiskUser`. `root` has a folder for each user, and one for isolated jobs."""
 
-    def __init__(self, root: Path, running: RunningJobs) -> None:
+    def __init__(self, root: Path, running: RunningJobs, isolates_all: bool = False) -> None:
+        self._isolates_all = isolates_all
         self._root = root
         self._running = running
 
-    def _jobs(self) -> str:
-        """Name the jobs that may be using an environment."""
-        jobs = [job for job, spec in self._running().items() if _may_have_one(spec)]
-        return " or ".join(f"job {job}" for job in jobs[:3])
+    def _jobs(self) -> dict[bool, str]:
+        """Name the jobs that may be using an environment, by whether it is an isolated one."""
+        jobs: dict[bool, list[str]] = {False: [], True: []}
+        for job, spec in self._running().items():
+            if _may_have_one(spec):
+                jobs[self._isolates_all or spec.isolated].append(f"job {job}")
+        return {is_isolated: " or ".join(names[:3]) for is_isolated, names in jobs.items()}
 
     async def items(self) -> list[DiskItem]:
         """List the environments. The cache has links to their files, so it counts as the oldest."""
         return await asyncio.to_thread(list, self._items(self._jobs()))
 
-    def _items(self, jobs: str) -> Iterator[DiskItem]:
+    def _items(self, users: dict[bool, str]) -> Iterator[DiskItem]:
         for path in self._root.glob("*/*"):
             if path.name == "interpreters" or path.is_symlink() or not path.is_dir():
                 continue
+            jobs = users[path.parent.name == _ISOLATED]
             try:
-                with _exclusively(path, has_jobs=bool(jobs)):
-                    kept_for = ""
+                with _exclusively(path, has_jobs=False):
+                    kept_for = f"{jobs}, perhaps" if jobs and _is_recent(path) else ""
             except Conflict:
                 kept_for = jobs or "an idle Python process"
             yield DiskItem(
@@ -60,7 +66,9 @@ class Environments:
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
         """Delete an environment, unless a job has chosen it since it was listed."""
-        await asyncio.to_thread(_delete, self._root / item.name, item.used_ms, bool(self._jobs()))
+        path = self._root / item.name
+        jobs = self._jobs()[path.parent.name == _ISOLATED]
+        await asyncio.to_thread(_delete, path, item.used_ms, bool(jobs))
 
 
 def _may_have_one(spec: JobSpec) -> bool:
@@ -83,8 +91,7 @@ def _delete(path: Path, used_ms: int, has_jobs: bool) -> None:
 @contextmanager
 def _exclusively(path: Path, *, has_jobs: bool) -> Iterator[None]:
     """Hold the locks of a folder's installers and interpreters. Raises Conflict."""
-    is_recent = time.time() - _used_ms(path / READY) / 1000 < limits.PYTHON_INSTALL_S
-    if (has_jobs and is_recent) or has_process(path):  # a job that is starting holds no lock yet
+    if (has_jobs and _is_recent(path)) or has_process(path):
         raise Conflict(_IN_USE)
     own = (path.with_suffix(".lock"), path / READY)
     with ExitStack() as locks:
@@ -98,6 +105,11 @@ def _exclusively(path: Path, *, has_jobs: bool) -> Iterator[None]:
             except BlockingIOError:
                 raise Conflict(_IN_USE) from None
         yield
+
+
+def _is_recent(path: Path) -> bool:
+    """Return whether a job that is starting may have chosen it. Such a job holds no lock yet."""
+    return time.time() - _used_ms(path / READY) / 1000 < limits.PYTHON_INSTALL_S
 
 
 def _used_ms(mark: Path) -> int:

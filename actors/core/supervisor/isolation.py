@@ -12,6 +12,7 @@ from actors.core.supervisor.machine_variables import CACHE_FOLDERS
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import Conflict
 
+ISOLATED_HOME: Final = "isolated/home"  # in the data directory
 ISOLATED_JOBS: Final = "isolated"  # among a node's executors, if it can isolate jobs
 WITHOUT_USER: Final = "an isolated job runs as the node's user, so it can't have a `user`"
 PROCESS_TYPES: Final = frozenset(("command", "python"))  # the job types that can be isolated
@@ -39,7 +40,7 @@ def isolated(launch: Launch, rules: IsolationRules) -> Launch:
 
 def home_of(isolation: Isolation) -> str:
     """Return the home directory of a node's isolated jobs."""
-    return f"{isolation.data}/isolated/home"
+    return f"{isolation.data}/{ISOLATED_HOME}"
 
 
 def isolated_variables(inherited: Mapping[str, str], isolation: Isolation) -> dict[str, str]:

@@ -28,6 +28,7 @@ class PruneBody(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_
     build_cache: bool = False
     dry_run: bool = False
     checkpoints: _Names = ()
+    caches: _Names = ()
 
 
 async def get_node_disk(call: Call[ReadQuery, None]) -> Reply:
@@ -52,6 +53,7 @@ async def prune_node(call: Call[ChangeQuery, PruneBody]) -> Reply:
         "volume": asked.volumes,
         "image": asked.images,
         "checkpoint": asked.checkpoints,
+        "cache": asked.caches,
     }
     named = [(kind, name) for kind, names in kinds.items() for name in names]
     if asked.build_cache:

@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 from actors import limits
+from actors.core.job.display_name import display_name
 from actors.core.storage.disk_users import DiskItem, Disks
+from actors.core.store.view import View
+from actors.model import keys
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.views.disk_views import DiskItemView, DiskReport, DiskView
 
 
-def disk_report(disks: Disks, items: list[DiskItem], problems: list[str]) -> DiskReport:
+def disk_report(
+    disks: Disks, items: list[DiskItem], problems: list[str], view: View | None = None
+) -> DiskReport:
     """Return the report on some items."""
     largest = sorted(items, key=lambda e: (-e.size_bytes, e.kind, e.name))[: limits.DISK_ITEMS]
     return DiskReport(
@@ -24,12 +29,17 @@ def disk_report(disks: Disks, items: list[DiskItem], problems: list[str]) -> Dis
             for name, disk in (("data", disks.data), ("engine", disks.engine))
             if disk is not None
         ],
-        [_item_view(item) for item in largest],
+        [_item_view(item, view) for item in largest],
         len(items) - len(largest),
         problems,
     )
 
 
-def _item_view(item: DiskItem) -> DiskItemView:
+def _item_view(item: DiskItem, view: View | None) -> DiskItemView:
     used_at, user = stamp_or_none(item.used_ms), item.kept_for or None
-    return DiskItemView(item.kind, item.name, item.size_bytes, used_at, item.is_spare, user)
+    is_of_job = item.kind in ("checkpoint", "folder")
+    job = view.get(keys.job(item.name)) if view is not None and is_of_job else None
+    job_name = display_name(job.noun) if job else None
+    return DiskItemView(
+        item.kind, item.name, item.size_bytes, used_at, item.is_spare, user, job_name
+    )

@@ -24,6 +24,8 @@ class DiskItemView(msgspec.Struct, frozen=True):
     """Something that takes space, such as an `image`, a `volume` or an `environment`.
 
     A `spare` item can be recreated. An item can't be deleted while it is `in_use_by` something.
+    The `name` of a `checkpoint` or a `folder` is its job's id. `job_name` is null once the job has
+    moved to the history.
     """
 
     kind: str
@@ -32,6 +34,7 @@ class DiskItemView(msgspec.Struct, frozen=True):
     used_at: str | None
     spare: bool
     in_use_by: str | None
+    job_name: str | None = None
 
 
 class DiskReport(msgspec.Struct, frozen=True):

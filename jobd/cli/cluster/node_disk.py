@@ -32,6 +32,7 @@ _DISKS: Final[tuple[Column, ...]] = (
 _ITEMS: Final[tuple[Column, ...]] = (
     ("KIND", lambda item: item["kind"]),
     ("NAME", lambda item: item["name"]),
+    ("JOB", lambda item: item.get("job_name") or ""),
     ("SIZE", lambda item: size_text(item["size_bytes"])),
     ("USED", lambda item: age(item["used_at"])),
     ("IN USE BY", lambda item: item["in_use_by"]),
@@ -67,6 +68,13 @@ def disk(session: Session, reference: str, form: str) -> None:
     metavar="JOB_ID",
     help="Delete this finished job's checkpoint.",
 )
+@click.option(
+    "--cache",
+    "caches",
+    multiple=True,
+    metavar="NAME",
+    help="Delete this cache of the jobs, such as home/huggingface.",
+)
 @click.option("--build-cache", is_flag=True, help="Delete Docker's unused build cache.")
 @click.option("--dry-run", is_flag=True, help="Only show what would be deleted.")
 @output_option
@@ -78,8 +86,9 @@ def prune(session: Session, /, reference: str, form: str, **asked: Any) -> None:
     Python environments and spare copies of files. If you name items, it deletes only those. The
     exit code is 1 if an item is missing, is in use, or can't be deleted.
     """
-    if not asked["checkpoints"]:  # older nodes reject the field
-        del asked["checkpoints"]
+    for key in ("checkpoints", "caches"):  # older nodes reject these fields
+        if not asked[key]:
+            del asked[key]
     report = session.client.call(Ops.prune_node(node_id(session, reference), body=asked))
     verb = "would delete" if asked["dry_run"] else "deleted"
     lines = [
@@ -114,7 +123,7 @@ def _deleted_with(item: dict[str, Any]) -> str:
         return ""
     if item["spare"]:
         return "prune"
-    if item["kind"] == "cache":
+    if (item["kind"], item["name"]) == ("cache", "build"):
         return "prune --build-cache"
-    has_flag = item["kind"] in ("volume", "image", "folder", "checkpoint")
+    has_flag = item["kind"] in ("volume", "image", "folder", "checkpoint", "cache")
     return f"prune --{item['kind']}" if has_flag else ""

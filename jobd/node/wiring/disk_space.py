@@ -18,9 +18,11 @@ from actors.backends.disk_reserve import Reserve
 from actors.backends.disk_users.directories import OldLogs, OtherData
 from actors.backends.disk_users.engine import EngineData, Images, open_store, with_engine
 from actors.backends.disk_users.environments import Environments
+from actors.backends.disk_users.model_caches import CACHES, ModelCaches
 from actors.core.job.work import load_job
 from actors.core.storage.disk_users import Disks, DiskUser, ResultOwner
 from actors.core.store.view import View
+from actors.core.supervisor.isolation import ISOLATED_HOME
 from actors.core.text.sizes import size_text
 from actors.errors import AskTimeout, Busy, ConfigError, JobdError
 from actors.execution.disk_cleaner import DiskCleaner, Outcome
@@ -34,6 +36,7 @@ from jobd.api.views.disk_views import DiskReport
 from jobd.node.data.data_directory import RESERVE, NodeDirectory
 from jobd.node.wiring.actors import PinnedActors
 from jobd.system.atomic_file import write_atomically
+from jobd.system.user_folders import SYSTEM_HOME, SYSTEM_USER
 
 # These entries of the data directory have users of their own.
 _COVERED: Final = (
@@ -65,24 +68,42 @@ def set_floor(data: Path, min_free_bytes: int | None) -> None:
     write_atomically(data / MIN_FREE, content)
 
 
+def job_homes(data: Path) -> dict[str, Path]:
+    """Return the homes that only jobs use. A node that a person runs has that person's home."""
+    homes, home = {"isolated": data / ISOLATED_HOME}, Path(os.environ.get("HOME", ""))
+    # The service of release 0.2.0 has its data directory as its home.
+    if home == SYSTEM_HOME or (home == data and os.environ.get("USER") == SYSTEM_USER):
+        homes["home"] = home
+    return homes
+
+
 class DiskSpace:
     """Implements `NodeDisk`, and cleans the disks when they are low. Its lists may still grow."""
 
     def __init__(
-        self, host: LoopHost, view: View, directory: NodeDirectory, users: list[DiskUser]
+        self,
+        host: LoopHost,
+        view: View,
+        directory: NodeDirectory,
+        users: list[DiskUser],
+        isolates_all: bool = False,
     ) -> None:
         data = directory.path
         self._host = host
+        self._view = view
         self._loop = asyncio.get_running_loop()
         self._directory = directory
         self._running = partial(_running_jobs, view, directory.node_id)
         self._reserve = Reserve(data / RESERVE)
         self._reserve.release()  # a node that restarts in place may have left it
         self._users = users
-        users.append(Environments(data / "python/environments", self._running))
+        users.append(Environments(data / "python/environments", self._running, isolates_all))
         users.append(OldLogs(data / "joblogs"))
         self.owners: list[ResultOwner] = []
-        self._manual: list[DiskUser] = [OtherData(data, _COVERED)]
+        homes = job_homes(data)
+        inside = (each.relative_to(data) for each in homes.values() if each.is_relative_to(data))
+        covered = (*_COVERED, *(str(each / CACHES) for each in inside))
+        self._manual: list[DiskUser] = [OtherData(data, covered), ModelCaches(homes)]
         self._cleaner = DiskCleaner(host.clock, self._measure, users, self._manual, self.owners)
         self.make_room = self._cleaner.make_room
         self._engine_roots: list[Path] = []
@@ -172,8 +193,9 @@ class DiskSpace:
     async def _reported(self, kind: str) -> DiskReport:
         try:
             async with asyncio.timeout(limits.DISK_REQUEST_S):
-                outcome = await asyncio.shield(self._tasks[kind])
-                return disk_report(await asyncio.to_thread(self._measure), *outcome)
+                items, problems = await asyncio.shield(self._tasks[kind])
+                disks = await asyncio.to_thread(self._measure)
+                return disk_report(disks, items, problems, self._view)
         except TimeoutError:
             raise AskTimeout(
                 f"the {kind} did not finish within {limits.DISK_REQUEST_S} s (DISK_REQUEST_S)",

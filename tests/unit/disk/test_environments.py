@@ -24,6 +24,10 @@ def listed(root, running=dict):
     return {item.name: item for item in asyncio.run(Environments(root, running).items())}
 
 
+def python_job(isolated):
+    return lambda: {"7": SimpleNamespace(type="python", isolated=isolated)}
+
+
 def delete(root, item):
     asyncio.run(Environments(root, dict).delete(item, 0))
 
@@ -50,4 +54,13 @@ def test_a_job_that_is_starting_keeps_its_environment(root):
     os.utime(root / "0/a/ready")
     with pytest.raises(Conflict):
         delete(root, item)
-    assert listed(root, lambda: {"7": SimpleNamespace(type="python")})["0/a"].kept_for == "job 7"
+    assert listed(root, python_job(isolated=False))["0/a"].kept_for == "job 7, perhaps"
+
+
+@pytest.mark.parametrize(("isolated", "is_forced"), [(False, False), (True, False), (False, True)])
+def test_a_job_keeps_no_environment_that_it_cannot_have(root, isolated, is_forced):
+    (root / "isolated/a").mkdir(parents=True)
+    (root / "isolated/a/ready").touch()
+    items = asyncio.run(Environments(root, python_job(isolated), is_forced).items())
+    kept = [item.name for item in items if item.kept_for]
+    assert kept == ["isolated/a" if isolated or is_forced else "0/a"]

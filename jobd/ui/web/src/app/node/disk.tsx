@@ -16,7 +16,7 @@ import type { DiskItemView, DiskReport } from "@/lib/schema";
 import { useMissingScope } from "@/lib/session";
 
 const NAMED_AFTER_JOBS = ["checkpoint", "folder"];
-const DELETED_BY_NAME = [...NAMED_AFTER_JOBS, "volume", "image"];
+const DELETED_BY_NAME = [...NAMED_AFTER_JOBS, "volume", "image", "cache"];
 
 /** Return an item's name for people, and the job that the item belongs to. */
 function useItemName({ kind, name }: DiskItemView) {
