@@ -130,6 +130,20 @@ class Session:
             found = self._only("job", f"{reference}.py", ended, resume_in)  # named after its script
         return found or self.job_id(reference)
 
+    def source_job(self, reference: str, places: Sequence[str | Path]) -> str:
+        """Resolve the job whose artifacts another gets. A name prefers the jobs from `places`."""
+        job_id = self.job_id(reference)
+        if newest := self.listed.get(job_id):
+            folders, job = list(map(os.path.realpath, places)), newest
+            if _folder_of(newest) not in folders:
+                named = Ops.list_jobs(limit=limits.LIST_ITEMS, **filters_for(reference))
+                own = (e for e in self.client.call(named)["items"] if _folder_of(e) in folders)
+                job = next(own, newest)
+            job_id, folder = job["id"], _folder_of(job)
+            origin = f", sent from {folder}" if folder and folder not in folders else ""
+            note(f"jobctl: using the artifacts of job {job_id} ({job['state']}{origin})")
+        return job_id
+
     def one_run(self, reference: str, *, ended: bool | None = None) -> str:
         """Resolve a reference to exactly one run, as `one_job` does for jobs."""
         if "/" in reference:

@@ -249,11 +249,13 @@ def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:
             remedy="Put the spec in a file.",
             exit_code=USAGE,
         )
-    if request.resume is None:
-        return request
+    session = ctx.ensure_object(Session)
     beside_file = [Path(request.file).parent] if request.file else []
     places = [options["project"]] if options["project"] else [Path(), *beside_file]
-    job_id = ctx.ensure_object(Session).one_job(request.resume, ended=True, resume_in=places)
+    options["from_jobs"] = [session.source_job(each, places) for each in options["from_jobs"]]
+    if request.resume is None:
+        return request
+    job_id = session.one_job(request.resume, ended=True, resume_in=places)
     if job_id != request.resume:
         note(f"jobctl: resuming job {job_id}")
     return request._replace(resume=job_id)

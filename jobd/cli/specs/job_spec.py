@@ -15,7 +15,7 @@ from typing import Any, Final, TypeVar
 
 import click
 
-from jobd.cli.base.complete import POOL
+from jobd.cli.base.complete import JOB, POOL
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key, read_argument
 from jobd.cli.base.options import input_option, no_cache_option
@@ -226,6 +226,15 @@ _OPTIONS: Final = (
         help="Copy this file or folder into the job's working directory. Repeatable.",
     ),
     click.option(
+        "--from-job",
+        "from_jobs",
+        multiple=True,
+        type=JOB,
+        metavar="JOB",
+        help="Copy this finished job's artifacts into the working directory, without downloading "
+        "them. They replace sent files with the same paths. Repeatable.",
+    ),
+    click.option(
         "--dataset",
         "datasets",
         multiple=True,
@@ -378,7 +387,11 @@ def keys_of(options: dict[str, Any]) -> dict[str, Any]:
         "project": options["project"],
         "extras": list(options["extras"]),
         "groups": list(options["groups"]),
-        "files": [*options["send"], *map(_dataset, options["datasets"])],
+        "files": [
+            *options["send"],
+            *({"job": each} for each in options["from_jobs"]),
+            *map(_dataset, options["datasets"]),
+        ],
         "artifacts": list(options["get"]),
         "cache": _given(ttl=options["cache"], version=options["cache_version"]),
         "user": options["user"],
