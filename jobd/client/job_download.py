@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -12,7 +12,7 @@ from actors.errors import Forbidden, InvalidInput, NotFound
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
 from jobd.client.operation import Operation, as_it_is, body_of, json_body
-from jobd.files.download import Download, write_replanning
+from jobd.files.download import Download, ReadChunks, write_replanning
 from jobd.files.merge import Before
 from jobd.files.outcomes import Downloaded
 from jobd.files.received import Received
@@ -22,11 +22,13 @@ from jobd.files.transfer import Progress
 _MERGES: Final = 3  # tries, if local files change while they are being downloaded
 
 
-class _TaskFiles(NamedTuple):
+class TaskFiles(NamedTuple):
+    """A file set of one task."""
+
     task: int
     set: str
     skipped: list[str]
-    chunks: Callable[..., Operation[Any]]  # takes the body of a request for chunks
+    read_chunks: ReadChunks
 
 
 def open_folder(
@@ -58,13 +60,17 @@ class JobDownload:
     attempt: int | None = None
     progress: Progress | None = None
     checkpoint: bool = False
+    live: TaskFiles | None = None  # the files of a running task, which replace all of those
+    written: list[str] = field(default_factory=list)  # the paths, once they are in the folder
 
     def write(
         self, folder: Path, *, before: Before | None = None, overwrite: bool = False
     ) -> Downloaded:
         """Write the files, or resume writing them. Raises NotFound, Conflict, ReadOnly."""
         job, is_cut_off = self._job()
-        if self.checkpoint:
+        if self.live:
+            sets = [self.live]
+        elif self.checkpoint:
             sets = self._checkpoints(job or {})
         else:
             sets = self._kept() if self.is_kept else self._artifacts(is_cut_off)
@@ -76,9 +82,9 @@ class JobDownload:
         spec = job["spec"] if job and not self.checkpoint else None
         sent, received = Sent(spec, folder, self._read_listing), Received(folder)
 
-        def plan(files: _TaskFiles) -> Download:
+        def plan(files: TaskFiles) -> Download:
             return Download(
-                lambda wanted: self.call(files.chunks(body={"digests": wanted}).reading(body_of)),
+                files.read_chunks,
                 files.set,
                 folder,
                 self.paths,
@@ -95,6 +101,7 @@ class JobDownload:
             for files, planned in zip(sets, plans, strict=True):
                 again = partial(plan, files)
                 done.append(write_replanning(planned, again, tries, self.warn, self.progress))
+                self.written += planned.paths
                 for skipped in files.skipped:
                     self.warn(f"the node could not keep {skipped}")
         return Downloaded(
@@ -112,7 +119,7 @@ class JobDownload:
             return None, False
         return json_body(reply), "X-JobD-Stale" in reply.headers
 
-    def _artifacts(self, is_cut_off: bool) -> list[_TaskFiles]:
+    def _artifacts(self, is_cut_off: bool) -> list[TaskFiles]:
         """Return the artifacts of each task. Uncollected files replace an earlier attempt's."""
         listed = Ops.list_results(self.job_id, limit=500)
         if is_cut_off:
@@ -123,13 +130,13 @@ class JobDownload:
         for each in run_flow(all_items(listed), self.call):
             if self.task in (None, task := each["task"]):
                 chunks = partial(Ops.read_job_chunks, self.job_id, task=task)
-                sets[task] = _TaskFiles(task, each["set"], each["skipped"], chunks)
+                sets[task] = TaskFiles(task, each["set"], each["skipped"], self._reader(chunks))
         sets |= {each.task: each for each in self._uncollected()}
         if not sets:  # the node's error says why
             self.call(Ops.list_job_files(self.job_id, task=self.task, limit=1))
         return list(sets.values())
 
-    def _uncollected(self) -> Iterator[_TaskFiles]:
+    def _uncollected(self) -> Iterator[TaskFiles]:
         for folder in self._folders(task=self.task, uncollected=True):
             whose = f"the artifacts of task {folder['task']}" if folder["task"] else "the artifacts"
             try:
@@ -141,13 +148,13 @@ class JobDownload:
                 if folder["was_lost"]:
                     self.warn(f"{whose} may be incomplete, because their attempt was lost")
 
-    def _kept(self) -> list[_TaskFiles]:
+    def _kept(self) -> list[TaskFiles]:
         folders = self._folders() if self.task is None else []
         tasks = sorted({f["task"] for f in folders if self.attempt in (None, f["attempt"])})
         tasks = tasks or [self.task or 0]  # without any folder, the node's error says why
         return [self._open(task, self.attempt, path=tuple(self.paths)) for task in tasks]
 
-    def _checkpoints(self, job: dict[str, Any]) -> list[_TaskFiles]:
+    def _checkpoints(self, job: dict[str, Any]) -> list[TaskFiles]:
         kept = job.get("checkpoints", ()) if self.task is None else ()
         tasks = sorted(task for each in kept for task in each["tasks"])
         if not job and self.task is None:  # a restore may have undone it
@@ -164,12 +171,15 @@ class JobDownload:
             self.warn(f"node {node} is unreachable, and may keep files of the job")
         return list(page["items"])
 
-    def _open(self, task: int, attempt: int | None, **query: Any) -> _TaskFiles:
+    def _open(self, task: int, attempt: int | None, **query: Any) -> TaskFiles:
         opening = open_folder(self.job_id, self.progress, task=task, attempt=attempt, **query)
         found = run_flow(opening, self.call)
         query |= {"task": task, "attempt": found["attempt"]}
         chunks = partial(Ops.read_folder_chunks, self.job_id, **query)
-        return _TaskFiles(task, found["set"], found["skipped"], chunks)
+        return TaskFiles(task, found["set"], found["skipped"], self._reader(chunks))
+
+    def _reader(self, chunks: Callable[..., Operation[Any]]) -> ReadChunks:
+        return lambda wanted: self.call(chunks(body={"digests": wanted}).reading(body_of))
 
     def _read_listing(self, digest: str, chunk: str) -> bytes:
         data: bytes = self.call(Ops.get_listing_chunk(digest, chunk).reading(body_of))

@@ -61,6 +61,7 @@ class Download:
         self._present = Present(folder, taken, received.add)
         merge = Merge(entries, self._present, sent, received, inside, before, overwrite)
         self._entries = sorted(merge.entries, key=lambda entry: entry.path)
+        self.paths = [entry.path for entry in self._entries]
         self.warnings = list(merge.warnings())
         if cut_off := Links(wanted).dangling().keys() - Links(listing).dangling().keys():
             self.warnings.append(

@@ -1,7 +1,8 @@
-"""Collect the output of a command that the node itself runs in a job."""
+"""Collect the output of a command that JobD itself runs in a job."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import NamedTuple
 
 from actors.core.supervisor import shell_frames as frames
@@ -17,8 +18,13 @@ class CommandOutput(NamedTuple):
     complaint: str
 
 
-async def collect_output(shell: End, limit_bytes: int) -> CommandOutput:
-    """Read a shell until its command ends. The limit applies to each stream. Raises JobdError."""
+async def collect_output(
+    shell: End, limit_bytes: int, write: Callable[[bytes], object] | None = None
+) -> CommandOutput:
+    """Read a shell until its command ends. Raises JobdError.
+
+    The limit applies to each stream, unless `write` takes all of the standard output.
+    """
     reader, receipts = frames.ShellReader(), frames.Receipts()
     streams = {frames.STDOUT: bytearray(), frames.STDERR: bytearray()}
     while isinstance(data := await shell.receive(), bytes):
@@ -29,7 +35,10 @@ async def collect_output(shell: End, limit_bytes: int) -> CommandOutput:
                 complaint = (streams[frames.STDERR][-500:] + payload[1:]).decode(errors="replace")
                 return CommandOutput(payload[0], bytes(streams[frames.STDOUT]), complaint.strip())
             if kind in streams:
-                streams[kind] += payload[: limit_bytes - len(streams[kind])]
+                if write and kind == frames.STDOUT:
+                    write(payload)
+                else:
+                    streams[kind] += payload[: limit_bytes - len(streams[kind])]
                 receipts.add(len(payload))
         if receipt := receipts.frame():
             await shell.send(receipt)

@@ -12,6 +12,7 @@ from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_w
 from actors.core.job.work import Work
 from actors.core.store.level import level_of
 from actors.core.store.view import View
+from actors.core.text.tensorboard_names import is_event_file
 from actors.model import keys
 from actors.model.job import Job, Task
 from actors.model.leftovers import LEFTOVERS_SCHEMA, LeftFiles, Leftovers
@@ -30,6 +31,7 @@ class Tally:
         self.size_bytes = 0
         self.is_complete = False
         self._largest: list[tuple[int, str]] = []
+        self._events: tuple[str, ...] = ()
 
     def __bool__(self) -> bool:
         """Return whether there may be any files."""
@@ -41,12 +43,17 @@ class Tally:
             self.files += 1
             self.size_bytes += file.size_bytes
             self._largest = sorted([*self._largest, (-file.size_bytes, file.path)])[:_NAMED]
+            if is_event_file(file.path):
+                self._events = (file.path,)
         self.is_complete = True
 
     @property
     def paths(self) -> tuple[str, ...]:
-        """The paths of the largest files."""
-        return tuple(_shown(path) for _, path in self._largest)
+        """The paths of the largest files. One is for TensorBoard, if there is such a file."""
+        paths = [path for _, path in self._largest]
+        if self._events and not any(map(is_event_file, paths)):
+            paths[-1:] = self._events
+        return tuple(map(_shown, paths))
 
 
 def _shown(path: str) -> str:

@@ -50,8 +50,8 @@ class JobFiles:
             )
         elif job is not None and job.noun.state not in TERMINAL:
             remedy = (
-                "Wait for the job to finish. If it has a checkpoint, you can also hold it, and "
-                "get its files so far with `jobctl job download`."
+                "Wait for the job to finish. While it runs on a node, `jobctl job download` gets "
+                "the files that it has written so far."
             )
         elif job is not None and job.noun.reason == "artifacts":
             remedy = (

@@ -253,7 +253,10 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
         if spec.placement.pool is not None:
             remedy = "A job in a pool leaves its folder only if it is resumable (--resumable)."
     elif find_job(view, job_id).noun.state not in TERMINAL:
-        remedy = "Wait for the job to end, or look inside with `jobctl job exec`."
+        remedy = (
+            "Wait for the job to end, or read a running task with "
+            "`jobctl job download --folder --task N`."
+        )
     else:
         remedy = (
             "A node keeps a folder only after a failure or an unmatched pattern, or with the "

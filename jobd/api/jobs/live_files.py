@@ -26,6 +26,9 @@ from jobd.tunnel.command_output import collect_output
 
 # Each script gets a path and the most bytes to print.
 _MISSING: Final = 44
+_ENTER_CHECKPOINT: Final = (
+    f'[ -d "$JOBD_CHECKPOINT" ] && cd "$JOBD_CHECKPOINT" || exit {_MISSING}\n'
+)
 _READ: Final = f'[ -f "$1" ] || exit {_MISSING}; exec head -c "$2" "$1"'
 # A link is listed twice: as a link, and then as its target if that exists. BSD's stat has no -c.
 _LIST: Final = f"""
@@ -46,9 +49,10 @@ _TYPES: Final[dict[str, Literal["file", "folder", "link"]]] = {
 
 
 class LivePathQuery(TunnelQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """`path` is relative to the job's working directory."""
+    """`path` is relative to the job's working directory, or else to its `checkpoint`."""
 
     path: Annotated[str, Meta(max_length=limits.FILE_PATH_BYTES)] = ""
+    checkpoint: bool = False
 
 
 class LiveFileQuery(LivePathQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -85,14 +89,16 @@ async def get_live_file(call: Call[LiveFileQuery, None]) -> Reply:
     if len(data) == too_many:
         raise TooLarge(
             f"{call.query.path} has more than {limits.LIVE_FILE_BYTES} bytes (LIVE_FILE_BYTES)",
-            remedy="Copy it with `jobctl job exec JOB -- cat PATH < /dev/null > FILE`.",
+            remedy="Get it with `jobctl job download JOB PATH`.",
         )
     return Reply(data, headers={"Content-Disposition": "attachment"})
 
 
 async def _run(call: Call[Any, None], script: str, noun: str, limit_bytes: int) -> bytes:
     path = call.query.path
-    missing = NotFound(f"the working directory of job {call.path('id')} has no {noun} {path!r}")
+    place = "checkpoint" if call.query.checkpoint else "working directory"
+    script = _ENTER_CHECKPOINT * call.query.checkpoint + script
+    missing = NotFound(f"the {place} of job {call.path('id')} has no {noun} {path!r}")
     if "\0" in path or ".." in names_of(path):
         raise missing
     command = Shell(("sh", "-c", script, "sh", f"./{path}", str(limit_bytes)), None)

@@ -1,15 +1,19 @@
-"""`jobctl job files` and `job download`: list and fetch the files that a job has left."""
+"""`jobctl job files` and `job download`: list and fetch the files of a job."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import posixpath
+import shlex
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
 from actors.core.text.sizes import size_text
-from actors.errors import JobdError
+from actors.core.text.tensorboard_names import is_event_file
+from actors.errors import JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
@@ -17,14 +21,16 @@ from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.leaving import staying_for_artifacts
-from jobd.cli.jobs.left_files import mention_folder, mention_leftovers
+from jobd.cli.jobs.left_files import mention_folder, mention_leftovers, mention_tensorboard
 from jobd.cli.specs.job_spec import with_slashes
 from jobd.client.endpoints import Ops
 from jobd.files.sizes import files_text
 
 if TYPE_CHECKING:
+    from jobd.cli.jobs.live_files import LiveFiles
     from jobd.files.merge import Before
 
+_T = TypeVar("_T")
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("PATH", lambda item: item["path"] + ("/" if item["type"] == "folder" else "")),
     ("SIZE", lambda item: size_text(item["size_bytes"]) if item["type"] == "file" else ""),
@@ -35,11 +41,9 @@ _folder_option = click.option(
     "--folder",
     "is_kept",
     is_flag=True,
-    help="Read the working directory that the job's node has kept.",
+    help="Read the job's working directory, if it is running or its node has kept it.",
 )
-_checkpoint_option = click.option(
-    "--checkpoint", is_flag=True, help="Read the checkpoint of a job that isn't running."
-)
+_checkpoint_option = click.option("--checkpoint", is_flag=True, help="Read the job's checkpoint.")
 _attempt_option = click.option(
     "--attempt",
     type=click.IntRange(1),
@@ -52,6 +56,31 @@ def _check_source(is_kept: bool, attempt: int | None, checkpoint: bool) -> None:
         raise Failure("--folder can't be combined with --checkpoint", exit_code=USAGE)
     if attempt is not None and not is_kept:
         raise Failure("--attempt works only with --folder", exit_code=USAGE)
+
+
+def _while_running(
+    client: Client,
+    job_id: str,
+    task: int | None,
+    checkpoint: bool,
+    read: Callable[[LiveFiles, dict[str, Any]], _T],
+) -> tuple[LiveFiles, _T] | None:
+    """Read a job's current files, given its spec. Return None if only stored files can be read."""
+    try:
+        job = client.call(Ops.get_job(job_id))
+    except JobdError:  # its artifacts may have outlived its record
+        return None
+    if job["state"] != "running" or (task is None and job["tasks"] > 1):
+        return None
+    from jobd.cli.jobs.live_files import LiveFiles
+
+    try:
+        live = LiveFiles(client, job, task or 0, checkpoint)
+        return live, read(live, job["spec"])
+    except JobdError as error:
+        if job["tasks"] == 1:  # a fan-out's task may have finished
+            warn(f"the current files of the running job can't be read: {error.message}")
+        return None
 
 
 @click.command()
@@ -77,22 +106,39 @@ def files(
     cursor: str | None,
     form: str,
 ) -> None:
-    """List the files that a job has left, or those at or below PATH."""
+    """List the files that a job has left, or those at or below PATH.
+
+    For a running job, this lists one folder of its working directory.
+    """
     _check_source(is_kept, attempt, checkpoint)
     client, job_id = session.client, session.job_id(reference)
-    listed = Ops.list_job_files(job_id, path=path, task=task)
-    if is_kept or checkpoint:
-        from jobd.cli.base.transfers import transferring
-        from jobd.client.job_download import open_folder
+    running = not (attempt or cursor) and _while_running(
+        client, job_id, task, checkpoint, lambda live, _: live.listing(path or "")
+    )
+    if running and (running[1] or is_kept or checkpoint):
+        if path and not running[1]:
+            raise _unwritten(job_id, [path])
+        note("jobctl: the job is running, so its files may change; name a folder to look inside")
+        if len(running[1]) > limit:
+            note(f"jobctl: there are {len(running[1]):,} entries; raise --limit, or give a pattern")
+        body: dict[str, Any] = {"items": running[1][:limit], "next_cursor": None}
+    else:
+        listed = Ops.list_job_files(job_id, path=path, task=task)
+        if is_kept or checkpoint:
+            from jobd.cli.base.transfers import transferring
+            from jobd.client.job_download import open_folder
 
-        query = {"path": path or None, "task": task, "checkpoint": checkpoint or None}
-        with transferring("files") as progress:
-            found = client.run(open_folder(job_id, progress, attempt=attempt, **query))
-        listed = Ops.list_folder_files(job_id, attempt=found["attempt"], **query)
-    body = client.call(listed.with_query(limit=limit, cursor=cursor))
+            query = {"path": path or None, "task": task, "checkpoint": checkpoint or None}
+            with transferring("files") as progress:
+                found = client.run(open_folder(job_id, progress, attempt=attempt, **query))
+            listed = Ops.list_folder_files(job_id, attempt=found["attempt"], **query)
+        body = client.call(listed.with_query(limit=limit, cursor=cursor))
     print_items(form, body, kind="file", columns=_COLUMNS, key="path")
     if body["next_cursor"] and form in ("table", "wide"):
         note(f"jobctl: there are more files; continue with --cursor {body['next_cursor']}")
+    flags = " --folder" * is_kept + " --checkpoint" * checkpoint
+    flags += f" --task {task}" * bool(task) + f" --attempt {attempt}" * bool(attempt)
+    mention_tensorboard(job_id, flags, [each["path"] for each in body["items"]])
     session.mention_task(job_id)
     if not (body["items"] or is_kept or checkpoint):
         mention_folder(session.client, job_id)
@@ -135,17 +181,34 @@ def download(
     download is interrupted, run the same command again to resume it. Artifacts that could not be
     collected come from the job's node.
 
+    A running job sends its files as they are now, without an interruption. This needs `tar` in the
+    job and twice the files' size on your disk, and can't be resumed.
+
     If you have edited a file that the job left as it was sent, your version stays, even with
     --force.
     """
     _check_source(is_kept, attempt, checkpoint)
     job_id = session.job_id(reference)
+
+    def matches(live: LiveFiles, spec: dict[str, Any]) -> list[str]:
+        from jobd.cli.specs.resumed_spec import artifact_paths
+
+        patterns = paths or (["."] if is_kept or checkpoint else artifact_paths(spec))
+        return live.matching(patterns) if patterns else []
+
+    running = None if attempt else _while_running(session.client, job_id, task, checkpoint, matches)
+    if running and not running[1]:
+        if is_kept or checkpoint:
+            raise _unwritten(job_id, paths)
+        note("jobctl: the running attempt has no such artifacts yet")
+        running = None  # an earlier attempt may have left them
     unmatched = _fetch(
         session.client,
         job_id,
         paths,
         folder,
         force,
+        running=running,
         task=task,
         is_kept=is_kept,
         attempt=attempt,
@@ -160,6 +223,13 @@ def download(
             remedy=f"`jobctl job files {job_id}{flag}` lists them.",
             exit_code=NOT_FOUND,
         )
+
+
+def _unwritten(job_id: str, paths: Sequence[str]) -> NotFound:
+    return NotFound(
+        f"job {job_id} is running, and has written no {', '.join(paths) or 'files'} there yet",
+        remedy=f"`jobctl job files {job_id}` lists its working directory.",
+    )
 
 
 def before_get(paths: Sequence[str]) -> Before | None:
@@ -211,6 +281,7 @@ def _fetch(
     folder: Path,
     overwrite: bool = False,
     before: Before | None = None,
+    running: tuple[LiveFiles, list[str]] | None = None,
     **source: Any,
 ) -> Sequence[str]:
     """Download a job's files, and return the paths that matched nothing."""
@@ -220,7 +291,10 @@ def _fetch(
     from jobd.files.merge import FilesDiffer
 
     edited = edits_since_sending(client, job_id, folder)
-    with transferring("files") as meter:
+    with transferring("files") as meter, ExitStack() as stack:
+        if running:
+            note("jobctl: the job is running, so a file that it is writing may be incomplete")
+            source["live"] = stack.enter_context(running[0].fetched(running[1], folder, meter))
         wanted = JobDownload(client.persist, meter.warn, job_id, paths, progress=meter, **source)
         try:
             done = wanted.write(folder, before=before, overwrite=overwrite)
@@ -230,4 +304,7 @@ def _fetch(
     if done.files:
         note(f"jobctl: downloaded {files_text(done.files, done.size_bytes)} to {folder.absolute()}")
         warn_of_edits(edited)
+    if events := list(filter(is_event_file, wanted.written)):
+        logs = folder / posixpath.commonpath(list(map(posixpath.dirname, events)))
+        note(f"jobctl: to open TensorBoard: tensorboard --logdir {shlex.quote(str(logs))}")
     return done.unmatched

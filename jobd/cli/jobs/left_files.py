@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
+from actors.core.text.tensorboard_names import EVENT_FILES, is_event_file
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import note, warn
@@ -49,6 +50,17 @@ def note_left_files(job: dict[str, Any]) -> None:
             + f" and {others:,} more" * (others > 0),
             f"  jobctl job download {job['id']} {flags}",
         )
+        mention_tensorboard(job["id"], f" {flags}", left["paths"])
+
+
+def mention_tensorboard(job_id: str, flags: str, paths: Sequence[str]) -> None:
+    """Print the line that opens TensorBoard, if some of a job's files are meant for it."""
+    if events := list(filter(is_event_file, paths)):
+        tops = {path.partition("/")[0] if "/" in path else "…" for path in events}
+        top = f"{tops.pop()}/" if len(tops) == 1 and "…" not in tops else ""  # spares a long search
+        pattern = shlex.quote(top + EVENT_FILES)
+        download = f"jobctl job download {job_id}{flags} {pattern} --to tb/{job_id} --force"
+        note("jobctl: to open TensorBoard:", f"  {download} && tensorboard --logdir tb")
 
 
 def mention_folder(client: Client, job_id: str) -> None:

@@ -28,7 +28,7 @@ FOR_CLIENTS = {
 WITHOUT_CLIENT = {
     "for curl": "get_folder_archive get_job_archive get_job_file upload_archive receive_webhook",
     "for browsers": "create_session end_session get_series get_sign_in_choices stream_changes",
-    "for the UI's viewer": "get_live_file list_live_folder",
+    "for the UI's viewer": "get_live_file",
     "for other languages": "call_and_wait call_with_file get_outcome",
     "for `jobd.get_function`": "call_function",
     "for jobs": "put_registration delete_registration record_call",
@@ -45,7 +45,7 @@ ONLY_IN_LIBRARY = {
     " get_run_definition",
 }
 ONLY_IN_JOBCTL = {
-    "tunnels": "exec_in_job forward_port forward_server",
+    "tunnels": "exec_in_job forward_port forward_server list_live_folder",
     "logging in": "accept_invite sign_in start_sign_in",
     "backups": "delete_backup get_backup put_recovery_key read_backup stage_backup",
     "other methods cover them": "get_actor list_pipeline_runs list_records stream_broadcast",

@@ -10,6 +10,7 @@ function Place({ job, left }: { job: JobDetail; left: LeftFilesView }) {
   const jobctl = ["job", "download", job.id, `--${place}`];
   if (job.tasks > 1) jobctl.push("--task", `${task}`);
   if (place === "folder") jobctl.push("--attempt", `${attempt}`);
+  const events = [...jobctl, "**/*tfevents*", "--to", `tb/${job.id}`, "--force"];
   return (
     <>
       <p>
@@ -17,6 +18,9 @@ function Place({ job, left }: { job: JobDetail; left: LeftFilesView }) {
         {files > paths.length && ` and ${count(files - paths.length, "other")}`}
       </p>
       <Snippet text={asJobctl({ path: "", jobctl })} />
+      {paths.some((path) => /tfevents[^/]*$/.test(path)) && (
+        <Snippet text={`${asJobctl({ path: "", jobctl: events })} && tensorboard --logdir tb`} />
+      )}
     </>
   );
 }

@@ -16,8 +16,8 @@ export const hasLiveFolder = (job: JobDetail) =>
   job.state === "running" && !job.pool && ["command", "python", "container"].includes(job.type);
 
 function CopyCommand({ id, task, path }: Place & { path: string }) {
-  const jobctl = ["job", "exec", "--task", `${task}`, id, "--", "tar", "-c", `./${path}`];
-  return <Snippet text={`${asJobctl({ path: "", jobctl })} < /dev/null > file.tar`} />;
+  const jobctl = ["job", "download", id, "--task", `${task}`, "--folder", `./${path}`];
+  return <Snippet text={asJobctl({ path: "", jobctl })} />;
 }
 
 export function LiveFolder({ place }: { place: Place }) {
