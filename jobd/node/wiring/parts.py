@@ -123,9 +123,8 @@ class NodeParts:
         self.files = NodeFiles(self.host, self.state, self.peers, self.chunks, copied_bytes)
         logs = UnknownLogs(self.host, directory, self.files, self.outputs)
         self.switch = ClusterSwitch(config, directory, self.state, self.group, self.links, logs)
-        self.space = DiskSpace(
-            self.host, self.state, directory, self.disk_users, config.execution.isolate
-        )
+        isolates_all = config.execution.isolate
+        self.space = DiskSpace(self.host, self.state, directory, self.disk_users, isolates_all)
         self.files.holdings.clean_disk = self.space.make_room
         self.history = HistoryProcess(self.host, directory, config, disk_usage)
         self.served: dict[str, Served] = {}
