@@ -146,3 +146,13 @@ def test_an_evacuation_takes_private_files_that_a_job_has_continued_without(pair
     first.ended(job)
     first.call("DELETE", f"/jobs/{job}")
     until(lambda: not any(any(each.data.glob(f"work/**/{job}.*")) for each in pair))
+
+
+def test_a_running_container_sends_its_private_files(node, tmp_path):
+    script = "umask 077; echo 41 > $JOBD_CHECKPOINT/weights; echo up; sleep 99 & wait"
+    job_id = submit(node, script, user="1000:1000", checkpoint={})
+    until(lambda: any(line["text"] == "up\n" for line in node.logs(job_id)))
+    Jobctl(node.data)("job", "download", job_id, "--checkpoint", "--to", tmp_path, code=0)
+    node.call("POST", f"/jobs/{job_id}/cancel", {})
+    assert (tmp_path / "weights").read_text() == "41\n"
+    node.ended(job_id)

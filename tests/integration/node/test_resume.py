@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.errors import Conflict
+from actors.errors import Conflict, NotFound
 from jobd.client import Client
 
 # Each attempt adds an epoch, and the third epoch is the last.
@@ -108,11 +108,11 @@ def test_a_name_means_the_latest_job_of_a_training(client, jobctl):
     assert "2 jobs" in jobctl("job", "retry", "again", "--resume", code=64).err
 
 
-def test_a_running_job_must_be_held_for_a_download(client, jobctl):
+def test_the_library_reads_a_checkpoint_only_after_a_hold(client):
     job = client.wait(client.submit(SPEC | {"shell": "sleep 99"}), until="running")
-    said = jobctl("job", "files", job.id, "--checkpoint", code=66).err
+    with pytest.raises(NotFound, match=f"jobctl job hold {job.id}"):
+        list(client.list_files(job, checkpoint=True))
     client.cancel(job)
-    assert f"jobctl job hold {job.id}" in said
 
 
 def test_a_fixed_script_continues_and_its_model_comes_back(client, jobctl, tmp_path, monkeypatch):
