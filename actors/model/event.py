@@ -85,7 +85,7 @@ def is_where(data: Any, where: Where) -> bool:
 
     A path consists of names and list indexes, separated by dots. A boolean never equals a number.
     """
-    return all(_is_one_of(_at(data, path), wanted) for path, wanted in where)
+    return all(_is_one_of(value_at(data, path), wanted) for path, wanted in where)
 
 
 def cause_of(event: Event) -> Cause | None:
@@ -95,7 +95,8 @@ def cause_of(event: Event) -> Cause | None:
     return event.cause
 
 
-def _at(data: Any, path: str) -> Any:
+def value_at(data: Any, path: str) -> Any:
+    """Return the value at a filter's path, or MISSING."""
     return follow(data, path.removeprefix("$.").split("."))
 
 

@@ -2,7 +2,8 @@
 
 Rules of this file:
 W1  Nearly all records are at the head of the event log, so each new event is examined once for all
-    of them, and matched by its type. Lagging records have their own positions until they catch up.
+    of them, and looked up by its type and values. Lagging records have their own positions until
+    they catch up.
 W2  A record's position only moves over events that were examined for it. When a record is
     redefined, the search restarts from its stored position.
 W3  Matched events are kept until the record has passed them. At `_MATCHED` events, it falls behind.
@@ -14,9 +15,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
 from actors.core.trigger.firing import Record
-from actors.core.trigger.glob_index import GlobIndex
+from actors.core.trigger.source_index import SourceIndex
 from actors.model.event import Event, Place
 from actors.model.keys import Key
+from actors.model.trigger import EventSource
 
 _MATCHED: Final = 256
 _TYPES: Final = 16  # of a look at the bus; with more it gives all events
@@ -24,9 +26,9 @@ _TYPES: Final = 16  # of a look at the bus; with more it gives all events
 Wants = Callable[[Key[Record], Record, Event], bool]
 
 
-def _types(record: Record) -> tuple[str, ...]:
+def _source(record: Record) -> EventSource:
     assert record.events is not None, "only records that wait for events are watched"
-    return record.events.types
+    return record.events
 
 
 class Watching:
@@ -35,7 +37,7 @@ class Watching:
     def __init__(self, wants: Wants, records: Mapping[Key[Record], Record]) -> None:
         self._wants = wants
         self._records: dict[Key[Record], Record] = {}
-        self._index: GlobIndex[Key[Record]] = GlobIndex()
+        self._index: SourceIndex[Key[Record]] = SourceIndex()
         self._behind: dict[Key[Record], Place] = {}
         self.head: Place = min((record.after for record in records.values()), default=(0, 0))
         self.matched: dict[Key[Record], list[Event]] = {}  # those that found something
@@ -66,7 +68,7 @@ class Watching:
 
     def _add(self, key: Key[Record], record: Record) -> None:
         self._records[key] = record
-        self._index.add(_types(record), key)
+        self._index.add(_source(record), key)
         if record.after < self.head:
             self._behind[key] = record.after
 
@@ -74,7 +76,7 @@ class Watching:
         """Forget a record."""
         record = self._records.pop(key, None)
         if record is not None:
-            self._index.discard(_types(record), key)
+            self._index.discard(_source(record), key)
             self._behind.pop(key, None)
             self.matched.pop(key, None)
 
@@ -98,7 +100,7 @@ class Watching:
         if after != self.head:
             return  # it has started over since
         for event in events:
-            for key in self._index.find(event.type):
+            for key in self._index.find(event):
                 if key not in self._behind and self._take(key, event):
                     self._behind[key] = event.place
         self.head = max(self.head, upto)
@@ -131,7 +133,7 @@ class Watching:
 
     def types(self, keys: Iterable[Key[Record]]) -> tuple[str, ...]:
         """Return globs for what these wait for, () when it is simpler to look at all events."""
-        wanted = dict.fromkeys(type_ for key in keys for type_ in _types(self._records[key]))
+        wanted = dict.fromkeys(type_ for key in keys for type_ in _source(self._records[key]).types)
         return tuple(wanted) if len(wanted) <= _TYPES else ()
 
     def catch_up(
@@ -142,7 +144,7 @@ class Watching:
         for event in events:
             if event.place > self.head:
                 break
-            for key in self._index.find(event.type):
+            for key in self._index.find(event):
                 if key in left and event.place > left[key] and self._take(key, event):
                     self._behind[key] = event.place
                     del left[key]
