@@ -139,7 +139,9 @@ def test_a_step_waits_for_the_next_cron_time_after_its_needs(shop):
     "trigger",
     [
         {"delay": "1m"},
+        {"delayed": "1m"},
         {"at": "${inputs.order}"},
+        {"scheduled": "${inputs.order}"},
     ],
 )
 def test_a_step_waits_for_one_time(shop, trigger):
