@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import os
 import shutil
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -90,9 +90,15 @@ class OutputFiles:
             shutil.rmtree(self._path(job_id, 0).parent)
 
     @refusing("the output files")
-    def prune(self, now_ms: int, keep_s: int, keep_bytes: int) -> int:
+    def prune(
+        self,
+        now_ms: int,
+        keep_s: int,
+        keep_bytes: int,
+        is_kept: Callable[[str], bool] = lambda _: False,
+    ) -> int:
         """Drop the oldest jobs' outputs past these limits; return of how many jobs."""
-        found = sorted(self._sizes(), reverse=True)
+        found = sorted((each for each in self._sizes() if not is_kept(each[1])), reverse=True)
         total = gone = 0
         for ended_ms, job_id, size in found:
             total += size

@@ -123,6 +123,7 @@ class Keeping(NamedTuple):
 
     policy: Callable[[], RetentionPolicy] = default_policy
     outputs_bytes: int = limits.OUTPUT_KEEP_BYTES
+    is_kept: Callable[[str], bool] = lambda _: False  # by `jobctl job keep`
 
 
 class _Prune(msgspec.Struct, frozen=True):
@@ -304,7 +305,9 @@ class RunLog(ThreadActor):
         with suppress(JobdError):  # the disk refuses: the next round does it
             now_ms = self._ageing.now_ms()
             keeping, policy = self._keeping, self._keeping.policy()
-            self._outputs.prune(now_ms, policy.artifacts_ms // 1000, keeping.outputs_bytes)
+            self._outputs.prune(
+                now_ms, policy.artifacts_ms // 1000, keeping.outputs_bytes, keeping.is_kept
+            )
             if self._copies is not None:
                 self._copies.inbox.prune()
         return [After(_PRUNE_EVERY_S, _Prune(), key="prune")]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple, Protocol, Self
 
@@ -309,8 +309,11 @@ class OutputStore(Protocol):
     def delete(self, job_id: str) -> None:
         """Forget all outputs of a job; an unknown job is not an error."""
 
-    def prune(self, now_ms: int, keep_s: int, keep_bytes: int) -> int:
+    def prune(
+        self, now_ms: int, keep_s: int, keep_bytes: int, is_kept: Callable[[str], bool]
+    ) -> int:
         """Delete the oldest jobs' outputs beyond these limits, and return the number of jobs.
 
-        The outputs of jobs that may still be in the store are kept, whatever their size.
+        The outputs of jobs that may still be in the store stay, whatever their size. Those of a
+        job that `is_kept` stay whatever their age, too.
         """

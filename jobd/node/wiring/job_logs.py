@@ -20,6 +20,7 @@ from actors.core.store.state import State
 from actors.execution.outbox_sender import OutboxSender
 from actors.execution.run_log import Copies, Keeping, RunLog
 from actors.execution.usage_sampler import UsageSampler
+from actors.model import keys
 from jobd.config import Config
 from jobd.node.wiring.actors import PinnedActors
 
@@ -34,7 +35,11 @@ def start_job_logs(
     meter: Callable[[], GpuMeter],
 ) -> None:
     """Spawn the actors that own the logs and outputs in `data`, send them, and sample the usage."""
-    keeping = Keeping(partial(stored_policy, state), config.storage.outputs.max_bytes)
+    keeping = Keeping(
+        partial(stored_policy, state),
+        config.storage.outputs.max_bytes,
+        lambda job_id: state.peek(keys.keep(job_id)) is not None,
+    )
 
     def run_log() -> RunLog:
         logs = JobLogs(data, config.execution.pools)

@@ -7,7 +7,7 @@ and an output is taken only while it is there.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from actors.core.storage.ports import LogPage, StoredLog
@@ -73,5 +73,7 @@ class SimOutputs:
     def delete(self, job_id: str) -> None:
         self.kept = {key: content for key, content in self.kept.items() if key[0] != job_id}
 
-    def prune(self, now_ms: int, keep_s: int, keep_bytes: int) -> int:
+    def prune(
+        self, now_ms: int, keep_s: int, keep_bytes: int, is_kept: Callable[[str], bool]
+    ) -> int:
         return 0

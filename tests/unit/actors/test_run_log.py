@@ -60,15 +60,19 @@ def answer(host: SimHost, message: object) -> Callable[[], Any]:
     return future.get
 
 
-def test_outputs_follow_the_current_policy(tmp_path: Path) -> None:
+def test_outputs_follow_the_current_policy_unless_their_job_is_kept(tmp_path: Path) -> None:
     logs, outputs, host = JobLogs(tmp_path), OutputFiles(tmp_path / "artifacts"), SimHost(1)
     policy = replace(default_policy(), artifacts_ms=3_600_000)
-    host.spawn(lambda: RunLog(logs, outputs, keeping=Keeping(lambda: policy)), "/run_log")
+    kept = {JOB}
+    keeping = Keeping(lambda: policy, is_kept=kept.__contains__)
+    host.spawn(lambda: RunLog(logs, outputs, keeping=keeping), "/run_log")
     ended_attempt(tmp_path)
     answer(host, Archive(ATTEMPT, b"1"))()
     shutil.rmtree(tmp_path / "spool")
-    assert outputs.jobs() == {JOB}
     host.run_for(2 * 3600)
+    assert outputs.jobs() == {JOB}
+    kept.clear()
+    host.run_for(120)
     assert not outputs.jobs()
     logs.close()
 

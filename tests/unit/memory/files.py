@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from actors.backends.job_logs import _counted, _page
@@ -66,5 +66,7 @@ class MemoryOutputs(dict[tuple[str, int], Path]):
         for key in [key for key in self if key[0] == job_id]:
             del self[key]
 
-    def prune(self, now_ms: int, keep_s: int, keep_bytes: int) -> int:
+    def prune(
+        self, now_ms: int, keep_s: int, keep_bytes: int, is_kept: Callable[[str], bool]
+    ) -> int:
         return 0
