@@ -201,6 +201,23 @@ async def test_a_resumable_job_is_read_from_its_job_folder_before_its_attempt_is
         assert (await bench.kept.locate(Selection(attempt, (".",)))).attempt == shared
 
 
+@pytest.mark.parametrize("kind", ["kept", "left", "uncollected"])
+@pytest.mark.parametrize("work", ["", "-work-60000-bytes-9-by-"])
+@on_loop
+async def test_a_marker_of_0_5_0_keeps_its_folder_at_least_as_long(tmp_path, kind, work):
+    async with bench_in(tmp_path) as bench:
+        now_ms = bench.node.host.clock.now_ms()
+        record = Job(name="a", type="command", submitted_ms=1, state="failed", since_ms=1)
+        bench.node.commit(Txn((), ((keys.job("a"), encode(record)),)))
+        bench.directories.fill(attempt := keys.attempt("a", 0, 1), [], None, bytes)
+        marker = f"{kind}-seen-{now_ms}-until-{now_ms + 24 * HOUR_S * 1000}{work}"
+        (bench.directories.path(attempt) / marker).touch()
+        for seconds, stays in ((24 * HOUR_S - 60, True), (120, bool(work))):
+            stay_awake([bench.node], seconds)
+            await bench.kept.sweep()
+            assert bench.directories.folders() == [attempt] * stays
+
+
 @on_loop
 async def test_a_checkpoint_that_0_4_0_has_protected_stays_until_it_is_pruned(tmp_path):
     (old := tmp_path / "checkpoints" / make_id(1, 1) / "0").mkdir(parents=True)
