@@ -59,6 +59,7 @@ class DiskCleaner:
         self._manual = manual
         self._cleaned: Disks | None = None  # as the last cleaning left them
         self._again_s = 0.0
+        self._session = 0
         self._owners = owners
         self._ageing = Ageing(clock)
         self._turn = asyncio.Lock()
@@ -88,8 +89,13 @@ class DiskCleaner:
                 deleted.append(item)
         return Outcome(deleted, problems)
 
-    def is_due(self, disks: Disks) -> bool:
-        """Note a measurement, and return whether it calls for `clean`."""
+    def is_due(self, disks: Disks, session: int = 0) -> bool:
+        """Note a measurement, and return whether it calls for `clean`.
+
+        No result goes before the node has a session, so a new `session` starts over.
+        """
+        if session != self._session:
+            self._session, self._cleaned, self.deletable = session, None, None
         if disks.has_room:
             self.deletable = None
         if not disks.is_low:

@@ -165,7 +165,9 @@ class DiskSpace:
         self._loop.call_soon_threadsafe(self._clean, disks)
 
     def _clean(self, disks: Disks) -> None:
-        if self._is_open and not self._runs("clean") and self._cleaner.is_due(disks):
+        session = self._view.get(keys.session(self._directory.node_id))
+        is_idle = self._is_open and not self._runs("clean")
+        if is_idle and self._cleaner.is_due(disks, session.revision if session else 0):
             self._tasks["clean"] = asyncio.ensure_future(self._cleaner.clean())
 
     def _runs(self, kind: str) -> bool:

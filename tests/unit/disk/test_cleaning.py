@@ -124,6 +124,13 @@ def test_a_disk_that_stays_low_is_listed_again_only_when_it_loses_space():
     assert disk.cleaner.is_due(disk.measure())
 
 
+def test_a_node_that_boots_on_a_full_disk_cleans_again_once_it_has_a_session():
+    disk = Disk(0)
+    disk.clean()
+    assert not disk.cleaner.is_due(disk.measure()) and disk.cleaner.deletable == ()
+    assert disk.cleaner.is_due(disk.measure(), session=7) and disk.cleaner.deletable is None
+
+
 def test_a_plain_prune_deletes_only_what_can_be_recreated():
     disk = Disk(500, FILES, IMAGE, FOLDER, LOGS, *PRECIOUS)
     assert disk.prune(dry_run=True) == ([IMAGE, FILES], []) and not disk.deleted
