@@ -43,7 +43,10 @@ class _ArgumentsAfterDashes(click.Command):
         """Refuse a stray word, which would silently replace the job's arguments."""
         after = args[args.index("--") + 1 :] if "--" in args else []
         left = super().parse_args(ctx, args)
-        if len(words := ctx.params.get("args") or ()) > len(after) and not ctx.resilient_parsing:
+        if (
+            len(words := list(ctx.params.get("args") or ())) > len(after)
+            and not ctx.resilient_parsing
+        ):
             ctx.fail(f"Got unexpected extra argument ({words[0]}). A job's arguments follow `--`.")
         return left
 
