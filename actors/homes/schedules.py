@@ -11,7 +11,7 @@ from typing import ClassVar, Final
 from actors.core import schedule
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.peers import Peers
-from actors.core.schedule.fire import waits_for
+from actors.core.schedule.fire import rewound, waits_for
 from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import Change, Entry, View
 from actors.homes.home import Home
@@ -112,14 +112,19 @@ class ScheduleHome(Home):
     # -- reconcile
 
     def check(self, key: str, entry: Entry[object]) -> Effects:
-        """Check a schedule; once in a node's life, correct a time by older zone data.
+        """Check a schedule, and correct the times that a wrong clock or older zone data have left.
 
-        A node has one release of them: nodes with two would correct each other forever.
+        Zone data count once in a node's life: nodes with two releases would correct each other
+        forever.
         """
         super().check(key, entry)
-        if self._has_retimed or self.undecided(key):
+        if self.undecided(key):
             return None
-        return self.submit(key, schedule.retimed(self.view, key, now_ms=self.clock.now_ms()))
+        now_ms = self.clock.now_ms()
+        txn = rewound(self.view, key, now_ms=now_ms) if self._peers.keeps_time else None
+        if txn is None and not self._has_retimed:
+            txn = schedule.retimed(self.view, key, now_ms=now_ms)
+        return self.submit(key, txn)
 
     def end_pass(self) -> Effects:
         """Note that all times are by this node's zone data."""

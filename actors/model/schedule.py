@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 import msgspec
 
+from actors import limits
 from actors.model.recurrence import Recurrence
 from actors.model.target import Target
 
@@ -60,3 +61,8 @@ class Schedule(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     queued: tuple[int, ...] = ()  # nominal times that wait for those to end
     recent: tuple[Fire, ...] = ()  # the last ones, oldest first
     backfills: tuple[Backfill, ...] = ()
+
+    def is_ahead(self, now_ms: int) -> bool:
+        """Return whether a wrong clock has left an active schedule's cursor in the future."""
+        is_active = bool(self.next_ms) and not self.paused
+        return is_active and self.cursor_ms > now_ms + limits.SCHEDULE_ON_TIME_S * 1000

@@ -13,6 +13,8 @@ F4  Overlap is decided from the jobs that the record lists as started and the vi
 F5  A transaction starts at most one job. The next nominal time is decided from the resulting state.
 F6  For a given view, `due` returns a decision exactly from the time `due_at` on, as it does for
     jobs (D5 in `actors.core.job.due`).
+F7  A clock that was ahead leaves the cursor in the future. An interval then continues from now.
+    Other schedules wait for their cursor, because each of their times must run only once.
 
 Long-overdue runs are not enumerated, so finding the most recent times costs the same however old
 the cursor is.
@@ -94,6 +96,19 @@ def retimed(view: View, key: str, *, now_ms: int) -> Txn | None:
         return None
     turn = Turn(view, name, entry, now_ms)
     turn.move_cursor(schedule.cursor_ms, ahead_ms)
+    return turn.txn()
+
+
+def rewound(view: View, key: str, *, now_ms: int) -> Txn | None:
+    """Return the transaction that lets an interval continue from now, if it must (F7)."""
+    entry = view.get(key) if keys.is_under(key, keys.SCHEDULES) else None
+    if entry is None or not (entry.noun.recurrence.every_ms and entry.noun.is_ahead(now_ms)):
+        return None
+    turn, recurrence = Turn(view, keys.last(key), entry, now_ms), entry.noun.recurrence
+    if now_ms < recurrence.anchor_ms <= entry.noun.cursor_ms:
+        anchor_ms = now_ms - (now_ms - recurrence.anchor_ms) % recurrence.every_ms
+        turn.change(recurrence=msgspec.structs.replace(recurrence, anchor_ms=anchor_ms))
+    turn.move_cursor(now_ms)
     return turn.txn()
 
 

@@ -111,3 +111,12 @@ def test_a_laptop_that_slept_does_what_catchup_says(mode: Any, fires: int) -> No
     sim.machine.host.clock.step_ms -= 7 * 3_600_000  # and back: nothing is done twice
     sim.machine.host.run_for(30.0)
     assert (record(sim).fires, record(sim).missed) == (fires, 4 - fires)
+
+
+def test_an_interval_continues_from_now_after_the_clock_is_corrected() -> None:
+    sim = started(_spec(cron=(), every_ms=5_000))
+    clock = sim.machine.host.clock
+    assert sim.run_until(lambda: record(sim).fires == 1, 10.0)
+    clock.step_ms -= 2 * 3_600_000
+    assert sim.run_until(lambda: record(sim).fires == 3, 60.0)
+    assert 0 < record(sim).next_ms - clock.now_ms() <= 5_000
