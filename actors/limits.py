@@ -510,6 +510,13 @@ HEALTH_AWAY_S: Final = 24 * 3600
 HEALTH_VOTER_AWAY_S: Final = 120
 # A schedule stays healthy after an outage if its next run is due within this time.
 HEALTH_NEXT_RUN_S: Final = 3600
+# An alert reports a broken reference or a wrong clock once it has lasted for this time.
+HEALTH_SETUP_S: Final = 60
+# How long a past failure needs attention, unless it is retried successfully.
+ATTENTION_S: Final = 24 * 3600
+# The newest jobs that each check for the list of what needs attention reads. If that leaves out a
+# recent failure, the list is marked as partial.
+ATTENTION_JOBS: Final = 1_000
 # An app's health is kept for this time after its last failed call.
 HEALTH_APP_S: Final = 24 * 3600
 # The length of a problem's description. The rest is cut off.

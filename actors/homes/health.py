@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from itertools import islice
-from typing import ClassVar, Final
+from itertools import chain, islice
+from typing import ClassVar, Final, cast
 
 import msgspec
 
@@ -20,6 +20,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.health.assess import assess
 from actors.core.health.gates import assess_gate, gates_of
 from actors.core.health.nodes import assess_node, node_problems
+from actors.core.health.references import REFERRED_KINDS
 from actors.core.health.subjects import DEFINED_KINDS
 from actors.core.health.work_index import WorkIndex
 from actors.core.ownership.homes import ranks
@@ -27,10 +28,11 @@ from actors.core.placement import DISK_FULL, NodeRoom
 from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Result
-from actors.core.store.view import Change
+from actors.core.store.view import Change, walk
 from actors.core.timing.due import DueIndex
 from actors.model import keys
 from actors.model.health import HEALTH_SCHEMA, HealthRecord
+from actors.model.keys import Key
 from actors.model.run import Run
 from actors.runtime import After, Context, Effect, Effects, handles
 from actors.store.store_actor import RETRY_FAILED_MS, StoreActor
@@ -44,6 +46,10 @@ _RECHECK_MS: Final = 2_000  # of a subject with unfinished work
 _NEWS_MS: Final = 30_000  # of a subject for which a reminder or delayed news may fall due
 _SPREAD_MS: Final = 10  # is added for each such subject, which bounds the rate of checks
 _DEFINED: Final = tuple(f"{kind}/" for kind in DEFINED_KINDS)
+_REFERRED: Final = tuple(f"{kind}/" for kind in REFERRED_KINDS)
+_READ_KINDS: Final = tuple(
+    dict.fromkeys((*DEFINED_KINDS, *REFERRED_KINDS, "template", "job", "run", "step", "deploy"))
+)
 
 
 class _Look(msgspec.Struct, frozen=True):
@@ -68,6 +74,7 @@ class HealthWatch(StoreActor):
         self._rooms = rooms
         self._conditions = conditions
         self._is_owner = False
+        self._looked_ms = 0
         self._awaited: set[str] = set()  # the submitted subjects that may have news later
         self._submitted: dict[str, int] = {}  # subject → the revision of its last counted result
 
@@ -78,17 +85,17 @@ class HealthWatch(StoreActor):
 
     def needed(self) -> tuple[str, ...]:
         """Read more kinds than those that wake the actor."""
-        work = (*DEFINED_KINDS, "job", "run", "step", "deploy") if self._is_owner else ()
-        return (*self.follows, *work)
+        return (*self.follows, *(_READ_KINDS if self._is_owner else ()))
 
     def rescan(self) -> None:
         """Start a new index, which reads the state over the next turns."""
         self._index, self._due = WorkIndex(self._state), DueIndex()
         self._unscanned, self._unread = self._stored_keys(), deque[str]()
+        self._unchecked = self._definitions()
         self._node_problems: dict[str, str] = {}
 
     def _stored_keys(self) -> Iterator[str]:
-        for prefix in (keys.HEALTH, keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.RUNS):
+        for prefix in (keys.HEALTH, keys.RUNS):
             after = ""
             while row := next(self.view.scan(str(prefix), after), None):
                 yield (after := row[0])
@@ -97,6 +104,10 @@ class HealthWatch(StoreActor):
         yield from [key for key, _ in self.view.scan(keys.DEPLOYS)]
         yield from self._state.jobs.unfinished()
         yield from [key for _, key in self._state.jobs.finished()]
+
+    def _definitions(self) -> Iterator[str]:
+        kinds = keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.PIPELINES
+        return (key for kind in kinds for key, _ in walk(self.view, cast("Key[object]", kind)))
 
     def changed(self, change: Change) -> None:
         """Note the keys to read. A job without a subject is read only once, when it is new."""
@@ -107,6 +118,12 @@ class HealthWatch(StoreActor):
             self.rescan()
         if key.startswith((keys.RUNS, keys.STEPS)) and self._has_own_news(key):
             self._due.set(key, 0)
+        if key.startswith(_REFERRED) and change.deleted:
+            self._unchecked = self._definitions()
+        elif key.startswith(_REFERRED):
+            self._unread.extend(self._index.lacking(key))
+        elif key.startswith(keys.TEMPLATES):
+            self._unread.extend(filter(self.view.get, (of + keys.last(key) for of in _DEFINED)))
         if self._index.is_open(key) or key.startswith((keys.RUNS, keys.DEPLOYS, *_DEFINED)):
             self._unread.append(key)
         elif key.startswith(keys.SPECS):
@@ -132,6 +149,9 @@ class HealthWatch(StoreActor):
         if self._is_owner != self._should_own():
             self._is_owner = not self._is_owner
             self.rescan()
+        elif self.clock.now_ms() < self._looked_ms - _NEWS_MS:  # the clock has been set back
+            self.rescan()
+        self._looked_ms = self.clock.now_ms()
         yield from self.read_feed()
         is_busy = self._is_owner and not self._catch_up()
         if self._is_owner and not is_busy and not self.undecided(keys.HEALTH):
@@ -153,7 +173,7 @@ class HealthWatch(StoreActor):
 
     def _catch_up(self) -> bool:
         """Read some keys, and return whether the index is up to date."""
-        batch = list(islice(self._unscanned, _READ_PER_TURN))
+        batch = list(islice(chain(self._unchecked, self._unscanned), _READ_PER_TURN))
         while self._unread and len(batch) < _READ_PER_TURN:
             batch.append(self._unread.popleft())
         for key in batch:
@@ -162,10 +182,12 @@ class HealthWatch(StoreActor):
                     self._due.set(subject, 0)
             elif key.startswith(keys.DEPLOYS):
                 self._due.set(keys.app(keys.last(key)), 0)
+            elif key.startswith(keys.HEALTH):
+                self._due.set(key.removeprefix(keys.HEALTH), 0)
             else:
-                is_health = key.startswith(keys.HEALTH)
-                subject = key.removeprefix(keys.HEALTH)
-                self._due.set(subject if is_health else self._index.read_definition(key), 0)
+                subjects = self._index.last_subject(key), self._index.read_definition(key)
+                for subject in filter(None, subjects):
+                    self._due.set(subject, 0)
         return len(batch) < _READ_PER_TURN and self._cursor == self.view.revision
 
     def _due_subjects(self, now_ms: int) -> list[str]:

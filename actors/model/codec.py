@@ -25,7 +25,7 @@ from actors.model.content import Content
 from actors.model.dataset import Dataset
 from actors.model.deploy import Deploy
 from actors.model.file_set import TIMES_SCHEMA, FileSet, FileTimes
-from actors.model.health import HEALTH_SCHEMA, SEPARATE_SCHEMA, HealthRecord
+from actors.model.health import HEALTH_SCHEMA, SEEN_SCHEMA, SEPARATE_SCHEMA, HealthRecord, SeenJobs
 from actors.model.hook import Delivery, HookRecord
 from actors.model.idempotency import IdempotencyKey
 from actors.model.invite import Invite
@@ -190,6 +190,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Schedule: lambda schedule: (
         8 if any(each.input is not None for each in schedule.backfills) else 1
     ),
+    SeenJobs: lambda _: SEEN_SCHEMA,
     Session: lambda session: (
         max(FORMER_SCHEMA, _NEEDS[NodeRecord](session.former.record)) if session.former else 1
     ),
@@ -277,6 +278,7 @@ NOUNS: Final[dict[str, Any]] = {
     "sealkey": SealKey,
     "seat": str,
     "secret": Secret,
+    "seen": SeenJobs,
     "session": Session,
     "spec": JobSpec,
     "step": Step,

@@ -10,6 +10,7 @@ from actors import limits
 
 HEALTH_SCHEMA: Final = 7
 SEPARATE_SCHEMA: Final = 8
+SEEN_SCHEMA: Final = 9
 
 
 class HealthFinding(msgspec.Struct, frozen=True, array_like=True):
@@ -87,3 +88,9 @@ class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     def is_separate(self, finding: HealthFinding | None) -> bool:
         """Return whether a finding is the newest separate failure."""
         return bool(self.separate) and self.separate[-1].finding == finding
+
+
+class SeenJobs(msgspec.Struct, frozen=True, array_like=True):
+    """seen/jobs: the latest jobs whose failure somebody has watched, oldest first."""
+
+    ids: tuple[str, ...]

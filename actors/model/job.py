@@ -146,6 +146,13 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     unused_gpu: UnusedGpu | None = None
     date: str = ""  # that of the job or run behind its event, if its trigger inherits it
 
+    @property
+    def repeats(self) -> str:
+        """The id of the job that it retries or resumes, or ""."""
+        if self.cause is not None and self.cause.kind == "retry":
+            return self.cause.id
+        return self.retry_of or self.resumes
+
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """attempt/<job>/<task>/<n>: written once; its revision is the fence.

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from actors.model.dataset import Dataset
     from actors.model.deploy import Deploy
     from actors.model.file_set import FileSet, FileTimes
-    from actors.model.health import HealthRecord
+    from actors.model.health import HealthRecord, SeenJobs
     from actors.model.hook import Delivery, HookRecord
     from actors.model.idempotency import IdempotencyKey
     from actors.model.invite import Invite
@@ -107,6 +107,7 @@ REVOKED_TOKENS: Final[Key[RevokedToken]] = "revoked/"
 RUNS: Final[Key[Run]] = "run/"
 SCHEDULES: Final[Key[Schedule]] = "schedule/"
 SEATS: Final[Key[str]] = "seat/"
+SEEN_JOBS: Final[Key[SeenJobs]] = "seen/jobs"
 SESSIONS: Final[Key[Session]] = "session/"
 SPECS: Final[Key[JobSpec]] = "spec/"
 STEPS: Final[Key[Step]] = "step/"

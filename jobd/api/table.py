@@ -46,9 +46,10 @@ from jobd.api.jobs import (
     outcome,
     pools,
     queue,
+    references,
     tunnels,
 )
-from jobd.api.overview import app_status, changes, series, sources, why
+from jobd.api.overview import app_status, attention, changes, series, sources, why
 from jobd.api.pipelines import pipelines, runs
 from jobd.api.routing.route import Route
 from jobd.api.schedules import schedule_preview, schedules
@@ -73,6 +74,8 @@ ROUTES: Final[tuple[Route, ...]] = (
     *calls.ROUTES,
     *maps.ROUTES,
     *why.ROUTES,
+    *attention.ROUTES,
+    *references.ROUTES,
     *pipelines.ROUTES,
     *runs.ROUTES,
     *broadcasts.ROUTES,

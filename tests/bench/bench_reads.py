@@ -32,11 +32,7 @@ _TURN_S: Final = 0.5  # of CPU time, which /proc counts in steps of 10 ms
 _OVERVIEW: Final = (
     "/jobs?limit=6&fold_maps=true",
     "/jobs/summary?since=24h&by=state",
-    "/jobs/summary?since=24h&state=failed&state=expired&limit=50",
-    "/jobs/summary?since=24h&name=backup",
-    "/jobs?state=pending&limit=500",
-    "/jobs?state=running&limit=500",
-    "/jobs?type=python&label=map&fold_maps=true&limit=20",
+    "/attention",
     "/queue?limit=100",
     "/status",
 )

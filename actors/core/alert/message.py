@@ -23,7 +23,9 @@ FAILED: Final = "failed"  # the news of separate failures
 _FOLLOW_UP: Final = "An earlier message was not confirmed, so you may know this already."
 _VERBS: Final = {
     "cancelled": "was cancelled",
+    "clock": "stands still",
     "disabled": "is disabled",
+    "incomplete": "is incomplete",
     "missed": "missed a run",
     "overdue": "is overdue",
     "skipped": "skipped a run",

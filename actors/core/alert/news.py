@@ -8,6 +8,8 @@ N3  A watched job or run doesn't recover, but ends. An alert ignores those that 
     existed. A destination hears once of a gate that waits.
 N4  A separate failure is news by itself, once `after` runs have failed in a row. It counts as a
     break only if it is still the problem when a reminder is due.
+N5  A broken reference or a wrong clock is news only after `HEALTH_SETUP_S`, because the rest of an
+    `apply`, or the schedule itself, may repair it.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from typing import Final
 
 from actors import limits
 from actors.core.health.assess import FAILURES
+from actors.core.health.setup import SETUP_PROBLEMS
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import Announced, HealthRecord, SeparateFailure
@@ -54,6 +57,9 @@ def news_for(
     if health.problem is None:
         return None
     if health.problem.state in FAILURES and health.failures < hook.alert.after:
+        return None
+    is_young = now_ms - health.problem.at_ms < limits.HEALTH_SETUP_S * 1000
+    if health.problem.state in SETUP_PROBLEMS and is_young:
         return None
     is_reminded = 0 < hook.alert.remind_ms <= now_ms - health.problem.at_ms
     if health.is_separate(health.problem) and not is_reminded:

@@ -17,6 +17,8 @@ H7  An app needn't be deployed, so its health exists only for `HEALTH_APP_S` aft
     call's delay is no problem of its app. A deploy that fails after a wait counts like a call.
 H8  Older nodes don't know that hooks and apps have health. What failed before the last of them was
     upgraded is no news.
+H9  A definition has a problem while a name in it leads nowhere, or its cursor is in the future.
+    Times in the future don't keep results from counting.
 """
 
 from __future__ import annotations
@@ -32,6 +34,7 @@ from actors.core.health.apps import failed_deploy, result_of_call
 from actors.core.health.delays import delay_of, has_slept
 from actors.core.health.origin import REGULAR, Origin, origin_of
 from actors.core.health.results import is_inconclusive, listed, result_of, with_log
+from actors.core.health.setup import setup_problem
 from actors.core.health.work_index import SubjectWork
 from actors.core.placement import NodeRoom
 from actors.core.recurrence.times import due_ms
@@ -79,7 +82,7 @@ def assess(
     health = blank = HealthRecord(created_ms=created_ms)
     if stored is not None and stored.noun.created_ms == blank.created_ms:
         health = stored.noun
-    health, results = _new_results(view, subject, health, work)
+    health, results = _new_results(view, subject, health, work, now_ms)
     after_ms, schedule = health.unstarted_ms, _schedule_of(view, subject)
     unstarted = list(_last_refusals(work, after_ms)) if is_older else []
     if schedule is not None:
@@ -99,6 +102,9 @@ def assess(
     if isinstance(defined.noun, HookRecord) and (why := defined.noun.disabled):
         disabled = health.problem or HealthFinding("disabled", now_ms, why)
         health = with_problem(health, disabled, now_ms)
+    elif found := setup_problem(schedule, work.missing, now_ms):
+        is_known = health.problem is not None and health.problem.detail == shortened(found).detail
+        health = with_problem(health, health.problem if is_known else found, now_ms)
     elif delay := next(filter(None, delays), None):
         health = with_problem(health, with_log(view, delay), now_ms)
     else:
@@ -109,7 +115,7 @@ def assess(
 def _assess_app(view: View, subject: str, work: SubjectWork, now_ms: int) -> HealthRecord | None:
     stored, from_ms = view.get(keys.health(subject)), now_ms - limits.HEALTH_APP_S * 1000
     health = stored.noun if stored else HealthRecord(created_ms=from_ms + 1)
-    health, results = _new_results(view, subject, health, work)
+    health, results = _new_results(view, subject, health, work, now_ms)
     failure = failed_deploy(view, keys.last(subject))
     if failure is not None and failure.at_ms > max(health.unstarted_ms, from_ms):
         health = replace(health, unstarted_ms=failure.at_ms)
@@ -128,7 +134,7 @@ def with_problem(health: HealthRecord, problem: HealthFinding | None, now_ms: in
 
 
 def _new_results(
-    view: View, subject: str, health: HealthRecord, work: SubjectWork
+    view: View, subject: str, health: HealthRecord, work: SubjectWork, now_ms: int
 ) -> tuple[HealthRecord, list[_Result]]:
     """Take the uncounted results. A revision can't tell alone, since a rerun rewrites its run."""
     known = {each.work for each in (*health.recent, *(each.finding for each in health.separate))}
@@ -136,6 +142,8 @@ def _new_results(
     if len(health.recent) == limits.SCHEDULE_RECENT:
         from_ms = min(each.at_ms for each in health.recent)
         failed_from_ms = max(failed_from_ms, from_ms - _COMMIT_MS)
+    if max(from_ms, failed_from_ms) > now_ms + _COMMIT_MS:
+        from_ms = failed_from_ms = 0
     new = {
         key: entry
         for key, entry in work.finished.items()

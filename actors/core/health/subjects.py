@@ -32,7 +32,7 @@ def subject_name(view: View, subject: str) -> str:
 def subjects_of_job(view: View, key: str, job: Job, spec: JobSpec) -> tuple[str, ...]:
     """Return a job's subjects. An ordinary one-off job has none."""
     run = view.get(keys.run(job.run)) if job.run else None
-    starter = _outermost(view, run.noun) if run else _starter(view, job.cause)
+    starter = _outermost(view, run.noun) if run else starter_of(view, job.cause)
     own = (key,) if spec.notify or (spec.warn_after_ms and not starter) else ()
     whose = starter or app_of(job, spec)
     return (whose, *own) if whose else own
@@ -62,7 +62,7 @@ def _outermost(view: View, run: Run) -> str:
     return keys.pipeline(outermost.pipeline)
 
 
-def _starter(view: View, cause: Cause | None) -> str:
+def starter_of(view: View, cause: Cause | None) -> str:
     """Return the schedule, trigger or hook that started a job, or the job that it retries."""
     match first_cause(view, cause):
         case Cause("schedule" | "backfill", fire):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from itertools import islice
 from typing import Final, NamedTuple
 
+from actors.core.health.references import Reference, missing, references_of
 from actors.core.health.subjects import subjects_of_job, subjects_of_run
 from actors.core.job.work import peek_spec
 from actors.core.store.state import State
@@ -14,6 +15,7 @@ from actors.model import keys
 from actors.model.hook import HookRecord
 from actors.model.job import TERMINAL, Job
 from actors.model.run import RUN_TERMINAL, Run
+from actors.model.schedule import Schedule
 from actors.model.trigger import TriggerRecord
 
 _ENDED: Final = TERMINAL | RUN_TERMINAL
@@ -24,12 +26,14 @@ _RESULTS: Final = 256  # are counted at once, with all others of the last one's 
 class SubjectWork(NamedTuple):
     """A subject's oldest unfinished work, and its next results in the order of their commits.
 
-    `starters` are the triggers and hooks whose events have failed, by their keys.
+    `starters` are the triggers and hooks whose events have failed, by their keys. `missing` has the
+    broken references of all definitions that share the subject.
     """
 
     open: dict[str, Job | Run]
     finished: dict[str, Entry[Job | Run]]
     starters: dict[str, TriggerRecord | HookRecord]
+    missing: tuple[Reference, ...] = ()
 
 
 class WorkIndex:
@@ -41,6 +45,7 @@ class WorkIndex:
         self._open: dict[str, dict[str, None]] = {}
         self._finished: dict[str, dict[str, int]] = {}
         self._failing: dict[str, str] = {}  # the subjects of definitions whose events have failed
+        self._missing: dict[str, tuple[str, list[Reference]]] = {}  # with the subject
 
     def is_open(self, key: str) -> bool:
         """Return whether a job or run was unfinished when it was last read."""
@@ -76,7 +81,19 @@ class WorkIndex:
             self._failing[key] = subject
         else:
             self._failing.pop(key, None)
+        self._missing.pop(key, None)
+        is_paused = isinstance(record, Schedule | TriggerRecord) and record.paused
+        if not is_paused and (found := missing(self._state, references_of(self._state, key))):
+            self._missing[key] = subject, found
         return subject
+
+    def lacking(self, key: str) -> list[str]:
+        """Return the definitions that name a key which didn't exist when they were read."""
+        return [at for at, (_, found) in self._missing.items() if any(e.key == key for e in found)]
+
+    def last_subject(self, key: str) -> str:
+        """Return the subject for which a definition's broken references count, or ""."""
+        return self._missing[key][0] if key in self._missing else ""
 
     def work_of(self, subject: str) -> SubjectWork:
         """Return the records from which to assess a subject."""
@@ -95,6 +112,7 @@ class WorkIndex:
                 and (held := self._state.get(key))
                 and isinstance(held.noun, TriggerRecord | HookRecord)
             },
+            tuple(each for of, found in self._missing.values() if of == subject for each in found),
         )
 
     def forget(self, subject: str, upto: int) -> None:

@@ -19,7 +19,7 @@ from actors.core.dag.expression import parse_expression
 from actors.core.dag.graph import Mention, cycle, mentions, refs_of
 from actors.core.dag.path import Path as DataPath
 from actors.core.dag.path import read_path
-from actors.core.dag.step_files import entries_of
+from actors.core.dag.step_references import step_references
 from actors.core.dag.sub_run_policy import POLICY_KEYS, policy_as_job
 from actors.core.dag.template import (
     CODE,
@@ -222,16 +222,12 @@ class _Reader:
     def secrets(self, steps: Iterable[StepSpec]) -> Iterator[tuple[Path, str]]:
         """Yield where steps name the secrets of their environments, files and webhooks."""
         for step in steps:
-            for _, name in entries_of(step.job, "secret"):
-                if "${" not in name:
-                    yield (*self._where[step.name], "files"), name
             webhook = self.triggers.webhooks.get(follow(step.trigger, ("webhook", "path")))
             for name in webhook.secrets if webhook else ():
                 yield (*self._where[step.name], "trigger", "webhook", "auth"), name
-            given = step.job.get("environment")
-            for variable, value in given.items() if isinstance(given, dict) else ():
-                if isinstance(value, dict) and "${" not in value["secret"]:
-                    yield (*self._where[step.name], "environment", variable), value["secret"]
+            for path, kind, name in step_references(step):
+                if kind == "secret":
+                    yield (*self._where[step.name], *path), name
 
     def _take_trigger(self, trigger: Trigger) -> None:
         """Take what starts runs by itself; one moment is a schedule, too, that fires once."""

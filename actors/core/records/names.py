@@ -21,11 +21,11 @@ _REMEDIES: Final[dict[_Kind, str]] = {
 }
 
 
-def unknown(view: View, kind: _Kind | Literal["app", "trigger"], name: str) -> str:
+def unknown(view: View, kind: str, name: str, *, suggests: bool = True) -> str:
     """Return that a name is unknown, and which one may be meant; "" for a known name."""
     if view.get(f"{kind}/{name}") is not None:
         return ""
-    known = [keys.last(key) for key, _ in islice(view.scan(f"{kind}/"), _COMPARED)]
+    known = [keys.last(key) for key, _ in islice(view.scan(f"{kind}/"), _COMPARED * suggests)]
     return f"there is no {kind} {name}{did_you_mean(name, known)}"
 
 

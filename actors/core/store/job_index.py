@@ -33,6 +33,7 @@ class JobIndex:
         self._calls = Counter[str]()
         self._originals: dict[str, str] = {}  # of the retries of calls by name
         self._retries: dict[str, set[Key[Job]]] = {}
+        self._repairs: set[Key[Job]] = set()
         self.terms = JobTerms()
 
     def add(self, key: Key[Job], revision: int, value: bytes) -> None:
@@ -44,6 +45,8 @@ class JobIndex:
                 if job.caller and job.retry_of:
                     self._originals[key] = job.retry_of
                     self._retries.setdefault(job.retry_of, set()).add(key)
+                if job.state == "succeeded" and job.repeats:
+                    self._repairs.add(key)
                 if job.state in TERMINAL:
                     self.terms.add(key, job)
                 else:
@@ -57,6 +60,7 @@ class JobIndex:
     def discard(self, key: Key[Job], value: bytes) -> None:
         """Remove a job that was added with this value, if it is in the index."""
         self._principals.pop(key, None)
+        self._repairs.discard(key)
         if original := self._originals.pop(key, ""):
             self._retries[original].remove(key)
             if not self._retries[original]:
@@ -102,6 +106,10 @@ class JobIndex:
     def failed(self) -> list[Key[Job]]:
         """Return the keys of the jobs that have failed or expired, in order."""
         return sorted((*self._revisions["failed"], *self._revisions["expired"]))
+
+    def repairs(self) -> list[Key[Job]]:
+        """Return the keys of the successful jobs that retry or resume another job, in order."""
+        return sorted(self._repairs)
 
     def finished(self) -> Iterator[tuple[int, Key[Job]]]:
         """Yield the revision and the key of each finished job, in no particular order."""

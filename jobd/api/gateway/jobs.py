@@ -8,6 +8,7 @@ from typing import Any
 
 import msgspec
 
+from actors.core.attention.seen import mark_seen
 from actors.core.job import KeyUse, accept, cancel, evict, held_by, retry_job, within
 from actors.core.job.cache import forget
 from actors.core.job.calls import record_call
@@ -306,6 +307,15 @@ class Jobs:
         if if_match is not None and known is not None and known.noun.tasks > 1:
             await self._writer.catch_up()  # it is about the tasks, too, which no check names
         return await self._writer.write(decide, frees=True)
+
+    async def mark_seen(self, job_id: str) -> int:
+        """Note that somebody has watched a job fail, and return the revision. Raises NotFound."""
+
+        def decide() -> Txn | int:
+            self.find(job_id)
+            return mark_seen(self._state, job_id, self._clock.now_ms()) or self._state.revision
+
+        return await self._writer.write(decide)
 
     async def delete(self, job_id: str, if_match: int | None = None) -> None:
         """Delete a terminal job with its log and output.

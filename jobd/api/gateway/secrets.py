@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Final
 
 from actors import limits
+from actors.core.health.references import references_of_job
 from actors.core.records.names import check_known
 from actors.core.security.sealing import Vault
 from actors.core.store.state import State
@@ -92,10 +93,5 @@ class Secrets:
 
     def check(self, spec: JobSpec) -> tuple[Check, ...]:
         """Return the checks that a spec's secrets are there. Raises InvalidSpec: a slip shows."""
-        named = [
-            (name, (f"$.environment.{variable}", 0, 0)) for variable, name in spec.secrets.items()
-        ]
-        named += [(source.secret, ("$.files", 0, 0)) for source in spec.secret_files]
-        if spec.registry_secret:
-            named.append((spec.registry_secret, ("$.registry_auth", 0, 0)))
+        named = [(e.name, (e.path, 0, 0)) for e in references_of_job(spec) if e.kind == "secret"]
         return check_known(self._state, "secret", named)

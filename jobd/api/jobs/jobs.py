@@ -51,6 +51,7 @@ from jobd.api.jobs.job_filter import SortedJobList, matching_jobs, past_filter
 from jobd.api.jobs.job_metrics import with_progress
 from jobd.api.jobs.maps import Folding
 from jobd.api.jobs.pools import with_pool_waits
+from jobd.api.jobs.references import definition_warnings
 from jobd.api.jobs.repeat_warnings import resume_warnings, retry_warnings
 from jobd.api.jobs.replaced_work import replacement_warnings
 from jobd.api.routing.call import Call, Reply, once
@@ -368,6 +369,7 @@ async def _define(call: Call[SubmitQuery, bytes], spec: JobSpec, warnings: list[
     )
     of_topic = stream_warnings(gateway.view, spec.trigger.stream)
     warnings = [*warnings, *[Place("$.trigger.stream.topic", 0, 0, each) for each in of_topic]]
+    warnings += definition_warnings(gateway.view, f"{noun}/{spec.name}")
     defined = Accepted("", written.key, f"{noun}/{spec.name}", warnings)
     headers = {"Location": f"/api/v1/{noun}s/{spec.name}"}
     reply = once(written, defined, headers=headers)

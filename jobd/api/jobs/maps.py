@@ -38,16 +38,20 @@ async def get_map(call: Call[ReadQuery, None]) -> Reply:
 
     The id is the value of the label `map` on its jobs.
     """
-    map_id = call.path("id")
-    jobs = await _jobs_of(call.gateway, map_id, call.clock()) if is_id(map_id) else []
+    return Reply(await find_map(call.gateway, call.path("id"), call.clock()))
+
+
+async def find_map(gateway: Gateway, map_id: str, now_ms: int) -> MapView:
+    """Return a map's view. Raises NotFound, Unavailable."""
+    jobs = await _jobs_of(gateway, map_id, now_ms) if is_id(map_id) else []
     if not jobs:
         raise NotFound(
             f"there is no map {map_id!r}",
             remedy="`jobctl job list --label map` lists the jobs of all maps.",
         )
     if len(jobs) <= _ON_LOOP_JOBS:
-        return Reply(_map_view(map_id, jobs))
-    return Reply(await beside_loop(lambda: _map_view(map_id, jobs)))
+        return _map_view(map_id, jobs)
+    return await beside_loop(lambda: _map_view(map_id, jobs))
 
 
 async def _jobs_of(gateway: Gateway, map_id: str, now_ms: int) -> list[BriefJob]:

@@ -14,8 +14,9 @@ from actors.core.alert.announce import destinations
 from actors.core.dag import narrow
 from actors.core.dag.limit import sharing_warning
 from actors.core.dag.risky_templates import risky_templates
+from actors.core.health.references import references_of_filter, references_of_steps
 from actors.core.pipeline_spec import ReadPipeline, parse_pipeline, pipeline_schema, written_form
-from actors.core.records.names import check_known, unknown
+from actors.core.records.names import check_known
 from actors.core.spec.job import readable_part
 from actors.core.spec.problems import TooManyProblemsError
 from actors.core.store.view import View
@@ -27,6 +28,7 @@ from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.problem import Place
 from jobd.api.base.reading import read_text
 from jobd.api.jobs.jobs import YAML
+from jobd.api.jobs.references import reference_warnings
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.grants import named
@@ -191,17 +193,19 @@ async def _check_pools(call: Call[Any, bytes], spec: PipelineSpec) -> None:
 
 
 async def _warnings(view: View, read: ReadPipeline) -> list[Place]:
-    """What could not be proved; a child may be put later than what runs it."""
-    children = [
-        Place(child.path, child.line, child.column, message)
-        for child in read.children
-        if (message := unknown(view, "pipeline", child.name))
+    """What could not be proved, and the names that don't exist yet."""
+    events = read.source.events if read.source else None
+    named = *references_of_steps(read.spec), *references_of_filter(events)
+    lines = {child.path: (child.line, child.column) for child in read.children}
+    absent = [
+        Place(each.path, *lines.get(each.path, (0, 0)), each.message)
+        for each in reference_warnings(view, named)
     ]
     own = [Place(*warning) for warning in read.warnings]
     gates = (step.job.get("notify") for step in read.spec.steps if step.needs_approval)
     if (read.spec.notify or any(gates)) and not destinations(view):
         own.append(Place("$", 0, 0, "nobody will be notified until you run `jobctl alert add`"))
-    return [*own, *children, *_risks(view, read), *await _unshared_key(view, read.spec)]
+    return [*own, *absent, *_risks(view, read), *await _unshared_key(view, read.spec)]
 
 
 async def _unshared_key(view: View, spec: PipelineSpec) -> list[Place]:

@@ -23,6 +23,7 @@ from jobd.api.jobs.code_warnings import code_warnings
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.jobs.overrides import FireBody
+from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
@@ -182,7 +183,8 @@ def _detail(
 ) -> Reply:
     entry = entry_of(call.gateway.view, name)
     detail: ScheduleDetail = detail_of(call.gateway.view, name, entry, call.clock())
-    detail = msgspec.structs.replace(detail, warnings=[Place(*warning) for warning in found])
+    missing = definition_warnings(call.gateway.view, keys.schedule(name)) if revision else []
+    detail = msgspec.structs.replace(detail, warnings=[*(Place(*each) for each in found), *missing])
     return Reply(detail, revision=revision, etag=entry.revision)
 
 

@@ -19,6 +19,7 @@ from actors.model import keys
 from actors.model.ids import TOPIC_RE
 from actors.model.topic import Grant, Topic
 from jobd.api.base.stamp import stamp
+from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
@@ -72,15 +73,24 @@ class TopicBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 async def list_topics(call: Call[TopicQuery, None]) -> Reply:
     """List topics. A partition that doesn't respond within a second is reported as unavailable."""
     found, cursor = page_of(call, keys.topic(call.query.prefix), _settings, root=keys.TOPICS)
-    topics = [find_topic(call.gateway.view, each.name) for each in found]
-    grants = [_grants(call.gateway.view, topic) for topic in topics]
+    return Reply(TopicPage(await _described(call.gateway, found), cursor))
+
+
+async def all_topics(gateway: Gateway) -> list[TopicView]:
+    """Return every topic with the state of its partitions."""
+    stored = gateway.view.scan(keys.TOPICS)
+    return await _described(gateway, [_settings(keys.last(key), entry) for key, entry in stored])
+
+
+async def _described(gateway: Gateway, found: Sequence[TopicSettings]) -> list[TopicView]:
+    topics = [find_topic(gateway.view, each.name) for each in found]
+    grants = [_grants(gateway.view, topic) for topic in topics]
     asked = [request for topic in topics for request in _questions(topic)]
-    answers = iter(await call.gateway.topics.describe(asked))
-    items = [
+    answers = iter(await gateway.topics.describe(asked))
+    return [
         TopicView(**_fields(each, own, list(islice(answers, each.partition_count))))
         for each, own in zip(found, grants, strict=True)
     ]
-    return Reply(TopicPage(items, cursor))
 
 
 async def get_topic(call: Call[ReadQuery, None]) -> Reply:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
+from actors.core.attention.standing import last_failure
 from actors.core.spec.hook import hook_schema, hook_warnings, parse_hook
 from actors.core.spec.problems import placed_warnings
 from actors.core.store.view import Entry, View
@@ -18,6 +19,7 @@ from actors.model.target import Target
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.jobs.jobs import YAML
+from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
@@ -85,6 +87,7 @@ async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
     )
     target = Target("pipeline", spec.pipeline) if spec.pipeline else None
     warnings = await with_pipeline_warnings(call.gateway.view, spec.warnings, target, spec.events)
+    warnings += definition_warnings(call.gateway.view, keys.hook(name))
     return Reply(HookPut(name, revision, warnings), revision=revision, etag=revision)
 
 
@@ -136,15 +139,6 @@ def _hook(view: View, name: str) -> Entry[HookRecord]:
     return entry
 
 
-def _failure(record: HookRecord, deliveries: list[Delivery]) -> str | None:
-    """Return why the latest attempt failed. Each destination of an alert has its own."""
-    ordered = sorted(deliveries, key=lambda delivery: delivery.last_ms)
-    if record.alert is None:
-        return (ordered[-1].detail or None) if ordered else None
-    details = {delivery.event.subject: delivery.detail for delivery in ordered}
-    return next(filter(None, map(details.get, record.alert.to)), None)
-
-
 def _fields(view: View, name: str, entry: Entry[HookRecord]) -> dict[str, Any]:
     record = entry.noun
     sends, target = record.sends, record.target
@@ -157,7 +151,7 @@ def _fields(view: View, name: str, entry: Entry[HookRecord]) -> dict[str, Any]:
         "starts": f"{target.kind}/{target.name}" if target is not None else None,
         "disabled": record.disabled or None,
         "pending": sum(delivery.state == "pending" for delivery in deliveries),
-        "failure": _failure(record, deliveries),
+        "failure": failed.detail if (failed := last_failure(record, deliveries)) else None,
         "waits": (shortage(view, target) if target is not None else backlog(view, name)) or None,
         "health": health_view(view, keys.hook(name)),
         "fires": record.fires,

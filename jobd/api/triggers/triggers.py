@@ -25,6 +25,7 @@ from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.overrides import FireBody
+from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
@@ -105,6 +106,7 @@ async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
     warnings = await with_pipeline_warnings(
         call.gateway.view, spec.warnings, spec.target, spec.events
     )
+    warnings += definition_warnings(call.gateway.view, keys.trigger(name))
     return Reply(TriggerPut(name, revision, warnings), revision=revision, etag=revision)
 
 

@@ -19,11 +19,12 @@ class FailedWork(msgspec.Struct, frozen=True, kw_only=True):
 class WorkHealth(msgspec.Struct, frozen=True, kw_only=True):
     """The health of a schedule, a trigger, a pipeline or a hook.
 
-    `state` is `healthy`, `failed`, `expired`, `missed`, `skipped`, `stuck`, `overdue` or
-    `disabled`. Unless it is `healthy`, `problem` gives the cause and `work` the job or run, as in
-    `job/ID`. `since` is the last break or recovery, and `failures` counts the failed, missed and
-    skipped runs in a row. `failed_work` has the last failures of work that had its own input or
-    that a person started, newest first.
+    `state` is `healthy`, `failed`, `expired`, `missed`, `skipped`, `stuck`, `overdue`, `disabled`,
+    `incomplete` (it names something that doesn't exist) or `clock` (the clock has been set back).
+    Unless it is `healthy`, `problem` gives the cause and `work` the job or run, as in `job/ID`.
+    `since` is the last break or recovery, and `failures` counts the failed, missed and skipped
+    runs in a row. `failed_work` has the last failures of work that had its own input or that a
+    person started, newest first.
     """
 
     state: str
@@ -35,3 +36,38 @@ class WorkHealth(msgspec.Struct, frozen=True, kw_only=True):
     last_success_at: Stamp | None
     failures: int
     failed_work: list[FailedWork] = []
+
+
+class Referrers(msgspec.Struct, frozen=True):
+    """The first of `total` definitions that name an object, such as `schedule/nightly`."""
+
+    definitions: list[str]
+    total: int
+
+
+class AttentionItem(msgspec.Struct, frozen=True, kw_only=True):
+    """Something that needs a person.
+
+    `kind` is `node`, `pool`, `topic`, `pipeline`, `schedule`, `trigger`, `hook`, `app`, `job`,
+    `run` or `map`, and `id` is that object's id or name. `level` is `error`, `warning`, or
+    `approval` for a run at a gate. `problem` has a few words, and `detail` the cause. `work` is the
+    job or run that shows the problem, as in `job/ID`. `failures` counts the item's failures.
+    """
+
+    kind: str
+    id: str
+    name: str
+    level: str
+    problem: str
+    detail: str
+    since: Stamp | None
+    work: str | None
+    failures: int
+
+
+class AttentionList(msgspec.Struct, frozen=True):
+    """The first of `total` items. If it is `partial`, failures may be missing."""
+
+    items: list[AttentionItem]
+    total: int
+    partial: bool

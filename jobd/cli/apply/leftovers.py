@@ -12,6 +12,7 @@ import click
 from actors.errors import Conflict, IdempotencyMismatch, InFlight, PreconditionFailed
 from jobd.cli.apply.applied import Applied, name_of, operation_on
 from jobd.cli.base.client import Client
+from jobd.cli.base.deletion import warn_about_referrers
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.specs.documents import Document, id_of, noun_of, values_of
@@ -142,6 +143,8 @@ def prune(client: Client, marks: Applied, gone: Sequence[str]) -> Iterator[dict[
                 if job["id"] in jobs:
                     marks.forget(spec)
             yield {"result": "cancelled", "name": job["name"], "id": job["id"], "file": ""}
+    for id_ in gone:
+        warn_about_referrers(client, id_)
 
 
 def _replace(marks: Applied, rivals: dict[str, dict[str, Any]], document: Document) -> None:

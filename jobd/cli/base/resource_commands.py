@@ -7,8 +7,9 @@ from typing import Any, Protocol
 
 import click
 
+from jobd.cli.base.deletion import note_deleted
 from jobd.cli.base.options import create_option, cursor_option, if_match_option, limit_option
-from jobd.cli.base.output import Column, note, note_warnings, output_option, print_items
+from jobd.cli.base.output import Column, note_warnings, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Endpoint
 
@@ -80,4 +81,4 @@ class ResourceCommands:
         @pass_session
         def _(session: Session, name: str, if_match: int | None) -> None:
             session.client.call(delete(name).only_if(if_match))
-            note(f"{self._kind}/{name} deleted")
+            note_deleted(session.client, f"{self._kind}/{name}")

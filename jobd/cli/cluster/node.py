@@ -29,7 +29,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.cluster import node_changes, node_disk
-from jobd.cli.cluster.broken import broken_lines
+from jobd.cli.cluster.attention import attention_lines
 from jobd.cli.cluster.node_names import node_id
 from jobd.cli.cluster.sole_copies import await_transfers, note_sole_copies
 from jobd.cli.verbs.verbs import add_verbs
@@ -63,18 +63,18 @@ _WIDE: Final[tuple[Column, ...]] = (
 @output_option
 @pass_session
 def status(session: Session, watching: bool, form: str) -> None:
-    """Show what is broken, and the node's status.
+    """Show what needs attention, and the node's status.
 
-    The first table lists the unhealthy pipelines, schedules, triggers, hooks and apps, if any.
+    The first table has the same list as the overview of the admin UI, unless all is well.
     With -o json, you get only the node's status.
     """
-    read_for, broken = None, list[str]()
+    read_for, table = None, list[str]()
 
     def lines(body: dict[str, Any]) -> list[str]:
-        nonlocal read_for, broken
+        nonlocal read_for, table
         if body is not read_for:  # a watch draws the same status every second
-            read_for, broken = body, broken_lines(session.client)
-        return [*broken, *field_lines(form, body if watching else body | {"hold": ""})]
+            read_for, table = body, attention_lines(session.client)
+        return [*table, *field_lines(form, body if watching else body | {"hold": ""})]
 
     if watching:
         watch(session.client, form, Ops.get_status(), lines=lines)

@@ -10,6 +10,7 @@ import click
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, NodeUnreachable, ReadOnly
 from jobd.cli.base.complete import DATASET, JOB, NODE
+from jobd.cli.base.deletion import note_deleted
 from jobd.cli.base.output import Column, age, note, warn
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session, without_short_id
@@ -133,4 +134,4 @@ def delete_dataset(session: Session, name: str) -> None:
     Jobs and runs that were already accepted keep its contents.
     """
     session.client.call(Ops.delete_dataset(name))
-    note(f"dataset/{name} deleted")
+    note_deleted(session.client, f"dataset/{name}")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import shlex
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -49,7 +49,7 @@ from jobd.cli.specs.job_spec import ARGV, TYPED, keys_of, make_spec, read_spec, 
 from jobd.cli.specs.working_directory import settle, settle_document
 from jobd.client.endpoints import Ops
 from jobd.client.operation import mint_key
-from jobd.client.retry import outlasting
+from jobd.client.retry import outlasting, without_waiting
 from jobd.client.spec_changes import changed
 
 _Spec = dict[str, Any] | Document  # from flags alone, or from a file
@@ -218,6 +218,9 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
         try:
             raise SystemExit(report_end(ended, was_followed=request.streams))
         finally:
+            if ended["state"] in ("failed", "expired"):
+                with suppress(JobdError), without_waiting():  # else it is merely listed too
+                    session.client.call(Ops.mark_job_seen(ended["id"]))
             if ended["state"] == "failed":
                 from jobd.cli.jobs.missing_packages import explain_missing_packages
 

@@ -11,6 +11,7 @@ import json
 import re
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
@@ -208,16 +209,18 @@ def map_inner_jobs(spec: dict[str, Any], change: Callable[[dict[str, Any]], Any]
 def in_order(documents: Sequence[Document]) -> list[Document]:
     """Sort documents so that each pipeline comes before the definitions that start it.
 
-    Children come before their parents, and standalone triggers and hooks come last. Otherwise
-    they stay as they are, as do pipelines that run each other.
+    Children come before their parents, a definition before those whose filter names it, and
+    standalone triggers and hooks last. Otherwise they stay as they are, as do those in a cycle.
     """
     names: dict[Document, str] = {}
     children: dict[str, list[str]] = {}
     for document in documents:
-        if kind_of(document) == "pipeline":
+        kind = kind_of(document)
+        if (awaited := _awaited(document)) or kind == "pipeline":
             values = values_of(document)
-            name = names[document] = str(values.get("name"))
-            children.setdefault(name, []).extend(_children(values))
+            name = names[document] = f"{kind}/{values.get('name')}"
+            earlier = {f"pipeline/{each}" for each in (*awaited, *_children(values))}
+            children.setdefault(name, []).extend(sorted(earlier - {name}))
     try:
         order = list(TopologicalSorter(children).static_order())
     except CycleError:
@@ -228,6 +231,16 @@ def in_order(documents: Sequence[Document]) -> list[Document]:
         return kind_of(document) in ("trigger", "hook"), ranks.get(names.get(document, ""), 0)
 
     return sorted(documents, key=rank)
+
+
+def _awaited(document: Document) -> list[Any]:
+    """Return the pipelines and schedules in the filter of a spec's trigger."""
+    with suppress(InvalidSpec, TooLarge):  # its errors are reported later
+        match values_of(document):
+            case {"trigger": {"filter": dict(where)}}:
+                named = where.get("pipeline") or where.get("schedule") or []
+                return named if isinstance(named, list) else [named]
+    return []
 
 
 def _children(pipeline: dict[str, Any]) -> Iterator[str]:

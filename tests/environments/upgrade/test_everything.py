@@ -174,6 +174,7 @@ class Site:
         job = succeeded(self.cloud, self.cloud.submit(shell="touch out", **brief))
         until(lambda: self.cloud.job(job)["deleted"])
         call("POST", f"/jobs/{job}/keep", {})
+        self.at(self.cloud)("run", "--", "false", code=1)  # it is marked as seen
         old, new = (call("POST", "/tokens", {"name": n, "scopes": ["run"]})["id"] for n in "ab")
         self.at(self.cloud)("token", "revoke", old, "--replace-with", new, code=0)
         call("PUT", "/pipelines/paid", {"name": "paid", "jobs": {"a": {"trigger": {"event": "x"}}}})

@@ -385,7 +385,7 @@ def test_the_status_begins_with_what_is_broken(served, jobctl):
     subjects = (keys.pipeline("demo"), keys.schedule("a"))
     served.do(served.node.commit, Txn((), tuple((keys.health(each), health) for each in subjects)))
     table = jobctl("status").text.partition("\n\n")[0].splitlines()
-    assert [line.split()[0] for line in table] == ["BROKEN", "pipeline/demo", "schedule/a"]
+    assert [line.split()[0] for line in table] == ["NEEDS", "pipeline/demo", "schedule/a"]
     assert "exit code 3" in table[1]
 
 

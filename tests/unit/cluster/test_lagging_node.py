@@ -196,6 +196,14 @@ async def hold_job(a: Node, b: Node) -> None:
 
 
 @case
+async def mark_job_seen(a: Node, b: Node) -> None:
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    await b.ask("mark_job_seen", id=(job_id := await submitted(a)))
+    b.replica.catch_up()
+    assert b.state.get(keys.SEEN_JOBS).noun.ids == (job_id,)
+
+
+@case
 async def release_job(a: Node, b: Node) -> None:
     await b.ask("release_job", id=(job_id := await on_hold(a, b)))
     b.replica.catch_up()

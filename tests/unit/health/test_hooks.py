@@ -120,11 +120,13 @@ def test_the_starter_of_a_deleted_pipeline_has_its_own_health(key: str) -> None:
         world.commit(Txn((), ((PIPELINE, None),)))
         assert not news(world, key)
         emit(world, key, revision)
-        [line] = news(world, key)
+        broken, line = news(world, key)
+        assert " clean is incomplete: there is no pipeline p." in broken
         assert f" clean missed a run for event {revision}-0: {REFUSED} (pipeline: " in line
-        assert getattr(health_view(world.state, key), "state", "") == "missed"
+        assert getattr(health_view(world.state, key), "state", "") == "incomplete"
         define(world)
         assert world.look(key).problem is None
+        assert " clean has recovered." in world.deliver()[0].lines[0]
 
 
 def test_a_refusal_is_stored_as_before_while_there_are_older_nodes() -> None:

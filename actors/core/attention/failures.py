@@ -1,0 +1,150 @@
+"""Collect past failures, take back those that were repaired, and group the others (T3, T4)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import msgspec
+
+from actors import limits
+from actors.core.attention.item import Item
+from actors.core.attention.seen import is_seen
+from actors.core.health.apps import app_of
+from actors.core.health.origin import origin_of
+from actors.core.health.results import is_inconclusive, result_of
+from actors.core.health.subjects import starter_of, subject_name
+from actors.core.job.display_name import display_name
+from actors.core.python.map_progress import map_of
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.health import HealthFinding, HealthRecord, shortened
+from actors.model.job import Job
+from actors.model.run import Run
+from actors.model.spec import JobSpec
+
+
+class _Failure(NamedTuple):
+    subject: str  # empty for a plain job
+    name: str
+    input: str
+    finding: HealthFinding
+    same_work: tuple[object, ...]  # its success repairs the failure
+
+
+class PastFailures:
+    """Takes the failures since `from_ms`, and the successes that may have repaired them."""
+
+    def __init__(self, view: View, from_ms: int) -> None:
+        self._view = view
+        self._from_ms = from_ms
+        self._failures: dict[str, _Failure] = {}
+        self._originals: dict[str, str] = {}  # of retries, by their keys
+        self._successes: dict[object, int] = {}  # the latest time, by key and by `same_work`
+        self.job_names: set[str] = set()
+
+    def add_failure(self, key: str, work: Job | Run, spec: JobSpec | None = None) -> None:
+        """Take a failed job with its spec, or a failed run."""
+        view = self._view
+        self._note_original(key, work)
+        if work.since_ms <= self._from_ms or _is_part(work):
+            return
+        subject, origin = self._subject(work, spec), origin_of(view, key, work.cause)
+        is_item = isinstance(work, Job) and map_of(work)
+        if spec and not spec.notify and (is_item or (not subject and is_seen(view, key))):
+            return
+        if not origin.is_separate or is_inconclusive(view, key, work):
+            return
+        name = work.pipeline if isinstance(work, Run) else display_name(work)
+        same_work = self._same_work(key, work, spec)
+        finding = result_of(view, key, work)
+        self._failures[key] = _Failure(subject, name, origin.input, finding, same_work)
+        if isinstance(work, Job):
+            self.job_names.add(work.name)
+
+    def add_recorded(self, subject: str, health: HealthRecord) -> None:
+        """Take the failures of a health record. They needn't have a job or run in the store."""
+        deliveries = self._view.scan(keys.deliveries_of(keys.last(subject)))
+        for _, each in deliveries if keys.is_under(subject, keys.HOOKS) else ():
+            if each.noun.state == "delivered":
+                self._successes[subject, f"event {each.noun.event.id}"] = each.noun.last_ms
+        for i, failure in enumerate(health.separate):
+            if failure.finding.at_ms > self._from_ms:
+                key = failure.finding.work or f"{subject}/{i}"
+                same_work = (subject, failure.input) if failure.input else (key,)
+                found = _Failure(subject, "", failure.input, failure.finding, same_work)
+                self._failures.setdefault(key, found)
+
+    def add_success(self, key: str, work: Job | Run, spec: JobSpec | None = None) -> None:
+        """Take a successful job with its spec, or a successful run."""
+        if work.since_ms > self._from_ms and not _is_part(work):
+            self._note_original(key, work)
+            for each in self._first(key), self._same_work(key, work, spec):
+                self._successes[each] = max(work.since_ms, self._successes.get(each, 0))
+
+    def items(self) -> Iterator[Item]:
+        """Yield an item for each definition, and for each name of plain jobs."""
+        groups: dict[str, dict[str, _Failure]] = {}
+        for key, failure in sorted(self._failures.items(), key=lambda each: each[1].finding.at_ms):
+            first = self._first(key)
+            repaired_ms = max(self._successes.get(each, 0) for each in (first, failure.same_work))
+            if repaired_ms < failure.finding.at_ms and not self._has_dead_letters(failure.subject):
+                groups.setdefault(failure.subject or failure.name, {})[first] = failure
+        for group in groups.values():
+            last = max(reversed(group.values()), key=lambda each: each.finding.at_ms)
+            finding = shortened(last.finding)
+            yield Item(
+                last.subject or finding.work,
+                subject_name(self._view, last.subject) if last.subject else last.name,
+                f"{finding.state} for {last.input}" if last.input else finding.state,
+                finding.detail,
+                finding.at_ms,
+                work=finding.work,
+                failures=len(group),
+            )
+
+    def _subject(self, work: Job | Run, spec: JobSpec | None) -> str:
+        if isinstance(work, Run):
+            return keys.pipeline(work.pipeline)
+        return starter_of(self._view, work.cause) or (app_of(work, spec) if spec else "")
+
+    def _same_work(self, key: str, work: Job | Run, spec: JobSpec | None) -> tuple[object, ...]:
+        """Return what a repeat by hand has in common with this work. Its code may differ."""
+        subject = self._subject(work, spec)
+        if given := origin_of(self._view, key, work.cause).input:
+            return subject, given
+        if isinstance(work, Run):
+            return subject, work.inputs_digest, _text(work.inputs)
+        call = spec and (spec.argv, spec.input_digest, _text(spec.input))
+        return subject, display_name(work), call
+
+    def _has_dead_letters(self, subject: str) -> bool:
+        """A trigger's dead letters stand for its failures, because only a redrive repeats them."""
+        entry = self._view.get(subject) if keys.is_under(subject, keys.TRIGGERS) else None
+        stream = entry.noun.stream if entry else None
+        return stream is not None and stream.on_failure == "dead_letter"
+
+    def _note_original(self, key: str, work: Job | Run) -> None:
+        if isinstance(work, Run) and work.parent_run:
+            self._originals[key] = keys.run(work.parent_run)
+        elif isinstance(work, Job) and work.repeats:
+            self._originals[key] = keys.job(work.repeats)
+
+    def _first(self, key: str) -> str:
+        """Follow retries back to their original. A retry in between may have been cancelled."""
+        for _ in range(limits.CAUSE_DEPTH):
+            entry = None if key in self._originals else self._view.get(key)
+            if entry and isinstance(entry.noun, Job | Run):
+                self._note_original(key, entry.noun)
+            if key not in self._originals:
+                break
+            key = self._originals[key]
+        return key
+
+
+def _is_part(work: Job | Run) -> bool:
+    return bool(work.of_run if isinstance(work, Run) else work.run or work.parent)
+
+
+def _text(value: object) -> bytes:
+    return msgspec.json.encode(value, order="sorted")

@@ -1,0 +1,51 @@
+"""Find the problems that last (T2), and those of webhooks and deliveries that no alert reports."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from actors.core.attention.item import Item
+from actors.core.health.subjects import subject_name
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.health import HealthRecord
+from actors.model.hook import Delivery, HookRecord
+from actors.model.trigger import TriggerRecord
+
+
+def standing_problem(view: View, subject: str, health: HealthRecord) -> Item | None:
+    """Return a subject's problem. A past failure counts only while an alert reminds of it."""
+    problem = health.problem
+    is_reminded = any(each.news == "broken" for each in health.announced.values())
+    if problem is None or (health.is_separate(problem) and not is_reminded):
+        return None
+    of_object = "/".join(subject.split("/")[:2])  # a node has a subject for each condition
+    name, state = subject_name(view, subject), problem.state.replace("_", " ")
+    since_ms = health.since_ms or problem.at_ms
+    failures = health.failures if problem == health.last else 0
+    return Item(of_object, name, state, problem.detail, since_ms, "error", problem.work, failures)
+
+
+def rejected_request(key: str, trigger: TriggerRecord, from_ms: int) -> Item | None:
+    """Return a webhook's recent rejection, unless it has accepted a request since."""
+    if trigger.webhook is None or trigger.refused_ms <= max(from_ms, trigger.last_ms):
+        return None
+    problem = "rejected a request"
+    return Item(key, keys.last(key), problem, trigger.refusal, trigger.refused_ms, "warning")
+
+
+def failing_delivery(view: View, key: str, hook: HookRecord, from_ms: int) -> Item | None:
+    """Return a hook's latest attempt, if it has failed recently or will be retried."""
+    deliveries = (each.noun for _, each in view.scan(keys.deliveries_of(keys.last(key))))
+    failed = last_failure(hook, deliveries)
+    if failed is None or (failed.state != "pending" and failed.last_ms <= from_ms):
+        return None
+    return Item(key, keys.last(key), "can't deliver", failed.detail, failed.last_ms, "warning")
+
+
+def last_failure(hook: HookRecord, deliveries: Iterable[Delivery]) -> Delivery | None:
+    """Return the latest delivery if its attempt failed. An alert has one for each destination."""
+    ordered = sorted(deliveries, key=lambda delivery: delivery.last_ms)
+    latest = {each.event.subject if hook.alert else "": each for each in ordered}
+    found = map(latest.get, hook.alert.to if hook.alert else ("",))
+    return next((each for each in found if each and each.detail), None)

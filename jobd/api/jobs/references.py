@@ -1,0 +1,72 @@
+"""The references of definitions: the warnings on saving, and the handler for /references."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+from typing import Final
+
+from actors import limits
+from actors.core.health.references import Reference, missing, references_of
+from actors.core.health.subjects import DEFINED_KINDS
+from actors.core.records.names import unknown
+from actors.core.store.view import View
+from actors.core.trigger.health_subject import subject_of
+from actors.model import keys
+from jobd.api.base.problem import Place
+from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.query import ReadQuery
+from jobd.api.routing.route import Route
+from jobd.api.views.health_views import Referrers
+
+_COMPARED: Final = 10  # finding the closest name is slow
+
+
+class ReferenceQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """`to` is a dataset, a module, a pipeline, a schedule or a secret, such as `secret/api-key`."""
+
+    to: str = ""
+
+
+def reference_warnings(view: View, references: Iterable[Reference]) -> list[Place]:
+    """Return a warning for each name that leads nowhere. Only admins may see similar secrets."""
+    return [
+        Place(
+            each.path,
+            0,
+            0,
+            unknown(view, each.kind, each.name, suggests=i < _COMPARED and each.kind != "secret"),
+        )
+        for i, each in enumerate(missing(view, references))
+    ]
+
+
+def definition_warnings(view: View, key: str) -> list[Place]:
+    """Return the warnings about the references of a stored definition."""
+    return reference_warnings(view, references_of(view, key))
+
+
+async def list_referrers(call: Call[ReferenceQuery, None]) -> Reply:
+    """List the definitions that name an object, whether or not that object exists."""
+    view, wanted, found = call.gateway.view, call.query.to, dict[str, None]()
+    for kind in DEFINED_KINDS:
+        for key in [key for key, _ in view.scan(f"{kind}/")]:
+            if any(each.key == wanted for each in references_of(view, key)):
+                pipeline = keys.pipeline(keys.last(key))  # its own schedule or trigger has its name
+                found[pipeline if subject_of(view, key) == pipeline else key] = None
+            await asyncio.sleep(0)
+    found.pop(wanted, None)
+    return Reply(Referrers(list(found)[: limits.LIST_ITEMS], len(found)))
+
+
+ROUTES: Final = (
+    Route(
+        "GET",
+        "/references",
+        "read",
+        list_referrers,
+        "List the definitions that name an object",
+        query=ReferenceQuery,
+        returns=Referrers,
+    ),
+)

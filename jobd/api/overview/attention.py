@@ -1,0 +1,190 @@
+"""The handler for /attention: the one list of what needs a person (`actors/core/attention`)."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Iterable
+from typing import Final, TypeVar
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.attention.failures import PastFailures
+from actors.core.attention.item import Item
+from actors.core.attention.standing import failing_delivery, rejected_request, standing_problem
+from actors.core.history.history_port import ListJobs
+from actors.core.store.view import walk
+from actors.errors import Unavailable
+from actors.model import keys
+from actors.model.ids import make_id
+from actors.model.job import Job
+from actors.model.run import RUN_SUCCEEDED
+from jobd.api.base.stamp import stamp_or_none
+from jobd.api.gateway.gateway import Gateway
+from jobd.api.history.merged_pages import promptly
+from jobd.api.jobs.job_filter import JobList
+from jobd.api.overview import live_problems as live
+from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.query import ChangeQuery, ReadQuery
+from jobd.api.routing.route import Route
+from jobd.api.views.health_views import AttentionItem, AttentionList
+
+_T = TypeVar("_T")
+_PER_TURN: Final = 100
+_FAILED: Final = JobList(state=["failed", "expired"])
+_FIRST: Final = ("node", "run")  # then definitions, whose failures nobody may have seen
+_LAST: Final = ("job", "map")
+
+
+async def list_attention(call: Call[ReadQuery, None]) -> Reply:
+    """List what needs attention, the most urgent first.
+
+    The list has every problem that alerts report, the failures of the last day that no retry has
+    repaired, the runs that need approval, and the problems of nodes, pools, topics and the queue.
+    """
+    gateway, now_ms = call.gateway, call.clock()
+    from_ms = now_ms - limits.ATTENTION_S * 1000
+    failures = PastFailures(gateway.view, from_ms)
+    is_whole = await _read_jobs(gateway, failures, now_ms, from_ms)
+    gates = [each async for each in _read_runs(gateway, failures)]
+    items = [each async for each in _read_health(gateway, failures)]
+    is_whole &= await _read_history(gateway, failures, from_ms)
+    failing = {each.subject for each in items if each.failures}
+    items += (each for each in failures.items() if each.subject not in failing)
+    known = {key for each in items for key in (each.subject, each.work)}
+    lost = {each.subject for each in items if each.problem == "lost"}
+    items += (each for each in live.of_nodes(gateway) if each.subject not in lost)
+    items += [each async for each in _of_hooks(gateway, from_ms) if each.subject not in known]
+    items += [each async for each in live.of_queue(gateway, now_ms) if each.subject not in known]
+    items += [each async for each in _of_webhooks(gateway, from_ms)]
+    items += [each async for each in live.of_topics(gateway)]
+    items += [*gates, *live.of_pools(gateway)]
+    try:
+        items += [each async for each in live.of_maps(gateway, now_ms, from_ms)]
+    except Unavailable:
+        is_whole = False
+    shown = sorted(items, key=_rank)[: limits.LIST_ITEMS]
+    return Reply(AttentionList(list(map(_view, shown)), len(items), partial=not is_whole))
+
+
+async def mark_job_seen(call: Call[ChangeQuery, None]) -> Reply:
+    """Keep a plain job's failure out of `GET /attention`. `jobctl run` does this when it shows one.
+
+    It has no effect until all nodes have been upgraded.
+    """
+    return Reply(revision=await call.gateway.jobs.mark_seen(call.path("id")))
+
+
+async def _paced(rows: Iterable[_T]) -> AsyncIterator[_T]:
+    for number, row in enumerate(rows, 1):
+        yield row
+        if number % _PER_TURN == 0:
+            await asyncio.sleep(0)
+
+
+async def _read_jobs(gateway: Gateway, failures: PastFailures, now_ms: int, from_ms: int) -> bool:
+    """Read the store's failed jobs and their repairs. Return whether no recent one is left out."""
+    view = gateway.view
+    failed = await live.newest_jobs(gateway, _FAILED, now_ms)
+    async for key, job in _paced(failed):
+        if spec := view.get(keys.spec(keys.last(key))):
+            failures.add_failure(key, job, spec.noun)
+    repairs = gateway.job_index.repairs()[-limits.ATTENTION_JOBS :]
+    succeeded: list[tuple[str, Job]] = [
+        (key, entry.noun) for key in repairs if (entry := view.get(key))
+    ]
+    if failures.job_names:
+        namesakes = JobList(state=["succeeded"], name=list(failures.job_names))
+        succeeded += await live.newest_jobs(gateway, namesakes, now_ms)
+    async for key, job in _paced(succeeded):
+        if spec := view.get(keys.spec(keys.last(key))):
+            failures.add_success(key, job, spec.noun)
+    return len(failed) < limits.ATTENTION_JOBS or failed[-1][1].since_ms <= from_ms
+
+
+async def _read_runs(gateway: Gateway, failures: PastFailures) -> AsyncIterator[Item]:
+    """Read the finished runs, and yield those that need approval."""
+    async for key, entry in _paced(walk(gateway.view, keys.RUNS)):
+        if entry.noun.state == "failed":
+            failures.add_failure(key, entry.noun)
+        elif entry.noun.state in RUN_SUCCEEDED:
+            failures.add_success(key, entry.noun)
+        elif entry.noun.state == "running" and (item := live.of_run(gateway.view, key, entry)):
+            yield item
+
+
+async def _read_health(gateway: Gateway, failures: PastFailures) -> AsyncIterator[Item]:
+    """Read the recorded failures, and yield the problems that last."""
+    async for key, entry in _paced(walk(gateway.view, keys.HEALTH)):
+        subject = key.removeprefix(keys.HEALTH)
+        failures.add_recorded(subject, entry.noun)
+        if item := standing_problem(gateway.view, subject, entry.noun):
+            yield item
+
+
+async def _read_history(gateway: Gateway, failures: PastFailures, from_ms: int) -> bool:
+    """Read the recent jobs that have left the store. Return whether the history had all of them."""
+    oldest = make_id(max(from_ms, 0), 0)
+    if gateway.cluster.evicted_below() <= oldest:
+        return True
+    try:
+        wanted = ListJobs(oldest=oldest, limit=limits.LIST_ITEMS, states=tuple(_FAILED.state))
+        page = await promptly(gateway.past.list(wanted))
+        async for each in _paced(page.jobs):
+            if gateway.view.get(keys.job(each.id)) is None:
+                failures.add_failure(keys.job(each.id), each.job, each.spec)
+        if names := tuple(failures.job_names):
+            wanted = replace(wanted, states=("succeeded",), names=names)
+            async for each in _paced((await promptly(gateway.past.list(wanted))).jobs):
+                failures.add_success(keys.job(each.id), each.job, each.spec)
+    except Unavailable:
+        return False
+    return not page.more
+
+
+async def _of_hooks(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
+    for key, entry in walk(gateway.view, keys.HOOKS):
+        if item := failing_delivery(gateway.view, key, entry.noun, from_ms):
+            yield item
+        await asyncio.sleep(0)  # a hook may have many deliveries
+
+
+async def _of_webhooks(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
+    async for key, entry in _paced(walk(gateway.view, keys.TRIGGERS)):
+        trigger = gateway.webhooks.counts.added_to(keys.last(key), entry)
+        if item := rejected_request(key, trigger, from_ms):
+            yield item
+
+
+def _rank(item: Item) -> tuple[bool, bool, bool, int]:
+    kind = keys.kind(item.subject)
+    return kind not in _FIRST, item.level == "warning", kind in _LAST, -item.since_ms
+
+
+def _view(item: Item) -> AttentionItem:
+    kind, _, id_ = item.subject.partition("/")
+    return AttentionItem(
+        kind=kind,
+        id=id_,
+        name=item.name,
+        level=item.level,
+        problem=item.problem,
+        detail=item.detail,
+        since=stamp_or_none(item.since_ms),
+        work=item.work or None,
+        failures=item.failures,
+    )
+
+
+ROUTES: Final = (
+    Route(
+        "GET",
+        "/attention",
+        "read",
+        list_attention,
+        "List what needs attention",
+        query=ReadQuery,
+        returns=AttentionList,
+    ),
+    Route("POST", "/jobs/{id}/seen", "run", mark_job_seen, "Mark a job as seen", status=204),
+)

@@ -1,0 +1,153 @@
+"""The problems that no health record has: of nodes, pools, topics, gates, maps and the queue."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Iterator
+from contextlib import aclosing, suppress
+from typing import Final
+
+from actors import limits
+from actors.core.attention.item import Item
+from actors.core.consumer.consumer import consumers_of
+from actors.core.job.checkpoint_wait import checkpoint_warning
+from actors.core.job.display_name import display_name
+from actors.core.job.unused_gpu import unused_gpu_warning
+from actors.core.python.map_progress import MAP, has_failed_items, map_of
+from actors.core.store.view import Entry, View, walk
+from actors.errors import NotFound
+from actors.model import keys
+from actors.model.job import Job
+from actors.model.run import Run
+from actors.model.trigger import StreamSource
+from jobd.api.gateway.gateway import Gateway
+from jobd.api.jobs.job_details import explanation_of
+from jobd.api.jobs.job_filter import JobList, matching_jobs
+from jobd.api.jobs.maps import find_map
+from jobd.api.streams.topics import all_topics
+from jobd.api.view_builders.runs import run_view
+from jobd.api.views.topic_views import TopicView
+
+_NAMES: Final = 20  # explaining a job and counting a map are slow
+_NEVER_STARTS: Final = ("no_node", "executor", "pool_unknown", "pool_unfit", "disk_full")
+
+
+async def newest_jobs(gateway: Gateway, query: JobList, now_ms: int) -> list[tuple[str, Job]]:
+    """Return the keys and records of the newest `ATTENTION_JOBS` matching jobs in the store."""
+    found: list[tuple[str, Job]] = []
+    async with aclosing(matching_jobs(gateway, query, now_ms)) as jobs:
+        async for job_id, entry in jobs:
+            found.append((keys.job(job_id), entry.noun))
+            if len(found) == limits.ATTENTION_JOBS:
+                break
+    return found
+
+
+def of_nodes(gateway: Gateway) -> Iterator[Item]:
+    """Yield the nodes that are lost or silent."""
+    for member in gateway.cluster.view().members:
+        key, session = keys.node(member.id), gateway.view.get(keys.session(member.id))
+        if member.state == "lost" and session:
+            yield Item(
+                key, member.name, "lost", f"this {member.role} is offline", session.noun.since_ms
+            )
+        elif member.state == "up" and not member.alive:
+            yield Item(key, member.name, "silent", level="warning")
+
+
+def of_pools(gateway: Gateway) -> Iterator[Item]:
+    """Yield the pools that take no attempts."""
+    for pool in gateway.pools():
+        if pool.problem == "connecting":
+            yield Item(f"pool/{pool.name}", pool.name, "connecting", pool.detail, level="warning")
+        elif pool.problem:
+            yield Item(f"pool/{pool.name}", pool.name, "unavailable", pool.detail)
+
+
+def of_run(view: View, key: str, entry: Entry[Run]) -> Item | None:
+    """Return an item if a run needs approval."""
+    run = run_view(view, keys.last(key), entry)
+    if not run.gates:
+        return None
+    gates = (f"{e.step}: {e.description}" if e.description else e.step for e in run.gates)
+    detail = "; ".join(filter(None, (*gates, run.inputs_summary)))
+    return Item(key, run.pipeline, "needs approval", detail, entry.noun.created_ms, "approval", key)
+
+
+async def of_topics(gateway: Gateway) -> AsyncIterator[Item]:
+    """Yield the topics with faulty partitions, and the triggers that have left records behind."""
+    topics = {each.name: each for each in await all_topics(gateway)}
+    for name, topic in topics.items():
+        faults = {"unavailable": topic.unavailable, "damaged": topic.damaged}
+        facts = _facts({f"partition% {word}": n for word, n in faults.items()})
+        facts += _facts({"partition% with replicas that are behind": topic.lagging})
+        if facts:
+            is_bad = any(faults.values())
+            yield Item(
+                keys.topic(name), name, ", ".join(facts), level="error" if is_bad else "warning"
+            )
+    for key, entry in walk(gateway.view, keys.TRIGGERS) if topics else ():
+        if source := entry.noun.stream:
+            paused = [
+                e.cursor.paused for e in consumers_of(gateway.view, source) if e.cursor.paused
+            ]
+            letters = await _dead_letters(gateway, source, topics.get(source.dead_letters))
+            if facts := _facts({"partition% paused": len(paused), "dead letter%": letters}):
+                detail = paused[0] if paused else ""
+                yield Item(key, keys.last(key), ", ".join(facts), detail, level="warning")
+            await asyncio.sleep(0)
+
+
+def _facts(counts: dict[str, int]) -> list[str]:
+    """Put each count that isn't 0 before its text, in which `%` stands for the plural's s."""
+    return [f"{n} {text.replace('%', 's' * (n != 1))}" for text, n in counts.items() if n]
+
+
+async def _dead_letters(gateway: Gateway, source: StreamSource, letters: TopicView | None) -> int:
+    """Count the open dead letters. A redrive only moves the group's cursor past them."""
+    topic = gateway.view.get(keys.topic(source.dead_letters))
+    if letters is None or topic is None or not letters.records:
+        return 0
+    standings = await gateway.groups.standings(topic.noun, [source.group])
+    lags = [each[source.group].lag if source.group in each else None for each in standings]
+    return sum(lag.records for lag in lags if lag) if all(lags) else letters.records
+
+
+async def of_queue(gateway: Gateway, now_ms: int) -> AsyncIterator[Item]:
+    """Yield the unfinished jobs with warnings, and the oldest of each name if it can't start."""
+    oldest: dict[str, tuple[str, Job]] = {}
+    for state in ("running", "pending"):
+        for key, job in await newest_jobs(gateway, JobList(state=[state]), now_ms):
+            texts = unused_gpu_warning(gateway.view, keys.last(key), job), checkpoint_warning(job)
+            if detail := "; ".join(filter(None, texts)):
+                yield Item(key, display_name(job), "has a warning", detail, level="warning")
+            elif state == "pending" or job.tasks > 1:  # a fan-out runs even if no task can start
+                oldest[job.name] = key, job
+    for key, job in sorted(oldest.values(), key=lambda each: each[0])[:_NAMES]:
+        with suppress(NotFound):
+            reasons = explanation_of(gateway, keys.last(key))["reasons"]
+            if never := [each["message"] for each in reasons if each["code"] in _NEVER_STARTS]:
+                yield Item(
+                    key, display_name(job), "cannot start", never[0], job.since_ms, "warning"
+                )
+        await asyncio.sleep(0)
+
+
+async def of_maps(gateway: Gateway, now_ms: int, from_ms: int) -> AsyncIterator[Item]:
+    """Yield each function's latest map, if items have failed. Raises Unavailable."""
+    latest: dict[str, str] = {}
+    failed: dict[str, Job] = {}
+    for _, job in await newest_jobs(gateway, JobList(label=[MAP]), now_ms):
+        is_latest = (map_id := map_of(job)) and latest.setdefault(job.name, map_id) == map_id
+        has_failed = job.state in ("failed", "expired") or has_failed_items(job)
+        if is_latest and has_failed and job.since_ms > from_ms:
+            failed.setdefault(map_id, job)
+    for map_id, job in list(failed.items())[:_NAMES]:
+        with suppress(NotFound):
+            found = await find_map(gateway, map_id, now_ms)
+            done = found.failed + found.succeeded
+            if found.failed or not done:  # clients of version 0.2.0 don't count items
+                problem = (
+                    f"{found.failed} of {found.total or done} items failed" if done else "failed"
+                )
+                yield Item(f"map/{map_id}", job.name, problem, since_ms=job.since_ms)

@@ -1,0 +1,29 @@
+"""Report a deletion, and warn about the definitions that still name the deleted object."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Final
+
+from actors.errors import JobdError
+from jobd.cli.base.client import Client
+from jobd.cli.base.output import note
+from jobd.client.endpoints import Ops
+
+_NAMED: Final = 10
+
+
+def note_deleted(client: Client, key: str) -> None:
+    """Say that an object such as `secret/api-key` has been deleted."""
+    note(f"{key} deleted")
+    warn_about_referrers(client, key)
+
+
+def warn_about_referrers(client: Client, key: str) -> None:
+    """Name the definitions that a deletion has left incomplete. An older node can't tell."""
+    with suppress(JobdError):
+        found = client.call(Ops.list_referrers(to=key))
+        if named := found["definitions"][:_NAMED]:
+            more = found["total"] - len(named)
+            listed = ", ".join(named) + (f" and {more} more" if more else "")
+            note(f"jobctl: warning: {key} is still needed by {listed}")
