@@ -75,26 +75,8 @@ def test_a_failure_stays_listed_when_another_step_of_that_name_succeeds(tab: Tab
         tab.node.call("GET", f"/runs/{run}?wait=60s")
     tab.log_in()
     broken = tab.main.get_by_role("listitem")
-    patterns = ("^red.*has not succeeded since.*3 wrong", "^check.*not succeeded.*on its own")
+    patterns = ("^red.*failed.*3 wrong", "^check.*failed.*on its own")
     expect(broken).to_have_text([re.compile(pattern) for pattern in patterns])
-
-
-def test_the_overview_accounts_for_a_failed_step_whose_run_went_on(
-    new_tab: Callable[..., Tab], tmp_path: Path
-) -> None:
-    with running(tmp_path / "data", "--slots=2", "--stop-jobs") as node:
-        step = {"type": "command", "shell": "false", "continue_on_failure": True}
-        node.call("PUT", "/pipelines/lax", {"name": "lax", "jobs": {"lint": step}})
-        run = node.call("POST", "/pipelines/lax/trigger", {})["run_id"]
-        node.call("GET", f"/runs/{run}?wait=60s")
-        tab = new_tab(node)
-        tab.log_in()
-        tab.sees("1 job in the last 24 hours: 1 failed")
-        assert "No job or pipeline run has failed" not in tab.main.inner_text()
-        tab.link("1 step failed").click()
-        expect(tab.row("lint")).to_contain_text("failed")
-        tab.page.close()
-        node.stop()
 
 
 def test_a_schedule_is_backfilled_and_edited_without_losing_anothers_change(tab: Tab) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from playwright.sync_api import expect
 
 from actors.core.job.task_set import advance
@@ -50,7 +52,7 @@ def test_jobs_that_wait_for_a_gpu_are_listed(memory_tab):
     served.call("POST", "/jobs", job | {"name": "train", "resources": {"gpu": {"memory": "80GiB"}}})
     tab.log_in()
     items = tab.main.get_by_role("listitem")
-    expect(items).to_contain_text(["cannot start No node meets the job's requirements"])
+    expect(items).to_contain_text([re.compile("cannot start.*No node meets the job's")])
     expect(tab.page).to_have_title("(1) Overview · JobD")
     tab.go("GPUs")
     expect(items).to_contain_text(["has only 24 GiB in total"])
@@ -66,7 +68,7 @@ def test_the_waiting_tasks_of_a_fan_out_are_listed(memory_tab):
     assert served.call("GET", f"/jobs/{job}")["state"] == "running"
     tab.log_in()
     item = tab.main.get_by_role("listitem", name="sweep")
-    expect(item).to_contain_text("cannot start No node meets the job's requirements")
+    expect(item).to_contain_text(re.compile("cannot start.*No node meets the job's"))
     expect(tab.row("sweep")).to_contain_text("○ tasks waiting")
     tab.go("GPUs")
     expect(item).to_contain_text("3 pending")

@@ -56,10 +56,8 @@ def test_the_row_of_a_map_counts_its_items_live(memory_tab, path):
     expect(tab.main.locator(".news")).to_have_count(0)
 
 
-@pytest.mark.parametrize(
-    ("codes", "shown"), [((1, 0), "10 of 20 items failed"), ((0, 1), "has not succeeded since")]
-)
-def test_the_other_jobs_of_a_map_do_not_resolve_its_failed_job(memory_tab, codes, shown):
+@pytest.mark.parametrize("codes", [(1, 0), (0, 1)])
+def test_the_other_jobs_of_a_map_do_not_resolve_its_failed_job(memory_tab, codes):
     tab, served = memory_tab, memory_tab.node
     for items, code in zip(("0-9", "10-19"), codes, strict=True):
         served.node.clock.time_ms += 1000
@@ -68,4 +66,5 @@ def test_the_other_jobs_of_a_map_do_not_resolve_its_failed_job(memory_tab, codes
         job = served.call("POST", "/jobs", spec)["id"]
         served.do(partial(served.node.run, job, code=code))
     tab.log_in()
-    expect(tab.main.get_by_role("listitem", name="embed")).to_have_text([re.compile(shown)])
+    row = tab.main.get_by_role("listitem", name="embed")
+    expect(row).to_have_text([re.compile("10 of 20 items failed")])

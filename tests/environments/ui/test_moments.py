@@ -36,7 +36,7 @@ def test_what_broke_overnight_runs_again_from_a_phone(
     tab = new_tab(node, **PHONE)
     tab.log_in()
     broken = tab.main.get_by_role("listitem", name="backup")
-    expect(broken).to_contain_text("exit code 3 · has not succeeded since")
+    expect(broken).to_contain_text("Exit code 3")
     expect(broken.locator("pre > span")).to_have_text(["1019", "1020", "disk full"])
 
     (tmp_path / "room").touch()
@@ -45,7 +45,8 @@ def test_what_broke_overnight_runs_again_from_a_phone(
     expect(tab.main.locator("header")).to_contain_text("✔ succeeded")
     tab.page.get_by_role("button", name="Menu").tap()
     tab.go("Overview")
-    expect(broken).to_contain_text("has succeeded since")
+    tab.settle()
+    expect(broken).to_have_count(0)
 
 
 def test_a_log_is_followed_until_it_is_scrolled(tab: Tab, tmp_path: Path) -> None:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import re
+
 from playwright.sync_api import expect
 
 from tests.environments.ui.tab import PHONE
+from tests.integration.hooks.receiver import receiving
 
 JOB = {"type": "command", "cmd": "true"}
 THROWS = """
@@ -26,9 +29,9 @@ def test_the_message_above_a_stack_trace_is_shown(tab):
     tab.node.ended(job)
     tab.log_in()
     for name in ("sync", "mirror", "prune"):
-        lines = tab.main.get_by_role("listitem", name=name).locator("pre")
-        expect(lines).to_contain_text("at run")
-        assert lines.inner_text().count("TypeError: the bucket has no owner") == 1
+        row = tab.main.get_by_role("listitem", name=name)
+        expect(row.locator("pre")).to_contain_text("at run")
+        expect(row.locator("p")).to_contain_text("TypeError: the bucket has no owner")
     tab.link("sync").click()
     expect(tab.main.locator("header")).to_contain_text("the bucket has no owner")
 
@@ -76,10 +79,10 @@ def test_further_failures_are_counted_and_automatic_ones_come_first(memory_tab):
     for number in range(10):
         fail("/jobs", JOB | {"name": f"manual{number}"})
     tab.log_in()
-    failures = tab.main.get_by_role("listitem").filter(has_text="has not succeeded")
+    failures = tab.main.get_by_role("listitem").filter(has_text="exit code 1")
     expect(failures).to_have_count(8)
     expect(failures.first).to_contain_text("nightly")
-    tab.button("Show 3 more failures").click()
+    tab.button("Show 3 more").click()
     expect(failures).to_have_count(11)
 
 
@@ -90,7 +93,7 @@ def test_runs_at_the_same_gate_differ_in_their_rows(tab, new_tab):
     for env in ["prod", *(f"test{number}" for number in range(8))]:
         tab.node.call("POST", "/pipelines/deploy/trigger", {"inputs": {"env": env}})
     tab.log_in()
-    tab.button("Show 1 more waiting run").click()
+    tab.main.get_by_role("button", name=re.compile(r"Show \d+ more")).click()
     row = tab.main.get_by_role("listitem").filter(has_text="env=prod")
     expect(row).to_contain_text("confirm: Replaces the live site")
     tab.go("Runs")
@@ -114,6 +117,22 @@ def test_only_the_same_command_resolves_a_failure(memory_tab):
     for rate, code in (("0.1", 3), ("0.2", 4), ("0.2", 0)):
         train(rate, code)
     tab.log_in()
-    tab.sees("exit code 3 · 2 failures · has not succeeded since")
+    tab.sees("Exit code 3")
     train("0.1", 0)
-    tab.sees("has succeeded since")
+    tab.sees("Nothing needs your attention")
+
+
+def test_an_alert_is_found_added_and_tested(tab):
+    tab.log_in()
+    tab.page.keyboard.press("Control+k")
+    tab.page.keyboard.type("alerts")
+    tab.dialog.get_by_role("option", name="Alerts").click()
+    with receiving() as receiver:
+        tab.act("New alert", {"Name": "phone", "URL": receiver.url.replace("http", "json")})
+        expect(tab.row("delivered")).to_have_count(1)
+        tab.act("Send test")
+        expect(tab.row("delivered")).to_have_count(2)
+        assert len(receiver.came) == 2
+    tab.go("Secrets")
+    tab.row("alert-phone").get_by_role("button", name="Delete").click()
+    expect(tab.dialog).to_contain_text("It is still needed by hook/phone")

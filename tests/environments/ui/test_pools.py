@@ -47,9 +47,9 @@ def test_an_unreachable_pool_and_a_request_that_is_too_large_are_shown(node_with
     tab = new_tab(node)
     tab.log_in()
     for name, text in (
-        ("big", "✘ pool is unreachable"),
+        ("big", "✘ unavailable"),
         ("locked", "ray-token"),
-        ("huge", "cannot start Pool big: "),
+        ("huge", "Pool big: "),
     ):
         expect(tab.main.get_by_role("listitem", name=name)).to_contain_text(text)
     expect(tab.page).to_have_title("(3) Overview · JobD")
@@ -111,4 +111,4 @@ def test_a_job_runs_only_once_its_pool_has_started_it(memory_tab, monkeypatch):
     expect(tab.row("train")).to_contain_text("◔ unknown")
     tab.page.goto("/")
     warning = tab.main.get_by_role("listitem", name="big")
-    expect(warning).to_contain_text("✘ pool rejects its credential Ray rejects the token")
+    expect(warning).to_contain_text("✘ unavailable Ray rejects the token")

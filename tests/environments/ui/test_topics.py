@@ -101,15 +101,16 @@ def test_a_failed_batch_leads_to_its_group_which_redrives_it(tab: Tab, tmp_path:
     tab.confirm()
     expect(tab.dialog).to_contain_text("process 1 record again")
     tab.page.keyboard.press("Escape")
-    tab.link("trigger price").click()
-    until(lambda: node.call("GET", "/jobs?name=price&state=succeeded")["items"])
     expect(tab.button("Redrive")).to_have_count(0)
+    tab.link("trigger price").click()
+    tab.sees("Batch limit")  # the group's page has the same title, and its own Pause button
+    until(lambda: node.call("GET", "/jobs?name=price&state=succeeded")["items"])
     tab.act("Pause")
     tab.go("Triggers")
     expect(tab.row("price")).to_contain_text("paused")
     tab.go("Overview")
     tab.settle()
-    expect(tab.main).not_to_contain_text("dead letter")
+    expect(tab.main.get_by_role("listitem", name="price")).to_have_count(0)
 
 
 def test_the_records_open_at_a_partition_that_has_some(tab: Tab) -> None:

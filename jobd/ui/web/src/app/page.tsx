@@ -10,12 +10,12 @@ import { Link } from "@/components/link";
 import { NodeTable } from "@/components/nodes";
 import { Page, Section } from "@/components/page";
 import { ListTable, numberColumn } from "@/components/table";
-import { AttentionContext, SINCE } from "@/lib/attention";
+import { AttentionContext } from "@/lib/attention";
 import { gib, percent } from "@/lib/format";
 import { mapOf } from "@/lib/maps";
 import { rowsOf, useApi } from "@/lib/queries";
 import type { NodeView } from "@/lib/schema";
-import { AttentionList } from "./attention";
+import { Attention } from "./attention";
 import { Now } from "./now";
 
 function Nodes() {
@@ -76,7 +76,7 @@ function Nodes() {
 
 export default function Overview() {
   const attention = use(AttentionContext);
-  const day = useApi("/jobs/summary", { since: SINCE, by: "state" }).data;
+  const day = useApi("/jobs/summary", { since: "24h", by: "state" }).data;
   const latest = rowsOf(useApi("/jobs", { limit: 6, fold_maps: true }), (page) => page.items);
   return (
     <Page
@@ -91,7 +91,7 @@ export default function Overview() {
       <Now />
       <Section title="Needs attention">
         <Loaded source={attention} what="the failures">
-          {(data) => <AttentionList {...data} />}
+          {(data) => <Attention {...data} />}
         </Loaded>
       </Section>
       <Section title="Latest jobs" aside={<Link href="/jobs">All jobs</Link>}>

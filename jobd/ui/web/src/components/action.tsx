@@ -21,6 +21,7 @@ import { Failure } from "./feedback";
 import { Fields, initialValues, InputProblems, type Field } from "./fields";
 import { WithIcon } from "./icons";
 import { mayNavigate, useGo } from "./link";
+import { Referrers } from "./referrers";
 import { Snippet } from "./text";
 
 export function ScopedButton({
@@ -331,7 +332,12 @@ export function Delete({ noun, name, id = name, context }: DeleteProps) {
       destructive
       title={`Delete ${noun} ${name}`}
       note={IRREVERSIBLE}
-      context={context}
+      context={
+        <>
+          {context}
+          <Referrers to={`${noun}/${name}`} />
+        </>
+      }
       scopes={["write"]}
       command={() => remove(noun, id)}
       goTo={() => `/${noun}s`}

@@ -19,7 +19,7 @@ interface Props {
 }
 
 export function Page({ title, summary, description, actions, scope = "read", children }: Props) {
-  const count = use(AttentionContext).data?.count;
+  const count = use(AttentionContext).data?.total;
   const missing = useMissingScope([scope]);
   return (
     <>

@@ -1,6 +1,6 @@
 // An action as data: the call that the page makes, and the same for a shell.
 
-import { API, url, yaml, type Call } from "./api";
+import { API, octets, url, yaml, type Call } from "./api";
 
 export interface Command extends Call {
   /** The arguments of jobctl. With `-` or `@-` among them it reads the body from standard input. */
@@ -79,6 +79,16 @@ export const putSpec = (noun: string, name: string, spec: string): Command => ({
   path: url(`/${noun}s/{name}`, { name }),
   ...yaml(spec),
   jobctl: [noun, ...(noun === "pipeline" ? ["apply"] : ["put", name]), "-f", "-"],
+});
+
+export const SECRET_FILE = "secret.txt";
+
+export const putSecret = (name: string, value: string): Command => ({
+  method: "PUT",
+  path: url("/secrets/{name}", { name }),
+  ...octets(value),
+  file: SECRET_FILE,
+  jobctl: ["secret", "put", name, "--from-file", SECRET_FILE],
 });
 
 /** Make a put fail unless its object is still at this revision or, without one, is new. */

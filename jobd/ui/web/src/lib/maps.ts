@@ -56,12 +56,6 @@ async function jobsOfNewestMaps({ label, ...filters }: Params) {
 const mapsOf = (jobs: JobView[]) =>
   Promise.all(jobs.map((job) => get("/maps/{id}", { id: mapOf(job) })));
 
-/** Return the latest map of each function that has been mapped recently. */
-export async function latestMaps(since: string) {
-  const jobs = await jobsOfNewestMaps({ since });
-  return mapsOf(jobs.filter((job) => job === jobs.find(({ name }) => name === job.name)));
-}
-
 /** Return the newest maps that have failed items. Their jobs may all have succeeded. */
 export const mapsWithFailures = async (filters: Params) =>
   (await mapsOf(await jobsOfNewestMaps(filters))).filter((map) => map.failed);

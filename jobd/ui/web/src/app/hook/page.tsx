@@ -1,6 +1,7 @@
 "use client";
 
 import { Action, Delete } from "@/components/action";
+import { SendTest } from "@/components/alerts";
 import { Definition } from "@/components/definition";
 import { EventFeed } from "@/components/events";
 import { Empty, SpecWarnings } from "@/components/feedback";
@@ -31,7 +32,7 @@ function Deliveries({ name }: { name: string }) {
       label="Deliveries"
       list={useList("/hooks/{name}/deliveries", { name })}
       keyOf={(row) => row.id}
-      empty={<Empty>This hook has not sent any webhooks yet.</Empty>}
+      empty={<Empty>This hook has not sent anything yet.</Empty>}
       columns={[
         { title: "Event", width: 184, cell: (row) => <Value text={row.event_type} /> },
         {
@@ -86,9 +87,12 @@ export default function Hook() {
             </>
           }
           actions={
-            <More>
-              <Delete noun="hook" name={name} />
-            </More>
+            <>
+              {!hook.starts && <SendTest name={name} />}
+              <More>
+                <Delete noun="hook" name={name} />
+              </More>
+            </>
           }
         >
           <Facts facts={{ ...reactionFacts(hook), Pending: hook.pending }} />

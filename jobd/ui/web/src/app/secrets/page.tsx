@@ -4,27 +4,17 @@ import { Action, IRREVERSIBLE } from "@/components/action";
 import { Empty } from "@/components/feedback";
 import type { Field } from "@/components/fields";
 import { Page } from "@/components/page";
+import { Referrers } from "@/components/referrers";
 import { actionColumn, ListTable, timeColumn } from "@/components/table";
 import { Value } from "@/components/text";
-import { octets, url } from "@/lib/api";
-import { conditional, remove } from "@/lib/command";
+import { conditional, putSecret, remove, SECRET_FILE } from "@/lib/command";
 import { useList } from "@/lib/queries";
 import type { SecretView } from "@/lib/schema";
 
 const VALUE: Field = { label: "Value", type: "lines", required: true };
-const FILE = "secret.txt";
 
 const put = (name: string, value: string, revision?: number) =>
-  conditional(
-    {
-      method: "PUT",
-      path: url("/secrets/{name}", { name }),
-      ...octets(value),
-      file: FILE,
-      jobctl: ["secret", "put", name, "--from-file", FILE],
-    },
-    revision,
-  );
+  conditional(putSecret(name, value), revision);
 
 function SecretTable() {
   return (
@@ -33,7 +23,7 @@ function SecretTable() {
       list={useList("/secrets")}
       keyOf={(row) => row.name}
       empty={
-        <Empty command={`jobctl secret put api-key --from-file ${FILE}`}>
+        <Empty command={`jobctl secret put api-key --from-file ${SECRET_FILE}`}>
           There are no secrets yet.
         </Empty>
       }
@@ -55,6 +45,7 @@ function SecretTable() {
                 destructive
                 title={`Delete secret ${name}`}
                 note={IRREVERSIBLE}
+                context={<Referrers to={`secret/${name}`} />}
                 scopes={["admin"]}
                 command={() => remove("secret", name)}
               />

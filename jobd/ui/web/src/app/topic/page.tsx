@@ -15,7 +15,7 @@ import { remove } from "@/lib/command";
 import { bytes, count, number, UNKNOWN } from "@/lib/format";
 import { POLLED, useApi, useList } from "@/lib/queries";
 import type { GroupView, PartitionView, TopicDetail } from "@/lib/schema";
-import { topicTrouble } from "@/lib/warnings";
+import { topicTrouble } from "@/lib/topics";
 import { Produce } from "./produce";
 import { Records, Tail } from "./records";
 

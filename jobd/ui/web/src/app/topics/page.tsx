@@ -12,7 +12,7 @@ import { pageOfGroup } from "@/lib/address";
 import { bytes, UNKNOWN } from "@/lib/format";
 import { POLLED, useApi, useList } from "@/lib/queries";
 import type { GroupView, TopicView } from "@/lib/schema";
-import { topicTrouble } from "@/lib/warnings";
+import { topicTrouble } from "@/lib/topics";
 
 function TopicState(topic: TopicView) {
   const { state = "up", text = "available" } = topicTrouble(topic) ?? {};

@@ -131,7 +131,7 @@ function Account() {
 
 function Menu({ onSearch }: { onSearch: () => void }) {
   const [open, setOpen] = useState(false);
-  const count = use(AttentionContext).data?.count;
+  const count = use(AttentionContext).data?.total;
   const here = `/${usePathname().slice(ROOT.length).split("/")[1]}`.replace(/^\/map$/, "/job");
   const isHere = (href: string) => [here, `${here}s`].includes(href);
   const [showsMore, setShowsMore] = useState(false);

@@ -80,7 +80,7 @@ function useMatches(text: string): { label: string; href: string; hint: ReactNod
   const jobs =
     useApi("/jobs", { q, limit: SHOWN }, { ...STILL, enabled: q !== "" }).data?.items ?? [];
   const named = [
-    ...[...SCREENS, { "New job": "/jobs/new" }]
+    ...[...SCREENS, { Alerts: "/hooks", "New job": "/jobs/new" }]
       .flatMap((group) => Object.entries(group))
       .map(([label, href]) => ({ label, href, hint: "" })),
     ...useNames("/pipelines", "pipeline"),
