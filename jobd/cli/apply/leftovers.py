@@ -10,6 +10,7 @@ from typing import Any, Final
 import click
 
 from actors.errors import Conflict, IdempotencyMismatch, InFlight, PreconditionFailed
+from actors.model.trigger import MANUAL_SCHEMA
 from jobd.cli.apply.applied import Applied, name_of, operation_on
 from jobd.cli.base.client import Client
 from jobd.cli.base.deletion import warn_about_referrers
@@ -85,6 +86,10 @@ def replacing(
             if id_ not in rivals and _claims(stored.get("spec")) & _claims(values)
         ]
         if not (rivals or holders) or (holders and not may_prune(holders)):
+            raise
+        is_manual = values.get("trigger") == "manual"
+        if is_manual and client.call(Ops.get_cluster())["level"] < MANUAL_SCHEMA:
+            note(f"{place}: to save a job with `trigger: manual`, upgrade every node first")
             raise
         _replace(marks, rivals, document)
         yield from prune(client, marks, holders)

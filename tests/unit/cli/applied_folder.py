@@ -4,6 +4,11 @@ from __future__ import annotations
 
 import json
 
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.level import Level
+
 AT, LATER = {"at": "2029-01-01T00:00:00Z"}, {"at": "2030-01-01T00:00:00Z"}  # by the node's clock
 CRON = {"cron": "@daily"}
 EVENT = {"event": "order:made"}
@@ -27,6 +32,10 @@ def pipeline(name, trigger=None):
 class Folder:
     def __init__(self, served, jobctl, path):
         self.served, self.jobctl, self.path = served, jobctl, path
+        self.set_level(SCHEMA)
+
+    def set_level(self, level):
+        self.served.do(self.served.node.commit, Txn((), ((keys.LEVEL, encode(Level(level))),)))
 
     def write(self, **specs):
         """Write a file for each spec, and delete the files whose spec is None."""

@@ -7,6 +7,7 @@ import json
 import pytest
 
 from actors import limits
+from actors.model.trigger import MANUAL_SCHEMA
 from tests.unit.cli.applied_folder import AT, CRON, EVENT, LATER, Folder, job, pipeline, webhook
 
 pytestmark = pytest.mark.slow
@@ -204,3 +205,13 @@ def test_apply_warns_about_code_that_would_fail_at_its_first_run(folder, keys, e
     ).err
     warnings = [line for line in err.splitlines() if "no node can run" not in line]
     assert [expected in line for line in warnings] == ([True, True] if expected else [])
+
+
+def test_a_schedule_stays_while_the_cluster_cannot_store_its_manual_successor(folder):
+    folder.apply(a=job("a", CRON))
+    folder.set_level(MANUAL_SCHEMA - 1)
+    folder.write(a=job("a"))
+    for _ in range(2):
+        refused = folder.jobctl("apply", "-f", str(folder.path))
+        assert "upgrade every node first" in refused.err
+        assert (folder.there(), folder.jobs()) == ({"schedule/a"}, [])
