@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from actors.core.cluster.heartbeat import DISK_LOW, DISK_SHORT
 from actors.core.placement import DISK_FULL, ENGINE_DISK_FULL
-from actors.core.storage.disk_users import Disks
+from actors.core.storage.disk_users import DiskItem, Disks
 from actors.core.text.sizes import size_text
 
 
@@ -27,9 +27,16 @@ def disk_conditions(disks: Disks, node: str) -> dict[str, str]:
         elif disk.excess_bytes:
             found.setdefault(DISK_LOW, f"{fact}, and no {work} will start below {floor}")
         if disks.deletable is not None and disk.spare_bytes <= 0:
-            items = ", ".join(
-                f"{e.kind} {e.name} ({size_text(e.size_bytes)})" for e in disks.deletable
-            )
+            items = ", ".join(map(_described, disks.deletable))
             advice = f"you could delete {items}" if items else "free some space"
             found.setdefault(DISK_SHORT, f"{fact}, which leaves no room for files; {advice}")
     return {name: f"{text}; see `jobctl node disk {node}`" for name, text in found.items()}
+
+
+def _described(item: DiskItem) -> str:
+    what = (
+        "jobs and datasets that have files" if item.kind == "files" else f"{item.kind} {item.name}"
+    )
+    if item.result is not None:
+        what = f"the {item.kind} of {item.result.name}"
+    return f"{what} ({size_text(item.size_bytes)})"

@@ -13,7 +13,7 @@ from actors.core.worth import Worth, beyond, for_room, worth_of
 from actors.model.keeping import Reason
 
 CLEANING_ORDER: Final = ("tree", "files", "environment", "image")
-_NAMED: Final = 4  # items that an alert suggests deleting
+_NAMED: Final = 3  # items that an alert suggests deleting; more wouldn't fit its message
 
 
 def in_cleaning_order(items: Iterable[DiskItem]) -> list[DiskItem]:
@@ -92,7 +92,7 @@ def deletable(items: Iterable[DiskItem], disks: Disks) -> tuple[DiskItem, ...]:
     useful = [
         item
         for item in items
-        if item.size_bytes and not item.kept_for and item.kind != "logs"
+        if item.size_bytes and item.kind != "logs" and (item.kind == "files" or not item.kept_for)
         if (disk := disks.of(item)) and disk.spare_bytes <= 0 and not disk.is_windows_drive
     ]
     return tuple(sorted(useful, key=lambda item: -item.size_bytes)[:_NAMED])

@@ -17,9 +17,11 @@ import pytest
 from actors.backends.history.file import HistoryFile
 from tests.integration.faults.full_disk import fill, fill_to
 from tests.integration.faults.stream import Stream
+from tests.integration.hooks.receiver import receiving
 from tests.integration.job_files.conftest import kept_files
 from tests.integration.job_files.folder_scenarios import WAITS, hold
 from tests.integration.node_process import NodeProcess, Refused, running, until
+from tests.support.jobctl import Laptop
 
 
 def test_the_oldest_logs_go_before_the_disk_is_full(small_disk: Path) -> None:
@@ -186,13 +188,15 @@ def test_a_node_ends_with_its_cause_when_its_directory_is_moved(
         node.data = tmp_path / "moved"  # where its job supervisor is found
 
 
-def test_a_game_takes_no_checkpoint_and_the_node_names_it(small_disk: Path) -> None:
-    with running(small_disk / "data") as node:
+def test_a_game_takes_no_checkpoint_and_an_alert_names_it(small_disk: Path, tmp_path: Path) -> None:
+    allowed = {"JOBD_CFG_HOOKS__ALLOWED_NETWORKS": "127.0.0.1/32"}
+    with receiving() as phone, running(small_disk / "data", environment=allowed) as node:
+        Laptop(node, tmp_path)("alert", "add", "phone", phone.url.replace("http", "json"))
         shell = "head -c 8000000 /dev/zero >last.pt; test -e ran || ! touch ran"
         spec = {"name": "train", "shell": shell, "checkpoint": {"folder": True}}
         failed = node.ended(node.submit(**spec))["id"]
         game = fill_to(small_disk, 94.5)
-        until(lambda: f"you could delete checkpoint {failed}" in str(node.call("GET", "/nodes")))
+        until(lambda: "you could delete the checkpoint of train" in str(phone.came))
         game.unlink()
         until(lambda: "disk_" not in str(node.call("GET", "/nodes")["items"][0]["conditions"]))
         resumed = node.call("POST", f"/jobs?resume={failed}", {"type": "command", **spec})

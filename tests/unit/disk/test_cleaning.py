@@ -207,11 +207,13 @@ def test_a_report_lists_the_largest_items_and_counts_the_rest():
 def test_a_game_takes_no_promised_result_and_the_owner_learns_what_to_delete():
     model = result("checkpoint", "train", 500, is_costly=True)
     disk = Disk(55, model, overdue("small", 1), item("volume", "hf", 70), BUSY)
+    disk.left.append(item("files", "needed", 20, kept_for="the cluster"))
     assert disk.clean() == []
     disks = disk.measure()._replace(deletable=disk.cleaner.deletable)
     assert disk_conditions(disks, "pc")["disk_short"] == (
-        "its disk has 55 B free, which leaves no room for files; you could delete checkpoint train "
-        "(500 B), volume hf (70 B), checkpoint small (1 B); see `jobctl node disk pc`"
+        "its disk has 55 B free, which leaves no room for files; you could delete the checkpoint "
+        "of train (500 B), volume hf (70 B), jobs and datasets that have files (20 B); "
+        "see `jobctl node disk pc`"
     )
     disk.free = 61
     disk.cleaner.is_due(disk.measure())
