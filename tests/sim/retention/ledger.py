@@ -101,6 +101,8 @@ class Ledger:
                     rivals = [each for each in rivals if self.tier(each) != OVERDUE]
                 need(all(self._surely(e) >= tier for e in rivals if e.job in records), "Y2", what)
             else:
+                if tier == OVERDUE and item.kind != "artifacts" and item.job not in records:
+                    tier = GONE  # an overdue folder or log goes with its record anyway
                 need(free <= MARKS[-1] and (tier <= OVERDUE or self._gives_way(item)), "Y1", what)
                 ends = any(free <= mark < free + freed for mark in MARKS)
                 need(ends or tier <= CHEAP, "Y2", f"{what}, in vain")
