@@ -91,7 +91,7 @@ class _Shared(TypedDict, total=False):
 class AppOptions(_Shared, total=False):
     """The defaults of an app. None is the same as a missing key."""
 
-    trigger: _Section | None
+    trigger: _Section | Literal["manual"] | None
     detached: bool | None
 
 

@@ -36,7 +36,8 @@ def test_a_function_takes_the_keys_that_the_library_leaves_open():
 
 
 def test_a_server_also_takes_the_keys_of_its_trigger_and_its_methods():
-    serve = _SCHEMAS["trigger"]["properties"]["serve"]["properties"]
+    (trigger,) = [each for each in _SCHEMAS["trigger"]["anyOf"] if "properties" in each]
+    serve = trigger["properties"]["serve"]["properties"]
     own = {key: each for key, each in serve.items() if key.startswith(deployment._OF_SERVE)}
     own |= _SCHEMAS["methods"]["properties"]
     _check(ServerOptions, _without(*deployment._FIXED, "deployed") | own)
