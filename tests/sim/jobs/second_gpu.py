@@ -24,6 +24,7 @@ from actors.core.job import folders
 from actors.core.job.checkpoint_wait import checkpoint_warning
 from actors.core.job.moves import arrive, awaited_by
 from actors.core.job.work import put
+from actors.core.retention.folders import FolderAge, groups_of, surplus
 from actors.core.scheduling.waiting import WaitingWork
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -145,5 +146,6 @@ class Training(Given):
             job_folder(self.id, 0), 0, is_uncollected=False, seen_ms=0, is_left=True
         )
         for node in self.disks.intersection(self.members):
-            is_swept = folders.surplus(self.state, node, [folder], 0, self.now)
+            groups = groups_of(self.state, node, [folder], FolderAge(0, is_set=True))
+            is_swept = surplus(self.state, groups, self.now)
             need(folders.is_needed(self.state, node, folder) and not is_swept, "kept", node)

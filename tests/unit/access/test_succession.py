@@ -240,6 +240,7 @@ def test_every_kind_of_record_that_names_a_token_is_listed_and_keeps_the_handove
         node.run(finished)
         found = await node.dependents(old)
         kinds = {k for k, noun in NOUNS.items() if _names_token(msgspec.inspect.type_info(noun))}
+        kinds.remove("wait")  # a step's record for an event, which acts as nobody
         assert set(found) == kinds, "add the new kind to `dependents`, and create one here"
         assert unfinished in found["job"] and finished not in found["job"]
         middle, new = await node.token("admin"), await node.token("admin")
