@@ -49,6 +49,7 @@ AFTER_A_RECOVERY = {
     "the PC lacks some events, which triggers and hooks pass over": "*events:gap /events:items:-* "
     "/triggers*:after /triggers*:revision /hooks*:after /hooks*:revision",
     "only voters have the records of topics": "/streams* /triggers*:last_at",
+    "the dead letters are gone with those records": "/attention*",
     "invites are withdrawn": "/invites:items:-* /cluster/join-tokens:items:-*",
     "the lost machine could decrypt the secrets": "/secrets:*:exposed",
 }
