@@ -43,7 +43,7 @@ from actors.core.dag.states import first_step, move_step
 from actors.core.dag.step_end import end_of_map, end_of_step, is_hopeless
 from actors.core.dag.step_start import continue_step, grow, retried, start_step
 from actors.core.dag.stop import TIMEOUT, asked_to_stop, stop
-from actors.core.dag.wait import is_over, with_start
+from actors.core.dag.wait import delays_timeout, is_over, with_start
 from actors.core.job.cancel import cancel
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
@@ -109,7 +109,7 @@ def _take_ends(draft: Draft) -> None:
     for name, step in list(draft.steps.items()):
         if draft.is_full:
             return
-        if step.state in STEP_TERMINAL:
+        if step.state in STEP_TERMINAL or delays_timeout(draft, name, step):
             continue
         if step.members >= 0:
             _take_members(draft, name, step)

@@ -11,6 +11,8 @@ W3  One transaction checks `at(step)`, stores the payload and deletes the wait's
 W4  Events that the step can't examine or take are skipped with a warning on the step.
 W5  A rerun that reuses the step's dependencies keeps its payload, or repeats its search, unless the
     step waits for something else now.
+W6  A timeout never beats an earlier event. It first pauses the wait's record, and emits an event
+    that marks the end of the search. The step times out once the search has got there in vain.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.dag.definition import Plan
-from actors.core.dag.draft import Draft
+from actors.core.dag.draft import Draft, run_event
 from actors.core.dag.missing_values import bounded
 from actors.core.dag.reused_steps import earlier_wait
 from actors.core.dag.states import first_step
@@ -123,6 +125,29 @@ def is_over(spec: StepSpec, step: Step, now_ms: int) -> bool:
     return is_due or bool(step.wait.payload)
 
 
+def delays_timeout(draft: Draft, name: str, step: Step) -> bool:
+    """Return whether a step's timeout must wait for its search, and set that search's end (W6)."""
+    key = keys.wait(draft.run_id, name)
+    if not 0 < step.due_ms <= draft.now_ms or (record := draft.view.get(key)) is None:
+        return False
+    if not record.noun.paused:
+        draft.rest_on(name)
+        paused = encode(replace(record.noun, paused=True))
+        ops = ((key, paused), (keys.step(draft.run_id, name), encode(step)))
+        end = replace(run_event("", draft.run_id, draft.run, step=name), type="jobd:step:overdue")
+        draft.merge(Txn((at(key, record.revision),), ops, (end,)))
+    return True
+
+
+def end_search(view: View, key: str, searched: Place, now_ms: int) -> Txn | None:
+    """Return the transaction that lets a step time out, if its search has reached the end (W6)."""
+    record, step_key, step = _records(view, key)
+    if not record.noun.paused or searched[0] < step.revision:
+        return None
+    checks = (at(key, record.revision), at(step_key, step.revision))
+    return Txn(checks, ((key, None), (step_key, encode(step.noun))), now_ms=now_ms)  # wakes the run
+
+
 def with_payload(view: View, key: str, step: Step, name: str, value: Any) -> tuple[Step, Txn]:
     """Return a step with its payload, and what stores that. Raises TooLarge and Busy."""
     assert step.wait is not None, "the step has a trigger"
@@ -164,7 +189,8 @@ def skip_lost_events(view: View, key: str, floor: Place, now_ms: int) -> Txn | N
 def _skip(view: View, key: str, upto: Place, warning: str, now_ms: int) -> Txn:
     record, step_key, step = _records(view, key)
     warned = replace(step.noun, warnings=bounded((warning, *step.noun.warnings)))
-    ops = ((key, encode(replace(record.noun, after=upto))), (step_key, encode(warned)))
+    moved = replace(record.noun, after=upto, paused=False)  # the step's revision was the end (W6)
+    ops = ((key, encode(moved)), (step_key, encode(warned)))
     return Txn((at(key, record.revision), at(step_key, step.revision)), ops, now_ms=now_ms)
 
 

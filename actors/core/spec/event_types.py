@@ -54,6 +54,7 @@ EVENT_FIELDS: Final = {
         "step",
         "child index job pipeline reason reused run step",
         started="",
+        overdue="state",
         completed="",
         failed="",
         cancelled="",

@@ -167,6 +167,20 @@ def test_a_gate_limits_the_wait(shop, on_timeout, state):
         assert shop.input(run) is None
 
 
+@pytest.mark.parametrize("on_timeout", ["reject", "approve"])
+def test_a_timeout_waits_for_the_search_through_earlier_events(on_timeout):
+    gate = {"timeout": "1s", "on_timeout": on_timeout}
+    world = World({"b": JOB | {"trigger": {"event": "x"}, "gate": gate}})
+    world.go_on()
+    event = Event(world.state.revision, 0, world.now, "x", "s")
+    world.now += 60_000  # the node was down, and hasn't examined the event
+    world.go_on()
+    assert world.step("b").state == "waiting"
+    world.commit(take_event(world.state, keys.wait(world.run_id, "b"), [event], world.now))
+    world.go_on()
+    assert (world.step("b").state, world.step("b").wait.payload_name) == ("running", "event")
+
+
 @pytest.mark.parametrize("trigger", ["manual", PAID])
 def test_a_person_with_the_scope_run_continues_a_step(shop, trigger):
     shop.define({"b": JOB | {"trigger": trigger}})
