@@ -26,13 +26,14 @@ class Census:
         self.warned = 0
         self.failed: tuple[int, Step] | None = None  # the first that was seen, to tell why
         self.unmatched: tuple[int, str] | None = None  # the first that lacks an artifact
+        self.warnings: tuple[int, tuple[str, ...]] | None = None  # of the first that has any
 
     def copy(self) -> Census:
         """Return a copy that can be changed independently."""
         other = Census()
         other.states, other.open = self.states.copy(), dict(self.open)
         other.warned, other.failed, other.cached = self.warned, self.failed, self.cached
-        other.unmatched = self.unmatched
+        other.unmatched, other.warnings = self.unmatched, self.warnings
         return other
 
     @property
@@ -52,6 +53,9 @@ class Census:
         if after.state == "succeeded" and (notes := unmatched_in(after.detail)):
             found = index, notes[0]
             self.unmatched = min(found, self.unmatched or found)
+        if after.warnings:
+            own = index, after.warnings
+            self.warnings = min(own, self.warnings or own)
         if after.state in STEP_TERMINAL:
             self.open.pop(index, None)
         else:

@@ -126,6 +126,10 @@ def end_of_map(draft: Draft, name: str, step: Step, *, stopped: bool) -> Step | 
     if state == "succeeded" and census.unmatched is not None:
         index, note = census.unmatched
         detail = f"{detail}; item {index}: {note}"
+    if census.warnings is not None:
+        index, warnings = census.warnings
+        of_item = (f"item {index}: {each}" for each in warnings)
+        step = replace(step, warnings=bounded((*step.warnings, *of_item)))
     if stopped and state == "failed":
         state = "cancelled"
     warned = state == "succeeded" and census.warned > 0

@@ -8,6 +8,7 @@ import pytest
 
 from actors.model.codec import decode, encode
 from actors.model.run import Step
+from tests.unit.pipelines.shop import Shop
 from tests.unit.pipelines.world import JOB, World
 
 
@@ -92,6 +93,15 @@ def test_a_step_passes_on_the_warnings_of_its_sub_run() -> None:
     world.go_on()
     assert world.step("sub").warnings[0].startswith("in its step x: `>` can't compare run.id")
     assert "sub succeeded without writing an output" in world.step("b").warnings[0]
+
+
+def test_a_map_passes_on_the_warnings_of_its_sub_runs(node) -> None:
+    shop = Shop(node)
+    shop.define({"x": JOB | {"if": "run.id > 1"}}, "child")
+    shop.define({"b": {"pipeline": "child", "map": {"over": [{"order": 1}, {"order": 2}]}}})
+    step = shop.step(shop.start())
+    assert step["state"] == "succeeded"
+    assert [each[:30] for each in step["warnings"]] == ["item 0: in its step x: `>` can"]
 
 
 def test_a_step_of_0_5_0_opens() -> None:
