@@ -62,7 +62,7 @@ def name_of(id_: str) -> str:
 
 
 def operation_on(verb: str, id_: str) -> Operation[Any]:
-    """Return the operation that gets or deletes a definition."""
+    """Return the operation that gets, pauses or deletes a definition."""
     return endpoint_named(f"{verb}_{id_.partition('/')[0]}")(name_of(id_))
 
 

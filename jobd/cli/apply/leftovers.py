@@ -71,6 +71,7 @@ def replacing(
     """
     values, own = values_of(document), id_of(document)
     name, place = values["name"], document.place
+    replaced: dict[str, dict[str, Any]] = {}
     try:
         item = put()
     except (IdempotencyMismatch, InFlight):
@@ -91,11 +92,17 @@ def replacing(
         if is_manual and client.call(Ops.get_cluster())["level"] < MANUAL_SCHEMA:
             note(f"{place}: to save a job with `trigger: manual`, upgrade every node first")
             raise
-        _replace(marks, rivals, document)
+        replaced = _replace(marks, rivals, document)
         yield from prune(client, marks, holders)
         item = put()
     if item["result"] == "created" and (noun_of(document) != "job" or values.get("trigger")):
-        _replace(marks, marks.dropped(name), document)
+        replaced |= _replace(marks, marks.dropped(name), document)
+    is_automatic = (
+        noun_of(document) in ("schedule", "trigger") and values.get("trigger") != "manual"
+    )
+    if is_automatic and any(map(_is_paused, replaced.values())):
+        client.call(operation_on("pause", own))
+        note(f"{place}: {own} is paused too; `jobctl trigger resume {name}` resumes it")
     for id_, jobs in marks.dropped_jobs(name).items() if item["result"] == "created" else ():
         if jobs and _cancel(client, jobs[0]):
             note(f"{place}: this replaces job {jobs[0]}, which hadn't started and is now cancelled")
@@ -152,11 +159,16 @@ def prune(client: Client, marks: Applied, gone: Sequence[str]) -> Iterator[dict[
         warn_about_referrers(client, id_)
 
 
-def _replace(marks: Applied, rivals: dict[str, dict[str, Any]], document: Document) -> None:
+def _replace(marks: Applied, rivals: dict[str, Any], document: Document) -> dict[str, Any]:
     for id_, stored in rivals.items():
         marks.delete(id_)
-        was = "was paused and " if stored.get("state") == "paused" or stored.get("paused") else ""
+        was = "was paused and " if _is_paused(stored) else ""
         note(f"{document.place}: this replaces {id_}, which {was}is now deleted")
+    return rivals
+
+
+def _is_paused(definition: dict[str, Any]) -> bool:
+    return definition.get("state") == "paused" or bool(definition.get("paused"))
 
 
 def _cancel(client: Client, job_id: str) -> dict[str, Any] | None:

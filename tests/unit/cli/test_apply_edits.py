@@ -215,3 +215,15 @@ def test_a_schedule_stays_while_the_cluster_cannot_store_its_manual_successor(fo
         refused = folder.jobctl("apply", "-f", str(folder.path))
         assert "upgrade every node first" in refused.err
         assert (folder.there(), folder.jobs()) == ({"schedule/a"}, [])
+
+
+@pytest.mark.parametrize(("first", "then"), [(CRON, EVENT), (EVENT, CRON), ("manual", CRON)])
+def test_a_pause_outlasts_a_change_of_the_trigger(folder, first, then):
+    folder.apply(a=job("a", first))
+    folder.jobctl("trigger", "pause", "a", code=0)
+    assert "is paused too" in folder.apply(a=job("a", then)).err
+    (id_,) = folder.there()
+    assert "paused" in folder.jobctl(id_.partition("/")[0], "list").text
+    folder.apply(a=job("a", CRON))
+    folder.apply(a=job("a", "manual"))
+    folder.jobctl("trigger", "run", "a", code=0)  # a saved job has no starts of its own to pause
