@@ -29,8 +29,9 @@ _COMMANDS: Final = {
     "config": ("context", "node config"),
     "cp": ("job download JOB", "run --send PATH COMMAND"),
     "cron": ("schedule",),
+    "execute": ("trigger run NAME", "exec JOB"),
     "logout": ("context delete NAME",),
-    "run": ("run COMMAND",),
+    "run": ("run COMMAND", "trigger run NAME"),
     "update": ("apply -f FILE",),
 }
 _LISTS: Final = ("ps", "ls", "job list", "job ls")
