@@ -1,6 +1,7 @@
 """Import Cloud Run jobs from the output of `gcloud run jobs describe NAME --format=export`.
 
-A Cloud Run job runs on demand, and becomes a one-step pipeline.
+A Cloud Run job runs on demand, as a saved job does. By default it becomes a one-step pipeline,
+because scripts start it with `pipeline trigger`, and older nodes have no saved jobs.
 """
 
 from __future__ import annotations
@@ -23,10 +24,10 @@ from jobd.cli.importers.source import (
 EXECUTION: Final[Keys] = {
     "parallelism": same("`parallelism`"),
     "taskCount": same("`tasks`"),
-    "template": same("the pipeline's step"),
+    "template": same("the job"),
 }
 TASK: Final[Keys] = {
-    "containers": same("the step's container; a job with several containers is left out"),
+    "containers": same("the container; a job with several containers is left out"),
     "maxRetries": same("`retry`; the default is 3 retries"),
     "timeoutSeconds": same("`timeout`; the default is 10 minutes"),
     "volumes": same("as for a Kubernetes pod"),
@@ -45,29 +46,37 @@ ANNOTATIONS: Final[Keys] = {
     ),
     "run.googleapis.com/secrets": refused("secrets from another project must be created in JobD"),
 }
+_AS_PIPELINE: Final = (
+    "this is a pipeline, so CLOUD_RUN_JOB holds the name of its step's job; with --saved, you get "
+    "a saved job, whose arguments, variables and tasks you can change for one run"
+)
 _RETRIES: Final = 3  # Cloud Run's own defaults
 _TIMEOUT_S: Final = 600
 _LIMITS: Final = {"cpu": "1", "memory": "512Mi"}
 
 
-def read_cloud_run(text: bytes) -> Imported:
-    """Return a pipeline for each job of a file."""
+def read_cloud_run(text: bytes, *, saved: bool = False) -> Imported:
+    """Return a saved job or a pipeline for each job of a file."""
     made = Imported()
     for document in read_yaml(text):
         name = str(mapping(document.get("metadata")).get("name", "job"))
         api = str(document.get("apiVersion"))
         if document.get("kind") != "Job" or "run.googleapis.com" not in api:
             made.leave_out(name, f"a {document.get('kind')} of {api} is not a Cloud Run job")
-        elif step := _step(made, name, document):
+        elif job := _job(made, name, document):
             made.note(
                 name,
                 "the file has no schedule: add the cron expression from the Cloud Scheduler job",
             )
-            made.add_or_draft(name, {"jobs": {"run": without_empty(step)}})
+            if saved:
+                made.add_or_draft(name, job | {"trigger": "manual"})
+            else:
+                made.note(name, _AS_PIPELINE)
+                made.add_or_draft(name, {"jobs": {"run": literal(without_empty(job))}})
     return made
 
 
-def _step(made: Imported, name: str, document: dict[str, Any]) -> dict[str, Any] | None:
+def _job(made: Imported, name: str, document: dict[str, Any]) -> dict[str, Any] | None:
     template = mapping(mapping(document.get("spec")).get("template"))
     execution = mapping(template.get("spec"))
     task = mapping(mapping(execution.get("template")).get("spec"))
@@ -99,12 +108,9 @@ def _step(made: Imported, name: str, document: dict[str, Any]) -> dict[str, Any]
         model = accelerator.removeprefix("nvidia-").replace("-", " ").upper()
         count = container["resources"].get("gpu", 1)
         container["resources"]["gpu"] = {"count": count, "model": model}
-    made.note(
-        name, "CLOUD_RUN_JOB holds the name of the step's job, and CLOUD_RUN_EXECUTION its id"
-    )
     retries = whole(task.get("maxRetries"), _RETRIES)
     return {
-        **literal(container),
+        **container,
         "tasks": whole(execution.get("taskCount")) or None,
         "parallelism": whole(execution.get("parallelism")) or None,
         "timeout": seconds(task.get("timeoutSeconds", _TIMEOUT_S)),

@@ -35,7 +35,8 @@ _IN_LOCAL_TIME: Final = ("crontab", "systemd", "k8s-cronjob")
     metavar="ZONE",
     help="The time zone of the old scheduler's machine, for schedules that name no zone.",
 )
-def import_(format_: str, file: str, system: bool, timezone: str | None) -> None:
+@click.option("--saved", is_flag=True, help="Convert a Cloud Run job to a saved job.")
+def import_(format_: str, file: str, system: bool, timezone: str | None, saved: bool) -> None:
     """Convert another scheduler's configuration to JobD specs.
 
     FORMAT is crontab, systemd (a timer with its service), k8s-cronjob, cloud-run, nomad (in JSON
@@ -50,9 +51,11 @@ def import_(format_: str, file: str, system: bool, timezone: str | None) -> None
 
     if system and format_ != "crontab":
         raise Failure("--system applies only to crontab", exit_code=USAGE)
+    if saved and format_ != "cloud-run":
+        raise Failure("--saved applies only to cloud-run", exit_code=USAGE)
     if timezone is not None:
         _check_timezone(format_, timezone)
-    made = _reader(format_, system, file, timezone)(read_argument(f"@{file}"))
+    made = _reader(format_, system, file, timezone, saved=saved)(read_argument(f"@{file}"))
     checked = [Draft(spec, _problems(file, spec)) for spec in made.specs]
     good = [spec for spec, problems in checked if not problems]
     click.echo(as_yaml(good), nl=False)
@@ -91,7 +94,7 @@ def _count(number: int, noun: str) -> str:
 
 
 def _reader(
-    format_: str, system: bool, file: str = "-", timezone: str | None = None
+    format_: str, system: bool, file: str = "-", timezone: str | None = None, *, saved: bool = False
 ) -> Callable[[bytes], Imported]:
     path = Path(file) if file != "-" else None
     match format_:  # each loads its own
@@ -110,7 +113,7 @@ def _reader(
         case "cloud-run":
             from jobd.cli.importers.cloud_run import read_cloud_run
 
-            return read_cloud_run
+            return partial(read_cloud_run, saved=saved)
         case "nomad":
             from jobd.cli.importers.nomad import read_nomad
 

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from jobd.cli.importers.import_ import _reader
+from jobd.cli.importers.import_ import _problems, _reader
 
 WORKFLOW = "on: workflow_dispatch\njobs:\n  build:\n    steps:\n      - run: {}\n"
 CLOUD_RUN = """
@@ -66,3 +66,11 @@ def test_nomad_s_devices_are_imported_with_a_note():
     assert not made.left_out
     assert "['/dev/dri', '/dev/ttyUSB0:/dev/arm:r']" in str(made.specs)
     assert "execution.container.devices" in report("nomad", text)
+
+
+def test_a_cloud_run_job_becomes_a_saved_job():
+    text = CLOUD_RUN.replace("{image: train}", '{image: train, args: ["${inputs.a}"]}')
+    (spec,) = _reader("cloud-run", False, saved=True)(text.encode()).specs
+    assert (spec["trigger"], spec["command"]) == ("manual", ["${inputs.a}"])
+    assert not _problems("-", spec)
+    assert "--saved" in report("cloud-run", text)
