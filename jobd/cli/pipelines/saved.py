@@ -189,7 +189,7 @@ def _effect(verb: str, trigger: dict[str, Any]) -> str:
     if not trigger.get("kind") or trigger.get("stream") or trigger.get("serve"):
         return ""
     if trigger.get("manual"):
-        return ": nobody can run it until you resume it" * (verb == "pause")
+        return ": until you resume it, only retries can start it" * (verb == "pause")
     if trigger["webhook"]:
         return ": requests get the status 503 until you resume it" * (verb == "pause")
     if verb == "pause":
