@@ -10,7 +10,6 @@ from typing import Any, Final
 import click
 
 from actors.errors import Conflict, IdempotencyMismatch, InFlight, PreconditionFailed
-from actors.model.trigger import MANUAL_SCHEMA
 from jobd.cli.apply.applied import Applied, name_of, operation_on
 from jobd.cli.base.client import Client
 from jobd.cli.base.deletion import warn_about_referrers
@@ -88,6 +87,8 @@ def replacing(
         ]
         if not (rivals or holders) or (holders and not may_prune(holders)):
             raise
+        from actors.model.trigger import MANUAL_SCHEMA  # it loads msgspec
+
         is_manual = values.get("trigger") == "manual"
         if is_manual and client.call(Ops.get_cluster())["level"] < MANUAL_SCHEMA:
             note(f"{place}: to save a job with `trigger: manual`, upgrade every node first")
