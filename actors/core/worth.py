@@ -10,8 +10,10 @@ W3  `jobctl job keep` puts a result beyond every age and limit, for as long as i
 W4  Under a limit, the least worth goes first. Within a worth, the name that takes the most loses
     its oldest result, so a fan-out or a schedule can't displace the result of another job.
 W5  A short disk takes cheap results. It takes overdue results, and then superseded ones, only if
-    together they end a shortage. It breaks no other promise.
+    together they end a shortage. So it does with cheap file sets. It breaks no other promise.
 W6  No result goes if the others of its worth that have to go make enough room without it.
+W7  The files that were sent to costly work can go only with its record, and thus with its folder
+    and its log. They are the last of their worth, and don't count towards the overdue share.
 """
 
 from __future__ import annotations
@@ -54,6 +56,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     is_costly: bool = False
     is_needed: bool = False  # by unfinished work
     is_superseded: bool = False
+    is_file_set: bool = False
+    is_input: bool = False  # of costly work (W7)
     kept_until_ms: int = 0  # by `jobctl job keep`
 
 
@@ -77,25 +81,26 @@ def in_order(results: Iterable[Result], now_ms: int, *, by_size: bool = False) -
     A name's share is its number of results, or `by_size` their size. Overdue results are always
     counted, so that the single model of a training outlasts the many results of a schedule.
     """
-    shares: dict[tuple[Worth, str], deque[Result]] = defaultdict(deque)
+    shares: dict[tuple[Worth, bool, str], deque[Result]] = defaultdict(deque)
     for result in sorted(results, key=lambda each: (each.ended_ms, each.key)):
         if (worth := worth_of(result, now_ms)) < Worth.KEPT:
-            shares[worth, result.name].append(result)
+            shares[worth, result.is_input, result.name].append(result)
 
     def weight(worth: Worth, result: Result) -> int:
         return result.size_bytes if by_size and worth != Worth.OVERDUE else 1
 
     ranking = [
-        (worth, -sum(weight(worth, each) for each in share), share[0].ended_ms, name)
-        for (worth, name), share in shares.items()
+        (worth, is_input, -sum(weight(worth, each) for each in share), share[0].ended_ms, name)
+        for (worth, is_input, name), share in shares.items()
     ]
     heapq.heapify(ranking)
     while ranking:
-        worth, taken, _, name = heapq.heappop(ranking)
-        share = shares[worth, name]
+        worth, is_input, taken, _, name = heapq.heappop(ranking)
+        share = shares[worth, is_input, name]
         yield (going := share.popleft())
         if share:
-            heapq.heappush(ranking, (worth, taken + weight(worth, going), share[0].ended_ms, name))
+            taken += weight(worth, going)
+            heapq.heappush(ranking, (worth, is_input, taken, share[0].ended_ms, name))
 
 
 def beyond(
@@ -120,14 +125,14 @@ def for_room(results: Iterable[Result], now_ms: int, *shortages: int) -> list[Re
     and a smaller one for refused work.
     """
     worths = {each: worth_of(each, now_ms) for each in results}
-    cheap = [each for each, worth in worths.items() if worth <= Worth.CHEAP]
     dispensable = [e for e, worth in worths.items() if worth <= Worth.OVERDUE or e.is_superseded]
     ordered = list(in_order(dispensable, now_ms, by_size=True))
+    cheap = [each for each in ordered if worths[each] <= Worth.CHEAP and not each.is_file_set]
     cheap_bytes, all_bytes = (sum(e.size_bytes for e in some) for some in (cheap, ordered))
     ended_bytes = max((each for each in shortages if each <= all_bytes), default=0)
     if ended_bytes > cheap_bytes:
         return _freeing(ordered, ended_bytes, now_ms)
-    return _freeing(ordered[: len(cheap)], max(shortages, default=0), now_ms)
+    return _freeing(cheap, max(shortages, default=0), now_ms)
 
 
 def _freeing(ordered: Iterable[Result], wanted_bytes: float, now_ms: int) -> list[Result]:

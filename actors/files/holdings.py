@@ -321,7 +321,7 @@ class Holdings:
     async def _free(self, size_bytes: int) -> None:
         """Evict spare sets, then backups, and then finished work if it makes up the rest.
 
-        On a short disk, overdue artifacts are left to the cleaner, which has cheaper things too.
+        On a short disk, overdue sets are left to the cleaner, which has cheaper things too.
         """
         size_bytes -= await self.evict(size_bytes)
         if size_bytes > 0 and self._peers.node == backup_worker(self._view, self._peers.voters()):
@@ -341,14 +341,13 @@ class Holdings:
                 if is_free and await self._sweep_all(before) >= size_bytes:
                     return
 
-    async def results(self, *, cheap: bool = True, overdue: bool = True) -> list[Result]:
-        """Return the sets on this disk that only kept jobs and runs, or overdue artifacts, hold."""
+    async def results(self, *, overdue: bool = True) -> list[Result]:
+        """Return the sets on this disk that only finished work holds, and that may go."""
         results, now_ms = [], self._now_ms()
-        room = Room(self._view, self._view.revision + 1, now_ms)
+        room = Room(self._view, self._view.revision + 1, now_ms, self._peers.node)
         for digest, used_ms in (await self._threads.run(self._store.marked)).items():
             is_idle = used_ms < now_ms - limits.FILE_PIN_S * 1000 and not self._in_use[digest]
-            is_wanted = is_idle and (overdue if room.overdue(digest) else cheap)
-            if is_wanted and (result := room.result(digest)) is not None:
+            if is_idle and (result := room.result(digest)) and (overdue or not result.is_costly):
                 results.append(result)
             await asyncio.sleep(0)
         return results

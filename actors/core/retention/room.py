@@ -2,18 +2,19 @@
 
 Rules:
 F1  A set is freed only if all of its references can go. Recent jobs and runs stay, as do those that
-    the history lacks or a rerun is using, and artifacts that haven't reached their age.
+    the history lacks or a rerun is using, and artifacts that are recent or promised.
 F2  Artifacts that only a failure holds go without their run, whose rerun then repeats that step.
 F3  The set is then marked idle at once, so that the node may release the last copy.
 F4  A cached result goes before its time, because its job can run again.
 F5  Work that can be resumed stays, because its checkpoint would go with it. So does kept work.
-F6  Costly artifacts go once they are overdue. If another node has them, only this node's copy goes.
+F6  Costly artifacts go once they are overdue. If another node has a set, only this copy goes.
+F7  A set that takes the record of costly work with it has the worth of that work's results.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import cached_property, partial
 from typing import Final
 
@@ -31,7 +32,7 @@ from actors.core.job.checkpoint import awaits_resume
 from actors.core.records.retention_policy import same_policy
 from actors.core.retention.artifacts import deletion, result_of
 from actors.core.retention.keep import kept_records
-from actors.core.retention.unit import has_costly_files
+from actors.core.retention.unit import costly_results
 from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import View
 from actors.core.worth import Result, Worth, worth_of
@@ -63,18 +64,42 @@ class Room:
         return self._first_step(digest) is not None
 
     def result(self, digest: str) -> Result | None:
-        """Return a set that `can_free` as a result: its newest overdue artifacts, or else cheap."""
+        """Return a set that may go, as the newest costly result that it takes, or else as cheap."""
         if (record := holders.record_of(self._view, digest)) is None or not self.can_free(digest):
             return None
-        result = Result(key=digest, name=digest, ended_ms=0, until_ms=FOREVER_MS)
-        if overdue := self.overdue(digest):
-            result = max(overdue, key=lambda each: each.ended_ms)
-            users = (
-                keys.last(each) for each in self._owners(digest) if each.startswith(keys.SPECS)
-            )
-            if any(has_costly_files(self._view, each, 0, self._now_ms) for each in users):
-                return None  # a later result would lose its record
-        return replace(result, key=digest, size_bytes=record.size_bytes)
+        inputs = [] if self._is_copy(digest) else self._inputs(digest)
+        if inputs is None:
+            return None
+        cheap = Result(key=digest, name=digest, ended_ms=0, until_ms=FOREVER_MS)
+        costly = inputs or self._overdue(digest)
+        result = max(costly, key=lambda each: (each.ended_ms, each.key), default=cheap)
+        return replace(result, key=digest, size_bytes=record.size_bytes, is_file_set=True)
+
+    def _is_copy(self, digest: str) -> bool:
+        return bool(self._node) and holders.has_other_holder(self._view, digest, self._node)
+
+    def _inputs(self, digest: str) -> list[Result] | None:
+        """Return the costly results whose records go with a set, or None if one is promised."""
+        inputs = []
+        for unit in {unit for owner in self._owners(digest) for unit in self._units(owner)}:
+            for each in costly_results(self._view, unit, self._now_ms):
+                if worth_of(each, self._now_ms) > Worth.OVERDUE:  # F7
+                    return None
+                inputs.append(replace(each, is_input=True))
+        return inputs
+
+    def _units(self, owner: str) -> Iterator[str]:
+        """Yield the keys of the jobs and runs that go with a record."""
+        if keys.is_under(owner, keys.DEFINITIONS):
+            for user in self._users[keys.last(owner)]:
+                yield from self._units(user)
+        elif keys.is_under(owner, keys.SPECS):
+            runs = runs_of(self._view, keys.last(owner))
+            yield from map(keys.run, runs) if runs else [keys.job(keys.last(owner))]
+        elif keys.is_under(owner, keys.RUNS):
+            while (run := self._view.get(key := keys.run(keys.last(owner)))) is not None:
+                yield key
+                owner = keys.run(run.noun.of_run)
 
     def free(self, digest: str) -> Txn | None:
         """Return the next transaction that frees a set, or None if it is idle or must stay."""
@@ -82,10 +107,10 @@ class Room:
             return references.expire(self._view, digest, self._now_ms)  # F3
         if (step := self._first_step(digest)) is None:
             return None
-        if self.overdue(digest) and holders.has_other_holder(self._view, digest, self._node):
+        if self._is_copy(digest):
             txn = holders.need_no_copies(self._view, digest, self._now_ms)  # F6
         else:
-            txn = step()
+            txn = None if self._inputs(digest) is None else step()
         return txn and with_checks(txn, [same_policy(self._view)])
 
     def _first_step(self, digest: str) -> _Step | None:
@@ -97,7 +122,7 @@ class Room:
             return []
         return [key.removeprefix(prefix) for key, _ in self._view.scan(prefix)]
 
-    def overdue(self, digest: str) -> list[Result]:
+    def _overdue(self, digest: str) -> list[Result]:
         """Return the overdue artifacts that refer to a set, unless it has too many references."""
         owners = (e for e in self._owners(digest) if keys.is_under(e, keys.ARTIFACTS))
         records = ((each, entry.noun) for each in owners if (entry := self._view.get(each)))
@@ -131,6 +156,8 @@ class Room:
         result = self._result(key, record)
         if result.is_costly:
             may_go = worth_of(result, self._now_ms) == Worth.OVERDUE  # F6
+        elif worth_of(result, self._now_ms) == Worth.CHEAP:
+            may_go = record.created_ms + limits.TERMINAL_KEEP_S * 1000 <= self._now_ms
         else:
             is_old = max(expires_ms(self._view, record), result.kept_until_ms) <= self._now_ms
             runs = runs_of(self._view, keys.task_parts(key)[0])

@@ -8,17 +8,20 @@ from typing import Final
 import msgspec
 
 from actors.core.dag.reuses import Reuses
+from actors.core.job.artifacts import recorded_work
 from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.leftovers import left_files
 from actors.core.job.work import load
+from actors.core.records.retention_policy import policy_of
 from actors.core.retention.artifacts import result_of
 from actors.core.store.state import State
 from actors.core.store.view import View, walk
-from actors.core.worth import Worth, worth_of
+from actors.core.worth import Result, Worth, worth_of
 from actors.model import keys
 
 # A record's cost beyond its value: its key, its entries in indexes, and its decoded copy.
 RECORD_BYTES: Final = 1024
+_SAMPLED_TASKS: Final = 16  # of a fan-out; reading all of them would stall the loop
 
 
 class Unit(msgspec.Struct, gc=False):
@@ -47,6 +50,35 @@ def has_costly_files(view: View, job_id: str, index: int, now_ms: int) -> bool:
     if work is None or work.record.left is None:
         return False
     return any(each.stays_longer for each, _ in left_files(view, work))
+
+
+def costly_results(view: View, key: str, now_ms: int) -> Iterator[Result]:
+    """Yield the finished costly tasks of a job or a run, each dated by its last promise."""
+    kind, _, id_ = key.partition("/")
+    if kind == "run":
+        for _, entry in view.scan(keys.steps_of(id_)):
+            if not (step := entry.noun).reused and (step.job or step.run):
+                part = keys.job(step.job) if step.job else keys.run(step.run)
+                yield from costly_results(view, part, now_ms)
+    elif (job := view.get(keys.job(id_))) is not None:
+        for index in range(min(job.noun.tasks, _SAMPLED_TASKS)):
+            if dates := list(_promises(view, id_, index, job.noun.since_ms, now_ms)):
+                name, ended_ms = job.noun.name, job.noun.since_ms
+                yield Result(
+                    key=key, name=name, ended_ms=ended_ms, until_ms=max(dates), is_costly=True
+                )
+
+
+def _promises(view: View, job_id: str, index: int, ended_ms: int, now_ms: int) -> Iterator[int]:
+    if (work := load(view, job_id, index)) is None or not work.record.n:
+        return
+    if recorded_work(view, keys.attempt(job_id, index, work.record.n)):
+        yield ended_ms + policy_of(view).logs_ms
+    if has_costly_files(view, job_id, index, now_ms):
+        yield ended_ms + policy_of(view).finished_ms
+        yield from (until_ms for _, until_ms in left_files(view, work) if until_ms)
+        if (entry := view.get(key := keys.artifacts(job_id, index))) is not None:
+            yield result_of(view, key, entry.noun, Reuses(), now_ms).until_ms
 
 
 def measure_job(state: State, job_id: str, unit: Unit, now_ms: int) -> Iterator[None]:

@@ -80,7 +80,7 @@ def can_make_room(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> bool:
 
 def beyond_share(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> list[DiskItem]:
     """Return the overdue results that exceed their share of a node."""
-    results = {each.result: each for each in items if each.result}
+    results = {each.result: each for each in items if each.result and not each.result.is_input}
     overdue = (each for each in results if worth_of(each, now_ms) == Worth.OVERDUE)
     size_bytes = disks.data.total * limits.OVERDUE_DISK_PERCENT // 100
     going = beyond(overdue, now_ms, count=limits.OVERDUE_RESULTS, size_bytes=size_bytes)

@@ -25,7 +25,7 @@ from actors.execution.agent import ClaimsForbidden, Leave
 from actors.execution.folders.attempts import AttemptFolders
 from actors.execution.kept_logs import KeptLogs
 from actors.execution.trees import Trees
-from actors.files.overdue_sets import OverdueSets
+from actors.files.finished_sets import FinishedSets
 from actors.files.pushes import UnfinishedPushes
 from actors.files.spare_sets import SpareSets
 from actors.history.audit_trail import AuditTrail
@@ -210,7 +210,7 @@ class Node(NodeParts):
         self._start_topics()
         start_files(actors, self.host, state, self.peers, self.files)
         self.disk_users.append(SpareSets(self.state, self.peers, self.files, self.clock))
-        self.space.owners.append(OverdueSets(self.files.holdings))
+        self.space.owners.append(FinishedSets(self.files.holdings))
         start_pipelines(actors, self.host, state, self.peers, homes)
         start_hooks(
             actors,

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import msgspec
 import pytest
 
@@ -18,7 +20,7 @@ from actors.model.keeping import FOREVER_MS, Deletion, Keep
 from actors.model.leftovers import LeftFiles, Leftovers
 from actors.model.node import NodeRecord
 from actors.model.spec import Checkpoint
-from tests.unit.jobs.file_sets import KEPT, PC, A, evict, leave, store
+from tests.unit.jobs.file_sets import KEPT, PC, A, evict, leave, sent, store
 from tests.unit.jobs.given import NODE, Given
 
 
@@ -91,3 +93,19 @@ def test_a_record_stays_for_a_folder_until_its_node_has_deleted_that(given, stay
 
 def test_the_left_files_of_0_5_0_open():
     assert not msgspec.convert(["folder", 1, NODE, [], 1, 1, 5], LeftFiles).stays_longer
+
+
+def test_a_full_voter_gives_up_only_its_own_copy_of_sent_files(given):
+    given.commit(Txn((), ((keys.node(PC), encode(NodeRecord(name="pc"))),)))
+    store(given, A, holders=(PC, NODE))
+    given.finish(given.claim(job_id := given.accept(files=sent(A), checkpoint=Checkpoint())))
+    given.now += 24 * HOUR_MS
+    for node, goes in ((NODE, True), (PC, False)):
+        room = partial(Room, given.state, given.state.revision + 1, given.now, node)
+        assert (room().result(A) is not None) == goes
+        while txn := room().free(A):
+            given.commit(txn)
+        if txn := holders.release(given.state, A, node, [NODE], given.now):
+            given.commit(txn)
+    assert holders.record_of(given.state, A).holders == (PC,)
+    assert given.state.get(keys.job(job_id)) is not None

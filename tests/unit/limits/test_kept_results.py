@@ -13,7 +13,7 @@ from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
 from actors.execution.disk_cleaner import DiskCleaner
-from actors.files.overdue_sets import OverdueSets
+from actors.files.finished_sets import FinishedSets
 from actors.homes.expiry import ExpiryHome
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -148,7 +148,7 @@ def cleaner_of(node, used_bytes: int) -> DiskCleaner:
     def measure() -> Disks:
         return Disks(DiskUsage(used_bytes, 2_000_000))
 
-    return DiskCleaner(node.node.clock, measure, [], [], [OverdueSets(node.node.files.holdings)])
+    return DiskCleaner(node.node.clock, measure, [], [], [FinishedSets(node.node.files.holdings)])
 
 
 @pytest.mark.limits("OVERDUE_DISK_PERCENT")
@@ -305,3 +305,56 @@ def test_the_kept_jobs_are_bounded(node) -> None:
         node.pass_time(60)
         node.call("DELETE", f"/jobs/{jobs[0]}")
         node.pass_time(60)
+
+
+# -- one order for sent files, cheap artifacts and costly results
+
+
+def test_cheap_artifacts_go_before_an_overdue_model(node) -> None:
+    model = trained(node, size_bytes=300_000)
+    node.pass_time(2 * WEEK_S)
+    left(node, size_bytes=300_000)
+    own = left(node, size_bytes=400_000, keep="7d")
+    node.pass_time(DAY_S)
+    node.wait(cleaner_of(node, 1_950_000).clean())
+    assert results(node) == [model, own]
+
+
+@pytest.mark.parametrize(("size_bytes", "age_s"), [(10_000, DAY_S), (300_000, HOUR_S / 2)])
+def test_a_game_spares_cheap_artifacts_that_are_small_or_recent(node, size_bytes, age_s) -> None:
+    cheap = left(node, size_bytes=size_bytes)
+    node.pass_time(age_s)
+    node.wait(cleaner_of(node, 1_950_000).clean())
+    assert results(node) == [cheap]
+
+
+@pytest.mark.parametrize("is_step", [False, True])
+def test_sent_files_do_not_take_the_record_of_a_promised_result(small, is_step) -> None:
+    files = [{"set": send(small)}]
+    if is_step:
+        put(small, "p", a=STEP | {"files": files, "artifacts": ["out"]})
+        trigger(small, "p")
+        small.pass_time(0)
+        model = trained(small, job_id=small.stored("job")[0])
+        put(small, "p", a=STEP)
+    else:
+        model = trained(small, files=files)
+    small.pass_time(DAY_S)
+    with pytest.raises(Refused, match="room"):
+        send(small)
+    assert small.stored("job") == [model]
+    small.pass_time(2 * WEEK_S)
+    send(small)
+    assert (small.stored("job"), results(small)) == ([], [model])
+
+
+def test_the_sent_files_of_an_overdue_result_go_last_and_have_no_share(node) -> None:
+    model = trained(node, files=[{"set": send(node, 900_000)}])
+    node.pass_time(3 * WEEK_S)
+    ran(node, files=[{"set": send(node, 300_000)}])
+    node.pass_time(DAY_S)
+    node.wait(cleaner_of(node, 0).trim())
+    node.wait(cleaner_of(node, 1_950_000).clean())
+    assert node.stored("job") == results(node) == [model]
+    node.wait(cleaner_of(node, 1_950_000).clean())
+    assert (node.stored("job"), results(node)) == ([], [model])

@@ -1,4 +1,4 @@
-"""Offer the overdue artifacts on this node to its disk cleaner (F6 in `retention/room.py`)."""
+"""Offer the file sets of finished work to this node's disk cleaner (`retention/room.py`)."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from actors.files.holdings import Holdings
 from actors.model.keeping import Reason
 
 
-class OverdueSets:
+class FinishedSets:
     """Implements `ResultOwner`."""
 
     def __init__(self, holdings: Holdings) -> None:
         self._holdings = holdings
 
     async def results(self) -> list[DiskItem]:
-        """List the sets that nothing but overdue artifacts and finished work holds."""
+        """List the sets that only finished work holds, and that no promise covers."""
         return [
             DiskItem(kind="artifacts", name=each.key, size_bytes=each.size_bytes, result=each)
-            for each in await self._holdings.results(cheap=False)
+            for each in await self._holdings.results()
         ]
 
     async def release(self, items: Sequence[DiskItem], reason: Reason) -> None:
