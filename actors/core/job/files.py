@@ -145,6 +145,12 @@ def _problem(view: View, source: FileSource) -> str:
         whose = "job" if source.task is None else f"task {source.task} of job"
         gone = why_deleted(view, source.job, "artifacts")
         why = f"they were {gone}" if gone else "it left none, or they have expired"
+        spec = view.get(keys.spec(source.job))
+        if spec is not None and spec.noun.artifacts is None:
+            why = (
+                "it ran without `artifacts` or --get; if its node has kept its folder, get the "
+                f"files with `jobctl job download {source.job} --folder`, and send them"
+            )
         return f"{whose} {source.job} has no artifacts: {why}"
     return ""
 

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable
 from typing import Final
 
 from actors import limits
-from actors.core.storage.disk_users import DiskItem, Disks
+from actors.core.storage.disk_users import BUILD_CACHE, DiskItem, Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.text.image_names import short_name
 from actors.core.worth import Worth, beyond, for_room, worth_of
@@ -14,6 +14,10 @@ from actors.model.keeping import Reason
 
 CLEANING_ORDER: Final = ("tree", "files", "environment", "image")
 _NAMED: Final = 3  # items that an alert suggests deleting; more wouldn't fit its message
+_WHICH_CACHES: Final = (
+    "; `jobctl node disk` lists the caches of the system service and of isolated jobs, "
+    "but JobD leaves your own ~/.cache alone"
+)
 
 
 def in_cleaning_order(items: Iterable[DiskItem]) -> list[DiskItem]:
@@ -126,7 +130,10 @@ def named_items(
                 f"image {_text(names & wanted)} is also tagged {_text(names - wanted)}; "
                 "name all of its tags to delete it"
             )
-    return chosen, [*problems, *(f"{kind} {name} was not found" for kind, name in sorted(missing))]
+    for kind, name in sorted(missing):
+        is_in_home = kind == "cache" and (kind, name) != BUILD_CACHE
+        problems.append(f"{kind} {name} was not found" + _WHICH_CACHES * is_in_home)
+    return chosen, problems
 
 
 def _names(kind: str, name: str) -> set[tuple[str, str]]:

@@ -59,7 +59,10 @@ class JobFiles:
                 f"{job_id}` gets them, and `jobctl job files {job_id} --folder` lists them."
             )
         else:
-            remedy = "Check the id. The job may never have started, or its artifacts have expired."
+            remedy = (
+                "Check the id. The job may never have started, or its artifacts have expired or "
+                "were deleted for lack of disk space."
+            )
         raise NotFound(f"there are no artifacts of {whose} {job_id}", remedy=remedy)
 
     async def read(self, digest: str, entry: FileEntry, offset: int) -> AsyncGenerator[bytes, None]:

@@ -123,6 +123,8 @@ def _deleted_with(item: dict[str, Any]) -> str:
         return ""
     if item["spare"]:
         return "prune"
+    if item["kind"] == "artifacts":
+        return "job delete"
     if (item["kind"], item["name"]) == ("cache", "build"):
         return "prune --build-cache"
     has_flag = item["kind"] in ("volume", "image", "folder", "checkpoint", "cache")

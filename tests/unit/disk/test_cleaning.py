@@ -252,3 +252,8 @@ def test_overdue_results_have_a_share_of_an_empty_disk(size_bytes, count):
     )
     asyncio.run(disk.cleaner.trim())
     assert disk.deleted == nights[:count] and set(disk.reasons) == {"share"}
+
+
+def test_a_missing_cache_says_which_caches_are_covered():
+    (problem,) = Disk(500).prune(("cache", "home/huggingface")).problems
+    assert "your own ~/.cache" in problem

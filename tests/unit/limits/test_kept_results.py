@@ -14,6 +14,7 @@ from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
 from actors.execution.disk_cleaner import DiskCleaner
 from actors.files.finished_sets import FinishedSets
+from actors.files.spare_sets import SpareSets
 from actors.homes.expiry import ExpiryHome
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -358,3 +359,23 @@ def test_the_sent_files_of_an_overdue_result_go_last_and_have_no_share(node) -> 
     assert node.stored("job") == results(node) == [model]
     node.wait(cleaner_of(node, 1_950_000).clean())
     assert (node.stored("job"), results(node)) == ([], [model])
+
+
+# -- what users are told
+
+
+def test_the_largest_artifacts_are_listed_by_their_jobs(node) -> None:
+    model, _ = trained(node, size_bytes=1_100_000), left(node)
+    memory = node.node
+    items = node.wait(SpareSets(memory.state, memory.peers, memory.files, memory.clock).items())
+    sizes = {(each.kind, each.name): each.size_bytes for each in items}
+    assert set(sizes) == {("artifacts", model), ("files", "needed")}
+    assert sizes["artifacts", model] > 1_000_000
+    assert sum(sizes.values()) == memory.files.store.usage().used_bytes
+
+
+def test_using_a_job_without_artifacts_points_to_its_folder(node) -> None:
+    job_id = ran(node)
+    with pytest.raises(Refused) as refusal:
+        node.submit(files=[{"job": job_id}])
+    assert f"jobctl job download {job_id} --folder" in str(refusal.value.body)
