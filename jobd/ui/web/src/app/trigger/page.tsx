@@ -60,21 +60,23 @@ function Spec({ name, starts, spec, revision, registered_by }: TriggerDetail) {
 }
 
 function Actions(trigger: TriggerDetail) {
-  const { name, stream, serve, starts, paused } = trigger;
-  const main = useParams().tab !== "definition";
+  const { name, stream, serve, starts, paused, spec, registered_by } = trigger;
+  const hasEditor = !registered_by && (starts?.startsWith("job/") || spec);
+  const main = useParams().tab !== "definition" || !hasEditor;
   const kind = starts?.startsWith("job/") ? "job" : "run";
   const runNow = starts && !serve && (
     <RunNow noun="trigger" name={name} starts={kind} main={main && !stream} />
   );
+  const note = effectOfPause(trigger);
+  const pause = !stream && !serve && (
+    <Pause noun="trigger" name={name} paused={paused} note={note} main={main && !runNow} />
+  );
   return (
     <>
-      {stream ? <PauseOrResume name={name} stream={stream} main={main} /> : runNow}
+      {stream ? <PauseOrResume name={name} stream={stream} main={main} /> : runNow || pause}
       {serve && <PauseServer {...serve} />}
       <More>
-        {stream && runNow}
-        {!stream && !serve && (
-          <Pause noun="trigger" name={name} paused={paused} note={effectOfPause(trigger)} />
-        )}
+        {stream ? runNow : runNow && pause}
         <Delete noun="trigger" name={name} />
       </More>
     </>
