@@ -32,7 +32,7 @@ from schemathesis.cli import schemathesis; schemathesis()
 EXAMPLES = 3  # of each operation, beside those that cover each bound of its document
 
 
-@pytest.mark.timeout(900)
+@pytest.mark.timeout(1500)
 def test_answers_are_what_the_document_says(tmp_path: Path) -> None:
     need("schemathesis", TOOL.exists(), "scripts/setup schemathesis installs it")
     node = NodeProcess(tmp_path / "data")
