@@ -199,7 +199,8 @@ class WorkDirectories:
 
     def _finish(self, attempt: str) -> None:
         directory = self.path(attempt)
-        (directory / "ready").write_text(self._boot_id)
+        (directory / "ready.part").write_text(self._boot_id)  # an empty marker means a restart
+        (directory / "ready.part").replace(directory / "ready")
         for each in (directory / "ready", directory, self._root, self._root.parent):
             sync_path(each)
 
