@@ -12,7 +12,7 @@ import pytest
 from actors import limits
 from actors.backends.job_supervisor.containers.docker import files
 from actors.backends.job_supervisor.pools.copying import BrokenCopyError
-from actors.backends.job_supervisor.pools.kubernetes import sidecar
+from actors.backends.job_supervisor.pools.kubernetes import transfers
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.archives import pack_tar
 from actors.folders.packing import pack, walk
@@ -116,7 +116,7 @@ def test_the_extended_attributes_of_a_container_s_files_take_linear_time(tmp_pat
     member = extended(record(b"SCHILY.xattr.user.a", b"1" * 100_000)) + header("a")
     with capped():
         files._unpack(iter([member + bytes(1024)]), str(tmp_path / "output"), 10)
-        sidecar._cut_off_end(archive := io.BytesIO(member + bytes(5120)), 0)
+        transfers._cut_off_end(archive := io.BytesIO(member + bytes(5120)), 0)
     assert (tmp_path / "output").read_bytes() == b""
     assert archive.getvalue() == member
 
@@ -124,11 +124,11 @@ def test_the_extended_attributes_of_a_container_s_files_take_linear_time(tmp_pat
 def test_the_archives_of_a_pod_are_joined_only_if_they_are_complete(folder):
     made = subprocess.check_output(["tar", "-c", "-C", folder, "run.sh"])
     (archive := io.BytesIO()).write(header("b") + made)
-    sidecar._cut_off_end(archive, 512)
+    transfers._cut_off_end(archive, 512)
     assert paths_in(archive.getvalue() + END) == ["a", "b", "run.sh"]
     for size in (0, 600, 1024, 1536):
         with pytest.raises(BrokenCopyError, match="incomplete"):
-            sidecar._cut_off_end(io.BytesIO(header("b") + made[:size]), 512)
+            transfers._cut_off_end(io.BytesIO(header("b") + made[:size]), 512)
 
 
 @pytest.mark.parametrize("kind", [b"L", b"K", b"x", b"g"])

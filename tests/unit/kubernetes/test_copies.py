@@ -10,6 +10,7 @@ import pytest
 from actors.backends.job_supervisor.pools import copying
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE
@@ -50,7 +51,7 @@ def fetch(api, directory):
     work = Work(
         directory=str(directory), chunks="", has_volume=True, first_folder="", artifacts=("out",)
     )
-    asyncio.run(Sidecars(api).fetch_artifacts(POD, work))
+    asyncio.run(Transfers(Sidecars(api)).fetch_artifacts(POD, work))
 
 
 def test_artifacts_do_not_fill_the_disk_of_the_node(tmp_path, monkeypatch):
@@ -76,7 +77,7 @@ def test_a_copy_that_keeps_breaking_is_given_up(tmp_path):
     assert not list(tmp_path.iterdir())
     launch = Launch(argv=(), input_json=b"1")
     with pytest.raises(copying.CopyError, match="POOL_COPY_TRIES"):
-        asyncio.run(Sidecars(Exec(CUT, CUT, CUT)).copy_in(POD, launch, []))
+        asyncio.run(Transfers(Sidecars(Exec(CUT, CUT, CUT))).copy_in(POD, launch, []))
     fetch(Exec(CUT, silence), tmp_path)
     with tarfile.open(tmp_path / ARCHIVE) as archive:
         assert [(each.name, each.size) for each in archive] == [("out", 20 * len(PIECE))]
@@ -91,8 +92,8 @@ def test_the_copy_of_an_output_is_given_up_too(tmp_path):
         return 0, "2\n\n"
 
     def fetch_output():
-        sidecars = Sidecars(SimpleNamespace(execute=execute))
-        asyncio.run(sidecars.fetch_result(POD, Launch(argv=()), tmp_path / "output"))
+        transfers = Transfers(Sidecars(SimpleNamespace(execute=execute)))
+        asyncio.run(transfers.fetch_result(POD, Launch(argv=()), tmp_path / "output"))
 
     breaks = [CUT] * 5
     with pytest.raises(copying.CopyError, match="POOL_COPY_TRIES"):

@@ -16,7 +16,8 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     secret_manifest,
 )
 from actors.backends.job_supervisor.pools.kubernetes.pod import Metadata, Pod
-from actors.backends.job_supervisor.pools.kubernetes.sidecar import REDIRECT, Matches
+from actors.backends.job_supervisor.pools.kubernetes.script import REDIRECT
+from actors.backends.job_supervisor.pools.kubernetes.transfers import Matches
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.launch import SecretValues
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings

@@ -30,7 +30,7 @@ from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.attempt import NEVER
 from actors.backends.job_supervisor.pools.copying import CopyError
-from actors.backends.job_supervisor.pools.kubernetes import outcome
+from actors.backends.job_supervisor.pools.kubernetes import outcome, signals
 from actors.backends.job_supervisor.pools.kubernetes.api import Api
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.holding import Holding
@@ -44,7 +44,9 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS, SIDECAR, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState, state_for_pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
-from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars, mount_points
+from actors.backends.job_supervisor.pools.kubernetes.script import mount_points
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
 from actors.backends.job_supervisor.pools.port import CTRL_C_KILL, End, Events, Handover
 from actors.backends.job_supervisor.work_files import entries_of
@@ -86,6 +88,7 @@ class PodAttempt:
     def __init__(self, cluster: Cluster, handover: Handover) -> None:
         self.changed = asyncio.Event()
         self._cluster = cluster
+        self._transfers = Transfers(cluster.sidecars)
         self._handover = handover
         self._key, self._launch = handover.key, handover.launch
         self._may_create = handover.may_start
@@ -265,7 +268,7 @@ class PodAttempt:
             if entries or has_state or self._launch.input_json is not None:
                 self._wait_for("its input and files are being copied into its Pod")
                 state = await asyncio.to_thread(state_for_pod, self._handover) if has_state else ()
-                copying = self._cluster.sidecars.copy_in(pod, self._launch, entries, state)
+                copying = self._transfers.copy_in(pod, self._launch, entries, state)
                 if not await self._unless_stopped(asyncio.ensure_future(copying)):
                     return 0
         except (CopyError, JobdError, OSError) as error:
@@ -329,8 +332,8 @@ class PodAttempt:
             await self._cluster.holding.confirm()
             cause = outcome.cause_of_kill(stop.reason)
             is_ctrl_c = stop.reason == CTRL_C_KILL
-            await self._cluster.sidecars.stop(
-                pod, self._launch, cause, stop.grace_s, is_ctrl_c=is_ctrl_c
+            await signals.stop(
+                self._cluster.sidecars, pod, self._launch, cause, stop.grace_s, is_ctrl_c=is_ctrl_c
             )
             await self._send_plan(pod, stop.grace_s, is_ctrl_c=is_ctrl_c)
             self._sent_stop = stop
@@ -338,8 +341,8 @@ class PodAttempt:
 
     async def _send_plan(self, pod: Pod, grace_s: float, *, is_ctrl_c: bool = False) -> None:
         if (is_ctrl_c or self._state is not None) and not self._has_plan:
-            self._has_plan = await self._cluster.sidecars.send_plan(
-                pod, self._launch, grace_s, is_ctrl_c=is_ctrl_c
+            self._has_plan = await signals.send_plan(
+                self._cluster.sidecars, pod, self._launch, grace_s, is_ctrl_c=is_ctrl_c
             )
 
     async def _expire(self, pod: Pod, end: End) -> None:
@@ -350,7 +353,7 @@ class PodAttempt:
     # -- after the job has ended
 
     async def _collect(self, pod: Pod) -> End | float:
-        sidecar, sidecars = pod.container(SIDECAR).state, self._cluster.sidecars
+        sidecar = pod.container(SIDECAR).state
         if not sidecar.running and not sidecar.terminated:
             return outcome.obstacle(pod) or NEVER
         cause = artifacts_error = ""
@@ -359,7 +362,7 @@ class PodAttempt:
         if sidecar.running:
             output = Path(self._handover.directory, "output")
             try:
-                cause = await sidecars.fetch_result(pod, self._launch, output)
+                cause = await self._transfers.fetch_result(pod, self._launch, output)
             except (CopyError, OSError) as error:
                 await self._finish_log()
                 return End("lost", f"its output can't be copied out of its Pod: {error}")
@@ -367,7 +370,7 @@ class PodAttempt:
             try:
                 if not sidecar.running:
                     raise CopyError("its sidecar was killed")
-                await sidecars.fetch_artifacts(pod, work, mount_points(self._launch))
+                await self._transfers.fetch_artifacts(pod, work, mount_points(self._launch))
             except (CopyError, OSError) as error:
                 why = getattr(error, "strerror", None) or error
                 artifacts_error = f"its artifacts can't be copied out of its Pod: {why}"

@@ -19,7 +19,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from actors.backends.job_supervisor.pools.kubernetes import sidecar
+from actors.backends.job_supervisor.pools.kubernetes import sidecar_log
 from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.kubelet_log import KubeletLog
@@ -161,9 +161,9 @@ class PodLog:
 
     # -- the volume
 
-    async def _read_volume(self, volume: VolumeLog, mode: sidecar.LogMode) -> None:
+    async def _read_volume(self, volume: VolumeLog, mode: sidecar_log.LogMode) -> None:
         volume.begin()
-        await sidecar.read_log(self._api, self._pod, volume.position, mode, volume.feed)
+        await sidecar_log.read_log(self._api, self._pod, volume.position, mode, volume.feed)
 
     async def _finish_volume(self, volume: VolumeLog, start: int, pod: Pod) -> None:
         """A sidecar that exits leaves the log's size as its message, and a copy as its own log."""
@@ -172,12 +172,12 @@ class PodLog:
         exited = pod.container(SIDECAR).state.terminated
         if exited is None:
             await self._read_volume(volume, "rest")
-        elif (size := sidecar.log_size(exited.message)) is not None:
+        elif (size := sidecar_log.log_size(exited.message)) is not None:
             if volume.position < size <= KUBERNETES_SHORT_LOG_BYTES:
                 copy = bytearray()
                 query = {"container": SIDECAR, "limitBytes": str(size)}
                 await self._api.stream(f"{pod.path}/log", query, RESPONSE_S, copy.extend)
-                if sidecar.is_log(exited.message, copy):
+                if sidecar_log.is_log(exited.message, copy):
                     self._wrote(start, 0, bytes(copy))
                     volume.position = size
             volume.skip_to(size, "the Pod ended before JobD could read them")

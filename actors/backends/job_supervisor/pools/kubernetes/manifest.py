@@ -20,7 +20,7 @@ import msgspec
 
 from actors import limits
 from actors.backends.job_supervisor.environment import JOB_DEFAULTS
-from actors.backends.job_supervisor.pools.kubernetes import sidecar
+from actors.backends.job_supervisor.pools.kubernetes import script
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
     EPOCH_ANNOTATION,
     GATE,
@@ -99,10 +99,10 @@ def pod_manifest(
     job.setdefault("lifecycle", {}).setdefault("preStop", _holding_back(launch))
     signpost = f"[jobd] the output continues in `kubectl logs {name} -c {SIDECAR}`"
     may_redirect = launch.pool is not None and launch.pool.level >= _REDIRECT_LEVEL
-    redirected, script = _redirected(job, signpost) if may_redirect else ({}, "")
+    redirected, text = _redirected(job, signpost) if may_redirect else ({}, "")
     helper = _merged(helper, _helper(settings), given.get(SIDECAR, {}))
     waits = "yes" if entries or launch.checkpoint or launch.input_json is not None else ""
-    init = helper | {"name": INIT, "command": _literal(sidecar.command("prepare", waits, script))}
+    init = helper | {"name": INIT, "command": _literal(script.command("prepare", waits, text))}
     guard = helper | {
         "name": SIDECAR,
         "command": _literal(_guard(launch, records=bool(redirected))),
@@ -201,16 +201,16 @@ def _job(
     }
     amounts = {resource: str(amount) for resource, amount in wanted.items() if amount}
     mounts: list[Json] = [
-        {"name": _VOLUME, "mountPath": f"/{path}", "subPath": sidecar.ROOT + path}
+        {"name": _VOLUME, "mountPath": f"/{path}", "subPath": script.ROOT + path}
         for path in ("jobd", *_mounted(entries))
     ]
     mounts += [{"name": volume, "mountPath": path} for volume, path, _ in _in_memory(container)]
     mounts += [
         {"name": _FILES_VOLUME, "mountPath": path, "subPath": f"{_FILE}{i}", "readOnly": True}
-        for i, path in enumerate(sidecar.secret_targets(launch))
+        for i, path in enumerate(script.secret_targets(launch))
     ]
     if launch.checkpoint:
-        source, path = f"{sidecar.ROOT}jobd/{CHECKPOINT}", launch.environment["JOBD_CHECKPOINT"]
+        source, path = f"{script.ROOT}jobd/{CHECKPOINT}", launch.environment["JOBD_CHECKPOINT"]
         mounts.append({"name": _VOLUME, "mountPath": path, "subPath": source})
     entrypoint, command = container.entrypoint, container.command
     if entrypoint == ():  # to Kubernetes, an empty list means the image's own
@@ -237,8 +237,8 @@ def _holding_back(launch: Launch) -> Json:
     The hook ends with that container. In an image without a shell, it fails at once.
     """
     grace_s = math.ceil(launch.kill_grace_ms / 1000)
-    script = f": >/jobd/.stopping; sleep 2; [ -e /jobd/.stopping ] || sleep {grace_s}"
-    return {"exec": {"command": ["sh", "-c", script]}}
+    text = f": >/jobd/.stopping; sleep 2; [ -e /jobd/.stopping ] || sleep {grace_s}"
+    return {"exec": {"command": ["sh", "-c", text]}}
 
 
 def _redirected(job: Json, signpost: str) -> tuple[Json, str]:
@@ -252,15 +252,15 @@ def _redirected(job: Json, signpost: str) -> tuple[Json, str]:
     if not (any(map(_LINE_OR_SCRIPT.fullmatch, words)) and _SHELL.fullmatch(words[0])):
         return {}, ""
     shell = words[:1]
-    script = (
-        f'[ "$PPID" = 0 ] && [ -p /dev/stdout ] && [ -p /dev/stderr ] && [ -w {sidecar.PIPE} ] && '
-        f"""echo '{signpost}' && exec >{sidecar.PIPE} 2>&1; exec "$@\""""
+    text = (
+        f'[ "$PPID" = 0 ] && [ -p /dev/stdout ] && [ -p /dev/stderr ] && [ -w {script.PIPE} ] && '
+        f"""echo '{signpost}' && exec >{script.PIPE} 2>&1; exec "$@\""""
     )
     if words[0].endswith("bash"):  # it would run $BASH_ENV twice
         shell.append("--posix")
-        script = f'[ -z "${{BASH_VERSION-}}" ] || set +o posix; {script}'
+        text = f'[ -z "${{BASH_VERSION-}}" ] || set +o posix; {text}'
     field = "command" if "command" in job else "args"
-    return {field: [*shell, sidecar.REDIRECT, *job[field]]}, script
+    return {field: [*shell, script.REDIRECT, *job[field]]}, text
 
 
 def _mounted(entries: Sequence[FileEntry]) -> list[str]:
@@ -284,7 +284,7 @@ def _mounted(entries: Sequence[FileEntry]) -> list[str]:
 def _environment(name: str, key: str, launch: Launch) -> list[Json]:
     own = {"JOBD_OUTPUT": "/jobd/output", "JOBD_ATTEMPT_KEY": key}
     if launch.input_json is not None:
-        own["JOBD_INPUT"] = f"/{sidecar.INPUT}"
+        own["JOBD_INPUT"] = f"/{script.INPUT}"
     if not (launch.pool and launch.pool.gpus):  # NVIDIA's images would see all GPUs of their node
         own["NVIDIA_VISIBLE_DEVICES"] = "void"
     secrets = {
@@ -302,12 +302,12 @@ def _plain(variables: Mapping[str, str]) -> dict[str, Json]:
 
 def _helper(settings: KubernetesSettings) -> Json:
     """Return the fields that the init container and the sidecar have in common."""
-    script = re.sub(r"(?m)^\s*(#.*\n)?", "", sidecar.SCRIPT)
+    text = re.sub(r"(?m)^\s*(#.*\n)?", "", script.SCRIPT)
     return {
         "image": settings.sidecar_image,
-        "env": [{"name": sidecar.SCRIPT_VARIABLE, "value": _literal([script])[0]}],
+        "env": [{"name": script.SCRIPT_VARIABLE, "value": _literal([text])[0]}],
         "resources": _SIDECAR_RESOURCES,
-        "volumeMounts": [{"name": _VOLUME, "mountPath": sidecar.TOP}],
+        "volumeMounts": [{"name": _VOLUME, "mountPath": script.TOP}],
         "terminationMessagePolicy": "FallbackToLogsOnError",
     }
 
@@ -315,9 +315,9 @@ def _helper(settings: KubernetesSettings) -> Json:
 def _guard(launch: Launch, *, records: bool) -> list[str]:
     has_files = "yes" if launch.checkpoint or (launch.work and launch.work.artifacts) else ""
     timeout = f"{launch.timeout_ms / 1000:.3f}" if launch.timeout_ms else ""
-    stopping = sidecar.stopping(launch, launch.kill_grace_ms / 1000)
+    stopping = script.stopping(launch, launch.kill_grace_ms / 1000)
     sizes = (limits.KUBERNETES_LOG_BYTES, limits.KUBERNETES_SHORT_LOG_BYTES) if records else ()
-    return sidecar.command("guard", has_files, timeout, *stopping, *sizes)
+    return script.command("guard", has_files, timeout, *stopping, *sizes)
 
 
 def _literal(texts: Sequence[str]) -> list[str]:

@@ -12,7 +12,9 @@ from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyEr
 from actors.backends.job_supervisor.pools.held_state import HeldState, open_to_all
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
-from actors.backends.job_supervisor.pools.kubernetes.sidecar import ROOT, Sidecars
+from actors.backends.job_supervisor.pools.kubernetes.script import ROOT
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
 from actors.backends.regular_copies import copy_regularly
 from actors.core.files.settling import Stamps
@@ -36,6 +38,7 @@ class PodState:
 
     def __init__(self, sidecars: Sidecars, events: Events, handover: Handover, pod: Pod) -> None:
         self._sidecars = sidecars
+        self._transfers = Transfers(sidecars)
         self._events = events
         self._handover = handover
         self._pod = pod
@@ -50,7 +53,7 @@ class PodState:
     async def look(self) -> Stamps:
         """Return the size and the time of each file."""
         with _as_os_error():
-            return await self._sidecars.look(self._pod, self._held.folders)
+            return await self._transfers.look(self._pod, self._held.folders)
 
     async def draft(self) -> None:
         """Fetch a copy."""
@@ -69,7 +72,7 @@ class PodState:
 
     async def _fetch(self) -> None:
         with self._held.receiving() as archive:
-            await self._sidecars.fetch_state(self._pod, self._held.folders, archive)
+            await self._transfers.fetch_state(self._pod, self._held.folders, archive)
 
     async def fetch_last(self) -> None:
         """Store the state that an ended job has left. Raises PoolError, RejectedError."""
@@ -85,9 +88,10 @@ class PodState:
 
     async def rescue(self) -> None:
         """Do the same for a Pod that is being evicted, once its job has stopped."""
-        if self._is_fetched or await self._sidecars.has_stopped(self._pod):
+        # The kubelet reports the job's end too late.
+        if self._is_fetched or "yes" in await self._sidecars.run(self._pod, ("has_stopped",)):
             await self.fetch_last()
-            await self._sidecars.dismiss(self._pod)
+            await self._sidecars.run(self._pod, ("saved",))  # the sidecar may now exit
 
     def completed(self, end: End) -> End:
         """Return an end that says so if the last save is missing."""

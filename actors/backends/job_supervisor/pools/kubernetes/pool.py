@@ -21,6 +21,7 @@ from actors.backends.job_supervisor.pools.kubernetes.outcome import is_overdue
 from actors.backends.job_supervisor.pools.kubernetes.pod import JOB, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.backends.job_supervisor.pools.kubernetes.signals import send_signal
 from actors.backends.job_supervisor.pools.port import Events, Handover, working_for
 from actors.core.supervisor.supervisor_protocol import Configure
 
@@ -208,7 +209,7 @@ class _Holder:
             try:
                 if (pod := await self._cluster.pods.find(key)) is not None:
                     await self._cluster.holding.confirm()
-                    await self._cluster.sidecars.signal(pod, number)
+                    await send_signal(self._cluster.sidecars, pod, number)
             except (PoolError, RejectedError) as error:
                 self._cluster.events.noted(key, f"signal {number} was not delivered: {error}")
 

@@ -1,5 +1,5 @@
 # The commands of a Pod's init container and sidecar, for BusyBox's sh. The first argument names one.
-# sidecar.py adds the variables LAUNCHERS and NO_HANDLERS.
+# script.py adds the variables LAUNCHERS and NO_HANDLERS.
 # The Pod's containers share a process namespace, and the job sees $ROOT/jobd as /jobd.
 
 TOP=/carried ROOT=/carried/root LOG=/carried/log

@@ -1,0 +1,65 @@
+"""Stop or signal the job of a Pod. All requests raise PoolError and RejectedError."""
+
+from __future__ import annotations
+
+import io
+from typing import Final
+
+from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
+from actors.backends.job_supervisor.pools.kubernetes.script import (
+    stopping,
+)
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars, into
+from actors.backends.job_supervisor.stop_scripts import LISTING, script_of, table_of
+from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.stop_plan import StopRequest, stop_plan
+
+_ADOPTER: Final = 1  # the process that gets a Pod's orphans
+
+
+def plan_for(listing: bytes, number: int, grace_s: float, *, is_ctrl_c: bool = False) -> str | None:
+    """Return the argument of `plan` for the output of `processes`, or None if that is too early."""
+    first, _, rest = listing.partition(b"\n")
+    if not first.isdigit():
+        return None
+    rows = table_of(rest)
+    table = [row for row in rows if row.pid == int(first) or row.parent == _ADOPTER]
+    for parent in table:  # it grows meanwhile, but not by the hook or another visitor
+        table += [row for row in rows if row.parent == parent.pid]
+    request = StopRequest(
+        number, grace_s, int(first), is_container=True, is_pod=True, is_ctrl_c=is_ctrl_c
+    )
+    plan = stop_plan(table, request)
+    return script_of(plan, number) if plan else ""
+
+
+async def stop(
+    sidecars: Sidecars,
+    pod: Pod,
+    launch: Launch,
+    cause: str,
+    grace_s: float,
+    *,
+    is_ctrl_c: bool = False,
+) -> None:
+    """Send the kill signal, and SIGKILL after the grace period. The sidecar keeps `cause`."""
+    awaits_plan = ("yes",) if is_ctrl_c else ()
+    await sidecars.run(pod, ("stop", cause, *stopping(launch, grace_s), *awaits_plan))
+
+
+async def send_plan(
+    sidecars: Sidecars, pod: Pod, launch: Launch, grace_s: float, *, is_ctrl_c: bool = False
+) -> bool:
+    """Send a job's stop plan, unless the job isn't being stopped yet."""
+    listing = io.BytesIO()
+    await sidecars.run(pod, ("processes", LISTING), take=into(listing))
+    number, _ = stopping(launch, grace_s)
+    script = plan_for(listing.getvalue(), number, grace_s, is_ctrl_c=is_ctrl_c)
+    if script is not None:
+        await sidecars.run(pod, ("plan", script))
+    return script is not None
+
+
+async def send_signal(sidecars: Sidecars, pod: Pod, number: int) -> None:
+    """Send a signal to the job's first process."""
+    await sidecars.run(pod, ("send", number))

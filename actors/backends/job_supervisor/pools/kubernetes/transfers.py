@@ -1,0 +1,197 @@
+"""Copy files into a Pod and out of it, through its sidecar."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import tarfile
+from collections.abc import Awaitable, Iterable, Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import chain
+from pathlib import Path, PurePosixPath
+from typing import BinaryIO, Final
+
+from msgspec.structs import replace
+
+from actors.backends.job_supervisor.incoming import incoming_artifacts
+from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
+from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
+from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
+from actors.backends.job_supervisor.pools.kubernetes.script import (
+    INPUT,
+    ROOT,
+    mount_points,
+)
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars, into
+from actors.backends.job_supervisor.work_files import archive_of
+from actors.core.files.layout import CONTAINER_WORK
+from actors.core.files.listing import FileEntry
+from actors.core.files.patterns import Patterns
+from actors.core.files.settling import Stamps
+from actors.core.supervisor.launch import Launch, Work
+from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_size
+from actors.folders.collecting import stand_in
+from actors.folders.state_archive import StateFile, state_pieces
+from actors.folders.tar_reader import TarReader
+from actors.limits import (
+    FILE_SET_ENTRIES,
+    OUTPUT_BYTES,
+)
+
+_STAMP: Final = re.compile(r"(?m)^(\d{1,20}) (-?\d{1,20}) (.*)$")
+_LISTING_BYTES: Final = 64 * 1024 * 1024
+_COMMAND_BYTES: Final = 64 * 1024
+_NO_WORK: Final = Work(directory="", chunks="", has_volume=False, first_folder="")
+
+
+class Transfers:
+    """All methods also raise PoolError and RejectedError."""
+
+    def __init__(self, sidecars: Sidecars) -> None:
+        self._run = sidecars.run
+
+    async def copy_in(
+        self, pod: Pod, launch: Launch, entries: list[FileEntry], state: Sequence[StateFile] = ()
+    ) -> None:
+        """Deliver the input and the files, so that the job starts. Raises CopyError, JobdError."""
+        given = launch.input_json
+        head = b""
+        if given is not None:
+            header = tar_header(FileEntry(INPUT, "file", size_bytes=len(given)), prefix=ROOT)
+            head = header + given + tar_padding(len(given))
+        members = [replace(entry, path=ROOT + entry.path) for entry in entries]
+        members += [e for e in members if e.kind == "directory" and e.modified_ns]  # for its time
+        for path in mount_points(launch):  # or only root could write to their folders
+            above = PurePosixPath(path).parents[-2::-1]
+            members += [FileEntry(f"{ROOT}{CONTAINER_WORK}/{each}", "directory") for each in above]
+        members += [FileEntry("unsaved", "file")] if launch.checkpoint else []
+        members.append(FileEntry("complete", "file"))
+        size = len(head) + tar_size(members) + sum(each.archived_bytes for each in state)
+
+        def unpack() -> Awaitable[str]:
+            archive = archive_of(launch.work or _NO_WORK, members, world_writable=True)
+            stdin = chain([head], state_pieces(state), archive)
+            return self._run(pod, ("unpack", size), stdin=stdin, is_long=True)
+
+        await repeated(unpack)
+
+    async def fetch_result(self, pod: Pod, launch: Launch, output: Path) -> str:
+        """Copy `$JOBD_OUTPUT`, and return the cause of a stop. Raises CopyError, OSError.
+
+        An output that is too large, or not a regular file, is recognizable as that in the copy.
+        """
+        most = launch.output_bytes or OUTPUT_BYTES
+        return await repeated(partial(self._fetch_result, pod, most, output))
+
+    async def _fetch_result(self, pod: Pod, most: int, output: Path) -> str:
+        if output.is_dir():
+            output.rmdir()
+        with output.open("wb") as copy:
+            printed = await self._run(pod, ("result", most), take=into(copy))
+            size, _, cause = printed.partition("\n")
+            if not size.removeprefix("-").isdecimal() or not cause.endswith("\n"):
+                raise RejectedError(502, "the sidecar's response is incomplete")
+            if int(size) > most:
+                copy.truncate(most + 1)
+            elif copy.tell() < int(size):
+                raise BrokenCopyError("the output has arrived incomplete")
+        if int(size) < 0:
+            output.unlink()
+            output.mkdir()
+        return cause.strip()
+
+    async def fetch_artifacts(self, pod: Pod, work: Work, left_out: Sequence[str] = ()) -> None:
+        """Copy the artifacts, and no other files, into an archive. Raises CopyError, OSError."""
+        matches = await repeated(partial(self._list, pod, work, left_out))
+        with incoming_artifacts(work) as archive:
+            for names in matches.batches():
+                await repeated(partial(self._pack, pod, names, archive, archive.tell()))
+            for path in matches.unpackable:
+                archive.write(stand_in(path).tobuf())
+            archive.write(TAR_END)
+
+    async def look(self, pod: Pod, folders: Iterable[str]) -> Stamps:
+        """Return the size and the time of each saved file. Raises CopyError, BrokenCopyError."""
+        listing = bytearray()
+
+        async def take(data: bytes) -> None:
+            listing.extend(data)
+            if len(listing) > _LISTING_BYTES:
+                raise CopyError("it has too many files")
+
+        await self._run(pod, ("look", *folders), take=take, is_long=True)
+        if not listing.endswith(b"end\n"):
+            raise BrokenCopyError("the list of its files has arrived incomplete")
+        rows = _STAMP.findall(listing.decode(errors="replace"))
+        return {path: (int(size), int(time)) for size, time, path in rows}
+
+    async def fetch_state(self, pod: Pod, folders: Iterable[str], archive: BinaryIO) -> None:
+        """Copy the saved state into an archive. Raises CopyError, BrokenCopyError, OSError."""
+        await self._run(pod, ("save", *folders), take=into(archive), is_long=True)
+        await asyncio.to_thread(_cut_off_end, archive, 0)
+        archive.write(TAR_END)
+
+    async def _list(self, pod: Pod, work: Work, left_out: Sequence[str]) -> Matches:
+        matches = Matches(work.artifacts)
+
+        async def feed(data: bytes) -> None:
+            await asyncio.to_thread(matches.feed, data)  # many patterns on deep paths are slow
+
+        await self._run(pod, ("list", *left_out), take=feed, is_long=True)
+        return matches
+
+    async def _pack(self, pod: Pod, names: bytes, archive: BinaryIO, start: int) -> None:
+        archive.truncate(archive.seek(start))
+        await self._run(pod, ("pack", len(names)), stdin=[names], take=into(archive), is_long=True)
+        await asyncio.to_thread(_cut_off_end, archive, start)
+
+
+class Matches:
+    """Picks the outermost paths that match the patterns from the output of `find -print0`."""
+
+    def __init__(self, patterns: Iterable[str]) -> None:
+        self.names: list[bytes] = []
+        self.unpackable: list[str] = []  # the script reads one name a line
+        self._patterns = Patterns(patterns)
+        self._last = b""
+        self._rest = b""
+
+    def feed(self, data: bytes) -> None:
+        """Take the next piece of the listing. Raises CopyError."""
+        *names, self._rest = (self._rest + data).split(b"\0")
+        for name in names:
+            if self._last and name.startswith(self._last + b"/"):
+                continue
+            path = name.decode(errors="replace").removeprefix("./")
+            if not self._patterns.covers(path):
+                continue
+            if len(self.names) + len(self.unpackable) == FILE_SET_ENTRIES:
+                raise CopyError(f"there are more than {FILE_SET_ENTRIES} (FILE_SET_ENTRIES)")
+            self._last = name
+            if "\n" in path:
+                self.unpackable.append(path)
+            else:
+                self.names.append(name)
+
+    def batches(self) -> Iterator[bytes]:
+        """Yield the names, one a line, in batches that fit on a command line."""
+        batch = bytearray()
+        for name in self.names:
+            batch += name + b"\n"
+            if len(batch) > _COMMAND_BYTES or name is self.names[-1]:
+                yield bytes(batch)
+                batch.clear()
+
+
+def _cut_off_end(file: BinaryIO, start: int) -> None:
+    """Check that the archive at an offset is complete, and prepare it for further members."""
+    file.seek(start)
+    archive = TarReader(file)
+    with suppress(tarfile.TarError):
+        for _ in archive:
+            pass
+        if file.tell() == start + archive.end_offset + len(TAR_END):
+            file.truncate(file.seek(start + archive.end_offset))
+            return
+    raise BrokenCopyError("the files have arrived incomplete")
