@@ -27,9 +27,9 @@ def read_report(checkpoint: Path) -> CopyReport | None:
     return None
 
 
-def write_report(checkpoint: Path, attempt: str, problem: str) -> None:
+def write_report(checkpoint: Path, attempt: str, problem: str, busy: str = "") -> None:
     """Replace the report. On a full disk, only the age of the node's last copy shows a problem."""
-    report = CopyReport(attempt, time.time_ns() // 1_000_000, problem)
+    report = CopyReport(attempt, time.time_ns() // 1_000_000, problem, busy)
     with suppress(OSError):
         replace_file(_beside(checkpoint), msgspec.json.encode(report))
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import errno
 import os
+import shutil
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -185,3 +186,13 @@ class Disk:
     def sync_dir(self, path: Path) -> None:
         """Make a directory's entries durable."""
         sync_path(path)
+
+
+def link_or_copy(source: Path, target: Path) -> None:
+    """Give a file another name, in a folder that may not exist yet."""
+    target.parent.mkdir(parents=True, exist_ok=True)
+    try:
+        os.link(source, target, follow_symlinks=False)
+    except OSError:  # the file system has no hard links, or the file is another user's
+        check_room(target.parent, source.lstat().st_size)
+        shutil.copy2(source, target, follow_symlinks=False)

@@ -1,17 +1,16 @@
-"""Copy the saved state of a running job, but never in the middle of a save."""
+"""Copy the saved state of a running job, at a quiet moment if one comes (`settling.py`)."""
 
 from __future__ import annotations
 
 import asyncio
 import time
-from itertools import chain, repeat
 from typing import Final, Protocol
 
-from actors.core.files.settling import LONGEST_SAVE_S, Settling, Stamps, have_grown, is_log
+from actors.core.files.settling import Cut, Settling, Stamps
 
-# A save counts as complete after this long without a write. The shorter times are for a job that
-# saves more often than that.
-_QUIET_S: Final = (10.0,) * 9 + (3.0,) * 10 + (1.0,) * 30
+_REST_S: Final = 10.0  # without a write, after which a save counts as complete
+_WAIT_S: Final = 60.0  # for a quiet moment
+_LOOKS: Final = 5  # in a period of rest
 
 
 class RunningState(Protocol):
@@ -20,7 +19,7 @@ class RunningState(Protocol):
     async def look(self) -> Stamps:
         """Return the size and the time of each file."""
 
-    async def draft(self) -> None:
+    async def draft(self, cut: Cut) -> None:
         """Make a copy, which replaces any earlier draft."""
 
     async def keep(self) -> None:
@@ -32,50 +31,64 @@ class RunningState(Protocol):
 
 async def copy_regularly(state: RunningState, every_s: float, *, at_once: bool = False) -> None:
     """Keep copying until this is cancelled."""
-    copied: Stamps = {}
-    settling, has_complained = Settling(), False
-    for pause_s in chain([0] * at_once, repeat(every_s)):
-        await asyncio.sleep(pause_s)
+    copier, pause_s, has_complained = _Copier(state, every_s), 0 if at_once else every_s, False
+    while True:
+        began_s = time.monotonic() + pause_s
         try:
-            if await state.look() != copied:
-                copied, has_complained = await _copy(state, settling, every_s), False
+            is_complete, has_complained = await copier.copy_after(pause_s), False
+            pause_s = max(0, began_s + every_s - time.monotonic()) if is_complete else 0
         except OSError as error:
             if not has_complained:
                 state.note(f"the checkpoint can't be copied for now: {error}")
             has_complained = True
+            pause_s = max(min(_REST_S, every_s) / _LOOKS, began_s + every_s - time.monotonic())
 
 
-async def _copy(state: RunningState, settling: Settling, every_s: float) -> Stamps:
-    """Make a copy between two saves, and return its stamps. Raises OSError."""
-    give_up_at, tries = time.monotonic() + max(every_s, sum(_QUIET_S)), 0
-    while True:
-        began_s, before = time.monotonic(), await state.look()
-        await asyncio.sleep(min(_QUIET_S[min(tries, len(_QUIET_S) - 1)], every_s))
-        if not settling.unsettled(before, after := await state.look()):
-            after = await _draft(state, settling, before)
-        if not (changing := settling.unsettled(before, after)):
-            await state.keep()
-            settling.note_copy(before, after)
-            return before
-        now_s = time.monotonic()
-        if saves := [path for path in changing if not is_log(path)]:
-            tries += 1
-            is_hopeless = tries >= len(_QUIET_S) or now_s > give_up_at
-        else:
-            settling.note_wait(changing, now_s - began_s)
-            tries += not have_grown(changing, before, after)
-            is_hopeless = now_s > give_up_at + LONGEST_SAVE_S
-        if is_hopeless:
-            remedy = "save less often, or name it *.log if it is a log"
-            raise OSError(f"{(saves or changing)[0]} keeps changing; {remedy}")
+class _Copier:
+    """The looks and copies of one attempt. Its methods raise OSError."""
 
+    def __init__(self, state: RunningState, every_s: float) -> None:
+        self._state = state
+        self._rest_s, self._wait_s = min(_REST_S, every_s), min(_WAIT_S, every_s)
+        self._settling: Settling | None = None
 
-async def _draft(state: RunningState, settling: Settling, before: Stamps) -> Stamps:
-    """Make a draft, and return the stamps after it. Raises OSError unless a save disturbed it."""
-    try:
-        await state.draft()
-    except OSError:
-        if settling.unsettled(before, after := await state.look()):
-            return after
-        raise
-    return await state.look()
+    async def copy_after(self, pause_s: float) -> bool:
+        """Make a copy if anything has changed. Return False if it had to leave a save for later."""
+        if (settling := self._settling) is None:
+            settling = self._settling = Settling(await self._state.look(), self._rest_s)
+        await asyncio.sleep(pause_s)
+        await self._look(settling, pause_s)
+        if not settling.is_outdated():
+            return True
+        give_up_s = time.monotonic() + self._wait_s
+        unsteady: set[str] = set()
+        while True:
+            await asyncio.sleep(self._rest_s / _LOOKS)
+            await self._look(settling)
+            is_late = time.monotonic() >= give_up_s - self._rest_s * settling.is_between_saves
+            if not (settling.is_quiet or is_late):
+                continue
+            cut = settling.cut(unsteady)
+            if settling.is_futile(cut):
+                raise OSError(f"the job keeps changing {cut.busy}; let it pause between its saves")
+            if not (disturbed := await self._draft(settling, cut)):
+                await self._state.keep()
+                settling.note_copy(cut)
+                return not (cut.only_adds or (cut.busy and settling.is_saving))
+            unsteady.update(disturbed if is_late else ())
+
+    async def _look(self, settling: Settling, after_s: float = 0) -> set[str]:
+        stamps = await self._state.look()
+        return settling.observe(stamps, time.monotonic(), after_gap=after_s > self._rest_s)
+
+    async def _draft(self, settling: Settling, cut: Cut) -> set[str]:
+        """Make a draft, and return those of its files that have changed meanwhile."""
+        began_s, failure = time.monotonic(), None
+        try:
+            await self._state.draft(cut)
+        except OSError as error:
+            failure = error
+        disturbed = await self._look(settling, time.monotonic() - began_s) & cut.taken.keys()
+        if failure is not None and not disturbed:
+            raise failure
+        return disturbed

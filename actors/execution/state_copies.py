@@ -16,9 +16,10 @@ from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.peers import Peers
 from actors.core.files.kept import Selection
 from actors.core.files.references import holders_of
-from actors.core.files.settling import Stamps
+from actors.core.files.saved_state import EarlierCopy
+from actors.core.files.settling import Cut, Stamps
 from actors.core.files.work_port import Check, CopyReport
-from actors.core.job.copies import copy_every_ms, copy_of, record_copy
+from actors.core.job.copies import copy_every_ms, copy_of, last_copy, record_copy
 from actors.core.job.folders import job_folder_of
 from actors.core.job.moves import awaited_by
 from actors.core.store.txn import Committed
@@ -27,6 +28,7 @@ from actors.execution.folders.kept import Membership
 from actors.execution.folders.remote import JobFolders
 from actors.files.messages import CopySet
 from actors.files.node_files import NodeFiles
+from actors.files.threads import Worker
 from actors.files.transfers import together
 from actors.folders.packing import Packed, Store
 from actors.model.checkpoint import StateCopy
@@ -43,7 +45,14 @@ class LiveFolders(Protocol):
     def stamps(self, folder: str, check: Check) -> Stamps:
         """Return the size and the time of each file in a job folder."""
 
-    def snapshot(self, selection: Selection, store: Store, check: Check) -> Packed:
+    def snapshot(
+        self,
+        selection: Selection,
+        cut: Cut,
+        earlier: EarlierCopy | None,
+        store: Store,
+        check: Check,
+    ) -> Packed:
         """Store the saved state of a running job, in the form in which it moves."""
 
     def report(self, folder: str) -> CopyReport | None:
@@ -100,20 +109,26 @@ class LiveState:
             )
         return self._stamps
 
-    async def draft(self) -> None:
+    async def draft(self, cut: Cut) -> None:
         """Make a copy on this node."""
         await self._drop_draft()
         if not self._takers():
             raise OSError("the cluster has no other node that is up and not drained")
-        self._draft = await self._take(self._parts.clock.now_ms())
+        earlier = last_copy(self._view, self._attempt) if cut.held else ""
+        self._draft = await self._take(self._parts.clock.now_ms(), cut, earlier)
 
-    async def _take(self, taken_ms: int) -> StateCopy:
-        snapshot = self._parts.folders.snapshot
+    async def _take(self, taken_ms: int, cut: Cut, earlier: str = "") -> StateCopy:
+        async def read(digest: str) -> bytes:
+            return b"".join([data async for data in self._files.read(earlier, [digest])])
+
+        def make(store: Store, worker: Worker) -> Packed:
+            copy = EarlierCopy(entries, lambda each: worker.call(read(each))) if earlier else None
+            return self._parts.folders.snapshot(self._selection, cut, copy, store, worker.check)
+
         with self._failing():
-            packed = await self._files.take_from(
-                "disk", lambda store, worker: snapshot(self._selection, store, worker.check)
-            )
-        return await self._files.threads.run(copy_of, packed.summary.digest, taken_ms, self._stamps)
+            entries = await self._files.entries(earlier) if earlier else []
+            digest = (await self._files.take_from("disk", make)).summary.digest
+        return await self._files.threads.run(copy_of, digest, taken_ms, cut.taken, cut.busy)
 
     async def keep(self) -> None:
         """Have another node fetch the draft, and record it."""
@@ -146,8 +161,7 @@ class LiveState:
     async def _keep_arrived(self, report: CopyReport) -> str:
         """Record the job folder, unless it is replaced meanwhile. Return why that failed, or ""."""
         try:
-            await self.look()
-            self._draft = await self._take(report.at_ms)
+            self._draft = await self._take(report.at_ms, Cut(await self.look(), busy=report.busy))
             if await self._report() == report:
                 with self._failing(), self._files.using(self._draft.set):
                     await self._record(self._draft)

@@ -3,20 +3,23 @@
 The archive has the folder `checkpoint`, and `work` if the job is resumable. It carries the state
 between the holder of a pool and a worker, so this module needs only the standard library.
 Absolute links into these folders have the paths that a container sees, such as `/jobd/work/model`.
+An archive with the member `CUT` has only the changes to the receiver's copy.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import stat
 import tarfile
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
 CHECKPOINT: Final = "checkpoint"
 WORK: Final = "work"
+CUT: Final = "cut.json"
 _LINKED_TOP: Final = "/jobd/"
 _PIECE_BYTES: Final = 256 * 1024
 _TYPES: Final = {
@@ -79,6 +82,13 @@ def list_state(folders: Mapping[str, Path], left_out: Collection[str]) -> list[S
                 member.size = status.st_size
             found.append(StateFile(member, source))
     return found
+
+
+def cut_member(cut: Sequence[object]) -> bytes:
+    """Return the member `CUT` for a `Cut`, whose `taken` files are those that aren't sent again."""
+    data, member = json.dumps(cut, default=sorted).encode(), tarfile.TarInfo(CUT)
+    member.size = len(data)
+    return member.tobuf() + data + bytes(-len(data) % tarfile.BLOCKSIZE)
 
 
 def state_pieces(files: Iterable[StateFile]) -> Iterator[bytes]:

@@ -8,6 +8,7 @@ import msgspec
 
 CUSTODY_SCHEMA: Final = 7
 MOVES_SCHEMA: Final = 8
+PARTIAL_SCHEMA: Final = 9
 
 TasksByNode = dict[str, tuple[int, ...]]  # the tasks are sorted
 
@@ -22,6 +23,7 @@ class StateCopy(msgspec.Struct, frozen=True, array_like=True):
     taken_ms: int
     saves: str
     log_bytes: int = 0
+    busy: str = ""  # names the files that made it a partial copy
 
 
 class Copies(msgspec.Struct, frozen=True, array_like=True):

@@ -19,7 +19,7 @@ from actors.model.broadcast import Broadcast
 from actors.model.cache import CachedResult
 from actors.model.call import CallRecord
 from actors.model.certificate import LOCAL_SCHEMA, Authority, NodeCertificate
-from actors.model.checkpoint import CUSTODY_SCHEMA, MOVES_SCHEMA, Custody
+from actors.model.checkpoint import CUSTODY_SCHEMA, MOVES_SCHEMA, PARTIAL_SCHEMA, Custody
 from actors.model.client_key import ClientKey
 from actors.model.content import Content
 from actors.model.dataset import Dataset
@@ -109,7 +109,11 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Content: lambda _: 2,
     Cursor: lambda cursor: 5 if cursor.metadata else 4,
     Custody: lambda its: (
-        CUSTODY_SCHEMA if its == Custody(its.owner, its.inherited, its.freed) else MOVES_SCHEMA
+        PARTIAL_SCHEMA
+        if any(each.busy for each in its.copies.kept)
+        else CUSTODY_SCHEMA
+        if its == Custody(its.owner, its.inherited, its.freed)
+        else MOVES_SCHEMA
     ),
     Dataset: lambda _: 6,
     Definition: lambda head: max(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 import tarfile
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
@@ -15,17 +14,18 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.backends.copy_report import read_report
-from actors.backends.disk import check_room, refusing
+from actors.backends.disk import link_or_copy, refusing
 from actors.backends.engine_files import Connect, has_private_files
 from actors.backends.job_supervisor.work_files import write_files
-from actors.backends.moving.departure import Departure, stamps_of
+from actors.backends.moving.departure import Departure, Snapshot, stamps_of
 from actors.backends.secret_files import delete_secret_files
 from actors.backends.sent_files import SENT, SentFiles, Stamp, read_sent, stamp_of
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import Selection, WrittenFile, is_job_folder
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.patterns import Patterns, names_of
-from actors.core.files.settling import Stamps
+from actors.core.files.saved_state import EarlierCopy
+from actors.core.files.settling import Cut, Stamps
 from actors.core.files.work_port import ARCHIVE, FILES, IN_ENGINE, MOUNTED, Check, CopyReport
 from actors.errors import Corrupt, NotFound, Unavailable
 from actors.folders.archives import pack_tar
@@ -130,9 +130,17 @@ class FolderContents:
         return stamps_of(self._work, self._connect, folder, check)
 
     @refusing(_WHAT)
-    def snapshot(self, selection: Selection, store: Store, check: Check) -> Packed:
+    def snapshot(
+        self,
+        selection: Selection,
+        cut: Cut,
+        earlier: EarlierCopy | None,
+        store: Store,
+        check: Check,
+    ) -> Packed:
         """Store the saved state of a running job, in the form in which it moves."""
-        return Departure(self._work, self._connect, selection, lambda _: check(), store).packed
+        wanted = Snapshot(cut, earlier, store)
+        return Departure(self._work, self._connect, selection, lambda _: check(), wanted).packed
 
     def report(self, folder: str) -> CopyReport | None:
         """Return the latest report on the copies that a pool sends to a job folder."""
@@ -165,7 +173,7 @@ class FolderContents:
         if isinstance(place, Path):
             for found in artifacts_in(place, patterns, [], check):
                 if found.path in written and not is_folder(found.stat):
-                    _link_or_copy(Path(found.source), top / found.path)
+                    link_or_copy(Path(found.source), top / found.path)
             return
         archive = ArchiveInPlace(place, patterns, lambda _: check())
         entries = [each for each in archive.packed.entries if each.path in written]
@@ -193,15 +201,6 @@ def _written_in_archive(
                     check()
     except tarfile.TarError as error:
         raise Corrupt(f"the archive of the job's folder is incomplete: {error}") from None
-
-
-def _link_or_copy(source: Path, target: Path) -> None:
-    target.parent.mkdir(parents=True, exist_ok=True)
-    try:
-        os.link(source, target, follow_symlinks=False)
-    except OSError:  # the file system has no hard links, or the file is another user's
-        check_room(target.parent, source.lstat().st_size)
-        shutil.copy2(source, target, follow_symlinks=False)
 
 
 @contextmanager

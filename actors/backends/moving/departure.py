@@ -8,6 +8,7 @@ import stat
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path, PurePosixPath
+from typing import NamedTuple
 
 import msgspec
 from msgspec.structs import replace
@@ -19,8 +20,8 @@ from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import Selection
 from actors.core.files.listing import FileEntry, check_size
 from actors.core.files.patterns import Patterns
-from actors.core.files.saved_state import ASIDE, CHECKPOINT, MANIFEST, Row
-from actors.core.files.settling import Stamps, is_log
+from actors.core.files.saved_state import ASIDE, CHECKPOINT, MANIFEST, EarlierCopy, Row
+from actors.core.files.settling import Cut, Stamps, folders_of, is_log
 from actors.core.files.work_port import FILES, FROM_IMAGE, Check
 from actors.errors import InvalidInput, Unavailable
 from actors.folders.in_place import ArchiveInPlace, is_inside
@@ -30,6 +31,7 @@ from actors.folders.packing import (
     Found,
     Packed,
     Progress,
+    Skipped,
     Store,
     is_folder,
     reading,
@@ -69,11 +71,19 @@ def _entry(found: Found, store: Store | None, progress: Progress) -> FileEntry:
     return FileEntry(found.path, "file", found.stat.st_size, chunks)
 
 
+class Snapshot(NamedTuple):
+    """The files to take from a running job and from its `earlier` copy. `store` gets all chunks."""
+
+    cut: Cut
+    earlier: EarlierCopy | None
+    store: Store
+
+
 class Departure:
     """Implements `InPlace`. It raises JobdError or OSError rather than leave any data out.
 
-    With a `store`, which gets all chunks, the job may be running. The caller must then check that
-    only logs have changed meanwhile.
+    For a `snapshot`, the job may be running. The caller must then check that the files of its cut
+    haven't changed meanwhile.
     """
 
     def __init__(
@@ -82,10 +92,10 @@ class Departure:
         connect: Connect,
         selection: Selection,
         progress: Progress,
-        store: Store | None = None,
+        snapshot: Snapshot | None = None,
     ) -> None:
         self._connect, self._progress = connect, progress
-        self._may_be_running = store is not None
+        self._snapshot, store = snapshot, snapshot.store if snapshot else None
         self._directory = work.path(selection.attempt)
         self._parts = parts_of(work, selection.attempt)
         if selection.is_aside:
@@ -93,8 +103,15 @@ class Departure:
         self._sent = read_sent(self._directory)
         self._in_memory: dict[str, bytes] = {}
         self._in_archive: dict[str, ArchiveInPlace] = {}
-        rows, files = self._describe(selection.patterns)
-        entries = [self._held(MANIFEST, msgspec.msgpack.encode(rows))]
+        found_now, kept = self._find(selection.patterns), {}
+        if snapshot is not None:
+            found_now, kept = self._with_earlier(found_now, snapshot)
+        rows, files = self._describe(found_now)
+        entries = []
+        for row, entry in kept.values():
+            entries += [replace(entry, path=str(len(rows)))] if entry else []
+            rows.append(row)
+        entries.append(self._held(MANIFEST, msgspec.msgpack.encode(rows)))
         readable, private = [], {}
         for name, found in sorted(files.items(), key=lambda each: not is_log(each[1].path)):
             if found.path == SENT:
@@ -116,12 +133,31 @@ class Departure:
     def _check(self) -> None:
         self._progress(0)
 
-    def _describe(self, datasets: Sequence[str]) -> tuple[list[Row], dict[str, Found]]:
+    def _with_earlier(
+        self, found: list[Found], snapshot: Snapshot
+    ) -> tuple[list[Found], dict[str, tuple[Row, FileEntry | None]]]:
+        """Return what a snapshot reads from the disk, and store what it keeps of the last copy."""
+        cut, earlier, store = snapshot
+        rows = {os.fsdecode(e): its for e, its in earlier.rows().items()} if earlier else {}
+        kept = cut.kept([e for e, (row, _) in rows.items() if not stat.S_ISDIR(row.mode)]) - {SENT}
+        for each in (each for each in found if each.path in kept):
+            is_same = rows[each.path][0].modified_ns == each.stat.st_mtime_ns
+            if is_same or is_folder(each.stat):  # reading the disk is cheaper than a download
+                kept.remove(each.path)
+        emptied = cut.emptied({*cut.taken, *kept})
+        found = [each for each in found if each.path not in kept and each.path not in emptied]
+        kept |= folders_of(kept) - {each.path for each in found if is_folder(each.stat)}
+        for digest in {e for path in kept if (entry := rows[path][1]) for e in entry.chunks}:
+            assert earlier is not None, "it has these rows"
+            store(digest, earlier.read(digest))
+        return [e for e in found if e.path not in kept], {e: rows[e] for e in sorted(kept)}
+
+    def _describe(self, entries: list[Found]) -> tuple[list[Row], dict[str, Found]]:
         """Return the manifest, and the files by their names in the set."""
         rows: list[Row] = []
         files: dict[str, Found] = {}
         first_paths: dict[tuple[int, int], bytes] = {}
-        for found in sorted(self._find(datasets), key=lambda each: each.path.split("/")):
+        for found in sorted(entries, key=lambda each: each.path.split("/")):
             status, path = found.stat, os.fsencode(found.path)
             row = Row(path, status.st_mode, status.st_mtime_ns, (status.st_uid, status.st_gid))
             if stat.S_ISLNK(row.mode):
@@ -143,16 +179,23 @@ class Departure:
                 raise InvalidInput(f"the job has replaced {top} with a link")
             unlock(top, self._connect, self._check)
             real = top.parent.resolve() / top.name
-            for found in walk(top, name):
+            skipped: list[Skipped] = []
+            for found in walk(top, name, self._is_taken, skipped if self._snapshot else None):
                 self._check()
                 at_real = found._replace(source=f"{real}{found.source.removeprefix(str(top))}")
-                if self._may_be_running and not is_inside(real, at_real):
+                if self._snapshot and not is_inside(real, at_real):
                     raise FileChanged(found.source)
                 if name != FILES or not self._unsend(found, datasets):
                     entries.append(found)
                     check_size(len(entries), 0)
+            for path, reason in skipped:  # a file that has just been deleted doesn't count
+                if os.path.lexists(top / path.partition("/")[2]):
+                    raise InvalidInput(f"{path}: {reason}")
         secrets = {f"{FILES}/{path}" for path in secret_paths(self._directory)}
         return [each for each in entries if each.path not in secrets]
+
+    def _is_taken(self, path: str, is_a_folder: bool) -> bool:
+        return is_a_folder or self._snapshot is None or path in self._snapshot.cut.taken
 
     def _unsend(self, found: Found, datasets: Sequence[str]) -> bool:
         """Return whether an entry is part of a dataset, and if so, let the next node add it."""

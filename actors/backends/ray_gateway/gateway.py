@@ -120,7 +120,8 @@ class Gateway:
             await self._receive_files(channel, first["digest"])
         elif first["op"] == "get":
             record = self.attempts.records[first["key"]]
-            parts = {"output": record.output, "artifacts": record.artifacts, "state": record.state}
+            state = record.state(first.get("number", record.copies))
+            parts = {"output": record.output, "artifacts": record.artifacts, "state": state}
             await _send(channel, parts[first["part"]])
 
     # -- the holder

@@ -45,7 +45,7 @@ class Record:
         self.log = KeptLog(log_bytes)
         self.output = Blob()
         self.artifacts = Blob()
-        self.state = Blob()  # the latest copy of its saved state
+        self.states = [Blob()]  # the latest whole copy of its saved state, and the changes since
         self.copies = 0
         self.has_last_copy = False  # which its job has left when it ended
         self.note = ""  # why there is no newer copy
@@ -98,9 +98,11 @@ class Record:
                 self._draft.append(data)
             case "keep" if self._draft.error:
                 self.note = f"the checkpoint can't be copied out of the pool: {self._draft.error}"
+                assert self.keeper is not None, "it has sent this report"
+                self.keeper.post("start_over")
             case "keep":
                 self.has_last_copy, self.note = message["is_last"], ""
-                self.keep_state(self._draft)
+                self.keep_state(self._draft, is_change=message["is_change"])
             case "note":
                 self.note = message["text"]
             case "ended":
@@ -111,10 +113,14 @@ class Record:
                     self.finish(**end)
         self._changed(self)
 
-    def keep_state(self, copy: Blob) -> None:
+    def keep_state(self, copy: Blob, *, is_change: bool = False) -> None:
         """Replace the copy of its saved state. The first copy is that with which it starts."""
-        self.state, self.copies = copy, self.copies + 1
+        self.states, self.copies = [*self.states, copy] if is_change else [copy], self.copies + 1
         self._changed(self)
+
+    def state(self, number: int) -> Blob:
+        """Return a copy by its number, or the whole copy that has replaced it."""
+        return self.states[max(0, len(self.states) - 1 - (self.copies - number))]
 
     def _with_errors(self, end: Message) -> Message:
         if self._draft.error:

@@ -68,7 +68,9 @@ class Reporter:
             post("waiting", key=key, text=record.waits_for)
         if reported.copies != record.copies:
             reported.copies = record.copies
-            post("copied", key=key, is_initial=record.copies == 1, is_last=record.has_last_copy)
+            is_initial, is_last = record.copies == 1, record.has_last_copy
+            numbers = [record.copies + 1 - len(record.states), record.copies + 1]
+            post("copied", key=key, is_initial=is_initial, is_last=is_last, numbers=numbers)
         if record.note not in ("", reported.note):
             post("noted", key=key, text=record.note)
         reported.note = record.note

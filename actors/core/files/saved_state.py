@@ -6,9 +6,14 @@ A listing has no times or modes, and allows only some names and links. So this s
 
 from __future__ import annotations
 
+import stat
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 import msgspec
+from msgspec.structs import replace
+
+from actors.core.files.listing import FileEntry, Read
 
 MANIFEST: Final = "manifest"
 CHECKPOINT: Final = "checkpoint"
@@ -28,6 +33,25 @@ class Row(msgspec.Struct, frozen=True, array_like=True, gc=False):
     owner: tuple[int, int]
     target: bytes = b""
     is_rebased: bool = False
+
+
+class EarlierCopy(NamedTuple):
+    """The entries of such a set, and a blocking function that reads its chunks."""
+
+    entries: Sequence[FileEntry]
+    read: Read
+
+    def rows(self) -> dict[bytes, tuple[Row, FileEntry | None]]:
+        """Return each row by its path, with the contents of its file or hard link."""
+        files = {each.path: each for each in self.entries}
+        manifest = b"".join(map(self.read, files[MANIFEST].chunks))
+        found: dict[bytes, tuple[Row, FileEntry | None]] = {}
+        for number, row in enumerate(msgspec.msgpack.decode(manifest, type=list[Row])):
+            if stat.S_ISREG(row.mode) and row.target:
+                found[row.path] = replace(row, target=b""), found[row.target][1]
+            else:
+                found[row.path] = row, files.get(str(number))
+        return found
 
 
 class Recipient(NamedTuple):

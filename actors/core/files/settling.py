@@ -1,21 +1,33 @@
-"""Tell a save in progress from a log that keeps growing.
+"""Choose the files of a running job that a copy takes, from the times at which they were written.
 
-A copy of a running job's files is good if nothing but logs has changed from a while before the copy
-until its end. A slow save grows just like a log, so a log also needs a log's name. Two kinds of
-files may be either: a table, and a file that is being rewritten. These count as saves until they
-have been written for longer than a save takes.
+Rules:
+Q1  A file is *at rest* after some seconds without a write, and otherwise *busy*. A file that is
+    rewritten more often than that needs half of its longest pause. A copy is *quiet* if no file is
+    busy. Otherwise it is *partial*, and has the previous version of each busy file.
+Q2  A partial copy replaces or deletes files only if no busy file may belong to the same save. If
+    one may, the copy only adds files. A file that was busy well before those files were written, or
+    for longer than a save takes, is independent of them.
+Q3  A new file waits for a busy file with the same serial number, as in `step-200/`.
+Q4  A log is taken as it is. A slow save grows just like a log, so a log needs a log's name. A
+    table, and a log that starts again from the top, must also have outlasted a save.
 """
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
-from typing import Final
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass
+from itertools import filterfalse
+from math import inf
+from typing import Final, NamedTuple
 
 Stamps = Mapping[str, tuple[int, float]]  # the size and the time of each file, by its path
 
 LONGEST_SAVE_S: Final = 300.0
+_OFTEN: Final = 4  # periods of rest; a file that grows may be a slow save, and needs thrice that
+_NAMED: Final = 3
+_UNKNOWN: Final = (-1, 0.0)  # the stamp of a file that an earlier attempt may have copied
 
 _TABLE: Final = r"\.(out|txt|csv|tsv|jsonl|ndjson)"
 _SURE_LOG: Final = re.compile(
@@ -31,53 +43,184 @@ def is_log(path: str) -> bool:
     return _LOG.search(f"/{path.lower()}") is not None
 
 
-def have_grown(paths: Iterable[str], before: Stamps, after: Stamps) -> bool:
-    """Return whether all of these files are larger at the second look."""
-    return all(_size(after, path) > _size(before, path) for path in paths)
-
-
 def latest_log_bytes(stamps: Stamps) -> int:
     """Return the size of the files that are named like logs, counting the latest of each series."""
     logs = sorted(filter(is_log, stamps), key=lambda path: (stamps[path][1], path))
     return sum({_series_of(path): _size(stamps, path) for path in logs}.values())
 
 
-class Settling:
-    """What the looks at a running job have shown about its files.
+class Cut(NamedTuple):
+    """A copy has the current version of the `taken` files, and the previous one of the `held`.
 
-    Files whose paths differ only in numbers count as one, because a job may keep starting new logs.
+    If it `only_adds`, it has all files of the previous copy unchanged. `busy` names the cause.
     """
 
-    def __init__(self) -> None:
-        self._logs: set[str] = set()  # which have been written for longer than a save takes
-        self._written_s: dict[str, float] = defaultdict(float)  # since the last copy
-        self._at_rest: Stamps = {}  # during the last copy
+    taken: Stamps
+    held: frozenset[str] = frozenset()
+    only_adds: bool = False
+    busy: str = ""
 
-    def unsettled(self, before: Stamps, after: Stamps) -> list[str]:
-        """Return the files that may be saves, and were written or deleted between two looks."""
-        written = (e for e in before.keys() | after.keys() if before.get(e) != after.get(e))
-        return sorted(e for e in written if not self._is_log(e, before, after))
+    def kept(self, previous: Collection[str]) -> set[str]:
+        """Return the files of the previous copy that stay as they are."""
+        return {path for path in previous if self.only_adds or path in self.held}
 
-    def _is_log(self, path: str, *looks: Stamps) -> bool:
-        if not is_log(path):
-            return False
-        if (series := _series_of(path)) in self._logs:
+    def emptied(self, files: Collection[str]) -> set[str]:
+        """Return the folders that a copy of some files lacks, because all of theirs are held."""
+        return folders_of(self.held) - folders_of(files)
+
+
+def folders_of(paths: Iterable[str]) -> set[str]:
+    """Return the folders above some paths, other than those at the top."""
+    parts = (folder.split("/") for folder in {path.rpartition("/")[0] for path in paths})
+    return {"/".join(each[:end]) for each in parts for end in range(2, len(each) + 1)}
+
+
+@dataclass(slots=True)
+class _Writes:
+    """A series of writes to a file, without a full period of rest between them."""
+
+    first_s: float
+    last_s: float
+    busy_since_s: float
+    pause_s: float = 0.0  # the longest
+    has_grown: bool = True  # in the last write
+    has_shrunk: bool = False
+
+
+class Settling:
+    """The history of a running job's files, which begins with the look `start`."""
+
+    def __init__(self, start: Stamps, rest_s: float) -> None:
+        self._start, self._stamps, self._rest_s = start, start, rest_s
+        self._copied = dict.fromkeys(start, _UNKNOWN)
+        self._writes: dict[str, _Writes] = {}  # of the files that are busy or not yet copied
+        self._busy: set[str] = set()
+        self._independent: set[str] = set()  # until they rest
+        self._logs: set[str] = set()  # the series that have outlasted a save
+        self._now_s = 0.0
+        self._adding_since_s: float | None = None  # when a series of `only_adds` copies began
+
+    def observe(self, stamps: Stamps, now_s: float, *, after_gap: bool = False) -> set[str]:
+        """Take note of a look, and return the files other than logs that have changed."""
+        before, self._stamps = self._stamps, stamps
+        last_look_s, self._now_s = self._now_s, now_s
+        changed = {e for e in before.keys() | stamps.keys() if before.get(e) != stamps.get(e)}
+        for path in changed:
+            its = self._writes.get(path)
+            if its is None or after_gap or last_look_s - its.last_s >= self._rest_s:
+                self._writes[path] = its = _Writes(now_s, now_s, now_s)
+            elif path not in self._busy:
+                its.busy_since_s = now_s
+            its.pause_s, its.last_s = max(its.pause_s, last_look_s - its.last_s), now_s
+            its.has_grown = _size(stamps, path) > _size(before, path)
+            its.has_shrunk |= _size(stamps, path) < _size(before, path)
+            if now_s - its.busy_since_s > LONGEST_SAVE_S:
+                self._independent.add(path)
+                self._logs.update([_series_of(path)] * is_log(path))
+        self._busy = {path for path in self._busy | changed if not self._rests(self._writes[path])}
+        self._independent &= self._busy
+        return {path for path in changed if not self._is_log(path)}
+
+    def _rests(self, its: _Writes) -> bool:
+        rested_s, often_s = self._now_s - its.last_s, _OFTEN * self._rest_s
+        is_often = its.pause_s > 0 and its.last_s - its.first_s >= often_s * (1 + 2 * its.has_grown)
+        return rested_s >= (its.pause_s / 2 if is_often else self._rest_s)
+
+    def _is_log(self, path: str) -> bool:
+        if self._logs and _series_of(path) in self._logs:
             return True
-        has_shrunk = any(_size(each, path) < _size(self._at_rest, path) for each in looks)
-        is_doubtful = has_shrunk or series in self._written_s
-        return not is_doubtful and _SURE_LOG.search(f"/{path.lower()}") is not None
+        has_shrunk = path in self._busy and self._writes[path].has_shrunk
+        return not has_shrunk and _SURE_LOG.search(f"/{path.lower()}") is not None
 
-    def note_wait(self, paths: Iterable[str], waited_s: float) -> None:
-        """Count the time for which only these files, which are named like logs, delayed a copy."""
-        for series in set(map(_series_of, paths)):
-            self._written_s[series] += waited_s
-            if self._written_s[series] > LONGEST_SAVE_S:
-                self._logs.add(series)
+    @property
+    def is_quiet(self) -> bool:
+        """Whether nothing but logs is being written."""
+        return all(map(self._is_log, self._busy))
 
-    def note_copy(self, before: Stamps, after: Stamps) -> None:
-        """Remember the looks around a good copy."""
-        self._written_s.clear()
-        self._at_rest = {e: its for e, its in before.items() if after.get(e) == its and is_log(e)}
+    @property
+    def is_saving(self) -> bool:
+        """Whether a file is being written for longer than a moment, and may yet come to rest."""
+        busy = filterfalse(self._is_log, self._busy - self._independent)
+        return any(self._writes[path].last_s > self._writes[path].first_s for path in busy)
+
+    @property
+    def is_between_saves(self) -> bool:
+        """Whether a file that is rewritten often is at rest, which won't last."""
+        recent = (e for e, its in self._writes.items() if self._now_s - its.last_s < self._rest_s)
+        return not self._busy.issuperset(filterfalse(self._is_log, recent))
+
+    def cut(self, unsteady: Collection[str] = ()) -> Cut:
+        """Return the copy to make now. The `unsteady` files don't rest for as long as it takes."""
+        busy = {path for path in self._busy if not self._is_log(path)}.union(unsteady)
+        if not busy:
+            return Cut(self._stamps)
+        saving = busy - self._independent
+        changed = (path for path, its in self._copied.items() if self._stamps.get(path) != its)
+        replaced = [path for path in changed if path not in busy and not self._is_log(path)]
+        writes = [self._writes[path] for path in replaced if path in self._writes]
+        only_adds = bool(replaced) and any(self._may_belong(path, writes) for path in saving)
+        if only_adds:  # there may be no previous copy, or it may lack a part of the last save
+            slow = (e for e, its in self._writes.items() if its.last_s > its.first_s)
+            saving.update(filterfalse(self._is_log, slow), self._writes.keys() & replaced)
+        held = busy | saving | self._of_unfinished_saves(saving)
+        taken = {path: its for path, its in self._stamps.items() if path not in held}
+        return Cut(taken, frozenset(held), only_adds, _names(busy))
+
+    def _may_belong(self, path: str, writes: Collection[_Writes]) -> bool:
+        """Return whether a busy file may be part of the save that made these writes (Q2)."""
+        since_s = self._writes[path].busy_since_s if path in self._busy else self._now_s
+        if writes and all(since_s + self._rest_s < its.busy_since_s for its in writes):
+            return False
+        return path in self._copied or any(since_s <= its.last_s + self._rest_s for its in writes)
+
+    def _of_unfinished_saves(self, saving: Collection[str]) -> set[str]:
+        """Return the recent files that share a serial number with one of these files (Q3)."""
+        numbers: dict[str, set[str]] = defaultdict(set)
+        for path in self._stamps:
+            if serial := _SERIAL.search(path):
+                numbers[path[: serial.start()]].add(serial[0])
+
+        def number_of(path: str) -> str | None:
+            serial = _SERIAL.search(path)
+            return serial[0] if serial and len(numbers[path[: serial.start()]]) > 1 else None
+
+        open_numbers = set(map(number_of, saving)) - {None}
+        recent = (e for e, its in self._writes.items() if self._now_s - its.last_s < LONGEST_SAVE_S)
+        return {e for e in recent if e not in self._copied and number_of(e) in open_numbers}
+
+    def is_outdated(self) -> bool:
+        """Return whether any file differs from the last copy."""
+        return self._stamps != self._copied
+
+    def is_futile(self, cut: Cut) -> bool:
+        """Return whether another copy would again lack the job's saves."""
+        if not cut.busy or self._adding_since_s is None:
+            return False
+        if cut.only_adds:
+            is_overdue = self._now_s - self._adding_since_s > 2 * LONGEST_SAVE_S
+            return is_overdue and all(map(self._is_log, cut.taken.keys() - self._copied.keys()))
+        saved = (path for path, its in cut.taken.items() if its != self._start.get(path))
+        return not self.is_saving and all(map(self._is_log, saved))
+
+    def note_copy(self, cut: Cut) -> None:
+        """Remember a copy that has been kept."""
+        self._adding_since_s = (
+            min(self._adding_since_s or inf, self._now_s) if cut.only_adds else inf
+        )
+        self._copied = {**cut.taken, **{e: self._copied[e] for e in cut.kept(self._copied)}}
+        self._writes = {
+            path: its
+            for path, its in self._writes.items()
+            if self._now_s - its.last_s < self._rest_s
+            or self._stamps.get(path) != self._copied.get(path)
+        }
+
+
+def _names(paths: Collection[str]) -> str:
+    """Name some files for the job's user, without the folder that all of its files are in."""
+    names = (path.partition("/")[2] or path for path in sorted(paths)[:_NAMED])
+    more = f" and {len(paths) - _NAMED} more" if len(paths) > _NAMED else ""
+    return ", ".join(name[-100:] for name in names).encode(errors="replace").decode() + more
 
 
 def _series_of(path: str) -> str:

@@ -35,6 +35,7 @@ class CopyReport(NamedTuple):
     attempt: str
     at_ms: int
     problem: str
+    busy: str = ""  # names the files that made the copy partial
 
 
 def is_costly(ran_ms: int, *, has_checkpoint: bool, has_gpu: bool) -> bool:

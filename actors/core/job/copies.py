@@ -6,6 +6,7 @@ P2  The last two saves are kept. A copy in which only logs have changed replaces
     unless that is the only other copy: the job's saves may all be named like logs. Such a save
     may be copied half-written, and is then shorter. So of two copies that differ only in logs, the
     earlier stays if the later is clearly shorter.
+    The last quiet copy stays beside a partial copy (`settling.py`).
 P3  An attempt that would otherwise start from scratch awaits the last copy, like a move.
 P4  The copies go when the job succeeds, or its checkpoint is given up.
 P5  A job in a pool has copies by default. They stay on the pool's holder, which isn't the machine
@@ -25,10 +26,11 @@ from actors.core.files.settling import Stamps, is_log, latest_log_bytes
 from actors.core.job.checkpoint import change_custody, custody_of, directory_of
 from actors.core.job.work import Work, brief, load
 from actors.core.records.content import Change
+from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, exists
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.checkpoint import Copies, StateCopy
+from actors.model.checkpoint import PARTIAL_SCHEMA, Copies, StateCopy
 from actors.model.job import Job
 from actors.model.spec import JobSpec
 
@@ -55,10 +57,21 @@ def fallback(view: View, job_id: str, job: Job, lost: str) -> str:
     return next((each for each in sets if set(holders_of(view, each)) - {lost}), "")
 
 
-def copy_of(digest: str, taken_ms: int, stamps: Stamps) -> StateCopy:
+def last_copy(view: View, attempt: str) -> str:
+    """Return the set on which an attempt's next partial copy builds, or ""."""
+    work = load(view, *keys.attempt_parts(attempt)[:2])
+    return fallback(view, work.job_id, work.job, "") if work is not None else ""
+
+
+def copy_warning(view: View, job_id: str, job: Job) -> str:
+    """Return why the latest saves of a running job have no copy, or ""."""
+    return copies_of(view, job_id, job).problem if job.state == "running" else ""
+
+
+def copy_of(digest: str, taken_ms: int, stamps: Stamps, busy: str = "") -> StateCopy:
     """Describe the set that was made of files with these stamps."""
     saves = digest_of(ascii(sorted(e for e in stamps.items() if not is_log(e[0]))).encode())
-    return StateCopy(digest, taken_ms, saves, latest_log_bytes(stamps))
+    return StateCopy(digest, taken_ms, saves, latest_log_bytes(stamps), busy)
 
 
 def record_copy(view: View, attempt: str, outcome: StateCopy | str, now_ms: int) -> Txn | None:
@@ -67,6 +80,8 @@ def record_copy(view: View, attempt: str, outcome: StateCopy | str, now_ms: int)
     if work is None or view.get(attempt) is None:
         return None
     old = copies_of(view, work.job_id, work.job)
+    if isinstance(outcome, StateCopy) and outcome.busy and level_of(view) < PARTIAL_SCHEMA:
+        outcome = f"the job keeps changing {outcome.busy}, and some nodes are too old to allow that"
     if isinstance(outcome, str):
         new = replace(old, problem=brief(outcome))
     else:
@@ -77,7 +92,8 @@ def record_copy(view: View, attempt: str, outcome: StateCopy | str, now_ms: int)
 
 def _older(kept: Sequence[StateCopy], new: StateCopy) -> list[StateCopy]:
     """Return the copy that stays beside a new copy, if any (P2)."""
-    earlier = [each for each in kept if each.saves != new.saves]
+    kept = [each for each in kept if not each.busy] or kept
+    earlier = [each for each in kept if each.saves != new.saves or new.busy]
     earlier = earlier or [each for each in kept if each.set != new.set]
     match earlier:
         case [first, last] if (

@@ -11,6 +11,7 @@ from actors import limits
 from actors.core.attention.item import Item
 from actors.core.consumer.consumer import consumers_of
 from actors.core.job.checkpoint_wait import checkpoint_warning
+from actors.core.job.copies import copy_warning
 from actors.core.job.display_name import display_name
 from actors.core.job.unused_gpu import unused_gpu_warning
 from actors.core.python.map_progress import MAP, has_failed_items, map_of
@@ -118,7 +119,8 @@ async def of_queue(gateway: Gateway, now_ms: int) -> AsyncIterator[Item]:
     oldest: dict[str, tuple[str, Job]] = {}
     for state in ("running", "pending"):
         for key, job in await newest_jobs(gateway, JobList(state=[state]), now_ms):
-            texts = unused_gpu_warning(gateway.view, keys.last(key), job), checkpoint_warning(job)
+            of_job = gateway.view, keys.last(key), job
+            texts = unused_gpu_warning(*of_job), checkpoint_warning(job), copy_warning(*of_job)
             if detail := "; ".join(filter(None, texts)):
                 yield Item(key, display_name(job), "has a warning", detail, level="warning")
             elif state == "pending" or job.tasks > 1:  # a fan-out runs even if no task can start

@@ -16,7 +16,7 @@ from actors.core.history.past_job import PastJob
 from actors.core.job import whole
 from actors.core.job.checkpoint import resumed_by, saved
 from actors.core.job.checkpoint_wait import checkpoint_warning
-from actors.core.job.copies import copies_of, copy_every_ms
+from actors.core.job.copies import copies_of, copy_every_ms, copy_warning
 from actors.core.job.display_name import display_name
 from actors.core.job.finish import adoption_note
 from actors.core.job.leftovers import left_files
@@ -97,7 +97,7 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
 def _copies(view: View, job_id: str, job: Job, spec: JobSpec) -> dict[str, Any]:
     copies = copies_of(view, job_id, job)
     held = ((each, list(holders_of(view, each.set))) for each in reversed(copies.kept))
-    shown = [CheckpointCopyView(stamp(each.taken_ms), nodes) for each, nodes in held if nodes]
+    shown = [CheckpointCopyView(stamp(e.taken_ms), nodes, e.busy) for e, nodes in held if nodes]
     problem = copies.problem
     if not (shown or problem) and job.state not in TERMINAL and keeps_copies(view, spec):
         place, every = "pool" if spec.placement.pool else "node", duration_text(copy_every_ms(spec))
@@ -247,7 +247,11 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
     job = entry.noun
     last = job.last[-1] if job.last else None
     ended, spec = job.state in TERMINAL, view.get(keys.spec(job_id))
-    warnings = unused_gpu_warning(view, job_id, job), checkpoint_warning(job)
+    warnings = (
+        unused_gpu_warning(view, job_id, job),
+        checkpoint_warning(job),
+        copy_warning(view, job_id, job),
+    )
     return {
         "id": job_id,
         "name": job.name,

@@ -121,10 +121,14 @@ class QueueView(msgspec.Struct, frozen=True):
 
 
 class CheckpointCopyView(msgspec.Struct, frozen=True):
-    """A copy that `checkpoint.copy_every` has made, and the nodes that have it."""
+    """A copy that `checkpoint.copy_every` has made, and the nodes that have it.
+
+    If the copy is partial, `busy` names the files whose latest version it lacks.
+    """
 
     taken_at: Stamp
     nodes: list[str]
+    busy: str = ""
 
 
 class CheckpointView(msgspec.Struct, frozen=True):

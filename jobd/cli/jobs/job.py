@@ -100,6 +100,7 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
         names["checkpoints"] = "on " + ", ".join(session.node_name(each["node"]) for each in kept)
     names["copies"] = "; ".join(
         f"{age(each['taken_at'])} old, on {', '.join(map(session.node_name, each['nodes']))}"
+        + (f" (partial; busy: {each['busy']})" if each.get("busy") else "")
         for each in job.get("copies", ())
     )
     names |= {"progress": progress_text(job), "metrics": last_values(job)}

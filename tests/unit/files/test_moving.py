@@ -6,12 +6,13 @@ import subprocess
 import pytest
 
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals
-from actors.backends.moving.departure import Departure
+from actors.backends.moving.departure import Departure, Snapshot, stamps_of
 from actors.backends.secret_files import write_secret_files
 from actors.backends.sent_files import note_sent, read_sent
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import Selection, job_folder
-from actors.core.files.saved_state import MANIFEST, Recipient
+from actors.core.files.saved_state import MANIFEST, EarlierCopy, Recipient
+from actors.core.files.settling import Cut
 from actors.errors import ReadOnly
 from actors.folders.packing import FileChanged, walk
 from actors.model.ids import make_id
@@ -129,6 +130,34 @@ def test_a_running_job_cannot_swap_a_link_into_its_copy(disks, tmp_path, monkeyp
         return scandir(folder)
 
     monkeypatch.setattr(os, "scandir", swapping)
+    snapshot = Snapshot(Cut({"files/inner/key": (7, 0)}), None, lambda _, data: stored.append(data))
     with pytest.raises(FileChanged):
-        Departure(disks[0], None, Selection(FOLDER, ()), bool, lambda _, data: stored.append(data))
+        Departure(disks[0], None, Selection(FOLDER, ()), bool, snapshot)
     assert b"private" not in stored
+
+
+@pytest.mark.parametrize(
+    ("only_adds", "expected"),
+    [(False, {"db": "1", "last": "2", "new": "2"}), (True, {"db": "1", "last": "1", "new": "2"})],
+)
+def test_a_partial_copy_has_the_previous_version_of_a_busy_file(disks, only_adds, expected):
+    chunks, earlier = {}, None
+    for script, held in [
+        ("mkdir old; for f in db last old/w; do printf 1 > $f; done", set()),
+        ("rm -r old; mkdir half; for f in db last new half/w; do printf 2 > $f; done", {"half/w"}),
+    ]:
+        write(disks[0], script)
+        held = frozenset(f"files/{path}" for path in (held and {*held, "db"}))
+        stamps = stamps_of(disks[0], None, FOLDER, bool)
+        cut = Cut({e: its for e, its in stamps.items() if e not in held}, held, only_adds)
+        snapshot = Snapshot(cut, earlier, chunks.__setitem__)
+        entries = Departure(disks[0], None, Selection(FOLDER, ()), bool, snapshot).packed.entries
+        earlier = EarlierCopy(entries, chunks.__getitem__)
+    files = {entry.path: entry for entry in entries}
+    arrival = ArrivingFolder(disks[1], FOLDER, Recipient(False, None))
+    arrival.begin(chunks[files.pop(MANIFEST).chunks[0]], list(files.values()), bool)
+    arrival.write(chunks.items(), bool)
+    arrival.install(False)
+    top = disks[1].path(FOLDER) / "files"
+    assert {e.name: e.read_text() for e in top.iterdir() if e.is_file()} == expected
+    assert (top / "old/w").exists() == only_adds and not (top / "half").exists()

@@ -14,8 +14,8 @@ from actors.core.job.work import load
 from actors.core.retention.sole_copies import of_task
 from actors.core.scheduling.waiting import as_placed
 from actors.model import keys
-from actors.model.checkpoint import Custody
-from actors.model.codec import encode
+from actors.model.checkpoint import Custody, StateCopy
+from actors.model.codec import decode, encode
 from actors.model.spec import Checkpoint
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST, resume
@@ -71,6 +71,27 @@ def test_half_written_saves_that_are_named_like_logs_leave_a_whole_copy(name, pe
         given.commit(copies.record_copy(given.state, attempt, copy, given.now))
     kept = copies.copies_of(given.state, job_id, given.job(job_id)).kept
     assert [each.taken_ms for each in kept] == [older, len(percents) - 1]
+
+
+@pytest.mark.parametrize(("level", "kept"), [(9, [(1, ""), (4, "db")]), (8, [(0, ""), (1, "")])])
+def test_the_last_quiet_copy_stays_beside_a_partial_copy(level, kept):
+    given = Given()
+    given.set_level(level)
+    attempt = given.claim(job_id := given.accept(checkpoint=Checkpoint(copy_every_ms=1000)))
+    for n, busy in enumerate(("", "", "db", "db", "db")):
+        copy = copies.copy_of(f"{n:064x}", n, {"last.pt": (9, n)}, busy)
+        given.commit(hold(given.state, Summary(copy.set, 1, 1), NODE, given.now))
+        given.commit(copies.record_copy(given.state, attempt, copy, given.now))
+    of_job = given.state, job_id, given.job(job_id)
+    assert [(each.taken_ms, each.busy) for each in copies.copies_of(*of_job).kept] == kept
+    assert ("too old" in copies.copy_warning(*of_job)) == (level == 8)
+
+
+def test_a_copy_of_an_earlier_release_counts_as_quiet():
+    stored = bytes([8]) + msgspec.msgpack.encode(
+        ["job", {}, [], {}, {}, [[["set", 1, "saves", 0]]]]
+    )
+    assert decode("custody", stored).copies.kept == (StateCopy("set", 1, "saves"),)
 
 
 def test_a_failed_move_leaves_the_job_with_its_state_for_a_while():

@@ -1,7 +1,6 @@
-"""A running job's checkpoint is copied between its saves, however busy its logs are."""
+"""A running job's files are copied once they are at rest, and no copy mixes two saves."""
 
 import asyncio
-from itertools import count
 from types import SimpleNamespace
 
 import pytest
@@ -14,60 +13,30 @@ class Done(Exception):
     pass
 
 
-class Job:
-    """Its file `growing` changes at every look, and it saves during the first draft."""
-
-    def __init__(self, growing):
-        self.growing, self.looks, self.drafts = growing, count(), 0
-
-    async def look(self):
-        return {self.growing: (next(self.looks), 0), "model.pt": (min(self.drafts, 1), 0)}
-
-    async def draft(self):
-        self.drafts += 1
-
-    async def keep(self):
-        raise Done(f"kept draft {self.drafts}")
-
-    def note(self, text):
-        raise Done(text)
-
-
-@pytest.mark.parametrize(
-    ("growing", "result"),
-    [
-        ("train.log", "kept draft 2"),
-        ("runs/events.out.tfevents.1.pc", "kept draft 2"),
-        ("lightning_logs/version_0/metrics.csv", "kept draft 2"),
-        ("lightning_logs/version_0/checkpoints/last.ckpt", "last.ckpt keeps changing"),
-    ],
-)
-def test_only_a_copy_without_a_save_in_progress_is_kept(growing, result):
-    with pytest.raises(Done, match=result):
-        asyncio.run(copy_regularly(Job(growing), 0))
-
-
 class Timeline:
     """A job whose files have the sizes `sizes_at(second)`. A draft takes `draft_s`."""
 
-    def __init__(self, sizes_at, draft_s):
-        self.sizes_at, self.draft_s, self.now_s = sizes_at, draft_s, 0
-        self.copies, self.notes = {}, []
+    def __init__(self, sizes_at, draft_s, until_s):
+        self.sizes_at, self.draft_s, self.until_s, self.now_s = sizes_at, draft_s, until_s, 0
+        self.copies, self.busy, self.notes, self.last = {}, {}, [], {}
 
     async def sleep(self, seconds):
         self.now_s += int(seconds)
-        if self.now_s > 3600:
+        if self.now_s > self.until_s:
             raise Done
 
     async def look(self):
         sizes = self.sizes_at(self.now_s) | {"train.log": self.now_s}
         return {path: (size, 0) for path, size in sizes.items()}
 
-    async def draft(self):
+    async def draft(self, cut):
         await self.sleep(self.draft_s)
+        self.cut, self.read = cut, self.sizes_at(self.now_s)
 
     async def keep(self):
-        self.copies[self.now_s] = self.sizes_at(self.now_s)
+        taken = {path: size for path, size in self.read.items() if path in self.cut.taken}
+        self.last = taken | {path: self.last[path] for path in self.cut.kept(self.last)}
+        self.copies[self.now_s], self.busy[self.now_s] = self.last, self.cut.busy
 
     def note(self, text):
         self.notes.append(text)
@@ -75,15 +44,71 @@ class Timeline:
 
 @pytest.fixture
 def an_hour_of(monkeypatch):
-    def play(sizes_at, draft_s=5):
-        job = Timeline(sizes_at, draft_s)
+    def play(sizes_at, draft_s=5, every_s=60, until_s=3600):
+        job = Timeline(sizes_at, draft_s, until_s)
         monkeypatch.setattr(regular_copies, "asyncio", job)
         monkeypatch.setattr(regular_copies, "time", SimpleNamespace(monotonic=lambda: job.now_s))
         with pytest.raises(Done):
-            asyncio.run(copy_regularly(job, 60))
+            asyncio.run(copy_regularly(job, every_s))
         return job
 
     return play
+
+
+@pytest.mark.parametrize("name", ["out/{}.json", "llama3/{:x}x/answer.json"])
+def test_a_batch_with_a_file_for_each_item_is_copied_in_every_interval(an_hour_of, name):
+    def sizes_at(second):
+        return {name.format(item): 2 for item in range(second)}
+
+    job = an_hour_of(sizes_at, draft_s=1, every_s=20, until_s=120)
+    assert len(job.copies) >= 4 and all(job.busy.values()) and not job.notes
+    assert all(len(copy) >= second - 14 for second, copy in job.copies.items())
+
+
+@pytest.mark.parametrize(("period_s", "every_s"), [(8, 900), (45, 10), (400, 60), (400, 900)])
+def test_saves_are_copied_beside_a_database_that_never_rests(an_hour_of, every_s, period_s):
+    job = an_hour_of(lambda s: {"last.pt": 999 - s // period_s, "mlflow.db": s}, 1, every_s)
+    second, copy = max(job.copies.items())
+    assert second > 3500 - every_s and "mlflow.db" not in copy
+    assert (999 - copy["last.pt"] + 1) * period_s > second - 100
+    assert "mlflow.db" in job.busy[second]
+
+
+@pytest.mark.parametrize("has_database", [False, True])
+@pytest.mark.parametrize(("file_s", "every_s"), [(4, 300), (30, 20), (30, 60), (80, 300)])
+@pytest.mark.parametrize("way", ["in place", "renamed", "at once", "numbered"])
+def test_no_copy_mixes_two_saves(an_hour_of, way, file_s, every_s, has_database):
+    def sizes_at(second):
+        save, into_s = divmod(second + 310, 317)
+        sizes = {"mlflow.db": second} if has_database else {}
+        for index, name in enumerate(("model", "optimizer", "step")):
+            begin_s, end_s = index * file_s * (way != "at once"), (index + 1) * file_s
+            old, new = f"step-{save - 1}/{name}", f"step-{save}/{name}"
+            old, new = (old, new) if way == "numbered" else (name, name)
+            sizes[old] = save * 1000 - 1000
+            if into_s >= end_s:
+                sizes[new] = save * 1000
+            elif into_s >= begin_s:
+                sizes[f"{new}.tmp" if way == "renamed" else new] = 1 + into_s
+        return sizes
+
+    job = an_hour_of(sizes_at, every_s=every_s, until_s=1500)
+    for copy in list(job.copies.values())[1:]:
+        saved = [size for path, size in copy.items() if path != "mlflow.db"]
+        assert all(size % 1000 == 0 for size in saved)
+        assert way == "numbered" or len(set(saved)) <= 1
+        assert way != "numbered" or saved.count(max(saved)) == 3
+    assert max(size for size in job.last.values() if size % 1000 == 0) >= 3000
+
+
+def test_a_save_that_outpaces_a_copy_does_not_cost_the_other_files(an_hour_of):
+    job = an_hour_of(lambda s: {"last.pt": s // 30} | ({"first.pt": 1} if s else {}), draft_s=40)
+    assert job.last["first.pt"] == 1
+
+
+def test_a_job_is_told_if_its_only_save_never_rests(an_hour_of):
+    (note,) = an_hour_of(lambda second: {"files/last.ckpt": second}).notes
+    assert "keeps changing last.ckpt" in note
 
 
 @pytest.mark.parametrize("draft_s", [5, 40])
@@ -96,12 +121,12 @@ def test_a_slow_save_that_is_named_like_a_log_is_copied_whole(an_hour_of, name, 
 
     job = an_hour_of(sizes_at, draft_s)
     assert {size for each in job.copies.values() for size in each.values()} == {save_s}
-    assert len(job.copies) >= 8 and not job.notes
+    assert len(job.copies) >= 8
 
 
 def test_a_table_that_is_often_saved_is_not_taken_for_a_log(an_hour_of):
     job = an_hour_of(lambda second: {"weights.csv": 9 if second % 7 else 1 - second}, draft_s=1)
-    assert {each["weights.csv"] for each in job.copies.values()} == {9}
+    assert {each.get("weights.csv", 9) for each in job.copies.values()} == {9} and job.last
 
 
 @pytest.mark.parametrize(
@@ -110,16 +135,11 @@ def test_a_table_that_is_often_saved_is_not_taken_for_a_log(an_hour_of):
         (lambda second: {"metrics.csv": second, "train_log.txt": second, "nohup.out": second}, 75),
         (lambda second: {"answers.jsonl": second}, 400),
         (lambda second: {"loss.txt": second % 13}, 400),
-        (lambda second: {f"part-{second // 100}.jsonl": second % 100}, 400),
         (lambda second: {"rotated.log": second % 1000}, 75),
         (lambda second: {"stage.log": 10_000 if second < 500 else second}, 75),
     ],
 )
-def test_a_file_that_never_rests_delays_one_copy_at_most(an_hour_of, sizes_at, first_s):
+def test_a_log_or_a_table_that_never_rests_is_copied_as_it_is(an_hour_of, sizes_at, first_s):
     job = an_hour_of(sizes_at)
-    assert min(job.copies) <= first_s and len(job.copies) >= 43 and not job.notes
-
-
-def test_the_job_is_told_of_ever_new_tables(an_hour_of):
-    job = an_hour_of(lambda second: {f"{'x' * (second // 100)}.csv": second})
-    assert "name it *.log" in job.notes[0]
+    late = [busy for second, busy in job.busy.items() if second > first_s]
+    assert len(late) >= 43 and late.count("") >= len(late) - 6

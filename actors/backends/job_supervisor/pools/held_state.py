@@ -11,29 +11,35 @@ from __future__ import annotations
 
 import asyncio
 import ctypes
+import json
 import os
 import posixpath
 import tarfile
 import tempfile
+from collections.abc import Iterable
 from contextlib import AbstractContextManager, suppress
 from fractions import Fraction
 from pathlib import Path
 from typing import BinaryIO, Final
 
+import msgspec
+
 from actors.backends.copy_report import delete_report, write_report
-from actors.backends.disk import check_room, sync_path
+from actors.backends.disk import check_room, link_or_copy, sync_path
 from actors.backends.job_supervisor.incoming import incoming
 from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.port import Handover
 from actors.backends.syncfs import sync_file_system
 from actors.core.files.layout import CONTAINER_WORK
+from actors.core.files.settling import Cut, Stamps, folders_of
 from actors.core.python.variables import ARGUMENT_FILES
 from actors.core.supervisor.launch import InPool, Launch
 from actors.folders.removing import remove_tree
-from actors.folders.state_archive import CHECKPOINT, WORK, StateFile, list_state, local_target
+from actors.folders.state_archive import CHECKPOINT, CUT, WORK, StateFile, list_state, local_target
 from actors.folders.tar_reader import TarReader
 
 _DRAFT: Final = ".from-pool."
+_CUT_BYTES: Final = 128 * 1024 * 1024
 _AT_FDCWD: Final = -100
 _RENAME_EXCHANGE: Final = 2
 
@@ -70,22 +76,22 @@ class HeldState:
         """Open the file for an archive from the pool."""
         return incoming(self._archive, keeps_reserve=True)
 
-    def report(self, problem: str) -> None:
+    def report(self, problem: str, busy: str = "") -> None:
         """Tell the node why there is no new regular copy, or with "" that one has arrived."""
         if CHECKPOINT in self.folders:
-            write_report(self.folders[CHECKPOINT], self._key, problem)
+            write_report(self.folders[CHECKPOINT], self._key, problem, busy)
 
     async def replace(self, *, is_last: bool) -> None:
         """Replace the folders with the received archive, unless cancelled. Raises CopyError."""
         try:
-            draft = await asyncio.to_thread(self._unpack)
+            draft, busy = await asyncio.to_thread(self._unpack)
             delete_report(self.folders[CHECKPOINT])
             for name, folder in self.folders.items():
                 _exchange(draft / name, folder)
                 sync_path(folder.parent)
             if not is_last:
-                self.report("")
-        except (tarfile.TarError, OverflowError, ValueError) as error:
+                self.report("", busy)
+        except (tarfile.TarError, OverflowError, ValueError, msgspec.ValidationError) as error:
             raise CopyError(f"the copy is damaged: {error}") from None
         except OSError as error:
             raise CopyError(error.strerror) from None
@@ -101,16 +107,21 @@ class HeldState:
     def _prefix(self) -> str:
         return f"{_DRAFT}{self.folders[CHECKPOINT].name}."
 
-    def _unpack(self) -> Path:
+    def _unpack(self) -> tuple[Path, str]:
+        """Return the new copy, and the names of its busy files."""
         self._beside.mkdir(parents=True, exist_ok=True)
         draft = Path(tempfile.mkdtemp(prefix=self._prefix, dir=self._beside))
         made: dict[str, tarfile.TarInfo | None] = dict.fromkeys(self.folders)  # its directories
         for name in made:
             (draft / name).mkdir(0o700)
         skipped = tuple(f"{each}/" for each in (self.left_out if WORK in made else [WORK]))
+        cut = Cut({})
         with self._archive.open("rb") as file:
             for member in (archive := TarReader(file)):
                 name = member.name = member.name.rstrip("/")
+                if name == CUT:
+                    cut = _cut_of(archive.read(_CUT_BYTES))
+                    continue
                 if f"{name}/".startswith(skipped) or (name in made and member.isdir()):
                     continue
                 paths = (name, member.linkname) if member.islnk() else (name,)
@@ -123,10 +134,34 @@ class HeldState:
                     made[name] = member
                 elif _write(archive, member, draft):
                     self._stamp(member, draft)
+        if cut.taken or cut.held:
+            self._add_earlier(cut, draft, made)
         for folder in filter(None, made.values()):
             self._stamp(folder, draft)
         sync_file_system(draft)
-        return draft
+        return draft, cut.busy
+
+    def _add_earlier(self, cut: Cut, draft: Path, made: dict[str, tarfile.TarInfo | None]) -> None:
+        """Complete a draft with the files that it keeps of the present copy."""
+        earlier = {e.member.name: e for e in list_state(self.folders, self.left_out)}
+        if lacking := cut.taken.keys() - _unchanged(earlier.values(), cut.taken).keys():
+            raise tarfile.ReadError(f"{min(lacking)!r} is missing from the copy before it")
+        kept = cut.kept([e for e in earlier if not earlier[e].member.isdir()]).union(cut.taken)
+        for name in sorted(folders_of(kept) - made.keys()):
+            (draft / name).unlink(missing_ok=True)  # it may be a link that leads outside
+            (draft / name).mkdir()
+            made[name] = earlier[name].member
+        for name in kept - made.keys():
+            (draft / name).unlink(missing_ok=True)
+            link_or_copy(earlier[name].source, draft / name)
+        for name in sorted(cut.emptied(kept) & made.keys(), reverse=True):
+            with suppress(OSError):  # it has a file from the archive
+                (draft / name).rmdir()
+                del made[name]
+
+    def unchanged(self, stamps: Stamps) -> Stamps:
+        """Return those of these files that the holder has. It blocks, and raises OSError."""
+        return _unchanged(list_state(self.folders, self.left_out), stamps)
 
     def _stamp(self, member: tarfile.TarInfo, draft: Path) -> None:
         """Set a time and a mode. An archive rounds times, but a sent file must still look sent."""
@@ -140,6 +175,20 @@ class HeldState:
         os.utime(draft / member.name, ns=(time_ns, time_ns), follow_symlinks=False)
         if not member.issym():
             (draft / member.name).chmod(mode & 0o777 | (0o700 if member.isdir() else 0o400))
+
+
+def _cut_of(data: bytes) -> Cut:
+    return msgspec.convert(json.loads(data), Cut)  # only `json` reads names that aren't UTF-8
+
+
+def _unchanged(files: Iterable[StateFile], stamps: Stamps) -> Stamps:
+    """Return the stamps that regular files have. Some archives round times down to seconds."""
+    found = ((e.member, stamps.get(e.member.name)) for e in files if e.member.isreg())
+    return {
+        member.name: stamp
+        for member, stamp in found
+        if stamp and (member.size, int(member.mtime)) == (stamp[0], int(stamp[1]))
+    }
 
 
 def open_to_all(mode: int) -> int:

@@ -141,6 +141,8 @@ class Attempt:
                 self._stop(message["grace_s"], cause, is_ctrl_c=message.get("is_ctrl_c", False))
             elif message["op"] == "evict":
                 self.evict()
+            elif message["op"] == "start_over" and self._home.state is not None:
+                self._home.state.start_over()
             elif message["op"] == "signal" and self._process is not None:
                 self._process.signal(message["number"])
 

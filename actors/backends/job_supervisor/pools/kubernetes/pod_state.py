@@ -17,8 +17,9 @@ from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
 from actors.backends.regular_copies import copy_regularly
-from actors.core.files.settling import Stamps
-from actors.folders.state_archive import CHECKPOINT, StateFile
+from actors.core.files.settling import Cut, Stamps
+from actors.folders.archives import TAR_END
+from actors.folders.state_archive import CHECKPOINT, StateFile, cut_member
 
 
 def state_for_pod(handover: Handover) -> list[StateFile]:
@@ -55,10 +56,15 @@ class PodState:
         with _as_os_error():
             return await self._transfers.look(self._pod, self._held.folders)
 
-    async def draft(self) -> None:
-        """Fetch a copy."""
-        with _as_os_error():
-            await self._fetch()
+    async def draft(self, cut: Cut) -> None:
+        """Fetch the files of a cut that the holder doesn't have yet."""
+        held = self._held
+        same = await asyncio.to_thread(held.unchanged, cut.taken)
+        left_out = tuple(f"{each}/" for each in held.left_out)
+        paths = [e for e in cut.taken if e not in same and not f"{e}/".startswith(left_out)]
+        with _as_os_error(), held.receiving() as archive:
+            await self._transfers.fetch_named(self._pod, held.folders, paths, archive)
+            archive.write(cut_member(cut._replace(taken=same)) + TAR_END)
 
     async def keep(self) -> None:
         """Replace the holder's folders with that copy."""

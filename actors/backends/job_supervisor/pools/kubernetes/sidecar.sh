@@ -291,6 +291,16 @@ save() { # FOLDER...
     cd $ROOT/jobd && tar -c "$@" || exit 3
 }
 
+folders() { # FOLDER...
+    cd $ROOT/jobd && find "$@" -type d 2>/dev/null
+    echo end
+}
+
+save_named() { # BYTES: of the names on stdin, one a line
+    IFS=$(printf '\n.') && IFS=${IFS%.} && set -f
+    cd $ROOT/jobd && tar -c --no-recursion $(head -c "$1") || exit 3
+}
+
 has_stopped() {
     [ ! -e $TOP/stopped ] || echo yes >&2
 }

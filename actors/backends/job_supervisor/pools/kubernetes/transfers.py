@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import re
 import tarfile
 from collections.abc import Awaitable, Iterable, Iterator, Sequence
@@ -105,14 +106,23 @@ class Transfers:
         """Copy the artifacts, and no other files, into an archive. Raises CopyError, OSError."""
         matches = await repeated(partial(self._list, pod, work, left_out))
         with incoming_artifacts(work) as archive:
-            for names in matches.batches():
+            for names in _batches(matches.names):
                 await repeated(partial(self._pack, pod, names, archive, archive.tell()))
             for path in matches.unpackable:
                 archive.write(stand_in(path).tobuf())
             archive.write(TAR_END)
 
-    async def look(self, pod: Pod, folders: Iterable[str]) -> Stamps:
-        """Return the size and the time of each saved file. Raises CopyError, BrokenCopyError."""
+    async def fetch_named(
+        self, pod: Pod, folders: Iterable[str], paths: Iterable[str], archive: BinaryIO
+    ) -> None:
+        """Begin an archive with all folders of the saved state, and some of its files."""
+        directories = await self._lines(pod, "folders", folders)
+        for names in _batches(map(os.fsencode, (*directories.split("\n")[:-1], *paths))):
+            start, arguments = archive.tell(), ("save_named", len(names))
+            await self._run(pod, arguments, stdin=[names], take=into(archive), is_long=True)
+            await asyncio.to_thread(_cut_off_end, archive, start)
+
+    async def _lines(self, pod: Pod, function: str, folders: Iterable[str]) -> str:
         listing = bytearray()
 
         async def take(data: bytes) -> None:
@@ -120,10 +130,14 @@ class Transfers:
             if len(listing) > _LISTING_BYTES:
                 raise CopyError("it has too many files")
 
-        await self._run(pod, ("look", *folders), take=take, is_long=True)
+        await self._run(pod, (function, *folders), take=take, is_long=True)
         if not listing.endswith(b"end\n"):
             raise BrokenCopyError("the list of its files has arrived incomplete")
-        rows = _STAMP.findall(listing.decode(errors="replace"))
+        return os.fsdecode(bytes(listing)).removesuffix("end\n")
+
+    async def look(self, pod: Pod, folders: Iterable[str]) -> Stamps:
+        """Return the size and the time of each saved file. Raises CopyError, BrokenCopyError."""
+        rows = _STAMP.findall(await self._lines(pod, "look", folders))
         return {path: (int(size), int(time)) for size, time, path in rows}
 
     async def fetch_state(self, pod: Pod, folders: Iterable[str], archive: BinaryIO) -> None:
@@ -174,14 +188,17 @@ class Matches:
             else:
                 self.names.append(name)
 
-    def batches(self) -> Iterator[bytes]:
-        """Yield the names, one a line, in batches that fit on a command line."""
-        batch = bytearray()
-        for name in self.names:
-            batch += name + b"\n"
-            if len(batch) > _COMMAND_BYTES or name is self.names[-1]:
-                yield bytes(batch)
-                batch.clear()
+
+def _batches(names: Iterable[bytes]) -> Iterator[bytes]:
+    """Yield names, one a line, in batches that fit on a command line."""
+    batch = bytearray()
+    for name in names:
+        batch += name + b"\n"
+        if len(batch) > _COMMAND_BYTES:
+            yield bytes(batch)
+            batch.clear()
+    if batch:
+        yield bytes(batch)
 
 
 def _cut_off_end(file: BinaryIO, start: int) -> None:

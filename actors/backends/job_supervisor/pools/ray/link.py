@@ -81,6 +81,7 @@ class Link:
         self._broken_uploads: dict[str, list[str]] = {}  # the causes, by attempt
         # The attempts whose latest copy isn't here yet, and whether that is their last.
         self._newer_states: dict[str, bool] = {}
+        self._numbers: dict[str, range] = {}  # of the copies that are still to be stored
         self._failure: BaseException | None = None  # of the transfer that has ended the link
 
     def attach(self, handover: Handover) -> None:
@@ -109,6 +110,7 @@ class Link:
         self._attached.pop(key, None)
         self._broken_uploads.pop(key, None)
         self._newer_states.pop(key, None)
+        self._numbers.pop(key, None)
         self.channel.post("forget", key=key)
 
     async def run(self) -> None:
@@ -145,6 +147,8 @@ class Link:
                 self._note(handover, message["text"])
             case "copied" if not message["is_initial"] or HeldState(handover).is_elsewhere:
                 self._newer_states[key] = message["is_last"]
+                first, end = message.get("numbers", (0, 0))  # an older gateway has a single copy
+                self._numbers[key] = range(max(first, self._numbers.get(key, range(0)).start), end)
                 if key not in self._transfers or self._transfers[key].done():
                     self._transfer(key, self._follow_state(handover))
             case "ended":
@@ -202,8 +206,11 @@ class Link:
         while key in self._newer_states and state.folders:
             is_last = self._newer_states.pop(key)
             try:
-                await self._download(key, "state", state.receiving)
-                await state.replace(is_last=self._newer_states.get(key, is_last))
+                for number in self._numbers[key] or [self._numbers[key].stop - 1]:
+                    await self._download(key, "state", state.receiving, number)
+                    await state.replace(is_last=self._newer_states.get(key, is_last))
+                    if number in (rest := self._numbers.get(key, range(0))):
+                        self._numbers[key] = range(number + 1, rest.stop)
             except BaseException:
                 self._newer_states.setdefault(key, is_last)
                 raise
@@ -258,11 +265,11 @@ class Link:
         elif size:
             _on_node(path.write_bytes, inline)
 
-    async def _download(self, key: str, part: str, open_file: _OpenFile) -> None:
+    async def _download(self, key: str, part: str, open_file: _OpenFile, number: int = 0) -> None:
         """Raises CopyError if that is hopeless, and OSError if the gateway can't be reached."""
 
         async def download() -> None:
-            channel, has_begun = await self._dial("get", key=key, part=part), False
+            channel, has_begun = await self._dial("get", key=key, part=part, number=number), False
             try:
                 with open_file() as file:
                     async for piece in channel.pieces():
