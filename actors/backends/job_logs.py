@@ -42,10 +42,12 @@ from actors.backends.job_supervisor.spool import (
 )
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.storage.ports import LogPage, StoredLog
+from actors.core.storage.voter_copies import RUNNING_LOG
 from actors.core.supervisor.log_record import LogRecord, line_count, lines_of, sound_records
 from actors.errors import NotFound
 from actors.limits import LOG_CHUNK_BYTES, LOG_PAGE_BYTES
 
+INCOMING: Final = "copies/incoming"
 _PACKED_BYTES: Final = LOG_CHUNK_BYTES  # a larger log is moved, not copied
 _SHORT_BYTES: Final = 16 * 1024
 
@@ -57,6 +59,7 @@ class JobLogs:
     def __init__(self, data: Path, pools: Iterable[str] = ()) -> None:
         self._spools = spools_of(data, pools)
         self._archive = Archive(data / "joblogs")
+        self._data = data
 
     @property
     def archived(self) -> Archive:
@@ -80,11 +83,19 @@ class JobLogs:
         if archived is None and (page := self._read_spool(attempt_key, from_seq, limit, stream)):
             return page
         archived = archived or self._archive.find(attempt_key)  # it moved while we looked
+        if (
+            archived is None
+            and (copy := incoming_copy(self._data, attempt_key, RUNNING_LOG)).is_dir()
+        ):
+            from_seq = _counted(from_seq, end_seq := logged_seq(copy))
+            chunks = map(_bytes_of, chunks_behind(copy, from_seq))
+            return _page(chunks, from_seq, limit, stream, end_seq)
         if archived is None:
             raise NotFound(f"there is no log of {attempt_key}")
         from_seq = _counted(from_seq, archived.next_seq)
-        chunks = self._archive.chunks(archived, from_seq)
-        return _page(chunks, from_seq, limit, stream, archived.next_seq)
+        return _page(
+            self._archive.chunks(archived, from_seq), from_seq, limit, stream, archived.next_seq
+        )
 
     @refusing("the job logs")
     def archive(
@@ -181,6 +192,11 @@ class JobLogs:
             return _page(chunks, from_seq, limit, stream, end_seq)
         except FileNotFoundError:
             return None
+
+
+def incoming_copy(data: Path, attempt_key: str, kind: str) -> Path:
+    """Return the directory in which a voter receives the copy of a log or an output."""
+    return data / INCOMING / f"{directory_name(attempt_key)}.{kind}"
 
 
 def spools_of(data: Path, pools: Iterable[str] = ()) -> list[Path]:

@@ -18,6 +18,7 @@ from actors.core.records.retention_policy import default_policy
 from actors.core.spec import read_output
 from actors.core.storage.ports import JobLogStore, OutputStore, StoredLog
 from actors.core.storage.voter_copies import (
+    RUNNING_LOG,
     CopyPieces,
     Inbox,
     Original,
@@ -105,6 +106,12 @@ class ReadOutbox(msgspec.Struct, frozen=True):
     """Answered with the CopyPieces that follow a voter's last answer, or None if all is copied."""
 
     progress: Progress
+
+
+class CopyRunningLog(msgspec.Struct, frozen=True):
+    """Send the log of a running attempt to a voter. Answered once it is in the outbox."""
+
+    attempt: str
 
 
 class OutboxGrew(msgspec.Struct, frozen=True):
@@ -225,12 +232,17 @@ class RunLog(ThreadActor):
         archived = Archived(message.attempt, output, found.metrics, percent)
         return [*grew, Reply(context.reply, archived)]
 
-    def _queue(self, attempt: str, output: FiledOutput | None) -> Iterator[Effect]:
+    @handles(CopyRunningLog)
+    def copy_running(self, message: CopyRunningLog, context: Context) -> Effects:
+        """Put the log into the outbox."""
+        return [*self._queue(message.attempt, None, RUNNING_LOG), Reply(context.reply, None)]
+
+    def _queue(self, attempt: str, output: FiledOutput | None, kind: str = "") -> Iterator[Effect]:
         """Put an attempt's log and output into the outbox. A failure must not hold up its slot."""
         if self._copies is None:
             return
         try:
-            self._copies.outbox.add(Original(attempt, self.clock.now_ms()))
+            self._copies.outbox.add(Original(attempt, self.clock.now_ms(), kind))
             if output is not None and output.digest:
                 self._copies.outbox.add(Original(attempt, self.clock.now_ms(), output.digest))
         except JobdError as error:

@@ -22,10 +22,13 @@ from actors.core.files.work_port import Check, CopyReport
 from actors.core.job.copies import copy_every_ms, copy_of, last_copy, record_copy
 from actors.core.job.folders import job_folder_of
 from actors.core.job.moves import awaited_by
+from actors.core.storage.voter_copies import RUNNING_LOG_LEVEL
+from actors.core.store.level import level_of
 from actors.core.store.txn import Committed
 from actors.errors import JobdError
 from actors.execution.folders.kept import Membership
 from actors.execution.folders.remote import JobFolders
+from actors.execution.run_log import CopyRunningLog
 from actors.files.messages import CopySet
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
@@ -72,8 +75,10 @@ class StateCopies(NamedTuple):
     async def run(self, attempt: str, spec: JobSpec, files: NodeFiles) -> None:
         """Keep copying until this is cancelled."""
         state = LiveState(self, attempt, spec, files)
-        copy = LiveState.follow_pool if spec.placement.pool else self.regularly
-        await together((copy(state, copy_every_ms(spec) / 1000), state.record_notes()))
+        every_s = copy_every_ms(spec) / 1000
+        on_a_node = self.regularly, LiveState.send_log
+        tasks = (LiveState.follow_pool,) if spec.placement.pool else on_a_node
+        await together((*(task(state, every_s) for task in tasks), state.record_notes()))
 
 
 class LiveState:
@@ -134,6 +139,7 @@ class LiveState:
         """Have another node fetch the draft, and record it."""
         assert self._draft is not None, "a draft comes first"
         digest = self._draft.set
+        await self._send_log()
         with self._failing(), self._files.using(digest):
             problem = await self._parts.others.offer(
                 self._takers(), CopySet(digest), addresses.FILES
@@ -143,6 +149,19 @@ class LiveState:
         await self._drop_draft()  # so the other node has the last copy, and can't evict it
         if problem:
             raise OSError(problem)
+
+    async def send_log(self, every_s: float) -> None:
+        """Send the new lines of the log to a voter in each interval, until this is cancelled."""
+        while True:
+            await asyncio.sleep(every_s)
+            await self._send_log()
+
+    async def _send_log(self) -> None:
+        has_voter = any(voter != self._node for voter in self._parts.peers.voters())
+        if has_voter and level_of(self._view) >= RUNNING_LOG_LEVEL:
+            with suppress(JobdError):  # the next copy tries again
+                asked = CopyRunningLog(self._attempt)
+                await self._parts.others.ask(self._node, asked, addresses.RUN_LOG)
 
     async def follow_pool(self, every_s: float) -> None:
         """Record each copy that a pool sends, or why it sends none, until this is cancelled."""

@@ -36,6 +36,7 @@ from actors.core.job.artifacts import (
     secret_places,
     works_in_job_folder,
 )
+from actors.core.job.copies import copy_every_ms
 from actors.core.job.launch import with_own_volume
 from actors.core.job.work import brief
 from actors.core.python.variables import RESULT_FILES
@@ -378,7 +379,9 @@ class Workspaces:
                 cause = "the machine was restarted, so its artifacts may be incomplete"
                 return Collected(problem=f"{cause}; {stay}", is_lost=True)
             pack = partial(self._pack, attempt, self.folders.job_folder_of(attempt), spec)
-            take = partial(files.take_from, "disk", pack, "one")
+            take = partial(
+                files.take_from, "disk", pack, "one", at_any_size=copy_every_ms(spec) > 0
+            )
             packed = await _patiently(attempt, take, is_stopping)
         except Exception as error:
             size = await self._size(attempt, spec, files) if isinstance(error, ReadOnly) else ""

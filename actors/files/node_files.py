@@ -210,13 +210,15 @@ class NodeFiles:
         make: Callable[[Store, Worker], Packed],
         copies: Literal["none", "one"] = "none",
         guard: Guard | None = None,
+        *,
+        at_any_size: bool = False,
     ) -> Packed:
         """Like `take`, for a `make` that needs its worker, or that waits for the network."""
 
         def collect(name: str) -> Awaitable[Packed]:
             return self.threads.run_long(lane, partial(self._collect, name, make))
 
-        return await self._hold(collect, copies, guard)
+        return await self._hold(collect, copies, guard, at_any_size=at_any_size)
 
     async def take_argument(
         self, pieces: AsyncIterator[bytes], file_name: str, guard: Guard, narrow_token: str
@@ -254,6 +256,8 @@ class NodeFiles:
         collect: Callable[[str], Awaitable[Packed]],
         copies: Literal["none", "one"],
         guard: Guard | None,
+        *,
+        at_any_size: bool = False,
     ) -> Packed:
         name = secrets.token_hex(32)
         self.holdings.check_recordable(name)
@@ -262,7 +266,7 @@ class NodeFiles:
             try:
                 packed = await collect(name)
                 digest = packed.summary.digest
-                if packed.summary.size_bytes > self._copied_bytes:
+                if packed.summary.size_bytes > self._copied_bytes and not at_any_size:
                     copies = "none"
                 with self.using(digest):
                     await self.holdings.pin(digest)

@@ -1,7 +1,8 @@
 """The controller for artifacts, cached results and the promises of `jobctl job keep`.
 
 It deletes their records when they expire, and the artifacts that exceed their limit. While default
-ages are running, it also records the hours in which its node is up.
+ages are running, it also records the hours in which its node is up. It also deletes the copies
+of a checkpoint that a job's artifacts have superseded.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.dag.reuses import Reuses
 from actors.core.job import cache
 from actors.core.job.artifact_records import name_and_cost
+from actors.core.job.copies import drop_superseded
 from actors.core.retention.artifacts import expire, expiry_of, trimming
 from actors.core.retention.keep import end_keep, keep_ends_ms
 from actors.core.retention.uptime import HOUR_MS, add_hours, up_since_ms
@@ -33,7 +35,7 @@ class ExpiryHome(Home):
     """One per node."""
 
     kinds: ClassVar = (keys.ARTIFACTS, keys.CACHED, keys.KEEPS, keys.UPTIMES)
-    follows: ClassVar = ("result", "cache", "session", "cluster", "run", "uptime")
+    follows: ClassVar = ("result", "cache", "session", "cluster", "run", "uptime", "fileset")
     scans_in_pages: ClassVar = True
 
     def __init__(self, view: View, peers: Peers) -> None:
@@ -54,6 +56,10 @@ class ExpiryHome(Home):
         if keys.is_under(change.key, keys.RUNS):
             entry = self.view.get(change.key)
             self._reuses.update(keys.last(change.key), entry.noun if entry is not None else None)
+        if keys.is_under(change.key, keys.FILE_SETS):
+            prefix = keys.file_references_of(keys.last(change.key))
+            for key, _ in self.view.scan(f"{prefix}{keys.ARTIFACTS}"):
+                self.update(key.removeprefix(prefix))
         return super().changed(change)
 
     def update(self, key: str) -> None:
@@ -97,7 +103,8 @@ class ExpiryHome(Home):
         """Return when a record expires."""
         view = self.view
         if keys.is_under(key, keys.ARTIFACTS):
-            return expiry_of(view, key, self._reuses)
+            is_superseded = drop_superseded(view, keys.task_parts(key)[0], 0) is not None
+            return 0 if is_superseded else expiry_of(view, key, self._reuses)
         if keys.is_under(key, keys.CACHED):
             return cache.expiry_of(view, key)
         if keys.is_under(key, keys.KEEPS):
@@ -107,7 +114,8 @@ class ExpiryHome(Home):
     def due(self, key: str, now_ms: int) -> Txn | None:
         """Return the transaction that deletes a record that has expired."""
         if keys.is_under(key, keys.ARTIFACTS):
-            return expire(self.view, key, self._reuses, self._cursor, now_ms)
+            txn = drop_superseded(self.view, keys.task_parts(key)[0], now_ms)
+            return txn or expire(self.view, key, self._reuses, self._cursor, now_ms)
         if keys.is_under(key, keys.CACHED):
             return cache.expire(self.view, key, now_ms)
         if (due_ms := self.due_at(key)) is None or due_ms > now_ms:

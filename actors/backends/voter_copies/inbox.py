@@ -12,10 +12,12 @@ from typing import Final
 from actors import limits
 from actors.backends.disk import refusing
 from actors.backends.job_log_archive import Archive, Archived, Part
-from actors.backends.job_supervisor.spool import chunk_name, chunks_of, directory_name
+from actors.backends.job_logs import INCOMING, incoming_copy
+from actors.backends.job_supervisor.spool import chunk_name, chunks_of
 from actors.backends.output_files import OutputFiles, sha256_of
 from actors.core.storage.ports import DiskUsage
 from actors.core.storage.voter_copies import (
+    RUNNING_LOG,
     START,
     CopyPieces,
     Original,
@@ -38,7 +40,7 @@ class DiskInbox:
     def __init__(
         self, data: Path, logs: Archive, outputs: OutputFiles, usage: Callable[[], DiskUsage]
     ) -> None:
-        self._incoming = data / "copies" / "incoming"
+        self._data, self._incoming = data, data / INCOMING
         self._logs = logs
         self._outputs = outputs
         self._usage = usage
@@ -59,15 +61,14 @@ class DiskInbox:
 
     def _add(self, piece: Piece, data: bytes) -> Position | None:
         original = piece.original
-        name = f"{directory_name(original.attempt)}.{original.digest or 'log'}"
         if not self._is_wanted(original):
             return None
-        directory = self._incoming / name
+        directory = incoming_copy(self._data, original.attempt, original.digest or "log")
         parts = chunks_of(directory)
         is_whole = not parts and piece.after == START and piece.is_last
         if is_whole and not original.digest and not piece.summary:
             self._logs.pack(_archived(piece), data)  # most logs are this short
-            return None
+            return self._drop_running(original)
         position = (parts[-1][0], parts[-1][1].stat().st_size) if parts else START
         if piece.after != position:
             return position
@@ -75,15 +76,26 @@ class DiskInbox:
         with (directory / chunk_name(piece.part)).open("ab") as file:
             file.write(data)
             position = piece.part, file.tell()
+        if original.digest == RUNNING_LOG:
+            if sum(path.stat().st_size for _, path in parts) > limits.LOG_ATTEMPT_BYTES:
+                parts[len(parts) // 2][1].unlink()  # the original has lost its middle too
+            return None if piece.is_last else position
         if not piece.is_last:
             return position
         is_sound = self._file(piece, directory)
         shutil.rmtree(directory)
-        return None if is_sound else START
+        return self._drop_running(original) if is_sound else START
+
+    def _drop_running(self, original: Original) -> Position | None:
+        """Delete the copy that an ended log has replaced, and return that no more is needed."""
+        if not original.digest:
+            running = incoming_copy(self._data, original.attempt, RUNNING_LOG)
+            shutil.rmtree(running, ignore_errors=True)
+        return None
 
     def _is_wanted(self, original: Original) -> bool:
         job_id, task, _ = keys.attempt_parts(original.attempt)
-        if original.digest:
+        if original.digest not in ("", RUNNING_LOG):
             is_here = self._outputs.copy_path(job_id, task, original.digest).exists()
         else:
             is_here = self._logs.find(original.attempt) is not None
@@ -123,8 +135,9 @@ class DiskInbox:
     @refusing("the copies of logs and outputs")
     def prune(self) -> None:
         """Delete the partial copies that have not grown for a long time."""
-        before_s = time.time() - limits.PARTIAL_COPY_KEEP_S
         for directory in list(self._incoming.glob("*")):
+            is_log = directory.name.endswith(RUNNING_LOG)
+            before_s = time.time() - (limits.LOG_KEEP_S if is_log else limits.PARTIAL_COPY_KEEP_S)
             if all(path.stat().st_mtime < before_s for _, path in chunks_of(directory)[-1:]):
                 shutil.rmtree(directory)
 

@@ -10,9 +10,12 @@ from typing import Final
 
 from actors import limits
 from actors.backends.disk import refusing
-from actors.backends.job_log_archive import Archive, Part
+from actors.backends.job_log_archive import Part
+from actors.backends.job_logs import JobLogs
+from actors.backends.job_supervisor.spool import chunks_of
 from actors.backends.output_files import OutputFiles, sha256_of
 from actors.core.storage.voter_copies import (
+    RUNNING_LOG,
     START,
     CopyPieces,
     Original,
@@ -39,9 +42,9 @@ CREATE TABLE IF NOT EXISTS original (
 class DiskOutbox:
     """The `Outbox` port. Its file exists only once the node has had something to copy."""
 
-    def __init__(self, data: Path, logs: Archive, outputs: OutputFiles) -> None:
+    def __init__(self, data: Path, logs: JobLogs, outputs: OutputFiles) -> None:
         self._path = data / "copies" / "outbox.sqlite"
-        self._logs = logs
+        self._logs, self._spool_of = logs.archived, logs.spool_directory
         self._outputs = outputs
         self._connection: sqlite3.Connection | None = None
 
@@ -107,6 +110,8 @@ class DiskOutbox:
 
     def _parts(self, original: Original, is_new: bool) -> tuple[list[Part], int]:
         """Return the parts of an original, none if it is gone, and where a log ends."""
+        if original.digest == RUNNING_LOG:
+            return [Part(*chunk) for chunk in chunks_of(self._spool_of(original.attempt))], 0
         if not original.digest:
             log = self._logs.find(original.attempt)
             return ([], 0) if log is None else (self._logs.parts(log), log.next_seq)

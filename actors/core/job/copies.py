@@ -8,7 +8,8 @@ P2  The last two saves are kept. A copy in which only logs have changed replaces
     earlier stays if the later is clearly shorter.
     The last quiet copy stays beside a partial copy (`settling.py`).
 P3  An attempt that would otherwise start from scratch awaits the last copy, like a move.
-P4  The copies go when the job succeeds, or its checkpoint is given up.
+P4  The copies go when the job's checkpoint is given up, or once it has succeeded and its artifacts
+    are on another machine or have expired. Those artifacts are copied whatever their size.
 P5  A job in a pool has copies by default. They stay on the pool's holder, which isn't the machine
     that runs the job.
 """
@@ -108,9 +109,23 @@ def restored(copies: Copies) -> Copies:
     return Copies(tuple(sorted(copies.kept, key=lambda each: each.set == copies.restores)))
 
 
-def without_copies(view: View, work: Work) -> Change:
-    """Return the part of a job's success that deletes its copies (P4)."""
-    return _with_copies(view, work, Copies())
+def at_success(view: View, work: Work, *, has_artifacts: bool) -> Change:
+    """Return the part of a job's success that deletes its copies, unless they must stay (P4)."""
+    is_at_risk = has_artifacts and not work.spec.placement.pool
+    return Change() if is_at_risk else _with_copies(view, work, Copies())
+
+
+def drop_superseded(view: View, job_id: str, now_ms: int) -> Txn | None:
+    """Return the transaction that deletes the copies of a job whose artifacts are safe (P4)."""
+    job = view.get(keys.job(job_id))
+    if job is None or job.noun.state != "succeeded" or not copies_of(view, job_id, job.noun).kept:
+        return None
+    if (work := load(view, job_id, 0)) is None:
+        return None
+    record = view.get(keys.artifacts(job_id, 0))
+    if record is not None and set(holders_of(view, record.noun.set)) <= {record.noun.node}:
+        return None
+    return Txn(*_with_copies(view, work, Copies()), now_ms=now_ms)
 
 
 def _with_copies(view: View, work: Work, copies: Copies) -> Change:

@@ -34,7 +34,7 @@ from actors.core.cluster.pool_lease import lease_of, node_of
 from actors.core.job import cache, calls, child_inputs, retry
 from actors.core.job.artifact_records import keep_artifacts
 from actors.core.job.checkpoint_wait import pinned, required_node, survives_loss
-from actors.core.job.copies import without_copies
+from actors.core.job.copies import at_success
 from actors.core.job.displace import displacer
 from actors.core.job.end_causes import sentence, storable
 from actors.core.job.leftovers import with_leftovers
@@ -327,7 +327,7 @@ def _end(
         record, cached = _cached(view, work, record, ending, inputs)
         held, kept = Change(), combined(held, kept, cached)
     if work.spec.checkpoint is not None and record.state == "succeeded":
-        kept = combined(kept, without_copies(view, work))
+        kept = combined(kept, at_success(view, work, has_artifacts=ending.artifacts is not None))
     is_quiet = work.spec.batch is not None and record.state == "succeeded"
     checks = *extra, at(attempt_key, entry.revision), *work.checks()
     return Txn(

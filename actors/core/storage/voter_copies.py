@@ -11,6 +11,8 @@ C2  A voter adds a piece only at the position where its copy ends, and always an
 C3  Readers see a copy only when it is complete.
 C4  The copy of an output is named by its digest, so it can't be mistaken for the output of another
     attempt of the same task.
+C5  The log of a running attempt with `copy_every` is a separate original, which is sent again
+    whenever it has grown. Its copy is readable at once, and goes when the ended log has arrived.
 """
 
 from __future__ import annotations
@@ -21,6 +23,8 @@ from typing import ClassVar, Final, Protocol
 import msgspec
 
 COPIES_LEVEL: Final = 5  # of the cluster; older nodes don't know these messages
+RUNNING_LOG_LEVEL: Final = 9
+RUNNING_LOG: Final = "running"  # the `digest` of such an original (C5)
 
 Position = tuple[int, int]  # the number of a part, and an offset in it
 START: Final[Position] = (0, 0)

@@ -19,6 +19,7 @@ from actors.core.cluster.node_names import name_of
 from actors.core.cluster.node_state import is_draining, running_on
 from actors.core.cluster.peers import Peers
 from actors.core.files.holders import awaits_copy
+from actors.core.job.copies import copies_of
 from actors.core.job.display_name import named
 from actors.core.job.moves import earlier_move, is_current, move_of, why_immovable
 from actors.core.job.work import load_job
@@ -87,6 +88,9 @@ class Evacuations:
     def _shown(self, item: SoleCopy, is_copying: bool, problem: str | None) -> SoleCopyView:
         job = named(self._view, item.name) + (f", task {item.task}" if item.task else "")
         text = _TEXTS[item.kind].format(job=job, **item._asdict())
+        entry = self._view.get(keys.job(item.name)) if item.kind == "checkpoint" else None
+        if entry is not None and copies_of(self._view, item.name, entry.noun).kept:
+            text = f"the changes to {text} since its last copy"
         name, size_bytes = item.name or None, item.size_bytes or None
         return SoleCopyView(item.kind, name, text, size_bytes, is_copying, problem)
 

@@ -78,7 +78,15 @@ class Reads:
         key = keys.attempt(job_id, task, attempt)
         asked = ReadLog(key, from_seq, limit, stream)
         page = await self._from_log(node, partial(self._log_at, asked=asked))
+        if page is not None and page.end and self._is_running_away(key, node):
+            return page._replace(end=False)  # a copy ends where the log was when it was sent
         return page or LogPage([], from_seq, self._state.get(key) is None, [])
+
+    def _is_running_away(self, attempt: str, node: str | None) -> bool:
+        is_away = (
+            node is not None and self._peers.is_other(node) and node not in self._peers.others()
+        )
+        return is_away and self._state.get(attempt) is not None
 
     async def metrics(self, asked: ReadMetrics, node: str | None) -> AttemptMetrics:
         """Return the findings in the log of an attempt at `node`. Raises NodeUnreachable."""

@@ -43,7 +43,7 @@ def start_job_logs(
 
     def run_log() -> RunLog:
         logs = JobLogs(data, config.execution.pools)
-        outbox = DiskOutbox(data, logs.archived, outputs)
+        outbox = DiskOutbox(data, logs, outputs)
         inbox = DiskInbox(data, logs.archived, outputs, partial(disk_usage, data))
         return RunLog(logs, outputs, Copies(outbox, inbox), keeping, LogSummaries(logs, meter))
 

@@ -12,7 +12,7 @@ from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_chunks import LogChunks
 from actors.backends.job_supervisor.spool import directory_name
 from actors.backends.output_files import OutputFiles
-from actors.backends.voter_copies import DiskInbox, DiskOutbox
+from actors.backends.voter_copies import RUNNING_LOG, DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.measurement import Process, Reading
 from actors.core.gpu.meter import GpuMeter
@@ -51,7 +51,7 @@ class Disk:
     def open(self):
         self.logs, self.outputs = JobLogs(self.data), OutputFiles(self.data / "artifacts")
         parts = self.data, self.logs.archived, self.outputs
-        self.outbox = DiskOutbox(*parts)
+        self.outbox = DiskOutbox(self.data, self.logs, self.outputs)
         self.inbox = DiskInbox(*parts, lambda: DiskUsage(self.used_percent, 100))
         self.progress = {}
 
@@ -144,6 +144,23 @@ def test_copies_equal_their_originals_despite_lost_answers_and_restarts(worker, 
     assert [voter.log(each) for each in attempts] == [worker.log(each) for each in attempts]
     assert voter.copy_of(output) == output
     assert not voter.partial()
+
+
+def test_the_log_of_a_running_attempt_is_readable_and_sent_only_once(worker, voter):
+    (directory := worker.logs.spool_directory(ATTEMPT)).mkdir(parents=True)
+    chunks, sent = LogChunks(str(directory), limits.LOG_ATTEMPT_BYTES), []
+    for lines in (300, 302):
+        while chunks.next_seq < lines:
+            chunks.append(STDOUT, b"%09999d\n" % chunks.next_seq, 0, ENDED_MS)
+        worker.outbox.add(Original(ATTEMPT, ENDED_MS + lines, RUNNING_LOG))
+        sent.append(sum(worker.send(voter)))
+        assert sum(len(page.records) for page in voter.log(ATTEMPT)) == lines
+    assert sent[1] < sent[0] / 4
+    chunks.close()
+    worker.logs.archive(ATTEMPT, ENDED_MS)
+    worker.outbox.add(Original(ATTEMPT, ENDED_MS))
+    worker.send(voter)
+    assert voter.log(ATTEMPT) == worker.log(ATTEMPT) and not voter.partial()
 
 
 def test_a_copy_resumes_after_both_nodes_restart_and_is_unseen_until_complete(worker, voter):
