@@ -29,7 +29,7 @@ from actors.model.health import HEALTH_SCHEMA, SEEN_SCHEMA, SEPARATE_SCHEMA, Hea
 from actors.model.hook import Delivery, HookRecord
 from actors.model.idempotency import IdempotencyKey
 from actors.model.invite import Invite
-from actors.model.job import Attempt, Job, Output, Permit, Task
+from actors.model.job import Attempt, FreshStart, Job, Output, Permit, Task
 from actors.model.job_files import ArtifactRecord
 from actors.model.join_token import JoinToken
 from actors.model.keeping import KEEPING_SCHEMA, Deletion, Keep, Uptime
@@ -76,10 +76,17 @@ _JOB_FIELDS_OF_7: Final = attrgetter(
     "undone_n",
 )
 _CAUSE: Final = attrgetter("cause")
+_LACKS_STATE: Final = attrgetter("lacks_state")
 
 
 def _has_shared_fields_of_8(record: Job | Task) -> bool:
     return bool(record.last) and (record.left is not None or any(map(_CAUSE, record.last)))
+
+
+def _has_losses_of_9(record: Job | Task, start: FreshStart | None = None) -> bool:
+    if start is not None and (start.is_after_pool or start.copy_age_ms or start.busy):
+        return True
+    return bool(record.last) and any(map(_LACKS_STATE, record.last))
 
 
 # Which schema a noun needs that has fields of a later one than the first, by its type.
@@ -142,7 +149,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     ),
     Job: lambda job: (
         9
-        if job.unused_gpu or job.date
+        if job.unused_gpu or job.date or _has_losses_of_9(job, job.fresh_start)
         else 8
         if any(_JOB_FIELDS_OF_8(job)) or _has_shared_fields_of_8(job)
         else 7
@@ -202,7 +209,13 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         WAIT_SCHEMA if step.wait else WARNINGS_SCHEMA if step.warnings else 8 if step.retries else 1
     ),
     Task: lambda task: (
-        8 if _has_shared_fields_of_8(task) else 7 if any(_TASK_FIELDS_OF_7(task)) else 1
+        9
+        if _has_losses_of_9(task)
+        else 8
+        if _has_shared_fields_of_8(task)
+        else 7
+        if any(_TASK_FIELDS_OF_7(task))
+        else 1
     ),
     Token: lambda token: (
         7

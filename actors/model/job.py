@@ -44,6 +44,7 @@ class Summary(msgspec.Struct, frozen=True, array_like=True, gc=False):
     max_rss_bytes: int = 0
     cause: EndCause = ""  # read it with `cause_of`
     percent: int = 0  # the progress in its log, if it has a `cause`
+    lacks_state: bool = False  # it ran in a pool, and its last checkpoint didn't come back
 
 
 class Reservation(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -62,6 +63,9 @@ class FreshStart(msgspec.Struct, frozen=True, array_like=True, gc=False):
     left: str  # the node with that checkpoint, or "" if it had been removed
     has_older: bool  # an earlier attempt had run on `node`
     has_copy: bool = False  # it started from a copy of `copy_every`
+    is_after_pool: bool = False  # which has lost the checkpoint, so `left` means nothing
+    copy_age_ms: int = 0  # of that copy when the earlier attempt ended, if it is known
+    busy: str = ""  # names the files whose latest version that copy lacks
 
 
 class UnusedGpu(msgspec.Struct, frozen=True, array_like=True, gc=False):

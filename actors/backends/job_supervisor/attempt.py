@@ -312,6 +312,7 @@ class Attempt:
         image: str = "",
         artifacts_error: str = "",
         left_in: str = "",
+        lacks_state: bool = False,
     ) -> None:
         """Report the end; `reason` and `detail` count unless there was another cause."""
         if self.crash:
@@ -345,6 +346,7 @@ class Attempt:
             artifacts_error=artifacts_error,
             left_in=left_in,
             has_saved=self._has_saved(),
+            lacks_state=lacks_state,
         )
         self._report(self._with_output(exit_record))
 

@@ -30,12 +30,14 @@ from actors.core.job.checkpoint import resumed_on, saved_on
 from actors.core.job.copies import copies_of, fallback
 from actors.core.job.displace import takes_jobs
 from actors.core.job.end_causes import cause_of
-from actors.core.job.moves import can_send
-from actors.core.job.work import Work, waits_since_ms
+from actors.core.job.moves import can_send, keeps_copies
+from actors.core.job.work import Work, load, waits_since_ms
+from actors.core.spec.quantity import duration_text
 from actors.core.store.level import level_of
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY
+from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, NOT_STARTED
 from actors.model import keys
+from actors.model.checkpoint import PARTIAL_SCHEMA, StateCopy
 from actors.model.job import FRESH_START_SCHEMA, TERMINAL, FreshStart, Job, Summary, Task
 from actors.model.spec import JobSpec
 
@@ -108,14 +110,48 @@ def fresh_start(view: View, work: Work, node: str, n: int) -> FreshStart | None:
         return None
     if copies_of(view, work.job_id, work.job).is_chosen:
         return None
-    has_copy = bool(fallback(view, work.job_id, work.job, holder))
+    has_copy = bool(digest := fallback(view, work.job_id, work.job, holder))
     inherited_on = resumed_on(view, work.job, work.task_index)
     ran_on = (each.node for each in work.record.last if cause_of(each) != "unmoved")
     has_older = node in (inherited_on, *ran_on)
     if inherited_on and not (has_older or has_copy):
         return None
     left = name_of(view, holder) if is_member(view, holder) else ""
-    return FreshStart(work.task_index, n, name_of(view, node), left, has_older, has_copy)
+    start = FreshStart(work.task_index, n, name_of(view, node), left, has_older, has_copy)
+    copy = next((e for e in copies_of(view, work.job_id, work.job).kept if e.set == digest), None)
+    return _from_copy(view, start, copy, _earlier_attempts(view, work))
+
+
+def start_after_pool_loss(view: View, work: Work, node: str, n: int) -> FreshStart | None:
+    """Return the warning to store if a pool hasn't returned the last attempt's checkpoint."""
+    if work.spec.checkpoint is None or not (earlier := _earlier_attempts(view, work)):
+        return None
+    copies = copies_of(view, work.job_id, work.job)
+    if not earlier[-1].lacks_state or copies.is_chosen:
+        return None
+    saved_ms = max((each.ended_ms for each in earlier if not each.lacks_state), default=0)
+    copy = next((each for each in reversed(copies.kept) if each.taken_ms > saved_ms), None)
+    has_copy = copy is not None or not keeps_copies(view, work.spec)
+    has_older = bool(saved_ms or (work.job.resumes and work.record.last))
+    start = FreshStart(work.task_index, n, name_of(view, node), "", has_older, has_copy, True)
+    return _from_copy(view, start, copy, earlier)
+
+
+def _earlier_attempts(view: View, work: Work) -> list[Summary]:
+    """Return the attempts that have run the task, or else those of the job that it resumes."""
+    resumed = work.job.resumes and load(
+        view, work.job.retry_of or work.job.resumes, work.task_index
+    )
+    last = work.record.last or (resumed.record.last if resumed else ())
+    return [each for each in last if each.reason != NOT_STARTED]
+
+
+def _from_copy(
+    view: View, start: FreshStart, copy: StateCopy | None, earlier: list[Summary]
+) -> FreshStart:
+    if copy is None or not earlier or level_of(view) < PARTIAL_SCHEMA:
+        return start
+    return replace(start, copy_age_ms=max(1, earlier[-1].ended_ms - copy.taken_ms), busy=copy.busy)
 
 
 def checkpoint_warning(job: Job) -> str:
@@ -135,7 +171,20 @@ def _fresh_start_warning(job: Job) -> str:
     why = "the node with the latest checkpoint had been removed"
     if start.left:
         why = f"node {start.left}, which had the latest checkpoint, wasn't available in time"
-    return f"{attempt} started from {source} on node {start.node}, because {why}"
+    place = f" on node {start.node}"
+    if start.is_after_pool:
+        place, why = "", "the latest checkpoint was lost in its pool"
+        source += " (or from scratch if it had none)" * (start.has_copy and not start.copy_age_ms)
+    text = f"{attempt} started from {source}{place}, because {why}"
+    if start.copy_age_ms:
+        age = duration_text(max(1000, start.copy_age_ms // 1000 * 1000))
+        text += f"; that copy was {age} old when the attempt before it ended"
+    if start.busy:
+        text += (
+            f"; it is partial, and lacks the latest version of {start.busy}. To use the last quiet "
+            "copy instead, cancel the job and run `jobctl job retry JOB --resume --older-copy`"
+        )
+    return text
 
 
 def unsaved_warning(record: Job | Task) -> str:

@@ -30,7 +30,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from actors.core.job import permits
-from actors.core.job.checkpoint_wait import fresh_start, required_node
+from actors.core.job.checkpoint_wait import fresh_start, required_node, start_after_pool_loss
 from actors.core.job.deployed import is_outdated, version_checks, why_held
 from actors.core.job.due import as_pending
 from actors.core.job.finish import Ending
@@ -109,7 +109,8 @@ def claim(
     held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port, can_set_timeout)
     fresh = fresh_start(view, work, node, n)
     state = at_claim(view, work, node, is_fresh=fresh is not None)
-    ops = [*_with_warning(work, record, fresh), *state.ops, put(attempt, held)]
+    warning = fresh or start_after_pool_loss(view, work, node, n)
+    ops = [*_with_warning(work, record, warning), *state.ops, put(attempt, held)]
     checks += (*state.checks, *map(absent, taken))
     ops += [put(key, permit) for key, permit in taken.items()]
     events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)

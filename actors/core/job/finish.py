@@ -61,6 +61,7 @@ from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.model import keys
 from actors.model.cache import CACHED
 from actors.model.call import SUSPENDED, ChildInputs
+from actors.model.checkpoint import PARTIAL_SCHEMA
 from actors.model.end_cause import EndCause
 from actors.model.event import EventDraft
 from actors.model.job import QUEUE_SCHEMA, TERMINAL, Attempt, Job, Outcome, Output, Summary, Task
@@ -101,6 +102,7 @@ class Ending(msgspec.Struct, frozen=True):
     cause: EndCause = ""
     left: Leftovers | None = None
     percent: int = 0
+    lacks_state: bool = False  # its pool hasn't returned its last checkpoint
 
 
 LOST = Ending("lost", "node_lost")
@@ -419,6 +421,7 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
         max_rss_bytes=ending.max_rss_bytes,
         cause=(cause := storable(view, ending.cause)),
         percent=ending.percent if cause else 0,
+        lacks_state=ending.lacks_state and level_of(view) >= PARTIAL_SCHEMA,
     )
 
 

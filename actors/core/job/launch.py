@@ -276,6 +276,11 @@ def _is_success(exit_: ExitRecord) -> bool:
 
 def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Ending:
     """Return the ending that an exit implies. `filed` is the file made from its output."""
+    found = _ending(exit_, spec, filed)
+    return replace(found, lacks_state=True) if exit_.lacks_state and spec.checkpoint else found
+
+
+def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Ending:
     reason, retry_after_ms = split_reason(exit_.obstacle or exit_.reason)
     failed = Ending(
         "failed",

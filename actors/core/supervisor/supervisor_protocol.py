@@ -116,6 +116,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     left_in: str = ""  # the temporary working directory, if the node may keep its files
     has_saved: bool | None = None  # after a kill: whether it changed its checkpoint, if known
     may_have_metrics: bool = False  # in its log
+    lacks_state: bool = False  # its pool hasn't returned its last checkpoint
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):

@@ -1,16 +1,23 @@
 """How long a job waits for the lost node of its checkpoint, and what it says afterwards."""
 
+import msgspec
 import pytest
 
 from actors.core import job
 from actors.core.cluster import session
+from actors.core.files.holders import hold
+from actors.core.files.listing import Summary
 from actors.core.job import task_set
 from actors.core.job.checkpoint_wait import checkpoint_warning
+from actors.core.job.copies import record_copy
 from actors.core.job.work import put
 from actors.core.scheduling.explain import explain
 from actors.core.store.txn import Txn
 from actors.model import keys
+from actors.model.checkpoint import StateCopy
 from actors.model.codec import encode
+from actors.model.job import FreshStart
+from actors.model.job import Summary as Ended
 from actors.model.node import NodeRecord
 from actors.model.spec import Checkpoint, NodeLost
 from tests.unit.jobs.given import NODE, Given
@@ -55,3 +62,37 @@ def test_the_warning_outlasts_the_attempt(tasks, attempt):
 
 def test_a_cluster_with_an_older_node_can_store_the_claim():
     assert encode(moved(7, 1))[0] <= 7
+
+
+@pytest.mark.parametrize(
+    ("lacks_state", "copy", "parts"),
+    [
+        (False, None, []),
+        (True, None, ["attempt 2 started from scratch, because", "lost in its pool"]),
+        (True, "", ["started from the last copy of its checkpoint, because", "was 1m30s old"]),
+        (True, "mlflow.db", ["lacks the latest version of mlflow.db", "--older-copy"]),
+    ],
+)
+def test_a_checkpoint_that_a_pool_has_lost_leaves_a_warning(lacks_state, copy, parts):
+    given = Given()
+    given.set_level(9)
+    attempt = given.claim(job_id := given.accept(checkpoint=Checkpoint(copy_every_ms=1000)))
+    if copy is not None:
+        given.commit(hold(given.state, Summary("a" * 64, 1, 1), NODE, given.now))
+        made = StateCopy("a" * 64, given.now, "", busy=copy)
+        given.commit(record_copy(given.state, attempt, made, given.now))
+    given.now += 90_000
+    given.finish(attempt, "lost", "node_lost", cause="vanished", lacks_state=lacks_state)
+    given.now += 60_000
+    given.claim(job_id)
+    warning = checkpoint_warning(given.job(job_id))
+    assert bool(warning) == lacks_state and all(part in warning for part in parts), warning
+    assert (encode(given.job(job_id))[0] == 9) == lacks_state
+
+
+def test_the_records_of_an_earlier_release_still_open():
+    start = msgspec.convert([0, 2, "second", "first", False, True], FreshStart)
+    ended = msgspec.convert(
+        [1, "lost", "node_lost", NODE, 1, 2, None, None, "", 0, 0, "", 0], Ended
+    )
+    assert not (start.is_after_pool or start.copy_age_ms or ended.lacks_state)

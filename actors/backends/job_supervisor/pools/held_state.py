@@ -28,7 +28,7 @@ from actors.backends.copy_report import delete_report, write_report
 from actors.backends.disk import check_room, link_or_copy, sync_path
 from actors.backends.job_supervisor.incoming import incoming
 from actors.backends.job_supervisor.pools.copying import CopyError
-from actors.backends.job_supervisor.pools.port import Handover
+from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE, Handover
 from actors.backends.syncfs import sync_file_system
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.settling import Cut, Stamps, folders_of
@@ -89,7 +89,9 @@ class HeldState:
             for name, folder in self.folders.items():
                 _exchange(draft / name, folder)
                 sync_path(folder.parent)
-            if not is_last:
+            if is_last:
+                self._archive.with_name(HAS_LAST_STATE).touch()
+            else:
                 self.report("", busy)
         except (tarfile.TarError, OverflowError, ValueError, msgspec.ValidationError) as error:
             raise CopyError(f"the copy is damaged: {error}") from None

@@ -10,12 +10,13 @@ from __future__ import annotations
 
 import time
 from contextlib import suppress
+from pathlib import Path
 from typing import Final, NamedTuple, cast, get_args
 
 from msgspec.structs import replace
 
 from actors.backends.job_supervisor.attempt import Attempt
-from actors.backends.job_supervisor.pools.port import End, Handover
+from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE, End, Handover
 from actors.backends.job_supervisor.pools.trail import Trail, read_trail, write_trail
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.spool import Spawned
@@ -150,4 +151,5 @@ class Pooled:
             obstacle=end.obstacle,
             image=end.image,
             artifacts_error=end.artifacts_error,
+            lacks_state=self.has_started and not Path(attempt.directory, HAS_LAST_STATE).exists(),
         )

@@ -22,6 +22,8 @@ from actors.core.supervisor.supervisor_protocol import CTRL_C, Configure, ExitRe
 
 CTRL_C_KILL: Final = f"killed:{CTRL_C}"  # the `reason` of `Pool.kill` after Ctrl-C
 
+HAS_LAST_STATE: Final = "has-last-state"  # a file in the directory of an attempt that has ended
+
 
 class Handover(NamedTuple):
     """An attempt to follow, and to start first if the pool doesn't know it yet.
