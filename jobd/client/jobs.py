@@ -184,10 +184,17 @@ class JobVerbs(Verbs[C]):
 
     @verb
     def update(
-        self, job: JobLike, *, priority: int | None = None, timeout: str | timedelta | None = None
+        self,
+        job: JobLike,
+        *,
+        priority: int | None = None,
+        timeout: str | timedelta | None = None,
+        node: str | None = None,
+        pool: str | None = None,
     ) -> Operation[JobDetail]:
-        """Change the priority or the timeout of an unfinished job."""
+        """Change the priority, timeout or place of a job. To move a running job, hold it first."""
         body = {"priority": priority, "timeout": with_durations(timeout)}
+        body |= {key: name for key, name in (("node", node), ("pool", pool)) if name}
         return Ops.update_job(id_of(job), body=body).into(JobDetail)
 
     @verb

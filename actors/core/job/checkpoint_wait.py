@@ -39,7 +39,7 @@ from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, NOT_STARTED
 from actors.model import keys
 from actors.model.checkpoint import PARTIAL_SCHEMA, StateCopy
 from actors.model.job import FRESH_START_SCHEMA, TERMINAL, FreshStart, Job, Summary, Task
-from actors.model.spec import JobSpec
+from actors.model.spec import JobSpec, Placement
 
 _STARTING_MS: Final = 60_000  # a training script may need this long for its first step
 _UNSAVED_TOLD: Final = 3
@@ -86,11 +86,28 @@ def bound_to(
 
 
 def _must_leave(view: View, node: str, spec: JobSpec) -> bool:
+    return is_draining(view, node) or _cannot_run(view, node, spec)
+
+
+def _cannot_run(view: View, node: str, spec: JobSpec) -> bool:
     if spec.placement.pool or spec.placement.node not in (None, node, name_of(view, node)):
         return True
-    if is_draining(view, node):
-        return True
     return any(e.permanent and e.code != "cordoned" for e in obstacles(view, node, spec) or ())
+
+
+def way_out(view: View, node: str, spec: JobSpec) -> str | None:
+    """If only one node can run a job, name a node to which it could move, or return ""."""
+
+    def able(its: JobSpec) -> list[str]:
+        nodes = (keys.last(key) for key, _ in view.scan(keys.NODES))
+        return [each for each in nodes if each != node and not _must_leave(view, each, its)]
+
+    if spec.placement.pool or spec.server or _cannot_run(view, node, spec) or able(spec):
+        return None
+    others = sorted(
+        able(replace(spec, placement=Placement())), key=lambda e: not takes_jobs(view, e)
+    )
+    return name_of(view, others[0]) if others else ""
 
 
 def survives_loss(spec: JobSpec, summary: Summary) -> bool:

@@ -1,19 +1,22 @@
-"""Change a submitted job: move it to the front, hold or release it, or set its priority or timeout.
+"""Change a submitted job: move it to the front, hold or release it, or update its settings.
 
 Each function returns None if there is nothing to change, and raises Conflict if the change can't
 take effect.
 
 Rules:
 H1  A change is written to the job's record under `at(job)`, so it is decided again after a
-    concurrent claim or finish. The spec never changes.
+    concurrent claim or finish. Of the spec, only the placement changes (H4).
 H2  A held job keeps its state and its place, but is never claimed. Its slots interrupt its
     attempts, so a job that has attempts can only be held if it has a checkpoint.
 H3  A new timeout also applies to running attempts, so their job supervisors must be able to hear
     of it and to apply it.
+H4  A job gets another place only while it has no attempt. A task's claim doesn't write the job, so
+    a fan-out must be on hold.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from itertools import islice
 from typing import Any
 
@@ -21,6 +24,8 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.node_names import name_of
+from actors.core.job.moves import why_immovable
+from actors.core.job.resume import has_begun
 from actors.core.job.work import Work, put
 from actors.core.spec.quantity import duration_text
 from actors.core.store.txn import Txn, absent, at, with_checks
@@ -28,6 +33,7 @@ from actors.core.store.view import View
 from actors.errors import Conflict
 from actors.model import keys
 from actors.model.job import TERMINAL, Attempt
+from actors.model.spec import JobSpec
 
 
 def move_to_front(view: View, work: Work, now_ms: int) -> Txn | None:
@@ -85,8 +91,12 @@ def update(
     *,
     priority: int | None = None,
     timeout_ms: int | None = None,
+    placed: Callable[[JobSpec], JobSpec] | None = None,
 ) -> Txn | None:
-    """Return the transaction that sets the given values. A priority undoes `move_to_front`."""
+    """Return the transaction that sets the given values. A priority undoes `move_to_front`.
+
+    `placed` returns the spec for the job's new place.
+    """
     _check_open(work)
     job, changes = work.job, dict[str, int]()
     if priority is not None and (priority != job.priority or job.front_ms):
@@ -94,10 +104,33 @@ def update(
     if timeout_ms is not None and timeout_ms != work.timeout_ms:
         _check_timeout(view, work, timeout_ms, now_ms)
         changes["timeout_ms"] = timeout_ms
-    if not changes:
-        return None
     front_ms = job.front_ms if priority is None else 0
-    return _change(work, "updated", now_ms, changes, front_ms=front_ms, **changes)
+    spec = placed(work.spec) if placed is not None else work.spec
+    if spec.placement == work.spec.placement:
+        return (
+            _change(work, "updated", now_ms, changes, front_ms=front_ms, **changes)
+            if changes
+            else None
+        )
+    _check_movable(view, work, spec)
+    told = {**changes, "node": spec.placement.node, "pool": spec.placement.pool}
+    txn = _change(work, "updated", now_ms, told, front_ms=front_ms, reservation=None, **changes)
+    return replace(txn, ops=(put(keys.spec(work.job_id), spec), *txn.ops))
+
+
+def _check_movable(view: View, work: Work, spec: JobSpec) -> None:
+    """H4."""
+    if work.spec.server is not None:
+        remedy = "change the server's spec, and apply it"
+        raise Conflict(f"job {work.job_id} belongs to a server", remedy=remedy)
+    if has_begun(work) and (why := why_immovable(view, work.spec)):
+        remedy = "cancel it, and submit it anew to start from scratch"
+        raise Conflict(f"job {work.job_id} can't move, because {why}", remedy=remedy)
+    if view.count(keys.attempts_of(work.job_id)) or (spec.fanned_out and not work.job.is_held):
+        raise Conflict(
+            f"job {work.job_id} can't move while it may be running",
+            remedy="hold it, wait until it has stopped, update it, and release it",
+        )
 
 
 def _check_timeout(view: View, work: Work, timeout_ms: int, now_ms: int) -> None:

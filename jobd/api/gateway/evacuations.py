@@ -19,6 +19,7 @@ from actors.core.cluster.node_names import name_of
 from actors.core.cluster.node_state import is_draining, running_on
 from actors.core.cluster.peers import Peers
 from actors.core.files.holders import awaits_copy
+from actors.core.job.checkpoint_wait import way_out
 from actors.core.job.copies import copies_of
 from actors.core.job.display_name import named
 from actors.core.job.moves import earlier_move, is_current, move_of, why_immovable
@@ -32,6 +33,7 @@ from actors.execution.outbox_sender import AskSending, SendingState
 from actors.files.messages import CopySet
 from actors.model import keys
 from actors.model.checkpoint import MOVES_SCHEMA
+from actors.model.job import TERMINAL
 from actors.runtime import LoopHost
 from jobd.api.views.node_views import SoleCopies, SoleCopyView
 
@@ -83,7 +85,17 @@ class Evacuations:
             problem = None if logs.has_more else _LOGS_STAY
             views.append(self._shown(SoleCopy("logs"), logs.has_more, problem))
         progress = logs.progress + files.progress if has_answered else None
-        return SoleCopies(views, omitted, is_evacuating, progress)
+        return SoleCopies(views, omitted, is_evacuating, progress, await self._stranded(node))
+
+    async def _stranded(self, node: str) -> dict[str, str]:
+        found: dict[str, str] = {}
+        async for job_id, job in self._scan(keys.JOBS):
+            work = load_job(self._view, job_id) if job.state not in TERMINAL else None
+            if work and (other := way_out(self._view, node, work.spec)) is not None:
+                found[job_id] = other
+            if len(found) == limits.LIST_ITEMS:
+                break
+        return found
 
     def _shown(self, item: SoleCopy, is_copying: bool, problem: str | None) -> SoleCopyView:
         job = named(self._view, item.name) + (f", task {item.task}" if item.task else "")

@@ -20,6 +20,7 @@ from jobd.api.gateway.jobs import Steering
 from jobd.api.history.past_jobs import check_present
 from jobd.api.jobs.job_details import explanation_of
 from jobd.api.jobs.job_metrics import with_progress
+from jobd.api.jobs.new_place import placed_anew
 from jobd.api.jobs.pools import with_pool_waits
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ChangeQuery, PageSize, ReadQuery
@@ -41,10 +42,15 @@ class QueueQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tru
 
 
 class UpdateBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The values to change. `timeout` is a duration such as `20h`."""
+    """The values to change. `timeout` is a duration such as `20h`.
+
+    A `node` or a `pool` replaces the job's whole placement.
+    """
 
     priority: Annotated[int, Meta(ge=0, le=100)] | None = None
     timeout: Annotated[str, Meta(extra_json_schema={"pattern": DURATION_PATTERN})] | None = None
+    node: Annotated[str, Meta(min_length=1, max_length=128)] | None = None
+    pool: Annotated[str, Meta(min_length=1, max_length=128)] | None = None
 
 
 async def get_queue(call: Call[QueueQuery, None]) -> Reply:
@@ -97,9 +103,10 @@ async def release_job(call: Call[ChangeQuery, None]) -> Reply:
 
 
 async def update_job(call: Call[ChangeQuery, UpdateBody]) -> Reply:
-    """Change the priority or the timeout of an unfinished job. Its spec stays as it is.
+    """Change the priority, the timeout or the place of an unfinished job.
 
     The timeout also applies to a running attempt, and counts from the start of that attempt.
+    To move a running job or a fan-out, hold it first.
     """
     text, timeout_ms = call.body.timeout, None
     if text is not None:
@@ -109,7 +116,11 @@ async def update_job(call: Call[ChangeQuery, UpdateBody]) -> Reply:
                 f"{text[:60]!r} is not a valid timeout",
                 remedy=f"give a duration such as 20h, up to {duration_text(limits.DURATION_MS)}",
             )
-    change = partial(steering.update, priority=call.body.priority, timeout_ms=timeout_ms)
+    node, pool = call.body.node, call.body.pool
+    placed = partial(placed_anew, call.gateway, node, pool) if node or pool else None
+    change = partial(
+        steering.update, priority=call.body.priority, timeout_ms=timeout_ms, placed=placed
+    )
     return await _steer(call, change)
 
 
@@ -141,7 +152,7 @@ ROUTES: Final = (
         "/jobs/{id}/update",
         "run",
         update_job,
-        "Change a job's priority or timeout",
+        "Change a job's priority, timeout or place",
         body=UpdateBody,
     ),
 )

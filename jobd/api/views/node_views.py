@@ -56,13 +56,16 @@ class SoleCopies(msgspec.Struct, frozen=True):
     """The data that would be lost with a node. `omitted` counts the entries that didn't fit.
 
     `evacuating` is known only to the node that got the request for the evacuation. `progress`
-    changes as long as data leaves the node, and is null if that node can't be asked.
+    changes as long as data leaves the node, and is null if that node can't be asked. `stranded`
+    has the unfinished jobs that can run on no other node, each with a node that could take it,
+    or else an empty name.
     """
 
     data: list[SoleCopyView]
     omitted: int
     evacuating: bool
     progress: int | None
+    stranded: dict[str, str] = {}
 
 
 class LastChange(msgspec.Struct, frozen=True):

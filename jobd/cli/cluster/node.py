@@ -31,7 +31,7 @@ from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.cluster import node_changes, node_disk
 from jobd.cli.cluster.attention import attention_lines
 from jobd.cli.cluster.node_names import node_id
-from jobd.cli.cluster.sole_copies import await_transfers, note_sole_copies
+from jobd.cli.cluster.sole_copies import await_transfers, note_sole_copies, note_stranded
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
@@ -260,11 +260,13 @@ def drain(
     shown = session.client.call(Ops.drain_node(node_id(session, reference), body=body))
     if not (waits or evacuate):
         _show(shown, form)
+        note_stranded(shown["name"], session.client.find(Ops.get_sole_copies(shown["id"])))
         return
     while shown["drain"] is not None and shown["drain"]["running"]:
         time.sleep(_LOOK_S)
         shown = session.client.persist(Ops.get_node(shown["id"]))
     found = await_transfers(session, shown["id"])
+    note_stranded(shown["name"], found)
     has_data = note_sole_copies(shown["name"], found)
     if evacuate and (has_data or not shown["drain"] or found is None or found["progress"] is None):
         cause = "still has data" if has_data else "is away, too old or no longer drained"

@@ -51,6 +51,15 @@ def note_sole_copies(name: str, found: Any) -> bool:
     return True
 
 
+def note_stranded(name: str, found: Any) -> None:
+    """Print the command that moves each job that only a node can run."""
+    if stranded := (found or {}).get("stranded"):
+        lines = (f"  jobctl job update {job} --node {to or 'NODE'}" for job, to in stranded.items())
+        note(
+            f"Some jobs can run only on node {name}. To move them to a node (or a --pool):", *lines
+        )
+
+
 def confirm_removal(session: Session, node_id: str) -> None:
     """List the data that the removal of a node gives up, and ask at a terminal."""
     node = session.client.find(Ops.get_node(node_id))

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import time
 from contextlib import suppress
 from typing import Any, Final
 
 import click
 
-from actors.errors import Forbidden
-from jobd.cli.base.complete import JOB
+from actors.errors import Conflict, Forbidden
+from jobd.cli.base.complete import JOB, NODE, POOL
 from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.options import limit_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
+from jobd.client.operation import Operation
+
+_LOOK_S: Final = 0.5
 
 
 def _status(job: dict[str, Any]) -> str:
@@ -100,18 +104,58 @@ def release(session: Session, references: tuple[str, ...]) -> None:
 @click.option(
     "--timeout", metavar="DURATION", help="The new time limit, counted from the attempt's start."
 )
+@click.option("--node", type=NODE, help="Move the jobs to this node.")
+@click.option("--pool", type=POOL, help="Move the jobs to this pool.")
 @pass_session
 def update(
-    session: Session, references: tuple[str, ...], priority: int | None, timeout: str | None
+    session: Session,
+    references: tuple[str, ...],
+    priority: int | None,
+    timeout: str | None,
+    **place: str | None,
 ) -> None:
-    """Change the priority or timeout of unfinished jobs."""
-    if priority is None and timeout is None:
+    """Change the priority, timeout or place of unfinished jobs.
+
+    A running job needs a checkpoint to move. It is interrupted, and continues in the new place.
+    """
+    place = {key: name for key, name in place.items() if name}
+    if len(place) > 1:
+        raise click.UsageError("Give either --node or --pool.")
+    if priority is None and timeout is None and not place:
         raise click.UsageError(
-            "Give --priority or --timeout. To change a definition, use `jobctl apply -f FILE`."
+            "Give --priority, --timeout, --node or --pool. To change a definition, use "
+            "`jobctl apply -f FILE`."
         )
     for job_id in _unfinished(session, references):
-        session.client.call(Ops.update_job(job_id, body={"priority": priority, "timeout": timeout}))
+        change = Ops.update_job(job_id, body={"priority": priority, "timeout": timeout, **place})
+        try:
+            session.client.call(change)
+        except Conflict:
+            job = session.client.call(Ops.get_job(job_id))
+            if not place or (job["state"] != "running" and job["tasks"] == 1):
+                raise
+            _while_held(session, job, change)
         note(f"job/{job_id} updated")
+
+
+def _while_held(session: Session, job: dict[str, Any], change: Operation[Any]) -> None:
+    """Stop a job for a change, and then leave its hold as it was."""
+    session.client.call(Ops.hold_job(job_id := job["id"]))
+    try:
+        note(f"waiting for job/{job_id} to stop")
+        while _has_attempts(session.client.persist(Ops.get_job(job_id))):
+            time.sleep(_LOOK_S)
+        session.client.call(change)
+    finally:
+        if not job["held"]:
+            with suppress(Conflict):  # it has finished meanwhile
+                session.client.persist(Ops.release_job(job_id))
+
+
+def _has_attempts(job: dict[str, Any]) -> bool:
+    return bool(
+        job["task_states"].get("running") if job["tasks"] > 1 else job["state"] == "running"
+    )
 
 
 def _unfinished(session: Session, references: tuple[str, ...]) -> list[str]:
