@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections import Counter
 from typing import Final, Protocol
 
 from actors.core.files.settling import Cut, Settling, Stamps
@@ -11,6 +12,7 @@ from actors.core.files.settling import Cut, Settling, Stamps
 _REST_S: Final = 10.0  # without a write, after which a save counts as complete
 _WAIT_S: Final = 60.0  # for a quiet moment
 _LOOKS: Final = 5  # in a period of rest
+_DRAFTS: Final = 3  # that a file may spoil before a copy does without it
 
 
 class RunningState(Protocol):
@@ -61,21 +63,21 @@ class _Copier:
         if not settling.is_outdated():
             return True
         give_up_s = time.monotonic() + self._wait_s
-        unsteady: set[str] = set()
+        spoiled: Counter[str] = Counter()  # drafts, by the files that changed during them
         while True:
             await asyncio.sleep(self._rest_s / _LOOKS)
             await self._look(settling)
             is_late = time.monotonic() >= give_up_s - self._rest_s * settling.is_between_saves
             if not (settling.is_quiet or is_late):
                 continue
-            cut = settling.cut(unsteady)
+            cut = settling.cut([path for path in spoiled if is_late and spoiled[path] >= _DRAFTS])
             if settling.is_futile(cut):
                 raise OSError(f"the job keeps changing {cut.busy}; let it pause between its saves")
             if not (disturbed := await self._draft(settling, cut)):
                 await self._state.keep()
                 settling.note_copy(cut)
                 return not (cut.only_adds or (cut.busy and settling.is_saving))
-            unsteady.update(disturbed if is_late else ())
+            spoiled.update(disturbed)
 
     async def _look(self, settling: Settling, after_s: float = 0) -> set[str]:
         stamps = await self._state.look()

@@ -1,5 +1,7 @@
 """Saved state follows its job between two workers that nobody can dial."""
 
+import re
+import shlex
 import shutil
 import time
 from functools import partial
@@ -7,9 +9,11 @@ from functools import partial
 import pytest
 
 from actors.core.files.listing import digest_of
+from actors.limits import FILE_CHUNK_BYTES
 from jobd.api.base.stamp import stamp
 from tests.cluster.cluster import running
 from tests.cluster.files import hidden_worker
+from tests.docs.pages import ROOT
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
 
@@ -155,6 +159,70 @@ def test_a_job_survives_its_machine_and_a_damaged_copy(home):
     job = home.jobctl("job", "retry", job, "--resume", "--older-copy", code=0).both.split()[0]
     assert "is damaged" in cloud.ended(job)["detail"]
     assert "from first-save" in home.jobctl("run", "--resume", job, code=3).both
+
+
+def test_a_batch_keeps_its_results_and_its_log_when_its_machine_vanishes(home):
+    script = """test -d out && { echo "found $(ls out | wc -l) $(cat db)"; exit; }
+    mkdir out; echo quiet > db; echo first words; until test -e go; do sleep 0.1; done
+    for i in $(seq 9999); do echo $i > db; echo {} > out/$i.json; sleep 0.1; done"""
+    cloud, checkpoint = home.cloud, {"folder": True, "copy_every": "1s"}
+    for name in ("pc", "rented"):
+        home.tell(name, "cordon")
+    with hidden_worker(home.cluster, "batch") as spot:
+        job = cloud.submit(shell=script, checkpoint=checkpoint, idempotent=True)
+        until(lambda: cloud.job(job)["copies"])
+        next(spot.data.glob("work/*/files/db")).with_name("go").touch()
+        until(lambda: "and" in cloud.job(job)["copies"][0]["busy"])
+        saved_at = stamp(time.time_ns() // 10**6 + 1000)
+        until(lambda: cloud.job(job)["copies"][0]["taken_at"] > saved_at)
+        assert [bool(each["busy"]) for each in cloud.job(job)["copies"]] == [True, False]
+        assert "(partial; busy: db, out/" in home.jobctl("job", "get", job, code=0).both
+        spot.lose_power()
+        until(lambda: cloud.job(job)["state"] == "pending")
+        assert "since its last copy" in home.remove(spot)
+    home.tell("pc", "uncordon")
+    assert "lacks the latest version of db, out/" in cloud.ended(job)["warning"]
+    _, results, db = home.log(job)[-1].split()
+    assert int(results) > 0 and db == "quiet"
+    assert "first words" in home.jobctl("job", "logs", job, "--attempt", "1", code=0).both
+
+
+def test_copies_stay_until_large_artifacts_have_left_the_machine(home):
+    script = "echo > step; echo saved; until test -e end; do sleep 0.1; done; seq 500000 > model"
+    spec = {"checkpoint": {"folder": True, "copy_every": "1s"}, "artifacts": ["model"]}
+    job = home.start_on_rented(script, **spec)
+    until(lambda: home.cloud.job(job)["copies"])
+    next(home.rented.data.glob(f"work/{job}*/files/step")).with_name("end").touch()
+    assert home.cloud.ended(job)["state"] == "succeeded"
+    until(lambda: not home.cloud.job(job)["copies"])
+    digest = digest_of(
+        next(home.rented.data.glob(f"work/{job}*/files/model")).read_bytes()[:FILE_CHUNK_BYTES]
+    )
+    assert (home.cloud.data / "files/chunks" / digest[:2] / digest).exists()
+
+
+def test_the_training_of_the_guide_leaves_the_rented_machine_and_returns(home):
+    section = (ROOT / "docs/operations/cluster.md").read_text().split("## Train on a rented")[1]
+    program, start, leave = re.findall(r"(?s)```\w+\n(.*?)```", section)[:3]
+    (home.folder / "train.py").write_text(program)
+    for name in ("pc", "rented"):
+        home.tell(name, "uncordon")
+    home.jobctl(*shlex.split(start.replace("\\\n", ""))[1:], code=0)
+    job = home.cloud.call("GET", "/jobs?name=train")["items"][0]["id"]
+    until(lambda: home.cloud.job(job)["state"] == "running" and "step 1" in home.log(job))
+    assert "no node nowhere" in home.jobctl("job", "update", job, "--node", "nowhere").both
+    assert "nowhere" in home.jobctl("job", "update", job, "--pool", "nowhere").err
+    drain, update = (shlex.split(line)[1:] for line in leave.splitlines())
+    assert f"jobctl job update {job} --node pc" in home.jobctl(*drain).both
+    home.jobctl(*update, code=0)
+    home.tell("rented", "uncordon")
+    for attempt in (2, 3):
+        until(lambda n=attempt: home.cloud.job(job)["attempt"] == n and home.log(job))
+        assert home.log(job)[0] != "step 1"
+        home.jobctl("job", "update", job, "--node", "rented", code=0)  # while it runs
+    home.jobctl("job", "cancel", job, code=0)
+    home.cloud.ended(job)
+    home.jobctl("job", "delete", job, code=0)
 
 
 def test_an_evacuation_takes_the_state_that_a_job_has_continued_without(home):

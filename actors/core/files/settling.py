@@ -113,7 +113,9 @@ class Settling:
                 its.busy_since_s = now_s
             its.pause_s, its.last_s = max(its.pause_s, last_look_s - its.last_s), now_s
             its.has_grown = _size(stamps, path) > _size(before, path)
-            its.has_shrunk |= _size(stamps, path) < _size(before, path)
+            its.has_shrunk |= any(
+                _size(stamps, path) < _size(e, path) for e in (before, self._copied)
+            )
             if now_s - its.busy_since_s > LONGEST_SAVE_S:
                 self._independent.add(path)
                 self._logs.update([_series_of(path)] * is_log(path))

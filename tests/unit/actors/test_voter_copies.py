@@ -12,7 +12,7 @@ from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_chunks import LogChunks
 from actors.backends.job_supervisor.spool import directory_name
 from actors.backends.output_files import OutputFiles
-from actors.backends.voter_copies import RUNNING_LOG, DiskInbox, DiskOutbox
+from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.measurement import Process, Reading
 from actors.core.gpu.meter import GpuMeter
@@ -20,7 +20,7 @@ from actors.core.gpu.owner import Running
 from actors.core.metrics.summary import ReadMetrics
 from actors.core.metrics.usage import UsageSampled
 from actors.core.storage.ports import DiskUsage
-from actors.core.storage.voter_copies import Original, ReadOutputCopy
+from actors.core.storage.voter_copies import RUNNING_LOG, Original, ReadOutputCopy
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.core.supervisor.attempt_mark import mark_of
@@ -153,6 +153,7 @@ def test_the_log_of_a_running_attempt_is_readable_and_sent_only_once(worker, vot
         while chunks.next_seq < lines:
             chunks.append(STDOUT, b"%09999d\n" % chunks.next_seq, 0, ENDED_MS)
         worker.outbox.add(Original(ATTEMPT, ENDED_MS + lines, RUNNING_LOG))
+        worker.progress = {}
         sent.append(sum(worker.send(voter)))
         assert sum(len(page.records) for page in voter.log(ATTEMPT)) == lines
     assert sent[1] < sent[0] / 4

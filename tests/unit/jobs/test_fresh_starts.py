@@ -69,7 +69,7 @@ def test_a_cluster_with_an_older_node_can_store_the_claim():
     [
         (False, None, []),
         (True, None, ["attempt 2 started from scratch, because", "lost in its pool"]),
-        (True, "", ["started from the last copy of its checkpoint, because", "was 1m30s old"]),
+        (True, "", ["started from the last copy of its checkpoint, because", "was 90s old"]),
         (True, "mlflow.db", ["lacks the latest version of mlflow.db", "--older-copy"]),
     ],
 )

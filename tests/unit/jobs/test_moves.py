@@ -8,6 +8,7 @@ from actors.core.cluster import node_state, session
 from actors.core.files.holders import hold
 from actors.core.files.listing import Summary
 from actors.core.job import copies, moves
+from actors.core.job.artifact_records import delete_artifacts
 from actors.core.job.checkpoint import saved
 from actors.core.job.checkpoint_wait import checkpoint_warning
 from actors.core.job.work import load
@@ -16,6 +17,7 @@ from actors.core.scheduling.waiting import as_placed
 from actors.model import keys
 from actors.model.checkpoint import Custody, StateCopy
 from actors.model.codec import decode, encode
+from actors.model.job_files import ArtifactRecord
 from actors.model.spec import Checkpoint
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST, resume
@@ -85,6 +87,26 @@ def test_the_last_quiet_copy_stays_beside_a_partial_copy(level, kept):
     of_job = given.state, job_id, given.job(job_id)
     assert [(each.taken_ms, each.busy) for each in copies.copies_of(*of_job).kept] == kept
     assert ("too old" in copies.copy_warning(*of_job)) == (level == 8)
+
+
+@pytest.mark.parametrize("end", ["copied", "expired"])
+def test_copies_outlast_a_success_until_the_artifacts_are_safe(end):
+    given = Drained()
+    given.commit(hold(given.state, Summary("a" * 64, 1, 1), NODE, given.now))
+    given.commit(hold(given.state, Summary("c" * 64, 1, 1), NODE, given.now))
+    job_id = given.accept(checkpoint=Checkpoint(copy_every_ms=1000))
+    given.commit(node_state.uncordon(given.state, NODE, now_ms=given.now))
+    attempt = given.claim(job_id)
+    given.commit(copies.record_copy(given.state, attempt, StateCopy("c" * 64, 1, ""), given.now))
+    given.finish(attempt, artifacts=ArtifactRecord(set="a" * 64, files=1, size_bytes=1))
+    assert copies.copies_of(given.state, job_id, given.job(job_id)).kept
+    assert copies.drop_superseded(given.state, job_id, given.now) is None
+    if end == "copied":
+        given.commit(hold(given.state, Summary("a" * 64, 1, 1), "n1", given.now))
+    else:
+        given.commit(delete_artifacts(given.state, [keys.artifacts(job_id, 0)], given.now))
+    given.commit(copies.drop_superseded(given.state, job_id, given.now))
+    assert not copies.copies_of(given.state, job_id, given.job(job_id)).kept
 
 
 def test_a_copy_of_an_earlier_release_counts_as_quiet():
