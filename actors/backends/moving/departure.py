@@ -103,9 +103,8 @@ class Departure:
         self._sent = read_sent(self._directory)
         self._in_memory: dict[str, bytes] = {}
         self._in_archive: dict[str, ArchiveInPlace] = {}
-        found_now, kept = self._find(selection.patterns), {}
-        if snapshot is not None:
-            found_now, kept = self._with_earlier(found_now, snapshot)
+        found_now = self._find(selection.patterns)
+        found_now, kept = self._with_earlier(found_now, snapshot) if snapshot else (found_now, {})
         rows, files = self._describe(found_now)
         entries = []
         for row, entry in kept.values():

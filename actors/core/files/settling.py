@@ -149,7 +149,7 @@ class Settling:
     def is_between_saves(self) -> bool:
         """Whether a file that is rewritten often is at rest, which won't last."""
         recent = (e for e, its in self._writes.items() if self._now_s - its.last_s < self._rest_s)
-        return not self._busy.issuperset(filterfalse(self._is_log, recent))
+        return any(path not in self._busy and not self._is_log(path) for path in recent)
 
     def cut(self, unsteady: Collection[str] = ()) -> Cut:
         """Return the copy to make now. The `unsteady` files don't rest for as long as it takes."""

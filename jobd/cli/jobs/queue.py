@@ -112,13 +112,14 @@ def update(
     references: tuple[str, ...],
     priority: int | None,
     timeout: str | None,
-    **place: str | None,
+    node: str | None,
+    pool: str | None,
 ) -> None:
     """Change the priority, timeout or place of unfinished jobs.
 
     A running job needs a checkpoint to move. It is interrupted, and continues in the new place.
     """
-    place = {key: name for key, name in place.items() if name}
+    place = {key: name for key, name in (("node", node), ("pool", pool)) if name}
     if len(place) > 1:
         raise click.UsageError("Give either --node or --pool.")
     if priority is None and timeout is None and not place:
