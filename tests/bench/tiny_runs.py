@@ -28,6 +28,7 @@ TINY_RUNS = {
     "listeners": "10",
     "logs": "--mb-per-s 1 --seconds 1",
     "mesh": "0.05",
+    "copies": "--mib 8 --rounds 1",
     "move": "--mib 4 --rounds 2",
     "nodes": "3",
     "pools": "--jobs 500 --kills 0",

@@ -138,10 +138,14 @@ def test_a_job_survives_its_machine_and_a_damaged_copy(home):
         home.tell(name, "cordon")
     with hidden_worker(home.cluster, "spot") as spot:
         job = cloud.submit(shell=script, checkpoint=checkpoint, idempotent=True)
-        until(lambda: cloud.job(job)["copies"])
+        until(lambda: any(not each["busy"] for each in cloud.job(job)["copies"]))
         next(spot.data.glob("work/*/files/step")).write_text("second-save")
         saved_at = stamp(time.time_ns() // 10**6)
-        until(lambda: cloud.job(job)["copies"][0]["taken_at"] > saved_at)
+        until(
+            lambda: any(
+                e["taken_at"] > saved_at and not e["busy"] for e in cloud.job(job)["copies"]
+            )
+        )
         assert "s old, on n1" in home.jobctl("job", "get", job, code=0).both
         spot.lose_power()
         until(lambda: cloud.job(job)["state"] == "pending")
@@ -170,7 +174,7 @@ def test_a_batch_keeps_its_results_and_its_log_when_its_machine_vanishes(home):
         home.tell(name, "cordon")
     with hidden_worker(home.cluster, "batch") as spot:
         job = cloud.submit(shell=script, checkpoint=checkpoint, idempotent=True)
-        until(lambda: cloud.job(job)["copies"])
+        until(lambda: any(not each["busy"] for each in cloud.job(job)["copies"]))
         next(spot.data.glob("work/*/files/db")).with_name("go").touch()
         until(lambda: "and" in cloud.job(job)["copies"][0]["busy"])
         saved_at = stamp(time.time_ns() // 10**6 + 1000)

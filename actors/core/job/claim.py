@@ -109,10 +109,9 @@ def claim(
     held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port, can_set_timeout)
     fresh = fresh_start(view, work, node, n)
     state = at_claim(view, work, node, is_fresh=fresh is not None)
-    warning = fresh or start_after_pool_loss(view, work, node, n)
-    ops = [*_with_warning(work, record, warning), *state.ops, put(attempt, held)]
+    warned = _with_warning(work, record, fresh or start_after_pool_loss(view, work, node, n))
+    ops = [*warned, *state.ops, put(attempt, held), *(put(*each) for each in taken.items())]
     checks += (*state.checks, *map(absent, taken))
-    ops += [put(key, permit) for key, permit in taken.items()]
     events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)
     return Txn(tuple(checks), tuple(ops), events, now_ms)
 

@@ -18,7 +18,7 @@ from actors.core.files.settling import Cut
 from actors.core.supervisor.launch import Launch
 
 pytestmark = pytest.mark.skipif(not shutil.which("busybox"), reason="no BusyBox")
-AT_REST_BYTES = int(os.environ.get("JOBD_AT_REST_BYTES", 8 * 2**20))
+AT_REST_BYTES = int(os.environ.get("JOBD_TEST_AT_REST_BYTES", 8 * 2**20))
 
 
 class Wire:
