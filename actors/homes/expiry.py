@@ -103,7 +103,8 @@ class ExpiryHome(Home):
         """Return when a record expires."""
         view = self.view
         if keys.is_under(key, keys.ARTIFACTS):
-            is_superseded = drop_superseded(view, keys.task_parts(key)[0], 0) is not None
+            is_record = key != keys.ARTIFACTS  # which stands for the trimming
+            is_superseded = is_record and drop_superseded(view, keys.task_parts(key)[0], 0)
             return 0 if is_superseded else expiry_of(view, key, self._reuses)
         if keys.is_under(key, keys.CACHED):
             return cache.expiry_of(view, key)
