@@ -55,7 +55,15 @@ from actors.core.files.kept import job_folder
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
 from actors.core.files.times import as_arriving
-from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, FOR_WORKER, Check, Stage
+from actors.core.files.work_port import (
+    ARCHIVE,
+    ENTRIES,
+    FILES,
+    FOR_WORKER,
+    LEFT_FOLDER,
+    Check,
+    Stage,
+)
 from actors.core.python.variables import ARGUMENT_FILES, RESULT_FILES
 from actors.folders.archives import pack_tar
 from actors.folders.collecting import artifacts_in, dangling_links, skipped_in_archive
@@ -170,7 +178,9 @@ class WorkDirectories:
         directory = self.create(attempt)
         directory.chmod(0o700)
         (directory / "ready").touch()
-        if not (directory / FILES).exists():
+        if Path(source).name == LEFT_FOLDER:
+            Path(source).rename(directory / LEFT_FOLDER)
+        elif not (directory / FILES).exists():
             Path(source).rename(directory / FILES)
         elif not Path(source).is_symlink():  # the files of a function's result are there
             for each in Path(source).iterdir():

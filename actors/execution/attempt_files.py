@@ -155,7 +155,8 @@ class AttemptFiles:
         async def prepare(files: NodeFiles) -> tuple[str, tuple[str, ...]]:
             problem = await work(attempt, spec, files)
             is_first = spec.is_resumable and keys.attempt_parts(attempt)[2] == 1
-            return problem, await folders.resume_warnings(attempt) if is_first else ()
+            notes = await folders.resume_warnings(attempt) if is_first else ()
+            return problem, notes + await folders.path_warnings(attempt, spec)
 
         return self._ask("prepare", prepare)
 

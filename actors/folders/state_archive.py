@@ -72,6 +72,9 @@ def list_state(folders: Mapping[str, Path], left_out: Collection[str]) -> list[S
             if name in left_out or (kind := _TYPES.get(stat.S_IFMT(status.st_mode))) is None:
                 continue
             member.type, member.mode, member.mtime = kind, status.st_mode & 0o777, status.st_mtime
+            needed = 0o500 if member.isdir() else 0o400
+            if member.mode & needed != needed:  # else one file would cost all the others
+                source.chmod(member.mode | needed)
             if member.isdir():
                 todo += [(f"{name}/{each.name}", each) for each in source.iterdir()]
             elif member.issym():

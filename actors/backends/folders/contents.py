@@ -26,7 +26,15 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.patterns import Patterns, names_of
 from actors.core.files.saved_state import EarlierCopy
 from actors.core.files.settling import Cut, Stamps
-from actors.core.files.work_port import ARCHIVE, FILES, IN_ENGINE, MOUNTED, Check, CopyReport
+from actors.core.files.work_port import (
+    ARCHIVE,
+    FILES,
+    IN_ENGINE,
+    LEFT_FOLDER,
+    MOUNTED,
+    Check,
+    CopyReport,
+)
 from actors.errors import Corrupt, NotFound, Unavailable
 from actors.folders.archives import pack_tar
 from actors.folders.collecting import (
@@ -35,6 +43,7 @@ from actors.folders.collecting import (
     matching_files,
     skipped_in_archive,
 )
+from actors.folders.environments import moved_warnings
 from actors.folders.in_place import ArchiveInPlace, FolderInPlace, InPlace, OpenArchive
 from actors.folders.packing import Packed, Progress, Skipped, Store, is_folder, pack
 from actors.folders.tar_reader import Readable, TarReader
@@ -59,6 +68,8 @@ class FolderContents:
             return path
         if not is_job_folder(name):  # whose next attempt may be about to start
             delete_secret_files(directory)
+        if LEFT_FOLDER in names and not selection.is_artifacts:
+            return partial(_opened, directory / LEFT_FOLDER)
         if ARCHIVE in names and (selection.is_artifacts or names.isdisjoint((MOUNTED, IN_ENGINE))):
             return partial(_opened, directory / ARCHIVE)
         if IN_ENGINE in names:
@@ -141,6 +152,10 @@ class FolderContents:
         """Store the saved state of a running job, in the form in which it moves."""
         wanted = Snapshot(cut, earlier, store)
         return Departure(self._work, self._connect, selection, lambda _: check(), wanted).packed
+
+    def path_warnings(self, folder: str) -> tuple[str, ...]:
+        """Return warnings about the files in a job folder that need its former path."""
+        return moved_warnings(self._work.path(folder) / FILES)
 
     def report(self, folder: str) -> CopyReport | None:
         """Return the latest report on the copies that a pool sends to a job folder."""

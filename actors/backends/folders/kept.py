@@ -21,7 +21,15 @@ from actors.backends.secret_files import delete_secret_files
 from actors.backends.sent_files import SENT
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import FolderSize, KeptFolder, is_job_folder
-from actors.core.files.work_port import ARCHIVE, FILES, IN_ENGINE, MOUNTED, PARTIAL, Check
+from actors.core.files.work_port import (
+    ARCHIVE,
+    FILES,
+    IN_ENGINE,
+    LEFT_FOLDER,
+    MOUNTED,
+    PARTIAL,
+    Check,
+)
 from actors.errors import JobdError
 from actors.folders.removing import remove_tree
 
@@ -50,7 +58,8 @@ class KeptDirectories:
             return FILES in names and (
                 SENT in names or any(self._work.path(name).glob(f"{FILES}/*"))
             )
-        return "ready" in names and not names.isdisjoint((FILES, MOUNTED, IN_ENGINE, ARCHIVE))
+        places = (FILES, MOUNTED, IN_ENGINE, ARCHIVE, LEFT_FOLDER)
+        return "ready" in names and not names.isdisjoint(places)
 
     def exists(self, name: str) -> bool:
         """Return whether a folder is there."""

@@ -104,9 +104,10 @@ class Attempts:
             record.finish(reason="spawn", obstacle="files", detail=error)
             return
         self._queued[record.key] = record, demand
+        folder = (record.launch and record.launch.get("folder")) or record.key
         try:
             for _ in range(_TASKS):
-                end = await self._cluster.run(record.key, record.ticket, demand)
+                end = await self._cluster.run(record.key, record.ticket, demand, folder)
                 if record.launch is None or end["reason"] == "spawn":
                     break
         finally:

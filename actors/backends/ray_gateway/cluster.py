@@ -18,7 +18,7 @@ class Cluster(Protocol):
     def version(self) -> str:
         """The version of Ray."""
 
-    async def run(self, key: str, ticket: str, demand: Resources) -> Message:
+    async def run(self, key: str, ticket: str, demand: Resources, folder: str) -> Message:
         """Run one task that claims an attempt. Cancelling the call withdraws the task.
 
         Returns the attempt's end in case its keeper hasn't reported one.

@@ -122,6 +122,7 @@ class Gateway:
             record = self.attempts.records[first["key"]]
             state = record.state(first.get("number", record.copies))
             parts = {"output": record.output, "artifacts": record.artifacts, "state": state}
+            parts["folder"] = record.folder
             await _send(channel, parts[first["part"]])
 
     # -- the holder

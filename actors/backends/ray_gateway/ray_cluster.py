@@ -24,7 +24,7 @@ class RayCluster:
         # Retries are JobD's. Ray would replace its worker process after each task that had a GPU.
         self._task = ray.remote(max_retries=0, max_calls=0)(run_attempt)
 
-    async def run(self, key: str, ticket: str, demand: Resources) -> Message:
+    async def run(self, key: str, ticket: str, demand: Resources, folder: str) -> Message:
         """Run one task, whose arguments contain nothing of the job."""
         errors = ray.exceptions
         try:
@@ -33,7 +33,7 @@ class RayCluster:
                 num_cpus=demand["CPU"],
                 num_gpus=demand.get("GPU"),
                 memory=demand.get("memory"),
-            ).remote(*self._address, key, ticket)
+            ).remote(*self._address, key, ticket, folder)
         except ValueError as error:
             return {"reason": "spawn", "detail": f"Ray refuses its resources: {error}"}
         try:

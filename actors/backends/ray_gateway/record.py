@@ -45,6 +45,7 @@ class Record:
         self.log = KeptLog(log_bytes)
         self.output = Blob()
         self.artifacts = Blob()
+        self.folder = Blob()  # the working directory, if a pattern of the artifacts has no match
         self.states = [Blob()]  # the latest whole copy of its saved state, and the changes since
         self.copies = 0
         self.has_last_copy = False  # which its job has left when it ended
@@ -92,6 +93,8 @@ class Record:
                 self.output.append(data)
             case "artifacts":
                 self.artifacts.append(data)
+            case "folder":
+                self.folder.append(data)
             case "draft":
                 self._draft = Blob()
             case "state":
@@ -129,6 +132,8 @@ class Record:
             end["artifacts_error"] = f"its artifacts can't be kept: {self.artifacts.error}"
         if end.get("artifacts_error"):
             self.artifacts = Blob()
+        if self.folder.error:
+            end["folder_error"] = self.folder.error
         if self.output.error:
             self.output_bytes = 0
             why = f"its output can't be kept: {self.output.error}"
@@ -159,7 +164,7 @@ class Record:
     def abandon(self, **end: object) -> None:
         """End it without a word from its keeper, which kills the job when its connection ends."""
         if self.end is None:
-            self.output, self.artifacts = Blob(), Blob()
+            self.output, self.artifacts, self.folder = Blob(), Blob(), Blob()
             self.finish(**end)
         if self.keeper is not None:
             self.keeper.abort()

@@ -90,4 +90,5 @@ class Reporter:
                 end=record.end,
                 output_bytes=record.output_bytes,
                 has_artifacts=bool(record.artifacts.size),
+                has_folder=bool(record.folder.size),
             )

@@ -14,6 +14,7 @@ FOR_WORKER: Final = "worker"
 SECRETS: Final = "secrets"  # the list of its secret files, and those that a container mounts
 ENTRIES: Final = "entries"
 ARCHIVE: Final = "artifacts.tar"
+LEFT_FOLDER: Final = "folder.tar"  # the working directory, from a pool's spool
 MOUNTED: Final = "mounted"  # the kept files of a container of containerd
 IN_ENGINE: Final = "in-engine"  # an empty file: Docker or Podman keeps the working directory
 FROM_IMAGE: Final = "image"  # the id of the image whose directory began `files`; empty meanwhile

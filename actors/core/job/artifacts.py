@@ -207,7 +207,7 @@ def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:
 
 def keeps_folder(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
     """Return whether the user may want to look into the folder of an attempt that ends so."""
-    if not has_own_folder(spec) or exit_.reason == "spawn":
+    if not (has_own_folder(spec) or exit_.left_in) or exit_.reason == "spawn":
         return False
     if is_unmet_check(spec, ending.reason, ending.exit_code):  # they would displace real failures
         return False

@@ -26,6 +26,7 @@ from actors.core.job.artifacts import (
     may_forget_artifacts,
     own_files,
     work_of,
+    works_in_node_folder,
 )
 from actors.core.job.checkpoint import lineage_of, resumed_on
 from actors.core.job.finish import Ending
@@ -71,6 +72,9 @@ class ContentStore(Protocol):
 
     def copy_written(self, selection: Selection, top: Path, check: Check) -> None:
         """Put the written artifacts of an attempt into a directory."""
+
+    def path_warnings(self, folder: str) -> tuple[str, ...]:
+        """Return warnings about the files in a job folder that need its former path."""
 
 
 class JobFolderStore(Protocol):
@@ -152,6 +156,12 @@ class AttemptFolders:
                 return (unreplaced_warning(paths),)
         return ()
 
+    async def path_warnings(self, attempt: str, spec: JobSpec) -> tuple[str, ...]:
+        """Return the warnings of a job that sees its folder at this node's path for it."""
+        if not (spec.is_resumable and works_in_node_folder(spec)) or spec.type == "container":
+            return ()
+        return await self._threads.run(self.contents.path_warnings, self.job_folder_of(attempt))
+
     # -- artifacts across attempts
 
     def with_carried(
@@ -220,7 +230,7 @@ class AttemptFolders:
             return Leftovers(warnings=(discarded_warning(tally),)) if tally.files else None
         try:
             left = Leftovers()
-            if not spec.is_resumable and has_own_folder(spec):
+            if not spec.is_resumable and (has_own_folder(spec) or exit_.left_in):
                 left = await self._leave_own(attempt, spec, exit_, ending)
             if spec.checkpoint is not None:
                 left = await self._leave_shared(attempt, spec, work_ms, ending, left)
@@ -270,7 +280,10 @@ class AttemptFolders:
         if spec.is_resumable:
             is_own = own_files(spec, is_saved=ending.artifacts is not None)
             tallies["folder"] = await self._tally(Selection(folder, _ALL), is_own)
-            warnings = list(await self.resume_warnings(attempt))
+            warnings = [
+                *await self.resume_warnings(attempt),
+                *await self.path_warnings(attempt, spec),
+            ]
             if spec.artifacts and ending.artifacts:  # an earlier job may not have been resumable
                 warnings += await self._stranded(Selection(attempt, spec.artifacts.paths, True))
             left = Leftovers(warnings=tuple(warnings))

@@ -251,7 +251,10 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
     elif not has_own_folder(spec):
         remedy = "JavaScript jobs and commands with a `cwd` leave no folder."
         if spec.placement.pool is not None:
-            remedy = "A job in a pool leaves its folder only if it is resumable (--resumable)."
+            remedy = (
+                "A job in a pool leaves its folder only if it is resumable (--resumable), or "
+                "after an unmatched pattern."
+            )
     elif find_job(view, job_id).noun.state not in TERMINAL:
         remedy = (
             "Wait for the job to end, or read a running task with "

@@ -22,13 +22,13 @@ class Threads:
     def __init__(self):
         self.port, self.idle = 0, []
 
-    async def run(self, key, ticket, demand):
+    async def run(self, key, ticket, demand, folder):
         if "GPU" in demand:
             await asyncio.Event().wait()
         if demand["CPU"] == 13:
             return {"reason": "lost", "detail": "its Ray node was lost"}
         keeper = self.idle.pop() if self.idle else Keeper()
-        detail = await asyncio.to_thread(keeper.run, "127.0.0.1", self.port, key, ticket)
+        detail = await asyncio.to_thread(keeper.run, "127.0.0.1", self.port, key, ticket, folder)
         self.idle += [keeper] * (not keeper.has_ended)
         return {"reason": "lost", "detail": detail}
 

@@ -20,6 +20,7 @@ from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE, End, Hando
 from actors.backends.job_supervisor.pools.trail import Trail, read_trail, write_trail
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.spool import Spawned
+from actors.core.files.work_port import LEFT_FOLDER
 from actors.core.supervisor.supervisor_protocol import ExitReason
 
 _SPAWNED: Final = Spawned(0, 0, None)
@@ -141,6 +142,7 @@ class Pooled:
             attempt.blame(end.reason, "")
         if not self._has_launch and end.reason != "lost":
             attempt.note("the end of its log was left out, because its secrets couldn't be masked")
+        folder = Path(attempt.directory, LEFT_FOLDER)
         attempt.ended(
             end.reason,
             end.detail,
@@ -152,4 +154,5 @@ class Pooled:
             image=end.image,
             artifacts_error=end.artifacts_error,
             lacks_state=self.has_started and not Path(attempt.directory, HAS_LAST_STATE).exists(),
+            left_in=str(folder) if folder.exists() else "",
         )

@@ -25,8 +25,9 @@ _READ_BYTES: Final = 16 * 1024  # as much as `tarfile` copies at once
 class _Stream(io.RawIOBase):
     """A connection as a file, for another thread."""
 
-    def __init__(self, channel: Channel) -> None:
+    def __init__(self, channel: Channel, part: str = "") -> None:
         self._channel = channel
+        self._part = part  # the op of the frames that it writes
         self._loop = asyncio.get_running_loop()
         self._pieces = channel.pieces()
         self._piece = io.BytesIO()
@@ -43,7 +44,7 @@ class _Stream(io.RawIOBase):
         return data or self._piece.read(size)
 
     def write(self, data: Any, /) -> int:
-        self._wait(self._channel.send("artifacts", bytes(data)))
+        self._wait(self._channel.send(self._part, bytes(data)))
         return len(data)
 
 
@@ -83,16 +84,19 @@ def extract(
             (top / member.name).chmod(member.mode | 0o700)
 
 
-async def pack_artifacts(channel: Channel, wanted: Mapping[Path, Sequence[str]]) -> None:
-    """Send the files that match the patterns of each folder. Raises OSError and TarError."""
-    await asyncio.to_thread(_pack, _Stream(channel), wanted)
+async def send_matches(
+    channel: Channel, part: str, wanted: Mapping[Path, Sequence[str]]
+) -> list[str]:
+    """Send the matches in each folder, and return their paths. Raises OSError and TarError."""
+    return await asyncio.to_thread(_pack, _Stream(channel, part), wanted)
 
 
-def _pack(stream: _Stream, wanted: Mapping[Path, Sequence[str]]) -> None:
+def _pack(stream: _Stream, wanted: Mapping[Path, Sequence[str]]) -> list[str]:
     with tarfile.open(fileobj=stream, mode="w|", bufsize=PIECE_BYTES) as archive:
         for top, patterns in wanted.items():
             if top.is_dir() and not top.is_symlink():  # else the job has removed its own directory
                 _add_matches(archive, top, Patterns(patterns))
+        return archive.getnames()
 
 
 def _add_matches(archive: tarfile.TarFile, top: Path, patterns: Patterns) -> None:

@@ -49,6 +49,7 @@ from actors.backends.ray_gateway.worker.process import Process
 from actors.backends.regular_copies import copy_regularly
 from actors.core.python.variables import CONVERT
 from actors.core.supervisor.machine_variables import machine_variables
+from actors.folders.environments import moved_warnings
 from actors.folders.uv_program import find_uv
 from actors.limits import PYTHON_INSTALL_S
 
@@ -154,6 +155,7 @@ class Attempt:
 
     async def _run(self) -> None:
         launch = self._launch
+        moved = moved_warnings(self._home.cwd) if self._home.state and not launch["cwd"] else ()
         try:
             argv = await self._command()
             stdin = self._environment.get("JOBD_INPUT") if launch["stdin_input"] else None
@@ -162,6 +164,8 @@ class Attempt:
             self._report_end(self._cause or _not_started(error))
             return
         self._channel.post("started")
+        for warning in moved:
+            await self._wrote(_STDERR, f"jobd: {warning}\n".encode())
         helpers = [asyncio.create_task(self._enforce_limits())]
         if (state := self._home.state) is not None and state.every_s:
             helpers.append(asyncio.create_task(copy_regularly(state, state.every_s)))
@@ -174,7 +178,13 @@ class Attempt:
         if not self._cause and (damage := await self._home.dataset_damage()):
             end |= {"reason": "spawn", "obstacle": "files", "detail": damage}
         output_bytes = await self._send_output()
-        self._report_end(end | {"artifacts_error": await self._send_artifacts(end)}, output_bytes)
+        end["artifacts_error"] = await self._send_artifacts(end)
+        try:
+            if not (self._cause or end["artifacts_error"]):
+                await self._home.send_folder()
+        except (OSError, tarfile.TarError, RecursionError) as error:
+            end["folder_error"] = str(error)
+        self._report_end(end, output_bytes)
 
     def _report_end(self, end: Message, output_bytes: int = 0) -> None:
         self._channel.post("ended", end=end, output_bytes=output_bytes)

@@ -16,9 +16,10 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from actors.backends.ray_gateway.wire import Channel, Launch, archives_of
-from actors.backends.ray_gateway.worker.archives import extract, pack_artifacts, receive_archive
+from actors.backends.ray_gateway.worker.archives import extract, receive_archive, send_matches
 from actors.backends.ray_gateway.worker.datasets import CachedDataset
 from actors.backends.ray_gateway.worker.saved_state import SavedState
+from actors.core.files.patterns import Patterns
 from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULT_FILES, RESULTS
 from actors.folders.removing import remove_tree
 from actors.folders.state_archive import CHECKPOINT, WORK
@@ -39,6 +40,7 @@ class Home:
         self._work = path / WORK
         self._datasets = list(map(CachedDataset, launch.get("datasets", ())))
         self._secrets: list[Path] = []
+        self._sent: list[str] = []  # the paths of the artifacts
         self.in_use = ExitStack()
 
     async def fill(self, given: bytes) -> None:
@@ -97,7 +99,12 @@ class Home:
         if has_succeeded and (self.path / RESULT_FILES).exists():
             wanted[self.path] = [RESULT_FILES]
         if wanted:
-            await pack_artifacts(self._channel, wanted)
+            self._sent = await send_matches(self._channel, "artifacts", wanted)
+
+    async def send_folder(self) -> None:
+        """Send the working directory too, if a pattern of the artifacts has matched nothing."""
+        if not self._launch["cwd"] and Patterns(self._launch["artifacts"]).unmatched(self._sent):
+            await send_matches(self._channel, "folder", {self._work: ["."]})
 
     def remove(self) -> None:
         """Delete the directory, and release the datasets and the environment."""

@@ -38,12 +38,12 @@ class Keeper:
             start_new_session=True,
         )
 
-    def run(self, host: str, port: int, key: str, ticket: str) -> str:
+    def run(self, host: str, port: int, key: str, ticket: str, folder: str) -> str:
         """Return once nothing of an attempt is left, with the reason if it may have been lost."""
         requests, answers = self._process.stdin, self._process.stdout
         assert requests is not None, "it is a pipe"
         assert answers is not None, "it is a pipe"
-        home = _new_home(key)
+        home = _new_home(folder)
         # Ray sets variables such as CUDA_VISIBLE_DEVICES and OMP_NUM_THREADS for each task.
         devices = {name: value for name, value in os.environ.items() if "_VISIBLE_" in name}
         threads = {name: value for name, value in os.environ.items() if "_NUM_THREADS" in name}
@@ -80,9 +80,9 @@ class Keeper:
         self._process.communicate()
 
 
-def _new_home(key: str) -> str:
-    """Give all attempts of a task the same path if it is free, because checkpoints record paths."""
-    home = Path(tempfile.gettempdir(), "-".join(["jobd", *key.split("/")[1:-1]]))
+def _new_home(folder: str) -> str:
+    """Give all users of a job folder the same path if it is free, because files record paths."""
+    home = Path(tempfile.gettempdir(), "-".join(["jobd", *folder.split("/")[1:-1]]))
     try:
         home.mkdir(0o700)
     except OSError:
@@ -93,8 +93,8 @@ def _new_home(key: str) -> str:
 _keeper: Final = cache(Keeper)
 
 
-def run_attempt(host: str, port: int, key: str, ticket: str) -> str:
+def run_attempt(host: str, port: int, key: str, ticket: str, folder: str) -> str:
     """Claim an attempt from the gateway and run it. Returns the reason if it may have been lost."""
     if _keeper().has_ended:
         _keeper.cache_clear()
-    return _keeper().run(host, port, key, ticket)
+    return _keeper().run(host, port, key, ticket, folder)

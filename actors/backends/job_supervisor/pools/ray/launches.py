@@ -15,6 +15,7 @@ from actors.backends.chunk_store import ChunkReader
 from actors.backends.job_supervisor.environment import JOB_DEFAULTS
 from actors.backends.job_supervisor.pools.held_state import HeldState
 from actors.backends.job_supervisor.pools.port import Handover
+from actors.backends.job_supervisor.spool import attempt_of
 from actors.backends.job_supervisor.work_files import archive_of, entries_of
 from actors.backends.ray_gateway import wire
 from actors.core.files.layout import CONTAINER_WORK
@@ -64,6 +65,7 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
         "has_result_files": bool(pool.results),
         "secret_files": launch.secret_files,
         "datasets": [cast("wire.Dataset", msgspec.structs.asdict(each)) for each in pool.datasets],
+        "folder": attempt_of(Path(launch.folder or launch.checkpoint).parent.name) or key,
         "state": _state(handover, pool) if launch.checkpoint else None,
     }
 

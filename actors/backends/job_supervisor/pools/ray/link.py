@@ -38,7 +38,7 @@ from actors.backends.ray_gateway.wire import (
     cancel,
     in_pieces,
 )
-from actors.core.files.work_port import ARCHIVE
+from actors.core.files.work_port import ARCHIVE, LEFT_FOLDER
 from actors.core.supervisor.launch import InPool
 from actors.errors import JobdError
 from actors.limits import OUTPUT_BYTES
@@ -241,6 +241,17 @@ class Link:
             except CopyError as error:
                 why = f"its artifacts can't be stored on the node: {error}"
                 end = end._replace(artifacts_error=why)
+        folder_error = message["end"].get("folder_error")
+        try:
+            if message.get("has_folder") and not folder_error:
+                folder = partial(
+                    incoming, Path(handover.directory, LEFT_FOLDER), keeps_reserve=True
+                )
+                await self._download(handover.key, "folder", folder)
+        except CopyError as error:
+            folder_error = error
+        if folder_error:
+            self._events.noted(handover.key, f"its folder can't be kept: {folder_error}")
         state_error = message["end"].get("state_error")
         try:
             await self._store_state(handover)
