@@ -95,7 +95,8 @@ def running_attempt(view: View, job_id: str, task: int) -> str:
         if entry.noun.pool:
             raise Conflict(
                 f"job {job_id} runs in the pool {entry.noun.pool}, which tunnels can't reach",
-                remedy="Use the pool's own tools, or run the job on a node.",
+                remedy="Use the pool's own tools, or run the job on a node. On Kubernetes, the "
+                f"name of its Pod starts with jobd-{job_id.lower()}.",
             )
         return key
     remedy = f"`jobctl job why {job_id}` explains why."

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.problems import Path, Problems
+from actors.core.supervisor.pools.kubernetes import POD_FOLDER, unkept_start
 from actors.core.supervisor.pools.settings import KINDS
 
 _CHOOSES_GPUS: Final = "the pool chooses whole GPUs, so give only their number"
@@ -62,10 +63,16 @@ def pool_hints(written: Values) -> list[str]:
 
 
 def pool_warnings(written: Values) -> Iterator[tuple[Path, str]]:
-    """Yield a warning for each hint that asks for something."""
+    """Yield a warning for each hint that asks for something, and for saves that a Pod loses."""
     asked = [key for key in pool_hints(written) if _at(written, key)]
     for key in ["durable"] if "durable" in asked else asked:
         yield tuple(key.split(".")), _HINTS[key]
+    if all(_at(written, key) for key in ("placement.pool", "image", "checkpoint.folder")):
+        files = written["files"] if type(written.get("files")) is list else ()
+        is_sent = any(not str(_at(each, "target")).startswith("/") for each in files)
+        default = POD_FOLDER if is_sent or written.get("artifacts") else None
+        if warning := unkept_start(written.get("cwd") or default):
+            yield ("checkpoint", "folder"), warning
 
 
 def take_pool(written: Values, values: Values, type_: str, problems: Problems) -> None:

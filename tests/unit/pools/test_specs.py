@@ -100,6 +100,25 @@ def test_a_hint_is_accepted_with_a_warning(keys, executor, warned):
 
 
 @pytest.mark.parametrize(
+    ("keys", "warns"),
+    [
+        ({}, True),
+        ({"cwd": "/app", "artifacts": ["model"]}, True),
+        ({"files": [{"secret": "key", "target": "/etc/key"}]}, True),
+        ({"artifacts": ["model"]}, False),
+        ({"cwd": "/jobd/work/src"}, False),
+        ({"checkpoint": {}}, False),
+        ({"placement": {}}, False),
+    ],
+)
+def test_a_resumable_pod_that_starts_outside_its_folder_gets_a_warning(keys, warns):
+    warnings = []
+    spec = CONTAINER | {"checkpoint": {"folder": True}} | keys
+    parsed(spec, partial(parse_job, warnings=warnings))
+    assert ["keeps only /jobd/work" in each.message for each in warnings] == [True] * warns
+
+
+@pytest.mark.parametrize(
     "keys",
     [
         {"files": [{"secret": "key"}]},
