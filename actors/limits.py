@@ -920,7 +920,10 @@ KUBERNETES_TRANSFERS: Final = 16
 # After `kill_grace`, an evicted Pod waits this long for JobD to fetch the job's checkpoint. Then
 # the job continues from an earlier copy.
 KUBERNETES_RESCUE_S: Final = 300
-# How often in a row a copy between a node and a pool may break midway. Then the attempt fails.
+# A finished Pod whose files can't be fetched stays this long, while JobD tries again. Then the
+# files are lost.
+KUBERNETES_FETCH_S: Final = 1800
+# How often in a row a copy between a node and a pool may break midway. Then the copy has failed.
 POOL_COPY_TRIES: Final = 5
 # Logs of a pool's Pods that are followed at once. Further logs are polled.
 KUBERNETES_LOG_STREAMS: Final = 128

@@ -104,6 +104,8 @@ class Holder:
     def waiting(self, key, text):
         self.waits[key] = text
 
+    missing = waiting
+
     def started(self, key, ran_ms=0):
         self.ran_ms[key] = ran_ms
 

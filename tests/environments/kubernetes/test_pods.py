@@ -7,6 +7,7 @@ import pytest
 from actors.backends.job_supervisor.pools.port import CTRL_C_KILL
 from actors.core.supervisor.launch import SecretValues
 from tests.environments.kubernetes.holder import KILL_SIDECAR, WITHOUT_SHELL, launch_of
+from tests.environments.pools.kubernetes_engine import IMAGE
 from tests.integration.node_process import until
 
 pytestmark = pytest.mark.timeout(400)
@@ -198,6 +199,7 @@ def test_a_quota_delays_a_job_or_says_what_it_requires(holder, cluster):
         until(lambda: cluster.items("quota")[0]["status"].get("used"))
         key, unbounded = holder.run("true", cpu_milli=200), holder.run("true")
         holder.await_wait(key, "exceeded quota: small")
+        assert "can never fit" in holder.waits[key]
         assert "set `resources.cpu`" in holder.end_of(unbounded).detail
     finally:
         cluster.kubectl("delete", "quota", "small")
@@ -230,6 +232,24 @@ def test_pods_without_root_meet_the_restricted_standard(holder, cluster):
     finally:
         cluster.kubectl(*level, "pod-security.kubernetes.io/enforce=baseline")
     assert (holder.directory(user) / "output").read_text() == "1000\n"
+
+
+def test_a_file_of_another_user_does_not_cost_the_others(hold, tmp_path):
+    script = "mkdir -p $0; chown -R 1000 /v/root; umask 077; echo x >$0/alien"
+    other = {
+        "name": "other",
+        "image": IMAGE,
+        "command": ["sh", "-ec", script, "/v/root/jobd/checkpoint"],
+        "volumeMounts": [{"name": "jobd", "mountPath": "/v"}],
+        "securityContext": {"runAsUser": 0},
+    }
+    holder = hold(pod_template={"spec": {"initContainers": [other]}})
+    key = holder.run(
+        "echo 1 >/checkpoint/a; echo 2 >/checkpoint/z", user="1000", **saving(tmp_path)
+    )
+    assert holder.end_of(key)[:3] == ("exit", "", 0)
+    assert sorted(each.name for each in (tmp_path / "checkpoint").iterdir()) == ["a", "z"]
+    assert holder.notes[key] == ["its copy lacks unreadable files: checkpoint/alien"]
 
 
 def test_a_misspelled_field_of_the_template_is_named(hold):

@@ -11,35 +11,14 @@ from actors.backends.job_supervisor.pools import copying
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
-from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE
 from actors.core.supervisor.launch import Launch, Work
-from actors.folders.archives import TAR_END, tar_header
 from tests.support.small_disk import shrink_disk
+from tests.unit.kubernetes.pod_exec import PIECE, Exec
 
 POD = SimpleNamespace(path="pod")
-PIECE = bytes(100 * 1024)
 CUT = RejectedError(502, "`exec` was disconnected before its command ended")
-
-
-class Exec:
-    """Stands for a Pod with the file `out`. Each copy first meets the next of the `breaks`."""
-
-    def __init__(self, *breaks):
-        self.breaks = list(breaks)
-
-    async def execute(self, path, query, stdin, take, silent_s):
-        if ("command", "list") in query:
-            await take(b"./out\0")
-            return 0, ""
-        list(stdin)
-        await take(tar_header(FileEntry("out", "file", 20 * len(PIECE))))
-        if self.breaks:
-            raise self.breaks.pop()
-        for piece in (*[PIECE] * 20, TAR_END):
-            await take(piece)
-        return 0, ""
 
 
 @pytest.fixture(autouse=True)

@@ -136,6 +136,30 @@ def test_a_template_adds_to_the_pod_and_stays_unchanged():
     assert json.dumps(template) == before
 
 
+@pytest.mark.parametrize(
+    ("context", "user", "borrows", "is_named"),
+    [
+        ({}, None, True, False),
+        ({}, "0", False, False),
+        ({}, "1000", True, True),
+        ({"runAsNonRoot": True}, None, True, True),
+    ],
+)
+def test_the_sidecar_has_the_user_of_the_job(context, user, borrows, is_named):
+    template = {"spec": {"securityContext": context}}
+    spec = spec_of([FileEntry("jobd/work/a")], template, user=user, container={"image": "mine"})
+    (job, sidecar), init = spec["containers"], spec["initContainers"][-1]
+    for helper in (init, sidecar):
+        assert (helper["image"] == "mine") == borrows
+        assert helper["securityContext"].get("runAsUser") == (user and int(user))
+    assert ("/etc/passwd" in str(job["volumeMounts"])) == is_named
+
+
+def test_only_a_pod_with_a_gpu_tolerates_gpu_nodes():
+    assert [each["key"] for each in spec_of(gpus=1)["tolerations"]] == ["nvidia.com/gpu"]
+    assert not spec_of()["tolerations"]
+
+
 def test_files_with_absolute_targets_hide_as_little_as_possible():
     folders = ["etc", "jobd/work", "srv/app", "srv/app/lib"]
     files = ["etc/app.conf", "jobd/work/a", "bin/tool", "srv/app/a", "srv/app/lib/b"]
@@ -168,6 +192,12 @@ def test_only_the_outermost_matches_are_packed():
     assert matches.names == [b"./out", b"./outer/b.pt"]
     matches.feed(b"./a\nb.pt\0./a\nb.pt/c\0")
     assert (len(matches.names), matches.unpackable) == (2, ["a\nb.pt"])
+
+
+def test_a_pattern_inside_another_match_counts_as_matched():
+    matches = Matches(["out", "out/*.pt", "modle"])
+    matches.feed(b"./out\0./out/a.pt\0./model\0")
+    assert matches.unmatched == ("modle",)
 
 
 def test_the_guides_role_has_exactly_the_permissions_that_are_checked():

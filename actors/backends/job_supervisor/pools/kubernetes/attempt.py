@@ -8,6 +8,7 @@ The task looks at the Pod and takes the next step, so any holder can continue at
     waiting                  report why, and copy the files in; delete it if it can never start
     running                  follow its log, and pass on a kill
     its job has ended        read the rest of the log, fetch output and artifacts, report the result
+    its files can't be read  keep the Pod, and try again for `KUBERNETES_FETCH_S`
     being evicted            send its stop plan, and fetch its saved state once its job has stopped
     deleted, evicted, gone   the attempt is lost; `witness.py` says whether its job never ran
 
@@ -28,6 +29,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from actors import limits
 from actors.backends.job_supervisor.attempt import NEVER
 from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.kubernetes import outcome, signals
@@ -44,14 +46,15 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS, SIDECAR, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState, state_for_pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
-from actors.backends.job_supervisor.pools.kubernetes.script import mount_points
+from actors.backends.job_supervisor.pools.kubernetes.script import ROOT, TOP, mount_points
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
 from actors.backends.job_supervisor.pools.port import CTRL_C_KILL, End, Events, Handover
 from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.listing import FileEntry
-from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.core.files.work_port import LEFT_FOLDER
+from actors.core.supervisor.pools.kubernetes import KubernetesSettings, unkept_start
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.errors import JobdError
 
@@ -103,6 +106,7 @@ class PodAttempt:
         self._warnings_at = NEVER
         self._failing_since = NEVER
         self._has_complained = False
+        self._unfetched: tuple[float, _Stop | None] | None = None  # at the first failed fetch
         self._log: PodLog | None = None
         self._state: PodState | None = None
 
@@ -171,15 +175,16 @@ class PodAttempt:
         job = pod.container(JOB).state
         if (since := job.running or job.terminated) and since.started_at and self._log is None:
             self._started(pod, since.started_at.timestamp())
-        if outcome.has_result(pod):
-            return await self._collect(pod)
-        if self._state is not None and outcome.is_leaving(pod, self._cluster.api.now()):
+        now, is_expired = self._cluster.api.now(), self._ended_as is not None
+        if self._state is not None and outcome.is_leaving(pod, now, is_expired=is_expired):
             await self._send_plan(pod, self._launch.kill_grace_ms / 1000)
             await self._state.rescue()
             return _RESCUE_S
+        if outcome.has_result(pod):
+            return await self._collect(pod)
         if outcome.awaits_cause(pod) and self._stop is None:
             return _LOOK_S
-        if pod.is_over or job.terminated or outcome.is_overdue(pod, self._cluster.api.now()):
+        if pod.is_over or job.terminated or outcome.is_overdue(pod, now):
             return await self._lost(pod)
         if pod.metadata.deletion_timestamp is not None:
             return _LOOK_S
@@ -248,6 +253,8 @@ class PodAttempt:
         await self._cluster.holding.confirm()
         await self._cluster.pods.release(pod)
         self._is_released = True
+        if self._launch.folder and (warning := unkept_start(self._launch.cwd)):
+            self._cluster.events.noted(self._key, warning)
         return 0
 
     def _commit_to(self, pod: Pod) -> End | None:
@@ -356,26 +363,56 @@ class PodAttempt:
         sidecar = pod.container(SIDECAR).state
         if not sidecar.running and not sidecar.terminated:
             return outcome.obstacle(pod) or NEVER
-        cause = artifacts_error = ""
+        cause = state_error = output_error = ""
         if sidecar.running and self._state is not None:
-            await self._state.fetch_last()
+            state_error = await self._state.fetch_last()
         if sidecar.running:
             output = Path(self._handover.directory, "output")
             try:
                 cause = await self._transfers.fetch_result(pod, self._launch, output)
             except (CopyError, OSError) as error:
-                await self._finish_log()
-                return End("lost", f"its output can't be copied out of its Pod: {error}")
-        if (work := self._launch.work) is not None and work.artifacts:
-            try:
-                if not sidecar.running:
-                    raise CopyError("its sidecar was killed")
-                await self._transfers.fetch_artifacts(pod, work, mount_points(self._launch))
-            except (CopyError, OSError) as error:
-                why = getattr(error, "strerror", None) or error
-                artifacts_error = f"its artifacts can't be copied out of its Pod: {why}"
+                output_error = _uncopied("output", error)
+        artifacts_error = await self._fetch_artifacts(pod, was_stopped=bool(cause))
         await self._finish_log()
-        return outcome.result(pod, self._launch, cause)._replace(artifacts_error=artifacts_error)
+        problem = state_error or output_error or artifacts_error
+        if problem and sidecar.running and (pause_s := self._pause_after(pod, problem)):
+            return pause_s
+        end = (
+            End("lost", output_error) if output_error else outcome.result(pod, self._launch, cause)
+        )
+        return end._replace(artifacts_error=artifacts_error)
+
+    async def _fetch_artifacts(self, pod: Pod, *, was_stopped: bool) -> str:
+        """Fetch the artifacts or return why not. If a pattern has no match, add the folder."""
+        if (work := self._launch.work) is None or not work.artifacts:
+            return ""
+        try:
+            if not pod.container(SIDECAR).state.running:
+                raise CopyError("its sidecar was killed")
+            all_match = await self._transfers.fetch_artifacts(pod, work, mount_points(self._launch))
+        except (CopyError, OSError) as error:
+            return _uncopied("artifacts", error)
+        try:
+            if not (all_match or was_stopped):
+                await self._transfers.fetch_folder(pod, Path(self._handover.directory, LEFT_FOLDER))
+        except (CopyError, OSError) as error:
+            self._cluster.events.noted(self._key, _uncopied("folder", error))
+        return ""
+
+    def _pause_after(self, pod: Pod, problem: str) -> float:
+        """Return the time until the next try to fetch a Pod's files, or 0 to give them up."""
+        now, most_s = time.monotonic(), limits.KUBERNETES_FETCH_S
+        if self._unfetched is None:
+            self._unfetched = now, self._stop
+            text = (
+                f"{problem}; JobD tries again for {most_s // 60} minutes, and meanwhile the Pod "
+                f"{pod.metadata.name} has the files in {TOP}/{ROOT}jobd of its container {SIDECAR}"
+            )
+            self._cluster.events.noted(self._key, text)
+            self._cluster.events.missing(self._key, text)
+        since, stop = self._unfetched
+        pause_s = min(max(_LOOK_S, (now - since) / 2), since + most_s - now)
+        return max(0, pause_s) if stop == self._stop else 0  # a new kill ends the wait
 
     async def _finish_log(self) -> None:
         if self._log is not None and self._seen is not None:
@@ -390,3 +427,7 @@ class PodAttempt:
         end = self._ended_as or outcome.loss(pod or self._seen, is_gone=pod is None)
         is_unstarted = end.reason == "lost" and self._witness.never_ran
         return end._replace(obstacle=NOT_STARTED) if is_unstarted else end
+
+
+def _uncopied(part: str, error: Exception) -> str:
+    return f"its {part} can't be copied out of its Pod: {getattr(error, 'strerror', None) or error}"

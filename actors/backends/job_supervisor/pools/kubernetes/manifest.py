@@ -4,7 +4,9 @@
     job              the job's own image and command
     sidecar          records the log, stops the job, and stays until JobD has fetched all files
 
-The init container also proves that the sidecar's image can be pulled, before the job starts.
+Only a process in the job's image has the image's user. So if the user matters, the init container
+and the sidecar run in that image too, with BusyBox's programs, which a first container lends them.
+Either way, the sidecar's image is pulled before the job starts.
 """
 
 from __future__ import annotations
@@ -30,6 +32,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
     POOL_LABEL,
     SIDECAR,
     SIGNPOST_ANNOTATION,
+    TOOLS,
     Pod,
 )
 from actors.core.files.layout import CONTAINER_WORK
@@ -45,6 +48,11 @@ _VOLUME: Final = "jobd"
 _FILES_VOLUME: Final = "jobd-secrets"
 _FILE: Final = "file."  # begins the keys of secret files, which no variable can have
 _NOBODY: Final = 65534
+_GPU: Final = "nvidia.com/gpu"
+_USERS: Final = "/etc/passwd"
+_LENT: Final = {"/bin": "tools/bin", "/lib": "tools/lib", "/lib64": "tools/lib"}
+_NO_GPUS: Final = {"NVIDIA_VISIBLE_DEVICES": "void"}  # NVIDIA's images would see all of them
+_FOR_TOOLS: Final = {"PATH": "/bin", "LD_LIBRARY_PATH": "/lib", "LD_PRELOAD": ""} | _NO_GPUS
 _PULL_POLICIES: Final = {"always": "Always", "missing": "IfNotPresent", "never": "Never"}
 _SIDECAR_RESOURCES: Final = {
     "requests": {"cpu": "10m", "memory": "16Mi"},
@@ -94,20 +102,29 @@ def pod_manifest(
     template = _merged({"metadata": _METADATA_DEFAULTS, "spec": _DEFAULTS}, settings.pod_template)
     given = {each["name"]: each for each in template["spec"].pop("containers", ())}
     spec = _merged(template["spec"], _pod_spec(name, launch, container))
-    job, helper = _confined(spec["securityContext"])
-    job = _merged(job, given.get(JOB, {}), _job(name, key, launch, container, entries))
+    job = _merged(given.get(JOB, {}), _job(name, key, launch, container, entries))
+    user = _user_in(spec["securityContext"] | job.get("securityContext", {}))
+    job = _merged(_confined(user), job)
     job.setdefault("lifecycle", {}).setdefault("preStop", _holding_back(launch))
     signpost = f"[jobd] the output continues in `kubectl logs {name} -c {SIDECAR}`"
     may_redirect = launch.pool is not None and launch.pool.level >= _REDIRECT_LEVEL
     redirected, text = _redirected(job, signpost) if may_redirect else ({}, "")
-    helper = _merged(helper, _helper(settings), given.get(SIDECAR, {}))
+    helper = _merged(
+        _confined(user), {"securityContext": user}, _helper(settings), given.get(SIDECAR, {})
+    )
+    lenders = []
+    if _is_rootless(user) or ("runAsUser" not in user and (entries or launch.checkpoint)):
+        lenders, helper = [_lender(helper)], _in_image_of(job, helper)
+    # Root has a name already, and `useradd` can't replace a mounted file.
+    if _is_rootless(user) and all(each["mountPath"] != _USERS for each in job["volumeMounts"]):
+        job["volumeMounts"].append(_mount(_USERS, script.USERS))
     waits = "yes" if entries or launch.checkpoint or launch.input_json is not None else ""
     init = helper | {"name": INIT, "command": _literal(script.command("prepare", waits, text))}
     guard = helper | {
         "name": SIDECAR,
         "command": _literal(_guard(launch, records=bool(redirected))),
     }
-    spec["initContainers"] = [*spec.get("initContainers", ()), init]
+    spec["initContainers"] = [*spec.get("initContainers", ()), *lenders, init]
     spec["containers"] = [job | redirected, guard]
     own = {
         "name": name,
@@ -156,6 +173,7 @@ def _pod_spec(name: str, launch: Launch, container: Container) -> Json:
         {"name": volume, "emptyDir": {"medium": "Memory", "sizeLimit": str(size)}}
         for volume, _, size in _in_memory(container)
     ]
+    has_gpu = bool(launch.pool and launch.pool.gpus)
     rescue_s = limits.KUBERNETES_RESCUE_S if launch.checkpoint else 0
     # The files belong to root, and the image may have any user.
     secret = {"secretName": name, "defaultMode": 0o600 if ids.get("runAsUser") == 0 else 0o644}
@@ -166,6 +184,7 @@ def _pod_spec(name: str, launch: Launch, container: Container) -> Json:
         "shareProcessNamespace": True,
         "terminationGracePeriodSeconds": math.ceil(launch.kill_grace_ms / 1000) + rescue_s,
         "securityContext": ids,  # for all containers, so that the sidecar may signal the job
+        "tolerations": [{"key": _GPU, "operator": "Exists", "effect": "NoSchedule"}] * has_gpu,
         "hostAliases": [{"ip": address, "hostnames": [host]} for host, _, address in hosts],
         "imagePullSecrets": [{"name": name}] if container.login.by_variable else [],
         "volumes": [{"name": _VOLUME, "emptyDir": {}}, *in_memory, *secrets],
@@ -182,13 +201,44 @@ def _in_memory(container: Container) -> list[tuple[str, str, int]]:
     return [(f"jobd-memory-{i}", path, size) for i, (path, size) in enumerate(sizes.items())]
 
 
-def _confined(pod: Json) -> tuple[Json, Json]:
-    """Return the defaults of the job and of the sidecar: `restricted`, unless they run as root."""
-    if not (pod.get("runAsUser") or pod.get("runAsNonRoot")):
-        return _CONTAINER_DEFAULTS, _CONTAINER_DEFAULTS
+def _user_in(context: Json) -> Json:
+    """Return the fields of a security context that choose the user."""
+    return {field: value for field, value in context.items() if field.startswith("runAs")}
+
+
+def _is_rootless(user: Json) -> bool:
+    return bool(user.get("runAsUser") or user.get("runAsNonRoot"))
+
+
+def _confined(user: Json) -> Json:
+    """Return the defaults of a container: `restricted`, unless it may run as root."""
     without_root = {"runAsNonRoot": True, "capabilities": {"drop": ["ALL"]}}
-    job = _merged(_CONTAINER_DEFAULTS, {"securityContext": without_root})
-    return job, _merged(job, {"securityContext": {"runAsUser": pod.get("runAsUser", _NOBODY)}})
+    return _merged(
+        _CONTAINER_DEFAULTS, {"securityContext": without_root if _is_rootless(user) else {}}
+    )
+
+
+def _lender(helper: Json) -> Json:
+    """Return the container that copies BusyBox into the Pod's volume."""
+    anyone = {"runAsUser": _NOBODY} if _is_rootless(helper["securityContext"]) else {}
+    own = {"name": TOOLS, "command": _literal(script.command("lend_tools"))}
+    return _merged({"securityContext": anyone}, helper) | own
+
+
+def _in_image_of(job: Json, helper: Json) -> Json:
+    """Return a helper that has the user of the job's image, but none of its programs."""
+    own = {
+        "image": job["image"],
+        "imagePullPolicy": job["imagePullPolicy"],
+        "workingDir": "/",
+        "env": [{"name": name, "value": value} for name, value in _FOR_TOOLS.items()],
+        "volumeMounts": [_mount(path, source) for path, source in _LENT.items()],
+    }
+    return _merged(helper, own)
+
+
+def _mount(path: str, source: str) -> Json:
+    return {"name": _VOLUME, "mountPath": path, "subPath": source}
 
 
 def _job(
@@ -197,12 +247,11 @@ def _job(
     wanted = {
         "cpu": launch.cpu_milli and f"{launch.cpu_milli}m",
         "memory": launch.memory_bytes,
-        "nvidia.com/gpu": launch.pool and launch.pool.gpus,
+        _GPU: launch.pool and launch.pool.gpus,
     }
     amounts = {resource: str(amount) for resource, amount in wanted.items() if amount}
     mounts: list[Json] = [
-        {"name": _VOLUME, "mountPath": f"/{path}", "subPath": script.ROOT + path}
-        for path in ("jobd", *_mounted(entries))
+        _mount(f"/{path}", script.ROOT + path) for path in ("jobd", *_mounted(entries))
     ]
     mounts += [{"name": volume, "mountPath": path} for volume, path, _ in _in_memory(container)]
     mounts += [
@@ -211,7 +260,7 @@ def _job(
     ]
     if launch.checkpoint:
         source, path = f"{script.ROOT}jobd/{CHECKPOINT}", launch.environment["JOBD_CHECKPOINT"]
-        mounts.append({"name": _VOLUME, "mountPath": path, "subPath": source})
+        mounts.append(_mount(path, source))
     entrypoint, command = container.entrypoint, container.command
     if entrypoint == ():  # to Kubernetes, an empty list means the image's own
         entrypoint, command = command, None
@@ -285,8 +334,8 @@ def _environment(name: str, key: str, launch: Launch) -> list[Json]:
     own = {"JOBD_OUTPUT": "/jobd/output", "JOBD_ATTEMPT_KEY": key}
     if launch.input_json is not None:
         own["JOBD_INPUT"] = f"/{script.INPUT}"
-    if not (launch.pool and launch.pool.gpus):  # NVIDIA's images would see all GPUs of their node
-        own["NVIDIA_VISIBLE_DEVICES"] = "void"
+    if not (launch.pool and launch.pool.gpus):
+        own |= _NO_GPUS
     secrets = {
         variable: {"valueFrom": {"secretKeyRef": {"name": name, "key": variable}}}
         for variable in launch.secrets.by_variable

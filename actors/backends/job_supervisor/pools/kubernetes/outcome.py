@@ -15,7 +15,14 @@ from typing import Final
 
 from actors.backends.job_supervisor.containers.problems import cannot
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
-from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, SIDECAR, Phase, Pod
+from actors.backends.job_supervisor.pools.kubernetes.pod import (
+    INIT,
+    JOB,
+    SIDECAR,
+    TOOLS,
+    Phase,
+    Pod,
+)
 from actors.backends.job_supervisor.pools.port import End
 from actors.core.supervisor.launch import Launch
 
@@ -34,6 +41,7 @@ _BAD_PROGRAM: Final = re.compile(  # in the words of runc and of crun
 _OWN_STORAGE: Final = re.compile(
     "ephemeral local storage usage exceeds|local ephemeral storage limit|Usage of EmptyDir volume"
 )
+_UNUSED_QUOTA: Final = re.compile(r"used: (\S+?=0,)+ limited: ")
 _UNKNOWN_ENDS: Final = ("ContainerStatusUnknown", "Unknown")
 _UNREPORTED_S: Final = 30.0  # after the grace period of a deletion, its node counts as lost
 
@@ -54,6 +62,9 @@ def rejection(error: RejectedError) -> End | str:
     """Return the end of an attempt whose Pod or Secret is rejected, or the text for its wait."""
     text = str(error)
     if "exceeded quota" in text:
+        if _UNUSED_QUOTA.search(text):
+            remedy = "ask for less, because its sidecar counts too, or raise the quota"
+            return f"its Pod can never fit into the namespace's quota: {text}; {remedy}"
         return f"the namespace's quota has no room for it yet: {text}"
     is_early = "status unknown for quota" in text or 'serviceaccount "default" not found' in text
     if error.status not in (400, 403, 404, 413, 422) or is_early:
@@ -68,10 +79,11 @@ def rejection(error: RejectedError) -> End | str:
 
 def obstacle(pod: Pod) -> End | None:
     """Return the end of an attempt whose job can't start, although the kubelet keeps trying."""
+    in_sidecar_image = (TOOLS,) if pod.container(TOOLS).name else (INIT, SIDECAR)
     for container in pod.status.containers:
         waiting = container.state.waiting or Phase()
         is_bad_pull = waiting.reason in _PULL_FAILURES and not _NO_VERDICT.search(waiting.message)
-        if container.name in (INIT, SIDECAR) and (is_bad_pull or waiting.reason in _BAD_NAMES):
+        if container.name in in_sidecar_image and (is_bad_pull or waiting.reason in _BAD_NAMES):
             return _without_sidecar(waiting.message)
         if is_bad_pull:
             error = cannot(f"the image {container.image} can't be pulled", waiting.message)
@@ -109,10 +121,15 @@ def is_overdue(pod: Pod, now: float) -> bool:
     return deadline is not None and now > deadline.timestamp() + _UNREPORTED_S
 
 
-def is_leaving(pod: Pod, now: float) -> bool:
-    """Return whether a Pod is being deleted, but its sidecar may still respond."""
-    is_deleted = pod.metadata.deletion_timestamp is not None and not is_overdue(pod, now)
-    return is_deleted and not pod.is_over and pod.container(SIDECAR).state.running is not None
+def is_leaving(pod: Pod, now: float, *, is_expired: bool = False) -> bool:
+    """Return whether a Pod is deleted or past its deadline, but its sidecar may still respond."""
+    is_ending = is_expired or pod.metadata.deletion_timestamp is not None
+    return (
+        is_ending
+        and not is_overdue(pod, now)
+        and not pod.is_over
+        and pod.container(SIDECAR).state.running is not None
+    )
 
 
 def awaits_cause(pod: Pod) -> bool:

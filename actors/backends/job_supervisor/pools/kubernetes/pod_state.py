@@ -29,7 +29,7 @@ def state_for_pod(handover: Handover) -> list[StateFile]:
     files = [StateFile(top, Path()), *HeldState(handover).files()]
     for member, _ in files:
         member.name, member.mtime = f"{ROOT}jobd/{member.name}", int(member.mtime)
-        if not handover.launch.user:  # the image's user may differ from the sidecar's
+        if not handover.launch.user:  # an entrypoint may switch from root to another user
             member.mode = open_to_all(member.mode)
     return files + [each for each in files if each.member.isdir()]  # again, for their times
 
@@ -45,7 +45,7 @@ class PodState:
         self._pod = pod
         self._held = HeldState(handover)
         self._error: object = "its Pod ended too soon"
-        self._is_fetched = False
+        self._unread: list[str] = []
         pool, self._copying = handover.launch.pool, None
         if pool is not None and pool.copy_every_ms:
             copies = copy_regularly(self, pool.copy_every_ms / 1000, at_once=pool.is_adopted)
@@ -63,7 +63,7 @@ class PodState:
         left_out = tuple(f"{each}/" for each in held.left_out)
         paths = [e for e in cut.taken if e not in same and not f"{e}/".startswith(left_out)]
         with _as_os_error(), held.receiving() as archive:
-            await self._transfers.fetch_named(self._pod, held.folders, paths, archive)
+            self._name(await self._transfers.fetch_named(self._pod, held.folders, paths, archive))
             archive.write(cut_member(cut._replace(taken=same)) + TAR_END)
 
     async def keep(self) -> None:
@@ -78,24 +78,32 @@ class PodState:
 
     async def _fetch(self) -> None:
         with self._held.receiving() as archive:
-            await self._transfers.fetch_state(self._pod, self._held.folders, archive)
+            self._name(await self._transfers.fetch_state(self._pod, self._held.folders, archive))
 
-    async def fetch_last(self) -> None:
-        """Store the state that an ended job has left. Raises PoolError, RejectedError."""
+    def _name(self, unread: list[str]) -> None:
+        if unread and unread != self._unread:
+            names = ", ".join(unread[:5]) + ", …" * (len(unread) > 5)
+            self._events.noted(self._handover.key, f"its copy lacks unreadable files: {names}")
+        self._unread = unread
+
+    async def fetch_last(self) -> str:
+        """Store an ended job's state, or return why not. Raises PoolError, RejectedError."""
         await self.close()
-        if not self._is_fetched:
+        if self._error:
             try:
                 await repeated(self._fetch)
                 await self._held.replace(is_last=True)
                 self._error = None
             except (CopyError, OSError) as error:
                 self._error = error
-            self._is_fetched = True
+        return (
+            f"its checkpoint can't be copied out of its Pod: {self._error}" if self._error else ""
+        )
 
     async def rescue(self) -> None:
         """Do the same for a Pod that is being evicted, once its job has stopped."""
         # The kubelet reports the job's end too late.
-        if self._is_fetched or "yes" in await self._sidecars.run(self._pod, ("has_stopped",)):
+        if not self._error or "yes" in await self._sidecars.run(self._pod, ("has_stopped",)):
             await self.fetch_last()
             await self._sidecars.run(self._pod, ("saved",))  # the sidecar may now exit
 

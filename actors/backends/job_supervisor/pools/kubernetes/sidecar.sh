@@ -4,12 +4,29 @@
 
 TOP=/carried ROOT=/carried/root LOG=/carried/log
 
-# -- the init container
+# -- the init containers
+
+# The other containers mount these copies over the folders of the job's image.
+lend_tools() {
+    umask 022
+    mkdir -p $TOP/tools/bin $TOP/tools/lib && cp "$(which busybox)" $TOP/tools/bin/busybox || exit
+    $TOP/tools/bin/busybox --install -s $TOP/tools/bin || exit
+    [ ! -d /lib ] || cp -R /lib/. $TOP/tools/lib
+}
+
+# The runtime takes HOME from this file, unless the image or the job sets that variable.
+name_user() {
+    mkdir -p $ROOT/jobd/home
+    own="^[^:]*:[^:]*:$(id -u):"
+    grep -s . /etc/passwd | sed "/$own/s|:/nonexistent:|:/jobd/home:|" >$TOP/passwd
+    grep -q "$own" $TOP/passwd || echo "jobd:x:$(id -u):$(id -g)::/jobd/home:/bin/sh" >>$TOP/passwd
+}
 
 prepare() { # WAITS REDIRECT_SCRIPT
     umask 0
     mkdir -p $ROOT/jobd && : >$ROOT/jobd/output || exit
     [ -z "$2" ] || printf '%s\n' "$2" >$ROOT/jobd/.redirect.sh || exit
+    name_user
     mkdir -p $LOG && mkfifo $TOP/pipe && ln $TOP/pipe $ROOT/jobd/.log
     while [ "$1" ] && [ ! -e $TOP/ready ]; do sleep 0.1; done
 }
@@ -271,13 +288,21 @@ result() { # MOST_BYTES: prints the output, and on stderr its size and the cause
 list() { # MOUNT_POINT...
     cd $ROOT/jobd/work 2>/dev/null || return 0
     rm -f -- "$@" 2>/dev/null
-    chmod -R u+rX . 2>/dev/null # else one unreadable file would fail the whole archive
+    chmod -R u+rX . 2>/dev/null
     find . -mindepth 1 -print0 2>/dev/null || :
+}
+
+# `tar` leaves out the files that it can't read, and names them on stderr.
+archive() { # PATH...
+    { errors=$(tar -c "$@" 2>&1 >&3) && return; } 3>&1
+    printf '%s\n' "$errors" | grep -v ': Permission denied$\|error exit delayed' >&2 && exit 3
+    printf '%s\n' "$errors" >&2
 }
 
 pack() { # BYTES: of the names on stdin, one a line
     IFS=$(printf '\n.') && IFS=${IFS%.} && set -f
-    cd $ROOT/jobd/work && tar -c $(head -c "$1") || exit 3
+    cd $ROOT/jobd/work || exit 3
+    archive $(head -c "$1")
 }
 
 # -- the job's saved state. The file `unsaved` arrives with it.
@@ -288,7 +313,9 @@ look() { # FOLDER...
 }
 
 save() { # FOLDER...
-    cd $ROOT/jobd && tar -c "$@" || exit 3
+    cd $ROOT/jobd || exit 3
+    chmod -R u+rX "$@" 2>/dev/null
+    archive "$@"
 }
 
 folders() { # FOLDER...
@@ -298,7 +325,8 @@ folders() { # FOLDER...
 
 save_named() { # BYTES: of the names on stdin, one a line
     IFS=$(printf '\n.') && IFS=${IFS%.} && set -f
-    cd $ROOT/jobd && tar -c --no-recursion $(head -c "$1") || exit 3
+    cd $ROOT/jobd || exit 3
+    archive --no-recursion $(head -c "$1")
 }
 
 has_stopped() {

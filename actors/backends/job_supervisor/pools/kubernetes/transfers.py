@@ -15,7 +15,7 @@ from typing import BinaryIO, Final
 
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.incoming import incoming_artifacts
+from actors.backends.job_supervisor.incoming import incoming, incoming_artifacts
 from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
@@ -41,6 +41,7 @@ from actors.limits import (
 )
 
 _STAMP: Final = re.compile(r"(?m)^(\d{1,20}) (-?\d{1,20}) (.*)$")
+_UNREADABLE: Final = re.compile(r"(?m)^tar: (?:can't open ')?(?:\./)?(.+?)'?: Permission denied$")
 _LISTING_BYTES: Final = 64 * 1024 * 1024
 _COMMAND_BYTES: Final = 64 * 1024
 _NO_WORK: Final = Work(directory="", chunks="", has_volume=False, first_folder="")
@@ -102,25 +103,36 @@ class Transfers:
             output.mkdir()
         return cause.strip()
 
-    async def fetch_artifacts(self, pod: Pod, work: Work, left_out: Sequence[str] = ()) -> None:
-        """Copy the artifacts, and no other files, into an archive. Raises CopyError, OSError."""
+    async def fetch_artifacts(self, pod: Pod, work: Work, left_out: Sequence[str] = ()) -> bool:
+        """Copy the artifacts, and return whether all patterns match. Raises CopyError, OSError."""
         matches = await repeated(partial(self._list, pod, work, left_out))
         with incoming_artifacts(work) as archive:
             for names in _batches(matches.names):
-                await repeated(partial(self._pack, pod, names, archive, archive.tell()))
+                pack = partial(self._pack, pod, names, archive, archive.tell())
+                matches.unpackable += await repeated(pack)
             for path in matches.unpackable:
                 archive.write(stand_in(path).tobuf())
+            archive.write(TAR_END)
+        return not matches.unmatched
+
+    async def fetch_folder(self, pod: Pod, path: Path) -> None:
+        """Copy the whole working directory into an archive. Raises CopyError, OSError."""
+        with incoming(path, keeps_reserve=True) as archive:
+            await repeated(partial(self._pack, pod, b".\n", archive, 0))
             archive.write(TAR_END)
 
     async def fetch_named(
         self, pod: Pod, folders: Iterable[str], paths: Iterable[str], archive: BinaryIO
-    ) -> None:
-        """Begin an archive with all folders of the saved state, and some of its files."""
+    ) -> list[str]:
+        """Begin an archive with all saved folders and some files. Return the unreadable paths."""
+        unread = []
         directories = await self._lines(pod, "folders", folders)
         for names in _batches(map(os.fsencode, (*directories.split("\n")[:-1], *paths))):
             start, arguments = archive.tell(), ("save_named", len(names))
-            await self._run(pod, arguments, stdin=[names], take=into(archive), is_long=True)
+            said = await self._run(pod, arguments, stdin=[names], take=into(archive), is_long=True)
             await asyncio.to_thread(_cut_off_end, archive, start)
+            unread += _UNREADABLE.findall(said)
+        return unread
 
     async def _lines(self, pod: Pod, function: str, folders: Iterable[str]) -> str:
         listing = bytearray()
@@ -140,11 +152,12 @@ class Transfers:
         rows = _STAMP.findall(await self._lines(pod, "look", folders))
         return {path: (int(size), int(time)) for size, time, path in rows}
 
-    async def fetch_state(self, pod: Pod, folders: Iterable[str], archive: BinaryIO) -> None:
-        """Copy the saved state into an archive. Raises CopyError, BrokenCopyError, OSError."""
-        await self._run(pod, ("save", *folders), take=into(archive), is_long=True)
+    async def fetch_state(self, pod: Pod, folders: Iterable[str], archive: BinaryIO) -> list[str]:
+        """Archive folders, and return the unreadable paths. Raises as `look` does, and OSError."""
+        errors = await self._run(pod, ("save", *folders), take=into(archive), is_long=True)
         await asyncio.to_thread(_cut_off_end, archive, 0)
         archive.write(TAR_END)
+        return _UNREADABLE.findall(errors)
 
     async def _list(self, pod: Pod, work: Work, left_out: Sequence[str]) -> Matches:
         matches = Matches(work.artifacts)
@@ -155,10 +168,13 @@ class Transfers:
         await self._run(pod, ("list", *left_out), take=feed, is_long=True)
         return matches
 
-    async def _pack(self, pod: Pod, names: bytes, archive: BinaryIO, start: int) -> None:
+    async def _pack(self, pod: Pod, names: bytes, archive: BinaryIO, start: int) -> list[str]:
         archive.truncate(archive.seek(start))
-        await self._run(pod, ("pack", len(names)), stdin=[names], take=into(archive), is_long=True)
+        errors = await self._run(
+            pod, ("pack", len(names)), stdin=[names], take=into(archive), is_long=True
+        )
         await asyncio.to_thread(_cut_off_end, archive, start)
+        return _UNREADABLE.findall(errors)
 
 
 class Matches:
@@ -167,17 +183,19 @@ class Matches:
     def __init__(self, patterns: Iterable[str]) -> None:
         self.names: list[bytes] = []
         self.unpackable: list[str] = []  # the script reads one name a line
-        self._patterns = Patterns(patterns)
+        self.unmatched = tuple(patterns)
+        self._patterns = Patterns(self.unmatched)
         self._last = b""
         self._rest = b""
 
     def feed(self, data: bytes) -> None:
         """Take the next piece of the listing. Raises CopyError."""
         *names, self._rest = (self._rest + data).split(b"\0")
-        for name in names:
+        paths = [name.decode(errors="replace").removeprefix("./") for name in names]
+        self.unmatched = Patterns(self.unmatched).unmatched(paths)
+        for name, path in zip(names, paths, strict=True):
             if self._last and name.startswith(self._last + b"/"):
                 continue
-            path = name.decode(errors="replace").removeprefix("./")
             if not self._patterns.covers(path):
                 continue
             if len(self.names) + len(self.unpackable) == FILE_SET_ENTRIES:
