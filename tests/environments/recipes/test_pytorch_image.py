@@ -18,13 +18,12 @@ import pytest
 
 from tests.docs.pages import ROOT
 from tests.environments.recipes.reader import example, reading
-from tests.environments.recipes.training import PACKAGES, offline_model, training_python
+from tests.environments.recipes.training import IMAGE, offline_model, training_python
 from tests.integration.containers.engines import running_engine
 from tests.integration.containers.local_images import import_image
 
 pytestmark = pytest.mark.timeout(1200)
 
-IMAGE = f"pytorch/pytorch:{PACKAGES[0].removeprefix('torch==')}-cuda12.6-cudnn9-runtime"
 FINE_TUNE, JUPYTER = "docs/recipes/fine-tune.md", "docs/recipes/jupyter.md"
 
 # During a slow first step, the workers put nine batches of 147 MiB into shared memory.

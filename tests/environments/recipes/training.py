@@ -20,6 +20,7 @@ PACKAGES = (
     *("torch==2.13.0", "transformers", "datasets", "accelerate"),
     *("trl", "lightning", "jsonargparse[signatures]", "keras", "jupyterlab"),
 )
+IMAGE = f"pytorch/pytorch:{PACKAGES[0].removeprefix('torch==')}-cuda12.6-cudnn9-runtime"
 _DOWNLOAD = """
 import sys
 from huggingface_hub import snapshot_download

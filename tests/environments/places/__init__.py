@@ -1,0 +1,1 @@
+"""One table of programs, in every place where a job can run."""

@@ -1,0 +1,77 @@
+"""Each row of the table, in each place to which it applies."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from tests.environments.places.places import PLACES
+from tests.environments.places.table import ROWS
+from tests.environments.programs.table import HALFWAY
+from tests.environments.programs.ways import Shell
+from tests.integration.node_process import TERMINAL, until
+from tests.support.jobctl import Laptop
+
+PROJECTS = Path(__file__).parents[1] / "programs/projects"
+PATIENCE_S = 240
+
+
+@pytest.fixture(scope="module", params=PLACES)
+def place_name(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def place(place_name, tmp_path_factory):
+    with PLACES[place_name](tmp_path_factory.mktemp(place_name)) as ready:
+        yield ready
+
+
+def copy_of(row, shell, folder):
+    folder.mkdir()
+    if (PROJECTS / row.name).exists():
+        shutil.copytree(PROJECTS / row.name, folder, dirs_exist_ok=True)
+    shutil.copy(PROJECTS / "halfway", folder)
+    shell.call(row.prepare, folder)
+    return folder
+
+
+def log_of(node, job):
+    return "".join(each["text"] for each in node.logs(job)) if node.job(job)["attempt"] else ""
+
+
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("row", ROWS, ids=lambda row: row.name)
+def test_a_job_ends_with_the_results_of_a_shell_or_has_warned(place_name, place, row, tmp_path):
+    if place_name not in row.places:
+        pytest.skip("the row doesn't apply to this place")
+    shell, node = Shell({"PATH": "/usr/bin:/bin", "HOME": str(tmp_path)}), place.node
+    shell.call(row.start, plain := copy_of(row, shell, tmp_path / "shell"))
+    jobctl = Laptop(node, folder := copy_of(row, shell, tmp_path / "job"))
+    flags = [*row.flags, *place.flags]
+    flags += ["--image", f"{place.image(row.image)}:test"] if place.image else []
+    if is_interrupted := "--resumable" in flags:
+        flags += ["--env=TO_BE_INTERRUPTED=1", *place.resumable_flags]
+    submitted = jobctl("run", "--detach", *flags, "--", "sh", "-ec", row.start, code=0)
+    job, warning = submitted.text.strip(), row.warnings.get(place_name)
+
+    def wait_for(text):
+        until(lambda: node.job(job)["state"] in TERMINAL or text in log_of(node, job), PATIENCE_S)
+        assert text in log_of(node, job), (node.job(job)["detail"], log_of(node, job))
+
+    try:
+        if is_interrupted:
+            wait_for(HALFWAY)
+            job = place.interrupt(job)
+        if warning:
+            wait_for(warning)
+            return
+        until(lambda: node.job(job)["state"] in TERMINAL, PATIENCE_S)
+    finally:
+        if node.job(job)["state"] not in TERMINAL:
+            node.call("POST", f"/jobs/{job}/cancel")
+            until(lambda: node.job(job)["state"] in TERMINAL, PATIENCE_S)
+    assert node.job(job)["state"] == "succeeded", (node.job(job)["detail"], log_of(node, job))
+    assert not submitted.err.count("warning") + len(node.job(job)["file_warnings"])
+    jobctl("job", "download", "--force", job, *row.download, code=0)
+    assert shell.call(row.load, folder) == shell.call(row.load, plain)
