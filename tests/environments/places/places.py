@@ -101,7 +101,8 @@ def on_worker(folder: Path) -> Iterator[Place]:
 
 
 def _has_copy(job: dict, node: str, since: str) -> bool:
-    return any(e["taken_at"] >= since and node in e["nodes"] for e in job["copies"])
+    quiet = (each for each in job["copies"] if not each["busy"])
+    return any(each["taken_at"] >= since and node in each["nodes"] for each in quiet)
 
 
 @contextmanager
