@@ -23,6 +23,7 @@ from actors.runtime import (
     handles,
 )
 from actors.runtime.transport import wire
+from tests.integration.node_process import until
 from tests.integration.runtime.proxy import Proxy, behind
 from tests.integration.runtime.tcp_cluster import (
     Cluster,
@@ -302,13 +303,17 @@ def test_a_connection_lost_with_its_second_lane_holds_up_nobody(
         other, _ = await cluster.linked("b")
         peer = cluster.link.peers["a"]
         node = cluster.link.sockets.main
+
+        def finds_the_loss_by_sending() -> bool:
+            for text in (b"x", b"x" * 200_000):
+                cluster.host.tell("jobd://a/echo", Invoke("any", (text,)))
+            cluster.host.tell("jobd://b/echo", Invoke("any"))
+            node.flush()
+            return peer.is_lost
+
         proxy.cut()
-        await asyncio.sleep(0.05)  # ZeroMQ knows of it, the node doesn't yet
-        for text in (b"x", b"x" * 200_000):
-            cluster.host.tell("jobd://a/echo", Invoke("any", (text,)))
-        cluster.host.tell("jobd://b/echo", Invoke("any"))
-        node.flush()
-        assert peer.is_lost
+        await asyncio.sleep(0.05)
+        until(finds_the_loss_by_sending)  # it blocks the loop, so only ZeroMQ's thread goes on
         assert not node._outboxes
         assert await other.ask("jobd://n1/porter", Ping()) is not None
         await proxy.close()
