@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import signal
-import time
 import urllib.request
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
@@ -174,9 +173,20 @@ class Cluster:
 
     def await_ready(self, timeout_s: float = _READY_S) -> None:
         """Wait until all nodes take work."""
-        deadline = time.monotonic() + timeout_s
-        for node in self.nodes:
-            until(node.ready, max(0.1, deadline - time.monotonic()))
+        waiting = list(self.nodes)
+
+        def are_ready() -> bool:
+            for node in waiting:  # the others could be waiting for this node
+                assert node.runs, f"{node.name} has exited"
+            while waiting and waiting[0].ready():
+                del waiting[0]
+            return not waiting
+
+        try:
+            until(are_ready, timeout_s)
+        except AssertionError as error:
+            error.add_note(self.log())
+            raise
 
     @contextmanager
     def worker(

@@ -188,7 +188,8 @@ class Cell:
 
     def cancelled(self, job_id):
         self.node.call("POST", f"/jobs/{job_id}/cancel")
-        assert self.node.ended(job_id)["state"] == "cancelled"
+        job = self.node.ended(job_id)
+        assert job["state"] == "cancelled", f"{job}\n{self.log(job_id)[-2000:]}"
 
     def log(self, job_id):
         records = self.node.call("GET", f"/jobs/{job_id}/logs")["items"]
