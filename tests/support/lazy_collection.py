@@ -55,6 +55,15 @@ def _rank(module):
     return _LONGEST_FIRST.index(next(known, _LONGEST_FIRST[0]))
 
 
+def _condensed(reports):
+    """Report a test that has passed only once. Sending its reports costs more than most tests."""
+    if len(reports) != 3 or not all(report.passed for report in reports):
+        return reports
+    call = reports[1]
+    call.duration, call.keywords = sum(report.duration for report in reports), {}
+    return [call]
+
+
 class FilePlaceholder(pytest.Item):
     """Stands for the tests of a module that hasn't been imported."""
 
@@ -87,7 +96,9 @@ class LazyCollection:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item, nextitem):
         if not isinstance(item, FilePlaceholder):
-            return None
+            for report in _condensed(runtestprotocol(item, log=False, nextitem=nextitem)):
+                item.ihook.pytest_runtest_logreport(report=report)
+            return True
         session, hook = item.session, item.config.hook
         tests = list(session.genitems(self._modules[item.nodeid]))
         hook.pytest_collection_modifyitems(session=session, config=item.config, items=tests)

@@ -7,6 +7,9 @@ has the mark `slow`. The stages select `not slow` and `slow`, so each test runs 
 from __future__ import annotations
 
 import re
+from functools import cache
+
+import pytest
 
 _WHOLE_SYSTEM = ("tests/integration/", "tests/cluster/", "tests/environments/")
 _ALL_SLOW = re.compile(rb"^pytestmark = \[?pytest\.mark\.slow\b", re.MULTILINE)
@@ -18,15 +21,27 @@ def pytest_configure(config):
 
 
 def pytest_itemcollected(item):
-    if item.nodeid.startswith(_WHOLE_SYSTEM) and not item.get_closest_marker("quick"):
-        item.add_marker("slow")
+    if item.nodeid.startswith(_WHOLE_SYSTEM):
+        if not item.get_closest_marker("quick"):
+            item.add_marker("slow")
+    elif item.get_closest_marker("slow") and b"slow" not in _code_of(item.path):
+        raise pytest.UsageError(f"{item.nodeid} is slow, so its file must contain that word")
 
 
 def pytest_ignore_collect(collection_path, config):
-    """Don't import a module that has only slow tests if they aren't wanted."""
-    if config.getoption("markexpr") != "not slow" or not collection_path.match("test_*.py"):
-        return None
-    code = collection_path.read_bytes()
-    if str(collection_path.relative_to(config.rootpath)).startswith(_WHOLE_SYSTEM):
-        return b"mark.quick" not in code or None
-    return bool(_ALL_SLOW.search(code)) or None
+    """Import no module, and no folder's conftest.py, that has only tests of another stage."""
+    wanted, is_module = config.getoption("markexpr"), collection_path.match("test_*.py")
+    if f"{collection_path.relative_to(config.rootpath)}/".startswith(_WHOLE_SYSTEM):
+        if wanted == "not slow" and (is_module or collection_path.is_dir()):
+            modules = [collection_path] if is_module else collection_path.rglob("test_*.py")
+            return all(b"mark.quick" not in _code_of(module) for module in modules) or None
+    elif is_module and wanted == "not slow":
+        return bool(_ALL_SLOW.search(_code_of(collection_path))) or None
+    elif is_module and wanted == "slow":
+        return b"slow" not in _code_of(collection_path) or None
+    return None
+
+
+@cache
+def _code_of(module):
+    return module.read_bytes()

@@ -69,10 +69,20 @@ def test_a_test_of_the_whole_system_is_slow_unless_it_has_the_mark_quick(tmp_pat
     modules = {
         "tests/integration/test_story.py": PASSES + "@pytest.mark.quick\ndef test_story(): pass\n",
         "tests/integration/test_rest.py": PASSES,
+        "tests/integration/costly/conftest.py": HEAD,
+        "tests/integration/costly/test_more.py": PASSES,
+        "tests/unit/test_cheap.py": "",
     }
     _, output, imported = stage(tmp_path, modules, "-v")
-    assert imported == ["test_story"] and "test_story PASSED" in output and "1 passed" in output
-    assert stage(tmp_path, modules, "-v", "-m", "slow")[1].count("test_passes PASSED") == 2
+    assert imported == ["test_cheap", "test_story"]
+    assert "test_story PASSED" in output and "1 passed" in output
+    _, output, imported = stage(tmp_path, modules, "-v", "-m", "slow")
+    assert output.count("test_passes PASSED") == 3 and imported.count("test_cheap") == 1
+
+
+def test_a_slow_test_that_the_slow_stage_would_overlook_is_an_error(tmp_path):
+    modules = {"test_hidden.py": "@getattr(pytest.mark, 'sl' + 'ow')\n" + PASSES}
+    assert stage(tmp_path, modules)[0] == pytest.ExitCode.USAGE_ERROR
 
 
 def test_files_share_a_fixture_which_ends_although_the_last_file_runs_nothing(tmp_path):
