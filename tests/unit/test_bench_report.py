@@ -10,6 +10,7 @@ import pytest
 from tests.bench.report import Report
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "signed"), [(-0.99, False), (math.nan, False), (math.inf, False), (-math.inf, True)]
 )

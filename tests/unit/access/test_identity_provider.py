@@ -100,6 +100,7 @@ def test_sign_ins_share_one_request_to_a_slow_provider(idp, monkeypatch):
     assert len(idp.requests) <= 1
 
 
+@pytest.mark.slow
 def test_a_private_ca_is_trusted_only_if_it_is_given(tmp_path):
     with ScriptedProvider(server_context(tmp_path)) as idp:
         ca = (tmp_path / "ca.pem").read_text()

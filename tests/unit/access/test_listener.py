@@ -131,6 +131,7 @@ def test_stalled_handshakes_end_each_other_and_lock_nobody_out(run, ca, monkeypa
     run(scenario())
 
 
+@pytest.mark.slow
 def test_a_wait_for_a_result_reports_an_untrusted_certificate_at_once(ca):
     async def scenario():
         async with listening(ca) as port:

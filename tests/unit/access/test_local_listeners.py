@@ -52,6 +52,7 @@ def new_key(ca):
     return hashlib.sha256(public_key_of(ca.files.key.read_bytes())).hexdigest()
 
 
+@pytest.mark.slow
 def test_another_node_of_the_same_cluster_is_not_trusted(tmp_path, monkeypatch):
     monkeypatch.setattr(limits, "LOCAL_CONNECT_S", 60)
     ca = Ca(tmp_path / "ca")

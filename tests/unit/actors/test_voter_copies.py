@@ -332,6 +332,7 @@ def test_a_voter_copies_nothing(worker):
     assert not pc.is_awake and not (worker.data / "copies").exists()
 
 
+@pytest.mark.slow
 def test_a_summary_is_copied_with_values_that_its_log_has_dropped(worker, voter):
     directory = worker.logs.spool_directory(ATTEMPT)
     directory.mkdir(parents=True)

@@ -109,6 +109,7 @@ def test_a_full_disk_refuses_changes_and_resumes(
     play(tmp_path, scenario)
 
 
+@pytest.mark.slow
 @pytest.mark.limits("AUDIT_QUEUE")
 def test_the_queue_is_bounded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "AUDIT_QUEUE", 3)

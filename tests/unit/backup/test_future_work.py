@@ -63,6 +63,7 @@ def verdict(node):
     return _judge_workers(recoverability(node.state, ["n1"])).message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("owner", "records", "name"),
     [
@@ -110,6 +111,7 @@ async def test_a_worker_that_the_laptop_can_reach_comes_first_unless_it_is_drain
         assert backup_worker(voter.state, ["n1"]) == "n2"
 
 
+@pytest.mark.slow
 @on_loop
 async def test_a_copy_outlasts_a_cleanup_but_makes_room_for_a_job(packed, monkeypatch):
     digest = packed.summary.digest

@@ -83,6 +83,7 @@ def select(sql: HistorySql, query: str, *values: Any) -> Any:
     return json.loads(sql.reduce(ReduceQuery(query, json.dumps(rows).encode())))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("expression", "values", "result"),
     [
@@ -99,6 +100,7 @@ def test_sql(sql: HistorySql, expression: str, values: list[Any], result: Any) -
     assert select(sql, f"select {expression} as x from results", *values) == [{"x": result}]
 
 
+@pytest.mark.slow
 def test_sql_sees_only_the_outputs(sql: HistorySql, tmp_path: Path) -> None:
     (file := tmp_path / "own.csv").write_text("a\n1\n")
     for query in ("from jobs", f"from '{file}'", f"from read_csv('{file}')", "drop table results"):

@@ -51,6 +51,7 @@ def results(ran: Ran) -> list[tuple[str, str]]:
     return [(item["name"], item["result"]) for item in json.loads(ran.out)["items"]]
 
 
+@pytest.mark.slow
 def test_apply_makes_a_job_of_each_content_once(
     served: Facade, jobctl: InProcess, file: Path, tmp_path: Path
 ) -> None:
@@ -224,6 +225,7 @@ def test_a_trigger_is_put_after_its_pipeline(jobctl: InProcess, tmp_path: Path) 
     assert (ran.code, ran.err) == (0, "")
 
 
+@pytest.mark.slow
 def test_a_pipeline_that_there_is_not_is_told_with_what_may_be_meant(
     jobctl: InProcess, tmp_path: Path
 ) -> None:

@@ -85,6 +85,7 @@ def test_a_long_job_counts_from_its_end_and_the_same_command_repairs_it(site):
     assert site.listed() == []
 
 
+@pytest.mark.slow
 def test_failed_orders_stay_although_later_orders_succeed(site):
     hook = {"webhook": {"path": "orders", "auth": {"scheme": "none"}}}
     site.call("POST", "/jobs", JOB | {"name": "ship", "trigger": hook})
@@ -255,6 +256,7 @@ def test_a_cursor_in_the_future_names_the_clock_and_hides_no_failure(site):
     assert site.listed() == [("schedule/train", "failed", 1)]
 
 
+@pytest.mark.slow
 def test_apply_warns_only_about_the_names_that_its_files_lack(site, jobctl, tmp_path):
     def apply(**specs):
         for old in tmp_path.glob("*.json"):

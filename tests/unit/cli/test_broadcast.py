@@ -72,6 +72,7 @@ def test_a_repeat_starts_nothing(jobctl: InProcess, served: Facade) -> None:
     assert served.node.state.count("broadcast") == 1
 
 
+@pytest.mark.slow
 def test_list_and_cancel(jobctl: InProcess) -> None:
     first, second = start(jobctl, "true"), start(jobctl, "true")
     page = json.loads(jobctl("broadcast", "list", "--limit", "1", "-o", "json").out)

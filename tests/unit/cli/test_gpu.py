@@ -44,6 +44,7 @@ def test_the_list_says_who_has_what(served: Facade, jobctl: InProcess, job: str)
     assert shown["foreign"] == [{"pid": 4711, "name": "game.exe", "memory_bytes": 3 * GIB}]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("is_visible", "text"),
     [

@@ -53,6 +53,7 @@ def test_flags_make_the_spec(served: Facade, jobctl: InProcess) -> None:
     assert (spec["tasks"], spec["parallelism"]) == (4, 2)
 
 
+@pytest.mark.slow
 def test_container_and_js_are_accepted(served: Facade, jobctl: InProcess, tmp_path: Path) -> None:
     jobctl("job", "create", "c", "-t", "container", "alpine:latest", code=0)
     assert spec_of(served, newest(served))["backend"]["image"] == "alpine:latest"
@@ -84,6 +85,7 @@ def test_spec_file_and_all_its_problems(served: Facade, jobctl: InProcess, tmp_p
     assert f"{file}:5:" in ran.err
 
 
+@pytest.mark.slow
 def test_a_retry_that_tries_nothing_again_is_a_warning(
     served: Facade, jobctl: InProcess, tmp_path: Path
 ) -> None:

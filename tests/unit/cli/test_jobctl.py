@@ -302,6 +302,7 @@ def test_interrupt_cancels_the_job_and_keeps_following(served: Facade) -> None:
     assert b"press Ctrl-C again to exit" in err
 
 
+@pytest.mark.slow
 def test_second_interrupt_leaves(served: Facade) -> None:
     ctl, job_id, _ = _run_sleep(served)
     ctl.send_signal(signal.SIGINT)
@@ -313,6 +314,7 @@ def test_second_interrupt_leaves(served: Facade) -> None:
     assert served.api("GET", f"/jobs/{job_id}").json["state"] == "running"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sent", [signal.SIGTERM, signal.SIGHUP])
 def test_whoever_is_killed_says_that_the_job_goes_on(served: Facade, sent: signal.Signals) -> None:
     ctl, job_id, _ = _run_sleep(served)

@@ -66,6 +66,7 @@ def test_final_steps_and_hooks_take_their_files_too(directory: Path) -> None:
     assert with_module_files(stored, directory) == stored
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("remote", "is_clone"),
     [

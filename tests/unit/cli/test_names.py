@@ -98,6 +98,7 @@ def test_an_empty_name_is_no_filter_that_all_jobs_pass(served: Facade, jobctl: I
     assert jobctl("job", "list", "--name", "same", "-o", "name").out != b""
 
 
+@pytest.mark.slow
 def test_without_the_history_a_name_is_never_resolved_silently(
     served: Facade, jobctl: InProcess
 ) -> None:

@@ -79,6 +79,7 @@ def test_a_token_that_may_not_read_schedules_gets_no_warning(
     assert refused == ["/api/v1/schedules?prefix=a&limit=1"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", ["cancel", "delete"])
 @pytest.mark.parametrize(
     ("when", "commands"),
@@ -119,6 +120,7 @@ def test_a_job_may_be_named_like_a_kind(served: Facade, jobctl: InProcess) -> No
     assert jobctl("get", "nodes", "-o", "name") == (0, f"job/{job_id}\n".encode(), "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("when", [b"", b"trigger: {cron: '0 3 * * *'}"])
 def test_the_logs_of_a_pipeline_are_those_of_its_steps(
     served: Facade, jobctl: InProcess, when: bytes

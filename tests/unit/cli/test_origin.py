@@ -83,6 +83,7 @@ def test_get_and_compare_show_the_folder_the_commit_and_edits(jobctl, run, cats)
     assert [row.get("origin.commit") for row in rows] == [head, f"{head} with edits", None]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("what", ["--send . make", "-t python t.py"])
 def test_a_resume_prefers_the_job_of_its_folder(served, run, cats, monkeypatch, what):
     monkeypatch.setattr("jobd.cli.base.session.LISTED", 2)
@@ -94,6 +95,7 @@ def test_a_resume_prefers_the_job_of_its_folder(served, run, cats, monkeypatch, 
     assert origin(served, resumed)["folder"] == str(cats)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("what", ["--send . make", "-t python t.py"])
 def test_a_resume_warns_before_it_takes_the_job_of_another_folder(served, run, cats, what):
     run("cats", f"--name train --resumable {what}")
@@ -105,6 +107,7 @@ def test_a_resume_warns_before_it_takes_the_job_of_another_folder(served, run, c
     assert origin(served, sent)["folder"].endswith("dogs")
 
 
+@pytest.mark.slow
 def test_origins_and_times_count_for_no_id_of_a_file_set(served, run, cats):
     first, _ = run("cats", "--send . make")
     move_to_a_copy(cats)
@@ -120,6 +123,7 @@ def test_origins_and_times_count_for_no_idempotency_check(jobctl, cats):
     assert jobctl(*words, code=0).text == first
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "spec",
     [
@@ -136,6 +140,7 @@ def test_origins_and_times_count_for_no_apply(jobctl, cats, spec):
     assert "unchanged" in jobctl("apply", "-f", "spec.json", code=0).text
 
 
+@pytest.mark.slow
 def test_a_spec_without_local_files_does_not_get_the_origin_of_the_previous_spec(served, jobctl):
     plain = {"name": "plain", "type": "command", "shell": "true"}
     Path("specs.yaml").write_text(yaml.safe_dump_all([JOB, plain]))
@@ -150,6 +155,7 @@ def test_a_half_upgraded_cluster_takes_the_job_without_origin_and_times(served, 
     assert origin(served, job_id) is None and "`make` may miss a change" in said
 
 
+@pytest.mark.slow
 @pytest.mark.limits(FILE_TIMES=1)
 def test_a_set_gets_times_again_once_another_has_expired(served, run):
     job_id, said = run("cats", "--send . make")

@@ -85,6 +85,7 @@ def test_a_set_has_a_name(jobctl: InProcess, files: Path) -> None:
     jobctl("apply", "-f", str(files), "--set", "No Name", code=64)
 
 
+@pytest.mark.slow
 def test_a_file_that_replaces_what_another_one_defined_says_so(
     jobctl: InProcess, tmp_path: Path
 ) -> None:

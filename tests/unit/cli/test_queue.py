@@ -88,6 +88,7 @@ def test_why_leaves_out_a_node_that_could_never_run_the_job():
     assert shown(small, busy, cordoned) == ["  node slots: no", "  node cordoned: no"]
 
 
+@pytest.mark.slow
 def test_a_display_name_refers_to_its_job(served, jobctl):
     sweep = "--sweep", "lr=1,2", "--sweep", "text=a b,c"
     jobctl("job", "create", "train", *sweep, "--", "./train", "{lr}", "{text}")

@@ -174,6 +174,7 @@ def test_a_resume_has_the_last_timeout(served, jobctl, run):
     assert run("--resume ls")[0]["timeout_ms"] == 60_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("whole", ["-- du", "-f job.yaml"])
 def test_a_whole_spec_names_the_keys_that_it_drops(run, whole):
     Path("job.yaml").write_text("{name: j, type: command, cmd: du}")

@@ -26,6 +26,7 @@ def files(tmp_path, monkeypatch):
     (tmp_path / "often.yaml").write_text("{name: j, type: command, cmd: ls, trigger: {every: 1h}}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "type_"),
     [

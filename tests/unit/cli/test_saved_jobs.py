@@ -46,6 +46,7 @@ def jobs(served):
     return served.api("GET", "/jobs").json["items"]
 
 
+@pytest.mark.slow
 def test_apply_saves_a_manual_job_without_running_it(jobctl, served, tmp_path):
     file = tmp_path / "ship.yaml"
     needs_input = {"input_schema": {"type": "object", "required": ["order"]}}
@@ -70,6 +71,7 @@ def test_a_misspelled_manual_gets_a_suggestion(served):
     assert "did you mean" in str(served.api("POST", "/jobs", JOB | {"trigger": "manul"}).json)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", TRIGGERS)
 def test_each_kind_runs_with_changes_and_is_retried_after_a_fix(jobctl, served, kind):
     own = {"trigger": TRIGGERS[kind], "input": {"a": 1}, "environment": {"A": "1", "B": "1"}}
@@ -169,6 +171,7 @@ def test_latest_needs_a_definition(jobctl, served):
     assert len(jobs(served)) == 1
 
 
+@pytest.mark.slow
 def test_a_registration_takes_a_time_zone_and_runs_with_changes(jobctl, served):
     module = {"name": "m", "type": "js", "code": "export const tick = () => 1"}
     body = {"job": served.api("POST", "/jobs", module).json["id"], "function": "tick"}
@@ -211,6 +214,7 @@ def test_arguments_replace_a_containers_command(jobctl, served):
     assert spec_of(served, job_id)["backend"]["command"] == ["new"]
 
 
+@pytest.mark.slow
 def test_a_run_by_hand_needs_only_the_scope_run_and_acts_as_its_caller(jobctl, served, monkeypatch):
     save(served, trigger=TRIGGERS["schedule"], name="timed")
     save(served)
@@ -228,6 +232,7 @@ def test_a_run_by_hand_needs_only_the_scope_run_and_acts_as_its_caller(jobctl, s
     assert caller in runner
 
 
+@pytest.mark.slow
 def test_a_pipeline_is_run_paused_and_explained_by_its_name(jobctl, served):
     served.api("PUT", "/pipelines/p", PIPELINE)
     run_id = started(jobctl, "trigger", "run", "p")

@@ -87,6 +87,7 @@ def test_events_start_jobs_by_a_flag(jobctl: InProcess) -> None:
     assert (both.code, "event can't be combined" in both.err) == (78, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("days", "first", "last"),
     [

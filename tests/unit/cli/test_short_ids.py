@@ -31,6 +31,7 @@ def run(served):
     return run_id
 
 
+@pytest.mark.slow
 def test_a_job_is_not_confused_with_a_name_that_contains_its_short_id(jobctl):
     job = created(jobctl, "job", "create", "a")
     created(jobctl, "job", "create", f"copy-of-{job[-6:]}")

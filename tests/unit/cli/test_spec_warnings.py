@@ -145,6 +145,7 @@ def test_a_spec_with_a_local_file_gets_one_warning_at_its_own_line(
     assert ran.err.count("$B is") == ran.err.count("f.yaml:3:17") == 1, ran.err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["apply", "validate", "pipeline apply"])
 @pytest.mark.parametrize("more", ["", ", env_file: a.env", ", files: [./a.env]"])
 def test_a_command_warns_once_of_an_ignored_default(

@@ -68,6 +68,7 @@ def test_input_that_is_not_one_record_a_line_is_refused(produce, form: str, opti
     assert remedy in ran.err
 
 
+@pytest.mark.slow
 def test_lines_that_only_resemble_those_forms_are_records(produce) -> None:
     ran, values = produce(b'[INFO] up\n[\n10%\r100%\n[{"id": 1}]\n')
     assert values == ["[INFO] up", "[", "10%\r100%", [{"id": 1}]]
@@ -86,6 +87,7 @@ def test_a_byte_order_mark_is_skipped_where_files_were_joined(produce) -> None:
     assert produce((BOM + b'{"data": 1}\n') * 2, "--records")[1] == [1, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [limits.TOPIC_BATCH_BYTES, 3 * limits.TOPIC_BATCH_BYTES])
 def test_a_line_that_is_too_long_is_named(produce, size: int) -> None:
     ran, values = produce(b"1\n\n" + b"x" * size + b"\n4\n")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from actors import limits
 from actors.core.job import Ending
 from actors.core.job.task_set import advance
@@ -51,6 +53,7 @@ def test_a_failed_fan_out_names_the_task_that_failed(served):
     assert (failed["state"], failed["failed_task"]) == ("failed", 2)
 
 
+@pytest.mark.slow
 def test_a_missed_run_stays_in_the_list_of_schedules_until_it_is_no_longer_recent(served):
     def last_missed_at():
         return served.api("GET", "/schedules").json["items"][0]["last_missed_at"]

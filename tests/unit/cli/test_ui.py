@@ -23,6 +23,7 @@ def test_it_opens_a_link_that_logs_in(
         assert served.api("POST", "/sessions", {"code": code}, token=None).status == 201
 
 
+@pytest.mark.slow
 def test_a_public_link_needs_a_public_address(served: Facade, jobctl: InProcess) -> None:
     ran = jobctl("ui", "--public")
     assert (ran.code, ran.out) == (66, b"")

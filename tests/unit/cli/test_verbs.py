@@ -74,6 +74,7 @@ def prepare(served, jobctl, kind):
     return "missing", ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_table_of_verbs_and_kinds(served, jobctl, kind):
     name, work = prepare(served, jobctl, kind)
@@ -203,6 +204,7 @@ def test_a_retry_repeats_no_success_instead_of_an_earlier_failure(served, jobctl
     assert len(served.api("GET", "/runs").json["items"]) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "when"), [("schedule", CRON), ("trigger", {"event": "x"})])
 def test_a_retry_says_that_its_spec_is_outdated(served, jobctl, kind, when):
     _, job = prepare(served, jobctl, kind)
@@ -240,6 +242,7 @@ def test_the_commands_that_start_work_have_the_same_flags():
     assert lacking.keys() > {"job create", "job batch", "hook retry", "broadcast run"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command", ["schedule run a", "trigger run b", "retry OLD", "job create -f FILE"]
 )
@@ -266,6 +269,7 @@ def test_a_run_takes_json_and_keys(served, jobctl, command):
     assert served.api("GET", f"/runs/{run}").json["inputs"] == {"n": 1, "m": 2}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flag", ["--wait", "--follow"])
 @pytest.mark.parametrize("command", ["schedule run a", "retry schedule/a", "job batch -f FILE"])
 def test_a_command_exits_as_the_job_that_it_started(served, jobctl, tmp_path, command, flag):
@@ -308,6 +312,7 @@ def backfill(jobctl, monkeypatch):
     return lambda name, *flags: jobctl("schedule", "backfill", name, *days, *flags)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "bad_day", "code"),
     [("--wait", None, 0), ("--follow", 0, 1), ("--wait --at-once", 1, 1)],
@@ -331,6 +336,7 @@ def test_a_backfill_exits_as_its_first_failed_day(served, backfill, flags, bad_d
     assert ran.err.count("==> demo@2026-12-0") == 2 * (flags == "--follow")
 
 
+@pytest.mark.slow
 def test_a_backfill_of_jobs_sets_a_key_of_their_input(served, backfill):
     served.api("POST", "/jobs", JOB | {"input": {"n": 1, "m": 2}, "trigger": CRON})
     inputs = []

@@ -113,6 +113,7 @@ def test_a_node_refuses_what_is_not_absolute(served: Facade, path: str) -> None:
     assert "expected an absolute path" in answer.json["errors"][0]["message"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cwd", ["~/app", "home/app"])
 @pytest.mark.parametrize(
     ("noun", "form", "path"),

@@ -105,6 +105,7 @@ def test_every_kind_of_call(door: Door, run: Callable[[Any], Any]) -> None:
     run(calls())
 
 
+@pytest.mark.slow
 def test_streams_go_on_over_a_restart(door: Door) -> None:
     async def follow() -> None:
         async with client_of(door) as client:

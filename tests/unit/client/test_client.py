@@ -118,6 +118,7 @@ def test_cancel_retry_and_explain(client: Client) -> None:
     assert client.plan(SPEC).fits
 
 
+@pytest.mark.slow
 def test_schedules(client: Client) -> None:
     spec = SPEC | {"name": "nightly", "trigger": {"cron": "0 2 * * *"}}
     assert client.submit(spec).defined == "schedule/nightly"

@@ -102,6 +102,7 @@ def test_each_call_has_the_parameters_of_its_route(calls) -> None:
             assert len(call.args) == len(route.parameters), ast.unparse(call)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("folder", "lacks"), [("cli", ONLY_IN_LIBRARY), ("client", ONLY_IN_JOBCTL)]
 )

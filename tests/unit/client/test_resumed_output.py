@@ -51,6 +51,7 @@ def test_no_byte_travels_twice(client, job, sizes, tmp_path):
     assert sum(sizes) == len(CONTENT)
 
 
+@pytest.mark.slow
 def test_the_asyncio_client_resumes_a_value(door, job, sizes):
     async def read():
         async with AsyncClient(door.address, token=door.token) as client:
@@ -60,6 +61,7 @@ def test_the_asyncio_client_resumes_a_value(door, job, sizes):
     assert sum(sizes) == len(CONTENT)
 
 
+@pytest.mark.slow
 def test_a_node_that_rejects_an_offset_sends_everything_again(client, job, sizes, monkeypatch):
     def rest_of(query, size_bytes):
         if query.offset:

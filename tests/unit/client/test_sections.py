@@ -29,6 +29,7 @@ def test_a_server_is_paused_and_resumed(client: Client) -> None:
     assert client.triggers.get_server("a").state != "paused"
 
 
+@pytest.mark.slow
 def test_a_source_can_be_sent_again(client: Client) -> None:
     job = client.submit(JOB)
     client.submit(client.job_source(job).source)

@@ -28,6 +28,7 @@ class Forbidden(ThreadPoolExecutor):
         raise AssertionError(f"{function} takes a shared thread")
 
 
+@pytest.mark.slow
 def test_no_method_of_a_call_takes_a_shared_thread(door, client):
     async def main():
         asyncio.get_running_loop().set_default_executor(Forbidden())

@@ -228,6 +228,7 @@ def test_a_donor_that_has_none_is_left_for_another(
     assert receiver.arrived == 1
 
 
+@pytest.mark.slow
 def test_a_donor_that_is_behind_itself_gives_none(
     host: SimHost, receiver: Receiver, tmp_path: Path
 ) -> None:
@@ -322,6 +323,7 @@ def test_a_crash_at_any_step_leaves_the_new_image_after_the_next_start(
             return
 
 
+@pytest.mark.slow
 def test_a_node_that_has_come_as_far_by_itself_keeps_its_image(tmp_path: Path) -> None:
     arrived(tmp_path, own_index=90)
     assert install_arrived(tmp_path) is None
@@ -334,6 +336,7 @@ def test_a_node_that_has_come_as_far_by_itself_keeps_its_image(tmp_path: Path) -
     events.close()
 
 
+@pytest.mark.slow
 def test_what_is_not_complete_is_dropped(tmp_path: Path) -> None:
     arrived(tmp_path)
     (tmp_path / "incoming" / "complete").unlink()

@@ -105,6 +105,7 @@ class Race(Shop):
         assert checks <= {each.job for each in (deploy.checks if deploy else ())}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "seed", [0, *(pytest.param(n, marks=pytest.mark.slow) for n in range(1, 9))]
 )

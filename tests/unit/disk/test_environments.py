@@ -32,12 +32,14 @@ def delete(root, item):
     asyncio.run(Environments(root, dict).delete(item, 0))
 
 
+@pytest.mark.slow
 def test_unused_environments_and_the_cache_are_deleted(root):
     for item in listed(root).values():
         delete(root, item)
     assert [each.name for each in root.glob("0/*") if each.is_dir()] == ["interpreters"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("lock", "name"), [("a/ready", "a"), ("a.lock", "a"), ("a.lock", "cache")])
 def test_the_locks_of_interpreters_and_installers_are_respected(root, lock, name):
     item = listed(root)[f"0/{name}"]
@@ -48,6 +50,7 @@ def test_the_locks_of_interpreters_and_installers_are_respected(root, lock, name
             delete(root, item)
 
 
+@pytest.mark.slow
 def test_a_job_that_is_starting_keeps_its_environment(root):
     os.utime(root / "0/a/ready", (1, 1))
     item = listed(root)["0/a"]
@@ -57,6 +60,7 @@ def test_a_job_that_is_starting_keeps_its_environment(root):
     assert listed(root, python_job(isolated=False))["0/a"].kept_for == "job 7, perhaps"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("isolated", "is_forced"), [(False, False), (True, False), (False, True)])
 def test_a_job_keeps_no_environment_that_it_cannot_have(root, isolated, is_forced):
     (root / "isolated/a").mkdir(parents=True)

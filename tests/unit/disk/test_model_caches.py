@@ -39,6 +39,7 @@ def test_a_persons_home_is_left_alone(monkeypatch, home, user, expected):
     assert job_homes(Path("/data")).get("home") == expected
 
 
+@pytest.mark.slow
 def test_a_cache_is_deleted_unless_a_process_reads_it(tmp_path):
     weights, other = (fill(tmp_path / home / ".cache/torch") for home in "ab")
     caches = ModelCaches({name: tmp_path / name for name in "abc"})
@@ -51,6 +52,7 @@ def test_a_cache_is_deleted_unless_a_process_reads_it(tmp_path):
     assert (weights.parent.exists(), other.exists()) == (False, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("link", [".cache", ".cache/torch", ".cache/torch/hub"])
 def test_no_link_leads_out_of_the_home(tmp_path, link):
     for each in ("home", "outside"):

@@ -90,6 +90,7 @@ RESULTS = st.lists(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=60)
 @given(RESULTS, st.integers(0, 12), st.integers(0, 60))
 def test_the_limits_hold_and_nothing_goes_while_something_of_less_worth_stays(results, count, size):

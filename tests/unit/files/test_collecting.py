@@ -172,6 +172,7 @@ def test_a_link_on_ray_gets_the_contents_of_a_file_in_the_directory(top):
     assert collected == (links | {"out/model": "w"}, ["out/away"])
 
 
+@pytest.mark.slow
 def test_the_sidecar_of_a_pod_makes_the_job_s_files_readable(top):
     work = top / "root/jobd/work"
     unreadable_entries(work)

@@ -133,6 +133,7 @@ def test_implied_folders_count_once_each(monkeypatch):
         build_listing(entries)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["n" * 300, "a/b/c/d/e/f"], ids=["long name", "folders"])
 @pytest.mark.limits(FILE_SET_ENTRIES=5)
 def test_a_set_that_an_older_node_has_stored_opens_but_is_no_valid_upload(path):

@@ -162,6 +162,7 @@ def test_names_with_another_meaning_on_windows_are_recognized(path):
         check_windows_names([FileEntry(path)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flags", ["-c", "-cz"])
 def test_an_archive_made_by_tar_gives_the_same_set_as_its_folder(folder, flags):
     os.link(folder / "run.sh", folder / "same.sh")

@@ -63,6 +63,7 @@ async def fail(bench, job, task=0, is_uncollected=False):
     return attempt
 
 
+@pytest.mark.slow
 @pytest.mark.limits(KEPT_FOLDERS=3)
 @on_loop
 async def test_the_job_with_the_most_folders_loses_its_oldest(tmp_path):
@@ -72,6 +73,7 @@ async def test_the_job_with_the_most_folders_loses_its_oldest(tmp_path):
         assert set(bench.directories.folders()) == {*spared, *tasks[-2:]}
 
 
+@pytest.mark.slow
 @pytest.mark.limits(KEPT_FOLDERS=3)
 @on_loop
 async def test_a_schedule_that_keeps_failing_displaces_only_its_own_folders(tmp_path):
@@ -95,6 +97,7 @@ async def test_a_machine_that_sleeps_past_the_deadline_keeps_the_folder_for_a_da
             assert bench.directories.folders() == left
 
 
+@pytest.mark.slow
 @on_loop
 async def test_the_time_that_a_machine_is_switched_off_does_not_count(tmp_path):
     async with bench_in(tmp_path) as bench:
@@ -201,6 +204,7 @@ async def test_a_resumable_job_is_read_from_its_job_folder_before_its_attempt_is
         assert (await bench.kept.locate(Selection(attempt, (".",)))).attempt == shared
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["kept", "left", "uncollected"])
 @pytest.mark.parametrize("work", ["", "-work-60000-bytes-9-by-"])
 @on_loop
@@ -343,6 +347,7 @@ class Archive:
         return io.BytesIO(data.getvalue())
 
 
+@pytest.mark.slow
 def test_an_archive_is_read_once_more_unless_a_request_goes_far_back(monkeypatch):
     monkeypatch.setattr(in_place, "_RECENT_BYTES", 2 * MIB)
     archive = Archive(other=b"x", model=random.Random(1).randbytes(5 * MIB))

@@ -47,6 +47,7 @@ def test_the_digest_of_a_set_never_changes():
     )
 
 
+@pytest.mark.slow
 def test_a_file_with_more_chunks_than_fit_into_a_page_is_kept():
     chunks = tuple(f"{n:064x}" for n in range(40_000))
     large = FileEntry("b", "file", len(chunks) * limits.FILE_CHUNK_BYTES - 5, chunks)

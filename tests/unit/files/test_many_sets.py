@@ -65,6 +65,7 @@ async def test_a_result_does_not_grow_old_during_its_upload(tmp_path, monkeypatc
         assert (await collecting).artifacts.set == digest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_cut_off", [False, True])
 @on_loop
 async def test_the_upkeep_reads_few_records_in_one_turn_of_the_loop(monkeypatch, is_cut_off):
@@ -89,6 +90,7 @@ async def test_the_upkeep_reads_few_records_in_one_turn_of_the_loop(monkeypatch,
         assert sum(turns) < 200 if is_cut_off else sum(turns) >= 400
 
 
+@pytest.mark.slow
 @pytest.mark.limits(FILE_SETS=1000)
 @on_loop
 async def test_a_controller_that_starts_reads_the_sets_in_pages_and_expires_the_oldest():

@@ -56,6 +56,7 @@ def facts(top):
     return {e.path: (e.stat.st_mode, e.stat.st_mtime_ns, e.stat.st_nlink) for e in walk(top)}
 
 
+@pytest.mark.slow
 def test_times_modes_links_and_names_survive(disks):
     old = write(
         disks[0],
@@ -105,6 +106,7 @@ def test_earlier_states_travel_back_and_forth_beside_the_newest(disks):
     assert set(facts(newest)) == {"step-1"}
 
 
+@pytest.mark.slow
 def test_neither_a_crash_nor_a_full_disk_touches_the_older_copy(disks, tmp_path, monkeypatch):
     (write(disks[0], "") / "weights").write_bytes(os.urandom(3_000_000))
     older = write(disks[1], "touch older")

@@ -80,6 +80,7 @@ def test_the_archives_of_python_give_the_set_of_their_folder(folder, form):
     assert from_tar(data.getvalue()).summary == pack(walk(folder)).summary
 
 
+@pytest.mark.slow
 def test_the_archive_of_a_commit_gives_the_set_of_its_folder(folder, tmp_path):
     git = ["git", f"--git-dir={tmp_path}", f"--work-tree={folder}", "-c", "user.name=a"]
     for command in ("init -q", "add .", "-c user.email=a@b commit -qm a", "archive HEAD"):
@@ -149,6 +150,7 @@ def test_an_archive_is_accepted_without_its_large_header():
     assert paths_in(with_comment(1000)) == ["a"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "repeated",
     [
@@ -205,6 +207,7 @@ def test_a_wiped_header_is_not_taken_for_the_end():
         from_tar(header("b") + bytes(512) + END)
 
 
+@pytest.mark.slow
 def test_endless_data_after_the_end_is_refused():
     with pytest.raises(InvalidInput, match="after the end"):
         from_tar(gzip.compress(header("d/", tarfile.DIRTYPE, 7 << 30) + bytes(20 * MIB), 1))

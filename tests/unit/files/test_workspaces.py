@@ -34,6 +34,7 @@ def repeated(path, data, times):
 # -- damage
 
 
+@pytest.mark.slow
 @pytest.mark.limits("FILE_REREAD_BYTES", "FILE_REREAD_FILES")
 @pytest.mark.parametrize("limit", ["FILE_REREAD_BYTES", "FILE_REREAD_FILES"])
 @on_loop
@@ -121,6 +122,7 @@ async def test_the_archive_from_a_pool_is_looked_for_in_a_thread(tmp_path, monke
 # -- slow transfers
 
 
+@pytest.mark.slow
 @pytest.mark.limits("FILE_DOWNLOADS", "FILE_THREADS")
 @on_loop
 async def test_slow_downloads_delay_only_other_downloads(tmp_path):
@@ -136,6 +138,7 @@ async def test_slow_downloads_delay_only_other_downloads(tmp_path):
         assert set(await slow) == {""}
 
 
+@pytest.mark.slow
 @pytest.mark.limits("FILE_UPLOADS")
 @on_loop
 async def test_slow_uploads_delay_only_other_uploads(tmp_path):
@@ -152,6 +155,7 @@ async def test_slow_uploads_delay_only_other_uploads(tmp_path):
 # -- a small disk
 
 
+@pytest.mark.slow
 @pytest.mark.limits("DISK_PERCENT")
 @on_loop
 async def test_files_that_would_fill_the_disk_are_refused_before_any_is_written(
@@ -167,6 +171,7 @@ async def test_files_that_would_fill_the_disk_are_refused_before_any_is_written(
         assert await it.prepare(1, needing(set=digest)) == ""
 
 
+@pytest.mark.slow
 @on_loop
 async def test_spare_sets_make_room_for_a_working_directory(tmp_path, monkeypatch):
     async with bench(tmp_path) as it:

@@ -28,6 +28,7 @@ def test_remind_repeats_the_message() -> None:
     assert Alerted(remind_ms=4 * 3_600_000).titles(*[1] * 10) == [BROKEN] * 3
 
 
+@pytest.mark.slow
 def test_flapping_work_is_quiet_until_it_has_settled() -> None:
     world = Alerted()
     assert world.titles(*[1, 0] * 10) == [BROKEN, RECOVERED, BROKEN, RECOVERED, BROKEN]

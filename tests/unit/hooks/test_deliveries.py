@@ -232,6 +232,7 @@ def raise_level(world: World) -> None:
     world.commit(Txn((), ((keys.LEVEL, encode(Level(2))),)))
 
 
+@pytest.mark.slow
 def test_large_data_is_kept_and_sent_whole(world: World) -> None:
     raise_level(world)
     events = [world.emit(x=large(seed)) for seed in range(3)]
@@ -247,6 +248,7 @@ def test_large_data_is_kept_and_sent_whole(world: World) -> None:
         assert whole(world.state, key, world.delivery(key)).event == event
 
 
+@pytest.mark.slow
 def test_large_data_goes_with_its_delivery(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     raise_level(world)
     monkeypatch.setattr(limits, "HOOK_DELIVERIES_KEPT", 20)

@@ -222,6 +222,7 @@ def test_metrics_have_their_own_app() -> None:
     assert "jobd_jobs_completed_total 1.0" in text
 
 
+@pytest.mark.slow
 def test_tail_finds_the_newest_events(served: Facade) -> None:
     def emit_many() -> None:
         for i, type_ in enumerate(["rare"] * 2 + ["old"] * 1_200 + ["new"] * 900):

@@ -261,6 +261,7 @@ def test_explain_names_a_node_that_starts_nothing(served: Facade) -> None:
     assert reason["code"] == "not_ready"
 
 
+@pytest.mark.slow
 def test_a_batch_is_queued_in_its_order(served: Facade, monkeypatch) -> None:
     monkeypatch.setattr(served.node.order, "numbers", iter(range(10**9, 0, -1)))  # not ascending
     items = served.api("POST", "/jobs/batch", {"jobs": [SPEC] * 50}).json["items"]

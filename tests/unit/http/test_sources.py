@@ -93,6 +93,7 @@ def test_the_text_of_a_job(served: Facade, level: int, text: str, expected: str)
     assert "source" not in served.api("GET", path).json["spec"]
 
 
+@pytest.mark.slow
 def test_a_large_input_is_in_the_text(served: Facade) -> None:
     assert "x" * 70_000 in source(served, f"/jobs/{submit(served, input='x' * 70_000)}")
 

@@ -182,6 +182,7 @@ def test_the_key_that_the_door_made_up_repeats_the_request(topic: Topic) -> None
     assert topic.post({"data": 1}).status == 201
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("record", "status", "told"),
     [
@@ -341,6 +342,7 @@ def test_a_partition_that_is_away_holds_up_no_other(
 # -- the tail
 
 
+@pytest.mark.slow
 def test_a_tail_goes_on_where_it_was(served: Facade, topic: Topic) -> None:
     topic.put(0, "before")
     with served.stream(f"{topic.path}/tail") as frames:

@@ -150,6 +150,7 @@ def test_a_body_that_cannot_be_decompressed_fails_when_it_is_read(server, fetch,
     assert error in result.end.error
 
 
+@pytest.mark.slow
 @pytest.mark.limits("SCRIPT_ANSWER_BYTES")
 def test_only_a_body_that_is_not_streamed_has_a_limit(server):
     server.answers["/"] = response(200, gzip.compress(bytes(SCRIPT_ANSWER_BYTES + 1)), GZIP)

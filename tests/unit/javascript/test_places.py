@@ -2,10 +2,13 @@
 
 import asyncio
 
+import pytest
+
 from actors.backends.job_supervisor.scripts.places import Places, Share
 from actors.limits import SCRIPT_OWN_REQUESTS, SCRIPT_REQUESTS
 
 
+@pytest.mark.slow
 def test_every_job_has_places_of_its_own_and_the_others_are_limited():
     places, greedy, other = Places(), Share(), Share()
 

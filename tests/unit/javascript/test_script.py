@@ -103,6 +103,7 @@ def test_memory() -> None:
     assert end.how == "memory"
 
 
+@pytest.mark.slow
 def test_what_cannot_be_read_for_want_of_memory_is_no_silence() -> None:
     code = """function main(ctx) {
         const line = 'ü€'.repeat(5e6);

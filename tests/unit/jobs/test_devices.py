@@ -53,6 +53,7 @@ def test_devices_need_schema_7_and_older_profiles_have_none():
     assert msgspec.msgpack.decode(old, type=NodeProfile).devices == ()
 
 
+@pytest.mark.slow
 @pytest.mark.limits("REPORTED_DEVICES")
 def test_too_many_devices_all_count_as_connected(tmp_path):
     for number in range(limits.REPORTED_DEVICES):

@@ -158,6 +158,7 @@ def test_a_job_that_was_moved_to_the_front_waits_for_no_gap(priority):
     assert leaving(node)
 
 
+@pytest.mark.slow
 def test_a_worker_stays_warm_towards_the_job_that_its_call_interrupted():
     node = WorkerNode()
     training = node.submit(gpu=WHOLE, checkpoint=Checkpoint())

@@ -114,6 +114,7 @@ def test_a_retry_has_the_input_of_its_job(given: Given) -> None:
     assert input_of(given, again) == LARGE
 
 
+@pytest.mark.slow
 def test_an_input_of_the_largest_size_fits_into_a_transaction(given: Given) -> None:
     """It is text: even letters by chance take less when they are compressed."""
     letters = [letter for letter in string.printable[:94] if letter not in '"\\']

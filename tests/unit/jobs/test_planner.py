@@ -70,6 +70,7 @@ def test_an_idle_server_gives_way_before_any_job(node):
     assert _leaving(node) == [idle]
 
 
+@pytest.mark.slow
 def test_a_job_gives_way_before_a_busy_server(node):
     node.request(_idle_server(node, "busy", gpu=_part(12)), takes_s=60)
     train = node.submit(gpu=_part(12), **SAVES)
@@ -127,6 +128,7 @@ def test_a_slow_exit_costs_no_second_victim(node):
     assert len(_leaving(node)) == 1
 
 
+@pytest.mark.slow
 def test_lent_room_is_kept_from_other_work_until_a_hold(node):
     train, _ = _interrupted_training(node)
     small = node.submit(gpu=_part(8), priority=80)
@@ -198,6 +200,7 @@ def test_a_chat_keeps_the_gpu_until_it_has_been_quiet_for_five_minutes(node):
     assert list(node.running()) == [train]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "rival",
     [

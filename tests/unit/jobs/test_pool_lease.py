@@ -83,6 +83,7 @@ def test_no_node_takes_a_pool_during_the_hold_of_a_restore():
     assert cluster.next("b") is not None
 
 
+@pytest.mark.slow
 def test_a_takeover_adopts_a_thousand_attempts_with_one_write():
     cluster = Cluster()
     attempts = {key: cluster.state.get(key) for key in [cluster.run() for _ in range(1000)]}

@@ -13,6 +13,7 @@ from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("asked", "pauses", "status"),
     [(["2", "9999", "soon"], [2, 10, 1], 200), (["1"] * 9, [1, 1, 1], 429)],

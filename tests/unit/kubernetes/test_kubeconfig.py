@@ -36,6 +36,7 @@ def test_a_list_of_files_is_merged_and_each_has_its_own_relative_paths(read, tmp
         read(":".join(paths))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("status", "expected"),
     [

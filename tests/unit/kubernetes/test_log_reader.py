@@ -123,6 +123,7 @@ def test_an_error_of_the_kubelet_is_not_output():
     assert reader.complaint == error
 
 
+@pytest.mark.slow
 def test_no_bytes_crash_the_reader():
     chance = random.Random(1)
     valid = served([(START + n, b"line\n") for n in range(5)])

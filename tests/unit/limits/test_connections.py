@@ -53,6 +53,7 @@ def test_a_body_on_a_slow_link_may_take_longer_than_the_timeout(node) -> None:
         assert slow.getresponse().status == 202
 
 
+@pytest.mark.slow
 @pytest.mark.limits(TLS_CONNECTIONS=1)
 def test_connections_to_the_public_address(node, tmp_path) -> None:
     def status(connection: HTTPSConnection) -> int:

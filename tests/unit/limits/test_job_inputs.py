@@ -32,6 +32,7 @@ def test_the_modules_of_a_script(tmp_path, name) -> None:
         (tmp_path / "0.js").unlink()
 
 
+@pytest.mark.slow
 @pytest.mark.limits(WASM_MODULE_BYTES=8)
 def test_a_webassembly_module(tmp_path) -> None:
     from actors.backends.wasm.call import GuestFailed

@@ -38,6 +38,7 @@ def test_a_hit_in_the_history_has_its_output_until_the_cached_result_expires(nod
         node.wait(read())
 
 
+@pytest.mark.slow
 def test_artifacts_that_only_the_cache_holds_make_room(small) -> None:
     small.do(small.node.commit, Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
     leave(small, small.submit(cache="20d", artifacts={"paths": ["out"], "keep": "2d"}))

@@ -74,6 +74,7 @@ def test_a_failed_run_holds_old_artifacts_until_the_room_is_needed(small) -> Non
     assert small.call("POST", f"/runs/{run_id}/rerun", {})["lost_artifacts"] == ["a"]
 
 
+@pytest.mark.slow
 def test_a_new_age_applies_to_existing_artifacts_without_their_own(node) -> None:
     plain = leave(node, node.submit(artifacts=["out"]))
     week = leave(node, node.submit(artifacts={"paths": ["out"], "keep": "7d"}))

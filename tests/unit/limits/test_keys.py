@@ -56,6 +56,7 @@ def test_a_client_that_emits_all_day_is_never_refused(node) -> None:
     emit(node, "chosen")
 
 
+@pytest.mark.slow
 @pytest.mark.limits("CROWDED_KEY_TTL_S")
 def test_a_client_that_submits_batches_all_day_is_never_refused(node) -> None:
     def submit(key: str) -> list[str]:

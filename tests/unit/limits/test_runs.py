@@ -109,6 +109,7 @@ def test_broadcasts(node) -> None:
     assert node.stored("broadcast")[0] == full.made[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.limits(BROADCAST_RESULT_BYTES=10)
 def test_the_outputs_of_a_broadcast(node) -> None:
     def result(output: bytes) -> dict:

@@ -157,6 +157,7 @@ def delete_topic(node) -> None:
     node.call("DELETE", "/streams/t")
 
 
+@pytest.mark.slow
 @pytest.mark.limits("TOPICS_DISK_PERCENT")
 @pytest.mark.parametrize(
     ("words", "remedy"),

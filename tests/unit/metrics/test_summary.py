@@ -19,6 +19,7 @@ from tests.unit.metrics.captured import CAPTURED
 from tests.unit.metrics.findings import summarized, values
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "progress", "name", "curve", "series"),
     [
@@ -166,6 +167,7 @@ def test_a_limit_is_reported_and_later_values_are_still_found(line):
     assert {each.name: each.last for each in found.metrics} == {"loss": 2, "a": 2}
 
 
+@pytest.mark.slow
 @pytest.mark.limits(METRIC_BACKLOG_CHUNKS=2)
 def test_a_large_backlog_is_sampled_and_a_damaged_summary_is_derived_again(tmp_path):
     logs, asked = JobLogs(tmp_path), ReadMetrics("attempt/j/00000/0001", with_curves=True)

@@ -131,6 +131,7 @@ def test_those_that_fill_a_transaction_are_started_by_several() -> None:
         assert input_of(run, f"s{n}") == {"n": n, "push": text}
 
 
+@pytest.mark.slow
 def test_a_definition_of_almost_a_mebibyte_runs(monkeypatch: pytest.MonkeyPatch) -> None:
     steps = {f"s{n}": {**JOB, "args": [f"{n:03}" * 330]} for n in range(900)}
     run = World(steps)

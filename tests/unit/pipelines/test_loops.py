@@ -106,6 +106,7 @@ def test_two_pipelines_that_start_each_other_end_and_say_so(hook: bool) -> None:
     assert world.state.count("run") == 1 + 2 * limits.CAUSE_REPEATS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("type_", ["*", "jobd:step:*", "jobd:pipeline:triggered"])
 def test_a_pipeline_that_its_own_events_start_ends_and_says_so(type_: str) -> None:
     world = World("a")

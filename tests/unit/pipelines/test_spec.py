@@ -367,6 +367,7 @@ def test_a_large_one_is_refused_in_one_sentence() -> None:
     assert found[3].startswith("the expression is nested deeper than 32 (EXPRESSION_DEPTH)")
 
 
+@pytest.mark.slow
 def test_a_chain_of_all_steps_is_read_in_time() -> None:
     jobs = {
         f"s{i}": {"type": "command", "cmd": "a", **({"needs": [f"s{i - 1}"]} if i else {})}

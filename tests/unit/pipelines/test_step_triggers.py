@@ -216,6 +216,7 @@ def test_a_cancel_ends_the_wait_and_a_rerun_finds_the_late_event(shop):
     assert shop.input(again)["event"]["data"] == {"order": 42}
 
 
+@pytest.mark.slow
 def test_a_rerun_keeps_the_payload_unless_it_starts_over(shop):
     shop.define({"b": JOB | {"trigger": PAID}})
     run = shop.start()

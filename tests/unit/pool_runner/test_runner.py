@@ -171,6 +171,7 @@ def test_without_its_launch_nothing_of_an_attempt_is_logged(tmp_path):
     assert logged(tmp_path, STDOUT) == b""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_the_log_is_exact_wherever_supervisors_are_killed(tmp_path, monkeypatch, seed):
     monkeypatch.setattr(pooled, "_TRAIL_BYTES", 60)

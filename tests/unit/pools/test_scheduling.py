@@ -173,6 +173,7 @@ def calls_for_a_local_job(held):
     return len(calls)
 
 
+@pytest.mark.slow
 def test_a_local_job_costs_the_same_however_many_attempts_the_pool_has():
     assert calls_for_a_local_job(300) <= 1.05 * calls_for_a_local_job(3)
 

@@ -97,6 +97,7 @@ def test_the_items_of_a_map_cannot_share_a_key():
         HANDLES[1].options(idempotency_key="k").map([1, 2])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("handle", HANDLES)
 def test_inline_serves_both_handles(handle):
     async def awaited():

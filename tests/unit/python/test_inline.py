@@ -65,6 +65,7 @@ class Calendar:
         return day.year // (day.day - 1)
 
 
+@pytest.mark.slow
 def test_values_are_copied_converted_and_checked():
     call = extend.submit(given := [0])
     assert (call.result(), extend.call(call.id).done(), given) == ([0, 1], True, [0])

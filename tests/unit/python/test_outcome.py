@@ -31,6 +31,7 @@ def served(text: str, files: ValueFiles, piece_bytes: int) -> object:
     return json.loads(asyncio.run(joined()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_moved", [False, True])
 @pytest.mark.parametrize("size", [0, limits.INLINE_VALUE_BYTES, limits.INLINE_VALUE_BYTES + 1])
 def test_the_form_does_not_depend_on_the_size(tmp_path, size, is_moved):

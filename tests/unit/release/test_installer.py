@@ -204,6 +204,7 @@ def test_a_switch_takes_over_from_pip_and_keeps_other_programs(tmp_path, monkeyp
     assert (own_release().version, lasting_program("jobd").read_text()) == ("7.1", "7.2")
 
 
+@pytest.mark.slow
 def test_cleaning_spares_an_environment_whose_library_is_loaded(tmp_path):
     installation = Installation(tmp_path, tmp_path)
     old, used, kept = (environment_in(installation, name) for name in ("7", "7.1", "7.2"))

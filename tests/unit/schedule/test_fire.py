@@ -79,6 +79,7 @@ def test_what_becomes_of_a_fire_while_the_last_job_runs(
         assert given.settle() == ["fired 15:00 queued"]
 
 
+@pytest.mark.slow
 def test_a_full_queue_skips() -> None:
     given = Scheduled(cron=("* * * * *",), overlap="queue_all")
     given.sleep_until("2026-06-01T12:01:00Z")

@@ -64,6 +64,7 @@ def test_a_profile_that_cannot_be_loaded_is_reported_and_removed(tmp_path):
     assert not file.path.exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["jobd-bwrap", "jobd-service"])
 def test_uninstalling_unloads_and_deletes_both_profiles(root, layout, name):
     needed_profile(root).write()

@@ -140,6 +140,7 @@ def test_only_a_systemd_that_can_restart_the_node_delegates_its_cgroup():
     assert "Delegate=yes\nDelegateSubgroup=jobd-main" in new
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_system", [True, False])
 def test_systemd_accepts_a_unit_with_unusual_paths(tmp_path, is_system):
     if shutil.which("systemd-analyze") is None:

@@ -92,6 +92,7 @@ def test_a_step_needs_nodes_that_can_parse_it(schema, job):
     assert as_step(job)[1] == schema
 
 
+@pytest.mark.slow
 def test_a_template_in_any_place_raises_no_steps_schema():
     accepted = 0
     for schema, job in RELEASED:

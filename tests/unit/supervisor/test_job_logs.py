@@ -97,6 +97,7 @@ def test_a_restart_finds_everything(tmp_path: Path, index: str) -> None:
     logs.close()
 
 
+@pytest.mark.slow
 def test_archiving_again_after_a_crash(tmp_path: Path) -> None:
     """Killed behind the bytes and before the index, or between two files: nothing is lost."""
     small, large = spooled(tmp_path, "small", b"s\n"), spooled(tmp_path, "large", LARGE)
@@ -157,6 +158,7 @@ def test_deleted_bytes_are_gone(tmp_path: Path) -> None:
     logs.close()
 
 
+@pytest.mark.slow
 def test_retention_by_age_and_by_size(tmp_path: Path) -> None:
     logs = JobLogs(tmp_path)
     archived(tmp_path, logs, "old", LARGE, ended_ms=1_000)

@@ -70,6 +70,7 @@ def resealed(batch: bytes, at: int = 21, data: bytes = b"") -> bytes:
     return struct.pack(">qiibI", 0, len(covered) + 9, 0, 2, google_crc32c.value(covered)) + covered
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("is_compressed", [False, True])
 def test_kafkas_client_and_jobd_read_each_others_batches(seed: int, is_compressed: bool) -> None:
@@ -82,6 +83,7 @@ def test_kafkas_client_and_jobd_read_each_others_batches(seed: int, is_compresse
         assert placed(ours, 0, 0) == placed(theirs, 0, 0)
 
 
+@pytest.mark.slow
 def test_the_most_records_that_a_batch_may_have() -> None:
     records = [Record(n, n, None, b"") for n in range(limits.TOPIC_BATCH_RECORDS)]
     batch = encode(records)
@@ -163,6 +165,7 @@ def test_a_bad_batch_is_refused_with_cause_and_remedy(cause: str) -> None:
         assert refused.value.remedy
 
 
+@pytest.mark.slow
 def test_a_batch_beyond_a_limit_is_too_large() -> None:
     half = (("", None),) * (limits.TOPIC_BATCH_HEADERS // 2 + 1)
     too_large = {

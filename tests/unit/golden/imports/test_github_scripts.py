@@ -352,6 +352,7 @@ def test_a_scheduled_workflow_gets_inputs_variables_and_artifacts() -> None:
     pipeline_from_mapping(spec, now_ms=0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("ref", "branch"), [("", "main"), ("refs/heads/a/b", "a/b")])
 def test_a_checkout_takes_a_computed_ref(ref: str, branch: str, tmp_path: Path) -> None:
     steps = """

@@ -61,6 +61,7 @@ def test_the_enumerations_of_responses_have_no_new_values(version, present):
     assert not render(added)
 
 
+@pytest.mark.slow
 def test_a_list_reads_back_as_it_was_written(present):
     assert parse(render(present)) == present
 
@@ -72,6 +73,7 @@ def test_the_page_names_every_release_and_public_module():
         assert f"\n| `{name}` |" in page
 
 
+@pytest.mark.slow
 def test_a_removal_deep_in_a_schema_is_noticed():
     document = json.loads((ROOT / "tests/unit/golden/http/openapi.json").read_text("utf-8"))
     changed = copy.deepcopy(document)

@@ -143,6 +143,7 @@ DECODERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", DECODERS)
 def test_a_decoder_returns_a_value_that_can_be_stored_or_refuses(name):
     decode, valid = DECODERS[name]

@@ -178,6 +178,7 @@ def test_an_error_arrives_as_what_it_was(text: str, maybe: bool) -> None:
         Vocabulary([]).encode(Bang(text))
 
 
+@pytest.mark.slow
 @given(st.integers(0, 60), st.booleans())
 def test_a_plain_value_has_a_bounded_depth(depth: int, is_map: bool) -> None:
     value: object = 1

@@ -81,6 +81,7 @@ def test_a_header_arrives(header: Header) -> None:
     assert decode_header(encode_header(header)) == header
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=100))
 def test_any_bytes_are_a_header_and_a_hello_or_are_refused(junk: bytes) -> None:
     for decode in (decode_header, lambda body: decode_hello(msgspec.Raw(body))):

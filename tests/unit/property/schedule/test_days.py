@@ -29,6 +29,7 @@ def last(weekday: int) -> Callable[[Month], datetime.date]:
     return lambda month: max(date for date in month if date.weekday() == weekday)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("days", "wanted"),
     [

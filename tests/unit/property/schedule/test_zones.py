@@ -61,6 +61,7 @@ def differs(zone: str, day: datetime.datetime, chance: random.Random) -> str:
     return f"{zone} {first} {text} {recurrence.dst}: {sorted(set(ours) ^ set(theirs))}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("zone", SLICE)
 def test_every_change_of_the_clock_is_as_brute_force_has_it(zone: str) -> None:
     chance = random.Random(zone)
@@ -70,6 +71,7 @@ def test_every_change_of_the_clock_is_as_brute_force_has_it(zone: str) -> None:
         assert not differs(zone, day, chance)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "zone", ["Africa/Casablanca", "Antarctica/Troll", "Australia/Lord_Howe", "Europe/Dublin", "UTC"]
 )

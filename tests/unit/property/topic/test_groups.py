@@ -248,6 +248,7 @@ def forgets_who_had_what(real: Any) -> Any:
     return lambda partitions, had, loads: real(partitions, dict.fromkeys(had, ()), loads)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("module", "name", "bug", "says"),
     [
