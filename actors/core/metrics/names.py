@@ -49,6 +49,11 @@ def is_held_out(name: str) -> bool:
     return words.isdisjoint(_TIMINGS) and any(PHASES.get(each) in HELD_OUT for each in words)
 
 
+def is_loss(name: str) -> bool:
+    """Return whether a name is that of a loss."""
+    return not set(_WORDS.findall(name.lower())).isdisjoint(_LOSSES)
+
+
 def is_result(name: str) -> bool:
     """Return whether a number says how good a model is, although its direction may be unknown."""
     return bool(better_end(name)) or is_held_out(name)
@@ -73,7 +78,7 @@ def importance(name: str, phase: str = "") -> tuple[bool, int, bool, bool]:
 def detail(name: str) -> tuple[bool, int]:
     """Return a key that sorts a loss before other scores, and before its parts."""
     words = _WORDS.findall(name.lower()) if better_end(name) else []
-    return set(words).isdisjoint(_LOSSES), len(set(words) - {"total", *PHASES})
+    return not is_loss(name), len(set(words) - {"total", *PHASES})
 
 
 def may_have_metrics(output: bytes, *, is_training: bool = False) -> bool:

@@ -12,7 +12,14 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.metrics.names import better_end, importance, is_held_out, is_result, phase_in
+from actors.core.metrics.names import (
+    better_end,
+    importance,
+    is_held_out,
+    is_loss,
+    is_result,
+    phase_in,
+)
 from actors.core.text.commits import commit_text
 from actors.errors import InvalidInput
 from actors.model.origin import Origin
@@ -139,7 +146,8 @@ def _doubt(name: str, results: list[str]) -> str:
             f"{name} may be better high or low; "
             f"sort by -{name} to mark the highest, or by {name} to mark the lowest"
         )
-    if phase_in(name) == "train" or (not is_held_out(name) and any(map(is_held_out, results))):
+    is_of_training = phase_in(name) == "train" or is_loss(name) or any(map(is_held_out, results))
+    if is_of_training and not is_held_out(name):
         return f"{name} is no validation result; sort by a result to choose it"
     return ""
 

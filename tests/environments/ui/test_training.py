@@ -82,7 +82,7 @@ def test_a_phone_shows_the_progress_and_the_loss(node, new_tab, tmp_path):
 
 def test_a_sweep_is_ranked_and_drawn_in_one_chart(tab):
     for rate in ("0.1", "5", "0.9"):
-        script = f"{TRAIN}open('model.txt', 'w').write(sys.argv[2])"
+        script = TRAIN.replace("loss", "val_loss") + "open('model.txt', 'w').write(sys.argv[2])"
         spec = {"cmd": sys.executable, "args": ["-c", script, "--lr", rate]}
         job = tab.node.submit(name="train", labels={"sweep": "rates"}, artifacts=["*"], **spec)
         tab.node.ended(job)

@@ -193,7 +193,14 @@ def test_the_sort_chooses_the_result_and_its_sign_only_an_unknown_direction(sort
 
 @pytest.mark.parametrize(
     "names",
-    ["train_loss", "train_acc lr", "loss val_dice", "test_acc val_dice", "loss best_val_f1"],
+    [
+        "train_loss",
+        "loss",
+        "train_acc lr",
+        "loss val_dice",
+        "test_acc val_dice",
+        "loss best_val_f1",
+    ],
 )
 def test_no_run_is_marked_by_a_guess(names):
     rows = [row(**dict.fromkeys(names.split(), n)) for n in (1, 2)]
@@ -223,21 +230,21 @@ def test_the_table_says_highest_where_it_does_not_know_what_is_best(served, jobc
     assert table(jobctl, *ids, "--sort", "-val_dice")[1][4:] == ["0.84", "0.3", "highest"]
 
 
-@pytest.mark.parametrize("sort", ["", "loss"])
+@pytest.mark.parametrize("sort", ["", "val_loss"])
 def test_a_failed_run_ranks_last(sort):
-    crashed = replace(row(loss=0.1), state="failed")
-    assert ranked(sort, a=crashed, b=row(), c=row(loss=2)) == (["c", "b", "a"], "c")
+    crashed = replace(row(val_loss=0.1), state="failed")
+    assert ranked(sort, a=crashed, b=row(), c=row(val_loss=2)) == (["c", "b", "a"], "c")
     assert ranked(sort, a=crashed, b=crashed)[1] is None
 
 
-@pytest.mark.parametrize("other", [row(), row(loss=1), row(**{"-loss": 2})])
+@pytest.mark.parametrize("other", [row(), row(val_loss=1), row(**{"-val_loss": 2})])
 def test_a_run_that_has_beaten_none_is_not_the_best(other):
-    assert ranked(a=row(loss=1), b=other)[1] is None
+    assert ranked(a=row(val_loss=1), b=other)[1] is None
 
 
 def test_the_id_of_a_fan_out_marks_only_its_first_row():
-    tasks = [replace(row(loss=2 - n), id="j", task=n) for n in range(2)]
-    assert [comparison_of(tasks, sort, []).best for sort in ("", "-loss")] == ["j", None]
+    tasks = [replace(row(val_loss=2 - n), id="j", task=n) for n in range(2)]
+    assert [comparison_of(tasks, sort, []).best for sort in ("", "-val_loss")] == ["j", None]
 
 
 def test_a_few_results_are_the_main_ones():
