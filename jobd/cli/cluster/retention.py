@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 import click
 
+from actors import limits
 from jobd.cli.base.output import note, output_option, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
+
+_DEFAULTS_S: Final = {
+    "finished": limits.FINISHED_KEEP_S,
+    "logs": limits.LOG_KEEP_S,
+    "artifacts": limits.ARTIFACT_KEEP_S,
+}
 
 
 @click.command()
@@ -35,6 +42,7 @@ def retention(session: Session, /, form: str, **settings: str | None) -> None:
     if changes := {name: text for name, text in settings.items() if text is not None}:
         session.client.call(Ops.set_retention(body=changes))
     body = session.client.call(Ops.get_retention())
+    _warn_about_defaults(changes, body)
     if form == "table":
         print_lines(_lines(body))
         note("jobctl: for folders and checkpoints, see --help; to keep one job, use `job keep`")
@@ -42,13 +50,21 @@ def retention(session: Session, /, form: str, **settings: str | None) -> None:
         print_one(form, body, name="cluster/retention")
 
 
+def _warn_about_defaults(changes: dict[str, str], body: dict[str, Any]) -> None:
+    for name, default_s in _DEFAULTS_S.items():
+        if name in changes and body[f"{name}_ms"] == default_s * 1000:
+            note(
+                f"jobctl: --{name} {changes[name]} is the default, under which costly results stay "
+                "longer while there is room; any other age deletes them on time"
+            )
+
+
 def _lines(body: dict[str, Any]) -> list[str]:
     # The parser of specs comes with these, and no other `cluster` command needs it.
     from actors.core.spec.quantity import duration_text
     from actors.core.text.sizes import size_text
 
-    ages = ("finished", "logs", "artifacts")
     return [
-        *(f"{name:<10} {duration_text(body[f'{name}_ms'])}" for name in ages),
+        *(f"{name:<10} {duration_text(body[f'{name}_ms'])}" for name in _DEFAULTS_S),
         f"budget     {size_text(body['budget_bytes'])}, {size_text(body['used_bytes'])} in use",
     ]

@@ -20,7 +20,8 @@ def test_settings_survive_a_restart_and_a_deleted_run_leaves_nothing(tmp_path) -
             runs.append(node.call("POST", f"/pipelines/{name}/trigger", {})["run_id"])
             assert node.call("GET", f"/runs/{runs[-1]}?wait=30s")["state"] == "succeeded"
         assert count("runs") == 3
-        Jobctl(node.data)("cluster", "retention", "--logs", "30d", code=0)
+        changed = Jobctl(node.data)("cluster", "retention", "--logs=30d", "--artifacts=7d", code=0)
+        assert "--artifacts 7d is the default" in changed.err and "--logs" not in changed.err
         node.stop()
         node.start()
         shown = Jobctl(node.data)("cluster", "retention", code=0).text
