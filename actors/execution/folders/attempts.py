@@ -22,9 +22,9 @@ from actors.core.job.artifacts import (
     has_ended_cleanly,
     has_own_folder,
     inherited,
-    keeps_folder,
     may_forget_artifacts,
     own_files,
+    own_folder,
     work_of,
     works_in_node_folder,
 )
@@ -244,25 +244,21 @@ class AttemptFolders:
     async def _leave_own(
         self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
     ) -> Leftovers:
-        work_ms, has_failed = work_of(spec, exit_, ending), keeps_folder(spec, exit_, ending)
-        is_saved, warnings = ending.artifacts is not None, []
-        stays = has_failed or bool(work_ms and ending.artifacts and ending.artifacts.skipped)
         await self.kept.take(attempt, exit_.left_in)
-        if spec.artifacts is not None and carries_artifacts(spec) and work_ms:
+        warnings, is_carried = [], None
+        if spec.artifacts is not None and carries_artifacts(spec) and work_of(spec, exit_, ending):
             own = Selection(attempt, spec.artifacts.paths, is_artifacts=True)
-            warnings = await self._stranded(own) if is_saved else []
+            warnings = await self._stranded(own) if ending.artifacts is not None else []
             is_carried = has_ended_cleanly(ending) and await self._carry(own)
-            is_saved, has_failed = is_saved or is_carried, not is_carried
-        is_uncollected = has_failed and spec.artifacts is not None and not is_saved
-        if not (is_uncollected or self.kept.keep_ms):
+        folder, tally = own_folder(spec, exit_, ending, is_carried=is_carried), Tally()
+        if not (folder.is_uncollected or self.kept.keep_ms):
             return Leftovers()
-        tally = Tally()
-        if work_ms:
-            tally = await self._tally(Selection(attempt, _ALL), own_files(spec, is_saved=is_saved))
-        if not (tally or is_uncollected):  # then the folder holds nothing of the work
-            work_ms = 0
-        if stays or has_failed or work_ms:
-            await self.kept.keep(attempt, is_uncollected, is_left=not has_failed, work_ms=work_ms)
+        if folder.work_ms:
+            is_own = own_files(spec, is_saved=folder.is_saved)
+            tally = await self._tally(Selection(attempt, _ALL), is_own)
+        if (work_ms := folder.kept_work_ms(has_own_files=bool(tally))) is not None:
+            is_left = not folder.has_failed
+            await self.kept.keep(attempt, folder.is_uncollected, is_left=is_left, work_ms=work_ms)
         return Leftovers(self._named(attempt, {"folder": tally}), tuple(warnings))
 
     async def _leave_shared(
