@@ -41,6 +41,7 @@ TINY_RUNS = {
     "schedules": "2000 5",
     "send": "--mib 1 --files 100 --rounds 1",
     "servers": "10",
+    "short_jobs": "--pairs 2 --rounds 1 --jobs 40",
     "store": "--rounds 1",
     "store_disk": "{folder} 0.02",
     "streams": "publish consume --rounds 1 --scale 0.05",
