@@ -9,11 +9,13 @@ W2  After its date, a costly result is *overdue* and stays while there is room. 
 W3  `jobctl job keep` puts a result beyond every age and limit, for as long as it says.
 W4  Under a limit, the least worth goes first. Within a worth, the name that takes the most loses
     its oldest result, so a fan-out or a schedule can't displace the result of another job.
+    Overdue results are counted, not weighed, so that one model outlasts a schedule's many results.
 W5  A short disk takes cheap results. It takes overdue results, and then superseded ones, only if
     together they end a shortage. So it does with cheap file sets. It breaks no other promise.
 W6  No result goes if the others of its worth that have to go make enough room without it.
 W7  The files that were sent to costly work can go only with its record, and thus with its folder
     and its log. They are the last of their worth, and don't count towards the overdue share.
+W8  The record of a cheap failure is the last of its worth too, because you may want to retry it.
 """
 
 from __future__ import annotations
@@ -23,9 +25,11 @@ from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from enum import IntEnum
 from math import inf
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import msgspec
+
+DatedBy = Literal["default", "admin", "spec"]
 
 
 class Worth(IntEnum):
@@ -51,13 +55,14 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     name: str
     ended_ms: int
     until_ms: int
-    dated_by: Literal["default", "admin", "spec"] = "default"
+    dated_by: DatedBy = "default"
     size_bytes: int = 0
     is_costly: bool = False
     is_needed: bool = False  # by unfinished work
     is_superseded: bool = False
     is_file_set: bool = False
     is_input: bool = False  # of costly work (W7)
+    is_failure: bool = False  # only for the record of a job or run (W8)
     kept_until_ms: int = 0  # by `jobctl job keep`
 
 
@@ -75,32 +80,54 @@ def worth_of(result: Result, now_ms: int) -> Worth:
     return Worth.PROMISED_CHEAP if result.dated_by == "spec" else Worth.CHEAP
 
 
+class Tier(NamedTuple):
+    """A worth, and whether a result is among the last of that worth."""
+
+    worth: Worth
+    is_last: bool = False
+
+
+class Rank(NamedTuple):
+    """The place of a name's oldest result in a tier. The lowest rank goes first."""
+
+    tier: Tier
+    minus_share: int
+    ended_ms: int
+    key: str
+
+
+def tier_of(result: Result, now_ms: int) -> Tier:
+    """Return the tier of a result (W7, W8)."""
+    worth = worth_of(result, now_ms)
+    return Tier(worth, result.is_input or (result.is_failure and worth == Worth.CHEAP))
+
+
+def rank_of(tier: Tier, oldest: tuple[int, str], count: int, size_bytes: int | None) -> Rank:
+    """Rank a name by the end and key of its oldest result, and by its size or else count (W4)."""
+    is_counted = size_bytes is None or tier.worth == Worth.OVERDUE
+    return Rank(tier, -(count if is_counted else size_bytes or 0), *oldest)
+
+
 def in_order(results: Iterable[Result], now_ms: int, *, by_size: bool = False) -> Iterator[Result]:
-    """Yield the results that a limit may delete, in the order in which they go (W4).
-
-    A name's share is its number of results, or `by_size` their size. Overdue results are always
-    counted, so that the single model of a training outlasts the many results of a schedule.
-    """
-    shares: dict[tuple[Worth, bool, str], deque[Result]] = defaultdict(deque)
+    """Yield the results that a limit on a count or a size may delete, in the order of deletion."""
+    shares: dict[tuple[Tier, str], deque[Result]] = defaultdict(deque)
     for result in sorted(results, key=lambda each: (each.ended_ms, each.key)):
-        if (worth := worth_of(result, now_ms)) < Worth.KEPT:
-            shares[worth, result.is_input, result.name].append(result)
+        if (tier := tier_of(result, now_ms)).worth < Worth.KEPT:
+            shares[tier, result.name].append(result)
 
-    def weight(worth: Worth, result: Result) -> int:
-        return result.size_bytes if by_size and worth != Worth.OVERDUE else 1
+    def ranked(tier: Tier, name: str, size_bytes: int) -> tuple[Rank, str, int]:
+        share = shares[tier, name]
+        oldest = share[0].ended_ms, share[0].key
+        return rank_of(tier, oldest, len(share), size_bytes if by_size else None), name, size_bytes
 
-    ranking = [
-        (worth, is_input, -sum(weight(worth, each) for each in share), share[0].ended_ms, name)
-        for (worth, is_input, name), share in shares.items()
-    ]
+    ranking = [ranked(*key, sum(e.size_bytes for e in share)) for key, share in shares.items()]
     heapq.heapify(ranking)
     while ranking:
-        worth, is_input, taken, _, name = heapq.heappop(ranking)
-        share = shares[worth, is_input, name]
+        rank, name, size_bytes = heapq.heappop(ranking)
+        share = shares[rank.tier, name]
         yield (going := share.popleft())
         if share:
-            taken += weight(worth, going)
-            heapq.heappush(ranking, (worth, is_input, taken, share[0].ended_ms, name))
+            heapq.heappush(ranking, ranked(rank.tier, name, size_bytes - going.size_bytes))
 
 
 def beyond(

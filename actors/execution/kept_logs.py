@@ -46,7 +46,8 @@ class KeptLogs:
     async def _appraised(self, logs: Sequence[StoredLog]) -> list[Result]:
         results: list[Result] = []
         for start in range(0, len(logs), _PER_TURN):
-            results += (log_result(self._view, each) for each in logs[start : start + _PER_TURN])
+            page, now_ms = logs[start : start + _PER_TURN], self._ageing.now_ms()
+            results += (log_result(self._view, each, now_ms) for each in page)
             await asyncio.sleep(0)
         return results
 

@@ -1,8 +1,8 @@
 """The controller for artifacts, cached results and the promises of `jobctl job keep`.
 
-It deletes their records when they expire, and the artifacts that exceed their limit. While default
-ages are running, it also records the hours in which its node is up. It also deletes the copies
-of a checkpoint that a job's artifacts have superseded.
+It deletes their records when they expire, the artifacts that exceed their limit, and the copies of
+a checkpoint that a job's artifacts have superseded. While the store has any job or artifacts, it
+also records the hours in which its node is up.
 """
 
 from __future__ import annotations
@@ -15,11 +15,10 @@ from actors.core.cluster.lacked_sets import is_member
 from actors.core.cluster.peers import Peers
 from actors.core.dag.reuses import Reuses
 from actors.core.job import cache
-from actors.core.job.artifact_records import name_and_cost
 from actors.core.job.copies import drop_superseded
 from actors.core.retention.artifacts import expire, expiry_of, trimming
 from actors.core.retention.keep import end_keep, keep_ends_ms
-from actors.core.retention.uptime import HOUR_MS, add_hours, up_since_ms
+from actors.core.retention.uptime import HOUR_MS, add_hours
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import Change, Entry, View
@@ -41,7 +40,6 @@ class ExpiryHome(Home):
     def __init__(self, view: View, peers: Peers) -> None:
         super().__init__(view, peers)
         self._trimming: Iterator[Txn | None] | None = None
-        self._newest_ms = 0  # of the costly artifacts
         self._hour_ms: int | None = None  # the monotonic time at which the current hour began
 
     def rescan(self) -> Effects:
@@ -62,13 +60,6 @@ class ExpiryHome(Home):
                 self.update(key.removeprefix(prefix))
         return super().changed(change)
 
-    def update(self, key: str) -> None:
-        """Update when a record is due, and since when the node's hours matter."""
-        if keys.is_under(key, keys.ARTIFACTS) and (entry := self.view.get(key)) is not None:
-            _, is_costly = name_and_cost(self.view, key, entry.noun)
-            self._newest_ms = max(self._newest_ms, entry.noun.created_ms * is_costly)
-        super().update(key)
-
     def decide(self) -> Iterator[Effect]:
         """Do what is due, count the node's hours, and enforce the limit on artifacts."""
         yield from self._count_hours()
@@ -77,8 +68,8 @@ class ExpiryHome(Home):
 
     def _count_hours(self) -> Iterator[Effect]:
         node, awake_ms = self._peers.node, int(self.clock.monotonic_s() * 1000)
-        is_aged = up_since_ms(self.view, node, self._newest_ms) >= limits.FINISHED_KEEP_S * 1000
-        if self._hour_ms is None or not self._newest_ms or is_aged or not self._peers.in_contact:
+        has_results = self.view.count("job") or self.view.count("result")
+        if self._hour_ms is None or not has_results or not self._peers.in_contact:
             self._hour_ms = awake_ms
         elif hours := (awake_ms - self._hour_ms) // HOUR_MS:
             self._hour_ms += hours * HOUR_MS

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 from actors import limits
 from actors.core.store.state import State
 from actors.core.store.txn import Check, absent, at
 from actors.core.store.view import View
+from actors.core.worth import DatedBy
 from actors.model import keys
 from actors.model.retention import RetentionPolicy
+
+Age = Literal["finished_ms", "logs_ms", "artifacts_ms"]
 
 
 def default_policy() -> RetentionPolicy:
@@ -18,6 +23,11 @@ def default_policy() -> RetentionPolicy:
         artifacts_ms=limits.ARTIFACT_KEEP_S * 1000,
         budget_bytes=limits.KEPT_BYTES,
     )
+
+
+def age_set_by(policy: RetentionPolicy, age: Age) -> DatedBy:
+    """Return who has set an age. The record can't tell a default from the same age of an admin."""
+    return "default" if getattr(policy, age) == getattr(default_policy(), age) else "admin"
 
 
 def policy_of(view: View) -> RetentionPolicy:

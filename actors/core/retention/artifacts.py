@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import chain, islice, takewhile
-from typing import Final, Literal
+from typing import Final
 
 from actors import limits
 from actors.core.dag.reuses import Reuses
@@ -30,11 +30,11 @@ from actors.core.job.artifact_records import (
     runs_of,
 )
 from actors.core.job.keeping import kept_until_ms, record_deletion
-from actors.core.records.retention_policy import default_policy, policy_of, same_policy
+from actors.core.records.retention_policy import age_set_by, policy_of, same_policy
 from actors.core.retention.uptime import postponed_ms
 from actors.core.store.txn import Txn, at, merged
 from actors.core.store.view import View, walk
-from actors.core.worth import Result, Worth, in_order, worth_of
+from actors.core.worth import DatedBy, Result, Worth, in_order, worth_of
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord
 from actors.model.keeping import FOREVER_MS, Deletion, Reason
@@ -52,9 +52,9 @@ def result_of(
     policy, runs = policy_of(view), _users(view, key, reuses)
     name, is_costly = name_and_cost(view, key, record)
     until_ms = expires_ms(view, record)
-    dated_by: Literal["default", "admin", "spec"] = "spec"
+    dated_by: DatedBy = "spec"
     if not record.has_own_keep:
-        dated_by = "default" if policy.artifacts_ms == default_policy().artifacts_ms else "admin"
+        dated_by = age_set_by(policy, "artifacts_ms")
         if failed := [run.since_ms for run in runs if run.state not in RUN_SUCCEEDED]:  # X2
             until_ms = max(until_ms, max(failed) + policy.finished_ms)
             dated_by = dated_by if is_costly else "spec"

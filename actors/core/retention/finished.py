@@ -58,7 +58,7 @@ class Finished:
             "broadcast": job.Retention(keep=limits.TERMINAL_KEEP_BROADCASTS),
             "job": job.Retention(),
         }
-        self._kept = Kept(policy.finished_ms, policy.budget_bytes)
+        self._kept = Kept(policy)
         self._exempt = kept_records(state)
         self._held: dict[str, int] = {}  # the cost of each run
         self._held_bytes = 0

@@ -1,133 +1,98 @@
-"""The units that are kept beyond their first hour, and the order in which they make room.
+"""An index of the units that are kept beyond their first hour.
 
-The index keeps the order of `actors/core/worth.py` up to date, since it changes with each job.
+The units change with each job, so the index keeps their ranks (`actors/core/worth.py`) up to date.
 
 Rules:
-K1  Of cheap work, successes go before failures, unless these use over three quarters of the budget.
-K2  Among those, the name that uses the most bytes loses its oldest unit. So a schedule that fails
-    every minute displaces neither the failures nor the successes of a nightly pipeline.
-K3  A unit that alone exceeds the failures' part of the budget isn't kept, and displaces nothing.
-K4  A run counts as at least 1/`KEPT_RUNS` of the budget, which bounds the number of runs.
-K5  A blob or a definition counts once for each name that uses it.
-K6  A unit with a costly result has the worth of costly work. It is measured again each day once it
-    is overdue, and leaves when the result has gone. At most `OVERDUE_RECORDS` units are overdue.
+K1  Cheap failures get at most three quarters of a full budget.
+K2  A unit that alone exceeds that part of the budget isn't kept, and displaces nothing.
+K3  A run counts as at least 1/`KEPT_RUNS` of the budget, which bounds the number of runs.
+K4  A blob or a definition counts once for each name that uses it.
+K5  A unit with a costly result has the worth of costly work. After its age, it is measured again
+    each day, and leaves when the result has gone. At most `OVERDUE_RECORDS` units are overdue.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left, insort
+from collections import Counter
 from typing import Final
 
 import msgspec
 from sortedcontainers import SortedList
 
 from actors import limits
-from actors.core.records.retention_policy import default_policy
+from actors.core.records.retention_policy import age_set_by
 from actors.core.retention.unit import Unit
-from actors.core.worth import Result, Worth, worth_of
+from actors.core.worth import Rank, Result, Tier, Worth, rank_of, tier_of
+from actors.model.retention import RetentionPolicy
 
 _FAILURES_PERCENT: Final = 75
 _MEASURE_AGAIN_MS: Final = 86_400_000
+_FAILURES: Final = Tier(Worth.CHEAP, is_last=True)
+_OVERDUE: Final = Tier(Worth.OVERDUE)
 
 
 class _Share(msgspec.Struct, gc=False):
-    """The successes or the failures of one name."""
+    """The units of one name in one tier."""
 
+    tier: Tier
     size_bytes: int = 0
     units: list[tuple[int, str]] = []  # end and key, oldest first
     users: dict[str, int] = {}  # how many of the units use each blob
 
-
-class _Outcome:
-    """The shares of one worth or outcome. They are ranked by their bytes, or else `by_count`."""
-
-    def __init__(self, *, by_count: bool = False) -> None:
-        self._by_count = by_count
-        self.count = 0
-        self._shares: dict[str, _Share] = {}
-        self._ranking: SortedList = SortedList()  # the next share to lose a unit comes first
-        self.size_bytes = 0
-
-    def next_key(self) -> str:
-        key: str = self._ranking[0][-1]
-        return key
-
-    def _rank(self, share: _Share) -> tuple[int, int, str]:
-        return -(len(share.units) if self._by_count else share.size_bytes), *share.units[0]
-
-    def change(self, unit: Unit, size_bytes: int, sign: int) -> None:
-        """Add a unit (`sign` 1) or remove it (-1)."""
-        share = self._shares.get(unit.name)
-        if share is None:
-            share = self._shares[unit.name] = _Share()
-        else:
-            self._ranking.remove(self._rank(share))
-        if sign > 0:
-            insort(share.units, (unit.ended_ms, unit.key))
-        else:
-            del share.units[bisect_left(share.units, (unit.ended_ms, unit.key))]
-        for blob, blob_bytes in unit.shared.items():
-            before = share.users.pop(blob, 0)
-            if after := before + sign:
-                share.users[blob] = after
-            if not (before and after):  # K5
-                size_bytes += blob_bytes
-        share.size_bytes += sign * size_bytes
-        self.size_bytes += sign * size_bytes
-        self.count += sign
-        if share.units:
-            self._ranking.add(self._rank(share))
-        else:
-            del self._shares[unit.name]
+    def rank(self) -> Rank:
+        return rank_of(self.tier, self.units[0], len(self.units), self.size_bytes)
 
 
 class Kept:
-    """An index of units by age, worth, outcome and name."""
+    """Says which unit is due, and which has to make room."""
 
-    def __init__(self, keep_ms: int, budget_bytes: int) -> None:
-        self._keep_ms = keep_ms
-        self._budget_bytes = budget_bytes
-        self._failures_bytes = budget_bytes * _FAILURES_PERCENT // 100
-        self._run_bytes = -(-budget_bytes // limits.KEPT_RUNS)
-        self._successes, self._failures = _Outcome(), _Outcome()
-        self._overdue, self._promised = _Outcome(by_count=True), _Outcome()
+    def __init__(self, policy: RetentionPolicy) -> None:
+        self._keep_ms, self._dated_by = policy.finished_ms, age_set_by(policy, "finished_ms")
+        self._budget_bytes = policy.budget_bytes
+        self._failures_bytes = policy.budget_bytes * _FAILURES_PERCENT // 100
+        self._run_bytes = -(-policy.budget_bytes // limits.KEPT_RUNS)
+        self._shares: dict[tuple[Tier, str], _Share] = {}
+        self._counts, self._sizes = Counter[Tier](), Counter[Tier]()
+        self._ranks: SortedList = SortedList()
         self._by_age: SortedList = SortedList()
         self.units: dict[str, Unit] = {}
 
     @property
     def size_bytes(self) -> int:
         """How much of the budget the units use."""
-        outcomes = self._successes, self._failures, self._overdue, self._promised
-        return sum(each.size_bytes for each in outcomes)
+        return self._sizes.total()
 
     def cost(self, unit: Unit) -> int:
         """Return how much of the budget a unit uses if it shares nothing."""
         return self._own_bytes(unit) + sum(unit.shared.values())
 
     def add(self, unit: Unit, now_ms: int) -> bool:
-        """Keep a unit, or return False if it has expired or is too large (K3)."""
+        """Keep a unit, or return False if it has expired or is too large (K2)."""
+        aged_ms = unit.ended_ms + self._keep_ms
         result = Result(
             key=unit.key,
             name=unit.name,
             ended_ms=unit.ended_ms,
-            until_ms=unit.ended_ms + self._keep_ms,
-            dated_by="default" if self._keep_ms == default_policy().finished_ms else "admin",
+            until_ms=max(aged_ms, unit.promised_ms) if self._dated_by == "default" else aged_ms,
+            dated_by=self._dated_by,
             is_costly=unit.has_result,
+            is_failure=unit.is_failure,
         )
-        unit.worth = worth_of(result, now_ms)
-        if unit.worth == Worth.EXPIRED or self.cost(unit) > self._failures_bytes:
+        unit.tier = tier_of(result, now_ms)
+        if unit.tier.worth == Worth.EXPIRED or self.cost(unit) > self._failures_bytes:
             return False
-        unit.due_ms = now_ms + _MEASURE_AGAIN_MS if unit.worth == Worth.OVERDUE else result.until_ms
+        unit.due_ms = aged_ms if now_ms < aged_ms else now_ms + _MEASURE_AGAIN_MS
         self.units[unit.key] = unit
         self._by_age.add((unit.due_ms, unit.key))
-        self._outcome(unit).change(unit, self._own_bytes(unit), 1)
+        self._change(unit, 1)
         return True
 
     def discard(self, key: str) -> None:
         """Remove a unit, if it is there."""
         if (unit := self.units.pop(key, None)) is not None:
             self._by_age.remove((unit.due_ms, key))
-            self._outcome(unit).change(unit, self._own_bytes(unit), -1)
+            self._change(unit, -1)
 
     def resumed(self, key: str) -> None:
         """Have a unit measured again that has handed its checkpoint over, if the unit is there."""
@@ -150,19 +115,41 @@ class Kept:
 
         `held_bytes` of the budget go to runs outside this index, which failures hold.
         """
-        if self._overdue.count > limits.OVERDUE_RECORDS:
-            return self._overdue.next_key()
+        if self._counts[_OVERDUE] > limits.OVERDUE_RECORDS:
+            return self._first(_OVERDUE)
         if not self.units or self.size_bytes + held_bytes <= self._budget_bytes:
             return ""
-        cheap = [self._successes, self._failures]
-        if self._failures.size_bytes > self._failures_bytes - held_bytes:
-            cheap.reverse()
-        return next(e for e in (*cheap, self._overdue, self._promised) if e.count).next_key()
+        if self._sizes[_FAILURES] > max(0, self._failures_bytes - held_bytes):  # K1
+            return self._first(_FAILURES)
+        return self._first(Tier(Worth.EXPIRED))
 
-    def _outcome(self, unit: Unit) -> _Outcome:
-        if unit.worth == Worth.CHEAP:
-            return self._failures if unit.is_failure else self._successes
-        return self._overdue if unit.worth == Worth.OVERDUE else self._promised
+    def _first(self, from_tier: Tier) -> str:
+        rank: Rank = self._ranks[self._ranks.bisect_left((from_tier,))]
+        return rank.key
+
+    def _change(self, unit: Unit, sign: int) -> None:
+        """Add a unit (`sign` 1) or remove it (-1)."""
+        share = self._shares.setdefault((unit.tier, unit.name), _Share(unit.tier))
+        if share.units:
+            self._ranks.remove(share.rank())
+        if sign > 0:
+            insort(share.units, (unit.ended_ms, unit.key))
+        else:
+            del share.units[bisect_left(share.units, (unit.ended_ms, unit.key))]
+        size_bytes = self._own_bytes(unit)
+        for blob, blob_bytes in unit.shared.items():
+            before = share.users.pop(blob, 0)
+            if after := before + sign:
+                share.users[blob] = after
+            if not (before and after):  # K4
+                size_bytes += blob_bytes
+        share.size_bytes += sign * size_bytes
+        self._sizes[unit.tier] += sign * size_bytes
+        self._counts[unit.tier] += sign
+        if share.units:
+            self._ranks.add(share.rank())
+        else:
+            del self._shares[unit.tier, unit.name]
 
     def _own_bytes(self, unit: Unit) -> int:
-        return max(unit.size_bytes, unit.runs * self._run_bytes)  # K4
+        return max(unit.size_bytes, unit.runs * self._run_bytes)  # K3

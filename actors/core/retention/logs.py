@@ -9,7 +9,9 @@ from collections.abc import Collection
 
 from actors.core.job.artifacts import recorded_work
 from actors.core.job.keeping import kept_until_ms
-from actors.core.records.retention_policy import default_policy, policy_of
+from actors.core.job.work import load
+from actors.core.records.retention_policy import age_set_by, policy_of
+from actors.core.retention.uptime import promised_ms
 from actors.core.storage.ports import StoredLog
 from actors.core.store.view import View
 from actors.core.worth import Result, Worth, beyond, worth_of
@@ -17,20 +19,22 @@ from actors.model import keys
 from actors.model.keeping import Reason
 
 
-def log_result(view: View, log: StoredLog) -> Result:
+def log_result(view: View, log: StoredLog, now_ms: int) -> Result:
     """Return the facts about a log. A segment is cheap, because better logs leave it first."""
-    age_ms = policy_of(view).logs_ms
-    job_id = "" if log.is_segment else keys.attempt_parts(log.key)[0]
-    job = view.get(keys.job(job_id)) if job_id else None
+    policy = policy_of(view)
+    work = None if log.is_segment else load(view, *keys.attempt_parts(log.key)[:2])
+    is_costly, until_ms = False, log.ended_ms + policy.logs_ms
+    if work is not None and (is_costly := bool(recorded_work(view, log.key))):
+        until_ms = promised_ms(view, work.record, log.ended_ms, "logs_ms", now_ms)
     return Result(
         key=log.key,
-        name=job.noun.name if job is not None else "",
+        name=work.job.name if work is not None else "",
         ended_ms=log.ended_ms,
-        until_ms=log.ended_ms + age_ms,
-        dated_by="default" if age_ms == default_policy().logs_ms else "admin",
+        until_ms=until_ms,
+        dated_by=age_set_by(policy, "logs_ms"),
         size_bytes=log.size_bytes,
-        is_costly=job is not None and bool(recorded_work(view, log.key)),
-        kept_until_ms=kept_until_ms(view, job_id) if job is not None else 0,
+        is_costly=is_costly,
+        kept_until_ms=kept_until_ms(view, work.job_id) if work is not None else 0,
     )
 
 

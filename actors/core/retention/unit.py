@@ -8,15 +8,17 @@ from typing import Final
 import msgspec
 
 from actors.core.dag.reuses import Reuses
+from actors.core.files.work_port import is_costly
 from actors.core.job.artifacts import recorded_work
 from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.leftovers import left_files
-from actors.core.job.work import load
+from actors.core.job.work import load, load_job
 from actors.core.records.retention_policy import policy_of
 from actors.core.retention.artifacts import result_of
+from actors.core.retention.uptime import promised_ms
 from actors.core.store.state import State
 from actors.core.store.view import View, walk
-from actors.core.worth import Result, Worth, worth_of
+from actors.core.worth import Result, Tier, Worth, worth_of
 from actors.model import keys
 
 # A record's cost beyond its value: its key, its entries in indexes, and its decoded copy.
@@ -35,8 +37,9 @@ class Unit(msgspec.Struct, gc=False):
     shared: dict[str, int] = {}  # the sizes of its blobs and definitions, by key
     runs: int = 0
     steps: int = 0
-    has_result: bool = False  # of costly work
-    worth: Worth = Worth.CHEAP
+    has_result: bool = False  # of costly work; a log counts only while it is promised
+    promised_ms: int = 0  # the last date of those results
+    tier: Tier = Tier(Worth.CHEAP)
     due_ms: int = 0  # when it expires, or has to be measured again
 
 
@@ -60,25 +63,35 @@ def costly_results(view: View, key: str, now_ms: int) -> Iterator[Result]:
             if not (step := entry.noun).reused and (step.job or step.run):
                 part = keys.job(step.job) if step.job else keys.run(step.run)
                 yield from costly_results(view, part, now_ms)
-    elif (job := view.get(keys.job(id_))) is not None:
-        for index in range(min(job.noun.tasks, _SAMPLED_TASKS)):
-            if dates := list(_promises(view, id_, index, job.noun.since_ms, now_ms)):
-                name, ended_ms = job.noun.name, job.noun.since_ms
-                yield Result(
-                    key=key, name=name, ended_ms=ended_ms, until_ms=max(dates), is_costly=True
-                )
+    elif (work := load_job(view, id_)) is not None:
+        job, spec = work.job, work.spec
+        sampled = range(min(job.tasks, _SAMPLED_TASKS))
+        dates = [_last_promise_ms(view, id_, index, now_ms) for index in sampled]
+        if job.tasks > _SAMPLED_TASKS and is_costly(  # any of the other tasks may be costly
+            job.since_ms - job.submitted_ms,
+            has_checkpoint=bool(spec.checkpoint),
+            has_gpu=bool(spec.gpu),
+        ):
+            dates.append(job.since_ms + policy_of(view).finished_ms)
+        for until_ms in filter(None, dates):
+            yield Result(
+                key=key, name=job.name, ended_ms=job.since_ms, until_ms=until_ms, is_costly=True
+            )
 
 
-def _promises(view: View, job_id: str, index: int, ended_ms: int, now_ms: int) -> Iterator[int]:
+def _last_promise_ms(view: View, job_id: str, index: int, now_ms: int) -> int:
+    """Return the last date of a task's costly results, or 0 if it has none."""
     if (work := load(view, job_id, index)) is None or not work.record.n:
-        return
+        return 0
+    dates, ended_ms = [0], work.job.since_ms
     if recorded_work(view, keys.attempt(job_id, index, work.record.n)):
-        yield ended_ms + policy_of(view).logs_ms
+        dates.append(promised_ms(view, work.record, ended_ms, "logs_ms", now_ms))
     if has_costly_files(view, job_id, index, now_ms):
-        yield ended_ms + policy_of(view).finished_ms
-        yield from (until_ms for _, until_ms in left_files(view, work) if until_ms)
+        dates.append(promised_ms(view, work.record, ended_ms, "finished_ms", now_ms))
+        dates += (until_ms or 0 for _, until_ms in left_files(view, work))
         if (entry := view.get(key := keys.artifacts(job_id, index))) is not None:
-            yield result_of(view, key, entry.noun, Reuses(), now_ms).until_ms
+            dates.append(result_of(view, key, entry.noun, Reuses(), now_ms).until_ms)
+    return max(dates)
 
 
 def measure_job(state: State, job_id: str, unit: Unit, now_ms: int) -> Iterator[None]:
@@ -93,7 +106,9 @@ def measure_job(state: State, job_id: str, unit: Unit, now_ms: int) -> Iterator[
         unit.has_result |= awaits_resume(state, job_id)
         unit.size_bytes += _size(state, keys.custody(job_id))
     for index in range(spec.noun.tasks):
-        unit.has_result = unit.has_result or has_costly_files(state, job_id, index, now_ms)
+        if promised := _last_promise_ms(state, job_id, index, now_ms):
+            unit.promised_ms = max(unit.promised_ms, promised)
+            unit.has_result |= now_ms < promised or has_costly_files(state, job_id, index, now_ms)
         unit.size_bytes += _size(state, keys.task(job_id, index))
         if (output := state.peek(key := keys.output(job_id, index))) is not None:
             unit.size_bytes += _size(state, key)

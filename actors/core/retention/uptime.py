@@ -11,15 +11,17 @@ from typing import Final
 
 from actors import limits
 from actors.core.job.work import put
+from actors.core.records.retention_policy import Age, age_set_by, policy_of
 from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.job import Job, Task
 from actors.model.keeping import Uptime
 
 HOUR_MS: Final = 3_600_000
 
 
-def up_since_ms(view: View, node: str, since_ms: int) -> int:
+def _up_since_ms(view: View, node: str, since_ms: int) -> int:
     """Return for how long a node has at least been up since a time, up to the longest default."""
     entry = view.get(keys.uptime(node))
     ends = entry.noun.hours if entry is not None else ()
@@ -29,10 +31,18 @@ def up_since_ms(view: View, node: str, since_ms: int) -> int:
 def postponed_ms(view: View, nodes: Iterable[str], since_ms: int, due_ms: int, now_ms: int) -> int:
     """Return when one of these nodes will have been up for the time from `since_ms` to `due_ms`."""
     age_ms = min(due_ms - since_ms, limits.FINISHED_KEEP_S * 1000)
-    left_ms = min((age_ms - up_since_ms(view, node, since_ms) for node in nodes), default=0)
+    left_ms = min((age_ms - _up_since_ms(view, each, since_ms) for each in nodes), default=0)
     if left_ms <= 0:
         return due_ms
     return max(due_ms, now_ms + max(1, left_ms - 2 * HOUR_MS))  # the first and the current hour
+
+
+def promised_ms(view: View, record: Job | Task, ended_ms: int, age: Age, now_ms: int) -> int:
+    """Return when an age of the policy ends for costly work, which the node in `record` ran."""
+    policy = policy_of(view)
+    is_default = age_set_by(policy, age) == "default"
+    nodes = [each.node for each in record.last[-1:] if is_default]
+    return postponed_ms(view, nodes, ended_ms, ended_ms + getattr(policy, age), now_ms)
 
 
 def add_hours(view: View, node: str, hours: int, now_ms: int) -> Txn:

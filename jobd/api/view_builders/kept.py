@@ -14,8 +14,9 @@ from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.keeping import kept_until_ms, why_deleted
 from actors.core.job.leftovers import left_files
 from actors.core.job.work import Work, load, load_job
-from actors.core.records.retention_policy import default_policy, policy_of
+from actors.core.records.retention_policy import Age, age_set_by, policy_of
 from actors.core.retention.artifacts import result_of
+from actors.core.retention.uptime import promised_ms
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import TERMINAL
@@ -38,8 +39,9 @@ def with_kept(view: View, job: JobDetail, now_ms: int) -> JobDetail:
     keep_ms, work = kept_until_ms(view, job.id), load_job(view, job.id)
     parts = [*_artifacts(view, job.id, now_ms)]
     if work is not None and work.job.state in TERMINAL:
-        parts += _on_nodes(view, work, job) if job.left_files or job.checkpoints else ()
-        parts += _own(view, work, is_costly=any(e[-1] for e in parts)) if parts or keep_ms else ()
+        parts += _on_nodes(view, work, job, now_ms) if job.left_files or job.checkpoints else ()
+        if parts or keep_ms:
+            parts += _own(view, work, now_ms, is_costly=any(each[-1] for each in parts))
     if not (parts or keep_ms):
         return job
     kept = [
@@ -62,26 +64,28 @@ def _artifacts(view: View, job_id: str, now_ms: int) -> Iterator[_Kept]:
         yield "artifacts", nodes, first.until_ms, first.is_costly and first.dated_by == "default"
 
 
-def _on_nodes(view: View, work: Work, job: JobDetail) -> Iterator[_Kept]:
+def _on_nodes(view: View, work: Work, job: JobDetail, now_ms: int) -> Iterator[_Kept]:
     tasks = (load(view, job.id, index) for index in {each.task for each in job.left_files})
     files = [(e, until_ms) for task in tasks if task for e, until_ms in left_files(view, task)]
     if awaits_resume(view, job.id):
-        finished_ms = policy_of(view).finished_ms
-        nodes, stays = (
-            [e.node for e in job.checkpoints],
-            finished_ms == default_policy().finished_ms,
-        )
-        yield "checkpoint", nodes, work.job.since_ms + finished_ms, stays
+        nodes = [each.node for each in job.checkpoints]
+        yield "checkpoint", nodes, *_aged(view, work, "finished_ms", now_ms, is_costly=True)
     for place in ("checkpoint", "folder"):
         if dated := [e for e, until_ms in files if e.place == place and until_ms]:
             first = min(dated, key=lambda each: each.until_ms)
             yield place, [each.node for each in dated], first.until_ms, first.stays_longer
 
 
-def _own(view: View, work: Work, *, is_costly: bool) -> Iterator[_Kept]:
-    policy, default, ended_ms = policy_of(view), default_policy(), work.job.since_ms
+def _own(view: View, work: Work, now_ms: int, *, is_costly: bool) -> Iterator[_Kept]:
     if work.job.started_ms and view.get(keys.deletion(work.job_id, "logs")) is None:
-        stays = is_costly and policy.logs_ms == default.logs_ms
-        yield "logs", [each.node for each in work.job.last], ended_ms + policy.logs_ms, stays
-    stays = is_costly and policy.finished_ms == default.finished_ms
-    yield "record", (), ended_ms + policy.finished_ms, stays
+        nodes = [each.node for each in work.job.last]
+        yield "logs", nodes, *_aged(view, work, "logs_ms", now_ms, is_costly=is_costly)
+    yield "record", (), *_aged(view, work, "finished_ms", now_ms, is_costly=is_costly)
+
+
+def _aged(view: View, work: Work, age: Age, now_ms: int, *, is_costly: bool) -> tuple[int, bool]:
+    """Return the date on which an age ends for a job, and whether the result stays longer."""
+    policy, ended_ms = policy_of(view), work.job.since_ms
+    if is_costly and age_set_by(policy, age) == "default":
+        return promised_ms(view, work.job, ended_ms, age, now_ms), True
+    return ended_ms + getattr(policy, age), False

@@ -57,11 +57,7 @@ class Ledger:
         if item.job in self.kept:
             return KEPT
         age_ms = self.up_ms - item.born_up_ms
-        if (
-            item.has_keep
-            or item.kind == "logs"
-            or (item.kind == "artifacts" and not item.is_costly)
-        ):
+        if item.has_keep or (item.kind in ("artifacts", "logs") and not item.is_costly):
             age_ms = self.now_ms - item.born_ms
         if age_ms < item.age_ms + slack_ms:
             return PROMISED if item.is_costly else CHEAP_KEEP if item.has_keep else CHEAP
@@ -91,7 +87,7 @@ class Ledger:
                 is_old = tier <= OVERDUE or self.up_ms - item.born_up_ms >= DAY_MS
                 need(item.job not in records and is_old, "Y1", what)
             elif reason == "share":
-                overdue = [each.size for each in before if self.tier(each) == OVERDUE]
+                overdue = [e.size for e in before if self.tier(e) == OVERDUE and e.kind != "input"]
                 is_full = len(overdue) > limits.OVERDUE_RESULTS or sum(overdue) > DISK // 10
                 need(tier == OVERDUE and is_full, "Y1", what)
             elif reason == "limit":
@@ -109,12 +105,12 @@ class Ledger:
                 need(not self._lesser(min(tier, CHEAP_KEEP)), "Y2", what)
 
     def _lesser(self, tier: int) -> list[Item]:
-        """Until artifacts are overdue, only their age and their count delete them."""
+        """Sets go only if they end a shortage, and sent files only with their job's results."""
         return [
             each
             for each in self.items.values()
             if self._surely(each) < tier and self.now_ms - each.born_ms >= HOUR_MS
-            if each.kind != "artifacts" or self.tier(each) == OVERDUE
+            if each.kind != "input" and (each.kind != "artifacts" or self.tier(each) == OVERDUE)
         ]
 
     def _exceeds(self, pool: str, items: list[Item]) -> bool:
@@ -135,6 +131,11 @@ class Ledger:
             if any(each and self.tier(each) == PROMISED for each in files):
                 need(not cheap_records, "Y2", f"the record of {job} went before cheap records")
 
+    def took_record(self, job: str) -> None:
+        """Check a record that went with the files which were sent to its job."""
+        for item in (each for each in self.items.values() if each.job == job):
+            need(self.tier(item) <= OVERDUE, "Y1", f"{item} lost its record to make room")
+
     def cleaned(self, free: int, game: int) -> None:
         """Check a disk on which the node has done all it would."""
         if free <= MARKS[1]:
@@ -148,7 +149,7 @@ class Ledger:
     def trimmed(self) -> None:
         """Check a node that has just applied all of its ages and limits."""
         tiers = [(self._surely(each), each) for each in self.items.values()]
-        overdue = [each.size for tier, each in tiers if tier == OVERDUE]
+        overdue = [each.size for tier, each in tiers if tier == OVERDUE and each.kind != "input"]
         need(len(overdue) <= limits.OVERDUE_RESULTS, "Y3", f"{len(overdue)} results are overdue")
         need(sum(overdue) <= DISK // 10, "Y3", f"{sum(overdue) // GB} GB are overdue")
         late = [each for tier, each in tiers if tier == GONE]

@@ -2,14 +2,15 @@
 
     python -m tests.sim.retention.year [SEEDS]        # 200 by default
 
-There are weekly trainings, sweeps with typos, a nightly job that leaves 30 GB, games that fill the
-disk, and three weeks switched off. One job stands for four days of a job every minute, and
-`LIMITS` lowers the counts so far that they are still reached. The sizes are real. The node applies
-its ages and limits every fourth day, and cleans whenever its disk is low.
+There are weekly trainings, some with a sent dataset, sweeps with typos, a nightly job that leaves
+30 GB, games that fill the disk, and three weeks switched off. One job stands for four days of a job
+every minute, and `LIMITS` lowers the counts so far that they are still reached. The sizes are real.
+The node applies its ages and limits every fourth day, and cleans whenever its disk is low.
 """
 
 from __future__ import annotations
 
+import hashlib
 import random
 import sys
 from collections import Counter
@@ -19,17 +20,18 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core import job
 from actors.core.dag.reuses import Reuses
+from actors.core.files import holders, references
 from actors.core.files.kept import KeptFolder, job_folder
 from actors.core.job.keeping import record_deletion
 from actors.core.retention import artifacts, folders
 from actors.core.retention.finished import Finished
 from actors.core.retention.keep import keep_job
 from actors.core.retention.logs import log_result, surplus_logs
+from actors.core.retention.room import Room
 from actors.core.retention.uptime import add_hours
 from actors.core.storage.cleaning import beyond_share, results_to_delete
 from actors.core.storage.disk_users import DiskItem, Disks
 from actors.core.storage.ports import DiskUsage, StoredLog
-from actors.core.worth import Worth, worth_of
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.ids import make_id
@@ -39,7 +41,7 @@ from actors.model.leftovers import LeftFiles, Leftovers
 from actors.model.spec import Checkpoint, JobSpec
 from tests.sim.retention.ledger import DAY_MS, DISK, GB, HOUR_MS, Item, Ledger
 from tests.sim.violation import ViolationError, need
-from tests.unit.jobs.file_sets import A, store
+from tests.unit.jobs.file_sets import sent, store
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST
 
@@ -65,10 +67,10 @@ class Year(Given):
     def __init__(self, seed: int) -> None:
         super().__init__()
         self.commit(NEWEST)
-        store(self, A)
         self.rng, self.ledger = random.Random(seed), Ledger(self.now)
         self.folders: dict[str, KeptFolder] = {}
         self.logs: dict[str, StoredLog] = {}
+        self.sets: dict[str, tuple[str, str]] = {}  # the kind and job of each set with a reference
         self.records: dict[str, bool] = {}  # whether each job is costly
         self.finished = Finished(self.state)
         self.game = self.writing = self.hours = 0
@@ -125,7 +127,8 @@ class Year(Given):
             rng.choice((1, 2, 9, 25)) * GB,
         )
         keep_days = rng.choice((0, 0, 40)) if kind == "artifacts" else 0
-        job_id = self.run("train", kind, size, hours=8, keep_days=keep_days)
+        dataset = rng.choice((0, 0, 4 * GB)) * (self.free > 20 * GB)
+        job_id = self.run("train", kind, size, hours=8, keep_days=keep_days, dataset=dataset)
         if job_id and size < 9 * GB and rng.random() < 0.08:
             self.commit(keep_job(self.state, job_id, FOREVER_MS, self.now))
             self.ledger.kept.add(job_id)
@@ -143,24 +146,27 @@ class Year(Given):
 
     # -- jobs
 
-    def run(self, name: str, kind: str, size: int, hours: int = 0, keep_days: int = 0) -> str:
+    def run(self, name: str, kind: str, size: int, hours=0, keep_days=0, dataset=0) -> str:
         """Run a job, if the node takes work. It fails unless it leaves artifacts."""
         if self.disks().data.is_full:
             return ""
         kept = Artifacts(("out",), keep_days * DAY_MS) if keep_days else Artifacts(("out",))
+        self.minted += 1
+        job_id, cause = make_id(self.now, self.minted), Cause("schedule", f"{name}@0")
         spec = JobSpec(
             name=name,
+            files=sent(self.new_set("input", job_id, dataset)) if dataset else (),
             type="command",
             checkpoint=Checkpoint() if kind == "checkpoint" else None,
             artifacts=kept if kind == "artifacts" else None,
         )
-        self.minted += 1
-        job_id, cause = make_id(self.now, self.minted), Cause("schedule", f"{name}@0")
         request = {"principal": "", "body_hash": "", "cause": cause if name in _SCHEDULES else None}
         self.commit(job.accept(self.state, spec, job_id, now_ms=self.now, **request))
         self.records[job_id], attempt = bool(hours), self.claim(job_id)
         self.ledger.nights += [job_id] * (name == "night")
         self.wait(hours * HOUR_MS + 1000)
+        if dataset:
+            self.ledger.add(Item("input", job_id, name, "inputs", dataset, True, 7 * DAY_MS))
         while self.writing < size and self.free > GB:
             self.writing += min(size - self.writing, 15 * GB, self.free - GB)
             self.clean()
@@ -169,11 +175,18 @@ class Year(Given):
         self.finished.update(keys.job(job_id))
         return job_id
 
+    def new_set(self, kind: str, job_id: str, size: int) -> str:
+        digest = hashlib.sha256(f"{kind} {job_id}".encode()).hexdigest()
+        store(self, digest, size_bytes=size)
+        self.sets[digest] = kind, job_id
+        return digest
+
     def leave(self, attempt: str, name: str, kind: str, size: int, work_ms: int, keep_days: int):
         job_id, until_ms = keys.attempt_parts(attempt)[0], self.now + DAY_MS
         pool, days = {"folder": "left" if work_ms else "failed"}.get(kind, kind), keep_days or 7
         if kind == "artifacts":
-            self.finish(attempt, artifacts=ArtifactRecord(set=A, files=1, size_bytes=size))
+            digest = self.new_set(kind, job_id, size)
+            self.finish(attempt, artifacts=ArtifactRecord(set=digest, files=1, size_bytes=size))
         else:
             files = LeftFiles(kind, 1, NODE, ("out",), 1, size, until_ms)
             self.finish(attempt, "failed", left=Leftovers((files,)) if work_ms else None)
@@ -203,17 +216,15 @@ class Year(Given):
         if is_low:
             groups = folders.with_superseded(self.state, NODE, groups, self.now)
         found = [(each.kind, each.result, each) for each in groups]
-        found += [("logs", log_result(self.state, each), each) for each in self.logs.values()]
-        for key, entry in self.state.scan(keys.ARTIFACTS):
-            if entry.noun.is_costly and self.now - entry.noun.created_ms >= 7 * DAY_MS:
-                result = artifacts.result_of(self.state, key, entry.noun, _REUSES, self.now)
-                found += [("artifacts", result, key)] * (
-                    worth_of(result, self.now) == Worth.OVERDUE
-                )
+        found += [("logs", log_result(self.state, e, self.now), e) for e in self.logs.values()]
+        room = self.room()
+        for digest, (kind, _) in self.sets.items():
+            if result := room.result(digest):
+                found.append((kind, result, digest))
         return {
             DiskItem(
                 kind=kind,
-                name=result.key.split("/")[1],
+                name=self.sets[source][1] if result.is_file_set else result.key.split("/")[1],
                 size_bytes=result.size_bytes,
                 used_ms=result.ended_ms * (kind != "logs"),
                 result=result,
@@ -226,9 +237,9 @@ class Year(Given):
             return
         free = self.free
         for item, reason in going:
-            source, txn = items.pop(item), None
-            if item.kind == "artifacts":
-                txn = artifacts.deletion(self.state, source, self.now, reason, NODE)
+            source, txn, events = items.pop(item), None, []
+            if item.result.is_file_set:
+                events = self.free_set(source, reason)
             elif item.kind == "logs":
                 gone = Deletion(kind="logs", reason=reason, at_ms=self.now)
                 txn = item.result.is_costly and record_deletion(self.state, item.name, gone)
@@ -236,10 +247,39 @@ class Year(Given):
             else:
                 txn = folders.before_deletion(self.state, NODE, source, reason, self.now)
                 del self.folders[item.result.key]
-            is_told = txn and "jobd:job:result_deleted" in self.commit(txn)
-            was_costly = self.ledger.items[item.kind, item.name].is_costly
-            need(is_told or not was_costly or item.kind == "logs", "Y5", f"{item} left no event")
+            is_told = "jobd:job:result_deleted" in (self.commit(txn) if txn else events)
+            is_result = item.kind not in ("logs", "input")
+            was_costly = is_result and self.ledger.items[item.kind, item.name].is_costly
+            need(is_told or not was_costly, "Y5", f"{item} left no event")
         self.ledger.deleted([(e.kind, e.name, why) for e, why in going], free, self.records)
+        self.note_evictions()
+
+    def room(self, reason: str = "disk") -> Room:
+        return Room(self.state, self.state.revision + 1, self.now, NODE, reason)
+
+    def free_set(self, digest: str, reason: str) -> list[str]:
+        """Free a set as a node does, and return the events."""
+        events = []
+        while txn := self.room(reason).free(digest):
+            events += self.commit(txn)
+        self.commit(holders.release(self.state, digest, NODE, [NODE], self.now))
+        del self.sets[digest]
+        return events
+
+    def note_evictions(self) -> None:
+        """Show the oracle the records that went with a set."""
+        for job_id in [e for e in self.records if self.state.raw(keys.job(e)) is None]:
+            self.finished.update(keys.job(job_id))
+            del self.records[job_id]
+            self.ledger.took_record(job_id)
+
+    def sweep(self) -> None:
+        """Let go of the sets that have lost their last reference."""
+        for digest in [e for e in self.sets if not references.is_referenced(self.state, e)]:
+            kind, job_id = self.sets[digest]
+            self.free_set(digest, "age")
+            if kind == "input":
+                self.ledger.size -= self.ledger.items.pop((kind, job_id)).size
 
     def count_hours(self) -> None:
         if hours := self.ledger.up_ms // HOUR_MS - self.hours:
@@ -258,6 +298,7 @@ class Year(Given):
         self.count_hours()
         self.trim_artifacts()
         self.trim_records()
+        self.sweep()
         items = self.items()
         by_result = {each.result: each for each in items}
         groups = [each for each in items.values() if isinstance(each, folders.FolderGroup)]

@@ -2,18 +2,26 @@
 
 from __future__ import annotations
 
+import random
 from functools import partial
 
 import msgspec
 import pytest
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files import holders
+from actors.core.job import task_set
 from actors.core.job.keeping import record_deletion, why_deleted
+from actors.core.records.retention_policy import default_policy
+from actors.core.retention.kept import Kept
+from actors.core.retention.logs import log_result
 from actors.core.retention.room import Room
-from actors.core.retention.unit import has_costly_files
+from actors.core.retention.unit import Unit, has_costly_files, measure_job
 from actors.core.retention.uptime import HOUR_MS, add_hours
+from actors.core.storage.ports import StoredLog
 from actors.core.store.txn import Txn
+from actors.core.worth import Result, Worth, in_order, worth_of
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.keeping import FOREVER_MS, Deletion, Keep
@@ -109,3 +117,56 @@ def test_a_full_voter_gives_up_only_its_own_copy_of_sent_files(given):
             given.commit(txn)
     assert holders.record_of(given.state, A).holders == (PC,)
     assert given.state.get(keys.job(job_id)) is not None
+
+
+def test_a_holiday_uses_up_neither_the_log_nor_the_record_of_costly_work(given):
+    leave(given, job_id := given.accept(artifacts=KEPT, checkpoint=Checkpoint()), A)
+    log = StoredLog(keys.attempt(job_id, 0, 1), given.now, 1)
+
+    def worths():
+        unit, kept = Unit(keys.job(job_id), "", log.ended_ms, False), Kept(default_policy())
+        list(measure_job(given.state, job_id, unit, given.now))
+        assert kept.add(unit, given.now) and kept.next_ms() > given.now + HOUR_MS
+        return worth_of(log_result(given.state, log, given.now), given.now), unit.tier.worth
+
+    given.now += 21 * 24 * HOUR_MS
+    assert worths() == (Worth.PROMISED, Worth.PROMISED)
+    for expected in (Worth.PROMISED, Worth.OVERDUE):
+        given.now += 8 * 24 * HOUR_MS
+        given.commit(add_hours(given.state, NODE, 8 * 24, given.now))
+        assert worths() == (Worth.OVERDUE, expected)
+
+
+@pytest.mark.parametrize("last_task_s", [1, 3600])
+def test_the_sent_files_of_a_fan_out_stay_if_only_its_last_task_was_costly(given, last_task_s):
+    store(given, A)
+    job_id = given.accept(files=sent(A), tasks=17)
+    given.commit(task_set.advance(given.state, job_id, given.now))
+    for index in range(17):
+        attempt = given.claim(job_id, index)
+        given.now += last_task_s * 1000 * (index == 16)
+        given.finish(attempt)
+    given.commit(task_set.advance(given.state, job_id, given.now))
+    given.now += 24 * HOUR_MS
+    room = Room(given.state, given.state.revision + 1, given.now, NODE)
+    assert (room.result(A) is None) == (last_task_s == 3600)
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_records_leave_in_the_order_of_all_other_results(seed):
+    rng, policy = random.Random(seed), replace(default_policy(), budget_bytes=1400)
+    kept, now_ms, results = Kept(policy), 2 * policy.finished_ms, []
+    for n in range(60):
+        is_costly, is_failure = rng.random() < 0.4, rng.random() < 0.2
+        ended_ms = rng.randrange(0 if is_costly else policy.finished_ms + 1, now_ms)
+        facts = {"key": f"job/{n}", "name": rng.choice("abc"), "ended_ms": ended_ms}
+        size_bytes = rng.randrange(1, 50 if is_failure else 1000)
+        facts |= {"size_bytes": size_bytes, "is_failure": is_failure}
+        kept.add(Unit(**facts, has_result=is_costly), now_ms)
+        results.append(Result(**facts, until_ms=ended_ms + policy.finished_ms, is_costly=is_costly))
+    going = []
+    while key := kept.surplus():
+        going.append(key)
+        kept.discard(key)
+    assert len(going) > 50
+    assert going == [each.key for each in in_order(results, now_ms, by_size=True)][: len(going)]

@@ -240,6 +240,8 @@ def test_the_name_with_the_most_overdue_records_loses_its_oldest(node) -> None:
     model = trained(node, name="train")
     nightly = [trained(node, name="nightly") for _ in range(3)]
     node.pass_time(2 * WEEK_S)
+    for _ in range(2):  # the node counts its uptime in whole hours, and looks again each day
+        node.pass_time(DAY_S)
     assert node.stored("job") == [model, *nightly[1:]]
 
 
