@@ -23,17 +23,17 @@ def at(second):
     return datetime.fromtimestamp(START + second, UTC)
 
 
-def notes_of(directory, *, read_at, line_at, ended_at):
-    """Read a log that has at most one line. All times are seconds after the job's start."""
+def notes_of(directory, *, read_at, line_at, ended_at, lines=1, is_watched=False):
+    """Read a log whose lines have the same time. All times are seconds after the job's start."""
 
     async def stream(_path, _query, _silent_s, take):
         if line_at is not None:
-            take(f"{at(line_at).isoformat()} line\n".encode())
+            take(f"{at(line_at).isoformat()} line\n".encode() * lines)
 
     notes = []
     api = SimpleNamespace(now=lambda: START + read_at, stream=stream)
     events = SimpleNamespace(noted=lambda _, text: notes.append(text), wrote=lambda *_: None)
-    handover = SimpleNamespace(key="key", position=0, directory=directory)
+    handover = SimpleNamespace(key="key", position=0, directory=directory, may_start=is_watched)
     job = ContainerStatus(JOB, State(terminated=Phase(finished_at=at(ended_at))))
     pod = Pod(status=Status(container_statuses=(job,)))
     asyncio.run(PodLog(api, LogConnections(), events, handover, pod, START).finish(pod))
@@ -54,3 +54,13 @@ def test_a_rotation_before_the_first_reading_is_noted(tmp_path, read_at, line_at
 )
 def test_a_log_that_has_its_beginning_gets_no_note(tmp_path, read_at, line_at, ended_at):
     assert notes_of(tmp_path, read_at=read_at, line_at=line_at, ended_at=ended_at) == []
+
+
+@pytest.mark.parametrize(
+    ("read_at", "lines", "is_noted"), [(9, 1, False), (9, 20_000, True), (60, 1, True)]
+)
+def test_a_start_that_is_reported_late_casts_doubt_only_on_a_burst(
+    tmp_path, read_at, lines, is_noted
+):
+    keys = {"line_at": 8, "ended_at": 8, "lines": lines, "is_watched": True}
+    assert len(notes_of(tmp_path, read_at=read_at, **keys)) == is_noted

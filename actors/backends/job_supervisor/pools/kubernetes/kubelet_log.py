@@ -29,6 +29,9 @@ _STUCK_S: Final = 2.0
 # A kubelet's timer may rotate a log at any moment. This tolerance covers only the rounding of the
 # job's start, and the time until the Pod's status shows that start.
 _AT_START_S: Final = 3.0
+# A busy kubelet reports the start later. Only a flood of output can be rotated this early, so such
+# a log is suspect only if it begins with a burst.
+_SOON_S: Final = 30.0
 _REMEDY: Final = "to prevent this, start the job with a shell: give `command` as a single string"
 _ROTATED: Final = (
     "lines may be missing here, and the next line may lack its beginning: Kubernetes may have "
@@ -75,6 +78,7 @@ class KubeletLog:
         self, api: Api, pod: Pod, directory: str, started_at: float, sink: Sink, position: int
     ) -> None:
         self.has_ended = False  # the kubelet has ended the last stream, which had kept up
+        self.is_watched = False  # this supervisor has watched the Pod since its creation
         self._api = api
         self._sink = sink
         self._path = f"{pod.path}/log"
@@ -84,6 +88,7 @@ class KubeletLog:
         self._started_at = started_at
         self._read_since: float | None = None  # without an error
         self._has_begun = self._is_ending = False
+        self._doubt = ""  # the note for a log that begins with a burst
         self._streaming = asyncio.Lock()
         self._silence: asyncio.Timeout | None = None
         self._silent_s = _SILENT_S
@@ -161,6 +166,10 @@ class KubeletLog:
             self._has_begun = True
             self._marks.save(Mark(self._reader.first_ns))
             self._check_beginning(self._reader.first_ns / 1e9)
+        if self._doubt and self._reader.newest.end > _BURST_BYTES:
+            if self._reader.newest.time_ns - self._reader.first_ns < _AT_START_S * 1e9:
+                self._sink.noted(self._doubt)
+            self._doubt = ""
         if self._reader.newest != self._saved:
             self._saved = self._reader.newest
             self._marks.save(self._saved)
@@ -173,7 +182,10 @@ class KubeletLog:
     def _check_beginning(self, begins_at: float) -> None:
         """Kubernetes doesn't say whether a log that begins late was rotated, or only silent."""
         if min(begins_at, self._read_since or 0) > self._started_at + _AT_START_S:
-            self._sink.noted(
+            self._doubt = (
                 f"Kubernetes has no output from the job's first {begins_at - self._started_at:.0f} "
                 f"s; if the job wrote anything then, Kubernetes has rotated it away; {_REMEDY}"
             )
+            if not self.is_watched or (self._read_since or 0) > self._started_at + _SOON_S:
+                self._sink.noted(self._doubt)
+                self._doubt = ""

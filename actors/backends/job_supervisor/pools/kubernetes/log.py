@@ -68,6 +68,7 @@ class PodLog:
         self._kubelet_log = partial(KubeletLog, api, pod, handover.directory, started_at)
         first = Sink(self._wrote_first, self._skipped_first, self._noted)
         self._first = self._kubelet_log(first, self._position)
+        self._first.is_watched = handover.may_start
         self._volume: VolumeLog | None = None
         self._signpost = f"{pod.signpost}\n".encode()
         self._held = b""  # may be the beginning of the signpost
