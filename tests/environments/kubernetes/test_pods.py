@@ -1,9 +1,11 @@
 """What becomes of attempts in real Pods."""
 
 import json
+from unittest import mock
 
 import pytest
 
+from actors.backends.job_supervisor.pools.kubernetes import attempt, signals
 from actors.backends.job_supervisor.pools.port import CTRL_C_KILL
 from actors.core.supervisor.launch import SecretValues
 from tests.environments.kubernetes.holder import KILL_SIDECAR, WITHOUT_SHELL, launch_of
@@ -84,6 +86,16 @@ def test_a_job_with_a_checkpoint_saves_below_any_wrapper(holder, cluster, tmp_pa
     assert holder.end_of(key).reason == ("lost" if is_evicted else "killed")
     assert (tmp_path / "checkpoint/step").read_text() == "saved\n"
     assert b"next" not in holder.logs[key]
+
+
+def test_a_job_that_the_kubelet_has_to_stop_keeps_its_save(hold, tmp_path, monkeypatch):
+    monkeypatch.setattr(signals, "stop", mock.AsyncMock())  # as if the job were out of reach
+    monkeypatch.setattr(attempt, "_PATIENCE_S", 1)
+    holder = hold()
+    holder.await_log(key := holder.run('exec /bin/sh -c "$S"', **saving(tmp_path)), "ready")
+    holder.pool.kill(key, "by me", 1)
+    assert holder.end_of(key)[:2] == ("killed", "")
+    assert (tmp_path / "checkpoint/step").read_text() == "saved\n"
 
 
 def test_ctrl_c_reaches_a_program_that_handles_only_int(holder):
@@ -232,6 +244,11 @@ def test_pods_without_root_meet_the_restricted_standard(holder, cluster):
     finally:
         cluster.kubectl(*level, "pod-security.kubernetes.io/enforce=baseline")
     assert (holder.directory(user) / "output").read_text() == "1000\n"
+
+
+def test_root_can_replace_the_list_of_users_as_useradd_does(holder):
+    key = holder.run("echo root:x:0:0::/root:/bin/sh >/etc/next && mv /etc/next /etc/passwd")
+    assert holder.end_of(key).code == 0
 
 
 def test_a_file_of_another_user_does_not_cost_the_others(hold, tmp_path):

@@ -54,3 +54,11 @@ def test_a_tmpfs_gets_no_copy_of_the_data(node, home):
     for path in ("/d/old", "/d/old/backups"):
         job = ended(node, "find /d/old", volumes=["~/disk:/d"], tmpfs={path: "1MiB"})
         assert lines(node, job) == ["/d/old", "/d/old/backups"], job
+
+
+def test_a_numeric_user_gets_a_name_and_a_home_unless_a_volume_lists_the_users(node, home):
+    named = ended(node, "id -un; touch ~/mine && echo $HOME", user="1000")
+    assert lines(node, named) == ["jobd", "/jobd/home"], named
+    (users := home / "passwd").write_text(own := "root:x:0:0::/root:/bin/sh\n")
+    job = ended(node, "true", user="1000", volumes=["~/passwd:/etc/passwd"])
+    assert (job["state"], users.read_text()) == ("succeeded", own)

@@ -101,7 +101,7 @@ def test_a_script_does_not_notice_the_shell_in_front_of_it(shell, entrypoint, tm
 
     command = (shell, "run.sh", "word")
     spec = spec_of(container={"entrypoint": None, "command": command})
-    (tmp_path / "redirect").write_text(spec["initContainers"][0]["command"][-1].replace("$$", "$"))
+    (tmp_path / "redirect").write_text(spec["initContainers"][-1]["command"][-1].replace("$$", "$"))
     (tmp_path / "run.sh").write_text('echo "$0 $* $SHELLOPTS"; cat\nno-such-program')
     (tmp_path / "rc").write_text("echo rc")
     words = [word.replace(REDIRECT, "redirect") for word in spec["containers"][0]["args"]]
@@ -153,6 +153,7 @@ def test_the_sidecar_has_the_user_of_the_job(context, user, borrows, is_named):
         assert (helper["image"] == "mine") == borrows
         assert helper["securityContext"].get("runAsUser") == (user and int(user))
     assert ("/etc/passwd" in str(job["volumeMounts"])) == is_named
+    assert ("passwd" in str(job["volumeMounts"])) == borrows
 
 
 def test_only_a_pod_with_a_gpu_tolerates_gpu_nodes():
@@ -165,7 +166,8 @@ def test_files_with_absolute_targets_hide_as_little_as_possible():
     files = ["etc/app.conf", "jobd/work/a", "bin/tool", "srv/app/a", "srv/app/lib/b"]
     entries = [FileEntry(path, "directory") for path in folders] + list(map(FileEntry, files))
     mounts = {each["mountPath"] for each in spec_of(entries)["containers"][0]["volumeMounts"]}
-    assert mounts == {"/jobd", "/dev/shm", "/etc/app.conf", "/bin/tool", "/srv/app"}
+    own = {"/jobd", "/jobd/.passwd", "/dev/shm"}
+    assert mounts - own == {"/etc/app.conf", "/bin/tool", "/srv/app"}
 
 
 @pytest.mark.parametrize(

@@ -43,6 +43,7 @@ class Image(NamedTuple):
     command: tuple[str, ...] = ()
     stop_signal: str = ""
     variables: frozenset[str] = frozenset()  # the names of those that it sets
+    user: str = ""
 
 
 NO_IMAGE: Final = Image()  # sets nothing

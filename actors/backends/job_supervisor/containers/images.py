@@ -36,6 +36,7 @@ def image_of(
         processor=processor,
         entrypoint=tuple(config.get("Entrypoint") or ()),
         command=tuple(config.get("Cmd") or ()),
+        user=config.get("User") or "",
         stop_signal=config.get("StopSignal") or "",
         variables=frozenset(each.partition("=")[0] for each in config.get("Env") or ()),
     )

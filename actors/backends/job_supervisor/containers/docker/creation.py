@@ -27,6 +27,7 @@ from actors.backends.job_supervisor.containers.docker.names import (
 )
 from actors.backends.job_supervisor.containers.docker.request import create_request
 from actors.backends.job_supervisor.containers.docker.traits import Traits, host_address
+from actors.backends.job_supervisor.containers.docker.user import name_user
 from actors.backends.job_supervisor.containers.docker.work import give_folder_to_root, work_mount
 from actors.backends.job_supervisor.containers.engine import (
     ATTEMPT_LABEL,
@@ -88,6 +89,7 @@ def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: I
     created = _create_as(client, name_of(key), request, daemon.owner)
     client.put_archive(created, "/", files(launch))
     give_folder_to_root(client, created, launch)
+    name_user(client, created, launch.user or image.user, (each["Target"] for each in given))
     return created
 
 

@@ -4,8 +4,8 @@
     job              the job's own image and command
     sidecar          records the log, stops the job, and stays until JobD has fetched all files
 
-Only a process in the job's image has the image's user. So if the user matters, the init container
-and the sidecar run in that image too, with BusyBox's programs, which a first container lends them.
+Only a process in the job's image has the image's user. So unless the job names root, the init
+container and the sidecar run in that image too, with BusyBox's programs from a first container.
 Either way, the sidecar's image is pulled before the job starts.
 """
 
@@ -113,11 +113,11 @@ def pod_manifest(
         _confined(user), {"securityContext": user}, _helper(settings), given.get(SIDECAR, {})
     )
     lenders = []
-    if _is_rootless(user) or ("runAsUser" not in user and (entries or launch.checkpoint)):
+    if user.get("runAsUser") != 0:
         lenders, helper = [_lender(helper)], _in_image_of(job, helper)
-    # Root has a name already, and `useradd` can't replace a mounted file.
-    if _is_rootless(user) and all(each["mountPath"] != _USERS for each in job["volumeMounts"]):
-        job["volumeMounts"].append(_mount(_USERS, script.USERS))
+    if lenders and all(each["mountPath"] != _USERS for each in job["volumeMounts"]):
+        target = _USERS if _is_rootless(user) else script.USERS_LINK
+        job["volumeMounts"].append(_mount(target, script.USERS))
     waits = "yes" if entries or launch.checkpoint or launch.input_json is not None else ""
     init = helper | {"name": INIT, "command": _literal(script.command("prepare", waits, text))}
     guard = helper | {

@@ -23,6 +23,9 @@ SCRIPT_VARIABLE: Final = "JOBD_SIDECAR"
 TOP: Final = "/carried"  # where JobD's containers mount the Pod's volume
 ROOT: Final = "root/"  # the folder of that volume that stands for the job's `/`
 USERS: Final = "passwd"  # in that volume: the image's /etc/passwd, with the job's user
+# A mount here covers /etc/passwd only if the init container has made this path a link. Root must
+# keep the image's file, because `useradd` can't replace a mounted file.
+USERS_LINK: Final = "/jobd/.passwd"
 INPUT: Final = "jobd/input.json"
 PIPE: Final = "/jobd/.log"  # leads from the job to the sidecar
 REDIRECT: Final = "/jobd/.redirect.sh"  # opens that pipe, and then runs its arguments

@@ -20,6 +20,7 @@ name_user() {
     own="^[^:]*:[^:]*:$(id -u):"
     grep -s . /etc/passwd | sed "/$own/s|:/nonexistent:|:/jobd/home:|" >$TOP/passwd
     grep -q "$own" $TOP/passwd || echo "jobd:x:$(id -u):$(id -g)::/jobd/home:/bin/sh" >>$TOP/passwd
+    [ "$(id -u)" = 0 ] || cmp -s /etc/passwd $TOP/passwd || ln -sf /etc/passwd $ROOT/jobd/.passwd
 }
 
 prepare() { # WAITS REDIRECT_SCRIPT
