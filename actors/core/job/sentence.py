@@ -55,6 +55,11 @@ def sentence_of(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
     return _interrupted(view, job) or f"queued{_for_what(view, spec)}"
 
 
+def handed_to(pool: str) -> str:
+    """Return the sentence of a job in a pool. Only the pool's holder knows whether it runs."""
+    return f"handed to pool {pool}"
+
+
 def _finished(job: Job) -> str:
     why = job.detail
     if job.state == "failed":
@@ -71,7 +76,7 @@ def _running(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
         source = "a copy" if move.copy else f"node {name_of(view, move.source)}"
         return f"fetching its saved state from {source}"
     if spec.placement.pool is not None:
-        return f"handed to pool {spec.placement.pool}"
+        return handed_to(spec.placement.pool)
     if job.tasks == 1 and (attempt := view.get(keys.attempt(job_id, 0, job.n))):
         session = view.get(keys.session(attempt.noun.node))
         if session is not None and session.noun.state != "up":

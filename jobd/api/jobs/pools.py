@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.node_names import name_of
+from actors.core.job.sentence import handed_to
 from actors.core.scheduling.pool_report import PoolReport
 from actors.core.store.view import View
 from actors.errors import JobdError, NotFound
@@ -54,42 +55,52 @@ async def get_pool(call: Call[PoolQuery, None]) -> Reply:
     if report is None:
         raise NotFound(f"there is no pool {name!r}", remedy="`jobctl pool list` lists the pools.")
     waits = await _waits(gateway, report, call.query.job)
-    return Reply(PoolDetail(**_fields(gateway.view, report), waits=waits))
+    return Reply(PoolDetail(**_fields(gateway.view, report), waits=waits or []))
 
 
 async def waits_in(gateway: Gateway, pool: str, job_id: str = "") -> list[PoolWait]:
     """Return the attempts that wait in a pool: those of one job, or of all."""
     report = next((each for each in gateway.pools() if each.name == pool), None)
-    return [] if report is None else await _waits(gateway, report, job_id)
+    return (report and await _waits(gateway, report, job_id)) or []
 
 
 async def with_pool_waits(gateway: Gateway, jobs: Sequence[_Job]) -> list[_Job]:
-    """Return the jobs with `pool_wait` filled in."""
-    asked = [job for job in jobs if job.pool and job.state == "running" and job.tasks == 1]
-    messages: dict[tuple[str, int], str] = {}
-    for pool in {job.pool or "" for job in asked}:
-        waits = await waits_in(gateway, pool, asked[0].id if len(asked) == 1 else "")
-        messages |= {(wait.job, wait.attempt): wait.message for wait in waits}
-    found = {job.id: messages.get((job.id, job.attempt)) for job in asked}
-    return [_waiting(job, wait) if (wait := found.get(job.id)) else job for job in jobs]
+    """Return the jobs with `pool_wait` filled in, and with the holder's word in their sentence."""
+    asked = [job for job in jobs if job.pool and job.state == "running"]
+    told: dict[str, _Job] = {}
+    for report in gateway.pools() if asked else ():
+        its = [job for job in asked if job.pool == report.name]
+        waits = await _waits(gateway, report, its[0].id if len(its) == 1 else "") if its else None
+        if waits is not None:
+            is_complete = len(waits) < limits.LIST_ITEMS and not report.problem
+            told |= {job.id: _in_pool(gateway.view, job, waits, is_complete) for job in its}
+    return [told.get(job.id, job) for job in jobs]
 
 
-def _waiting(job: _Job, wait: str) -> _Job:
-    is_stopping = job.cancel_requested or job.held
-    sentence = job.sentence if is_stopping else f"waiting in pool {job.pool}: {wait}"
-    return replace(job, pool_wait=wait, sentence=sentence)
+def _in_pool(view: View, job: _Job, waits: list[PoolWait], is_complete: bool) -> _Job:
+    own = [
+        e.message for e in waits if e.job == job.id and (job.tasks > 1 or e.attempt == job.attempt)
+    ]
+    if own and job.tasks == 1:
+        is_stopping = job.cancel_requested or job.held
+        sentence = job.sentence if is_stopping else f"waiting in pool {job.pool}: {own[0]}"
+        return replace(job, pool_wait=own[0], sentence=sentence)
+    has_started = is_complete and view.count(keys.attempts_of(job.id)) > len(own)
+    if has_started and job.sentence == handed_to(job.pool or ""):
+        return replace(job, sentence=f"running in pool {job.pool}")
+    return job
 
 
-async def _waits(gateway: Gateway, report: PoolReport, job_id: str) -> list[PoolWait]:
+async def _waits(gateway: Gateway, report: PoolReport, job_id: str) -> list[PoolWait] | None:
     if report.room is None:
-        return []
+        return None
     if report.holder != gateway.node().id:
         # A holder that lags could take this node for the holder, and ask back.
         query = (("job", job_id), ("min_revision", str(gateway.view.revision)))
         try:
             body = await gateway.ask_node(report.holder, "get_pool", {"name": report.name}, query)
         except JobdError:  # the report says so once the holder's heartbeats are missing too
-            return []
+            return None
         return msgspec.json.decode(body, type=PoolDetail).waits
     waits = (
         PoolWait(*keys.attempt_parts(attempt), text or _NO_WORD)

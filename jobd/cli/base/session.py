@@ -83,6 +83,10 @@ class Session:
         except Forbidden:  # a narrow token sees only the ids
             return {}
 
+    def place_of(self, job: dict[str, Any]) -> str:
+        """Return the name of a job's node, or of its pool, whose holder doesn't run the job."""
+        return f"pool/{job['pool']}" if job.get("pool") else self.node_name(job["node"])
+
     def node_name(self, node: str | None) -> str:
         """Return a node's name for a table, or its id if it has left the cluster."""
         return (self._node_names.get(node) or node) if node else ""

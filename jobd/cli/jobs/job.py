@@ -81,8 +81,7 @@ def _optional(page: dict[str, Any]) -> list[Column]:
 
 
 def _columns(session: Session) -> tuple[Column, ...]:
-    node: Column = ("NODE", lambda job: session.node_name(job["node"]))
-    return (*_COLUMNS, node, ("DURATION", _duration))
+    return (*_COLUMNS, ("NODE", session.place_of), ("DURATION", _duration))
 
 
 def _duration(job: dict[str, Any]) -> str:

@@ -49,8 +49,7 @@ def queue(session: Session, limit: int, form: str) -> None:
     concurrency key are listed in their order too.
     """
     body = session.client.call(Ops.get_queue(limit=limit))
-    node: Column = ("NODE", lambda job: session.node_name(job["node"]))
-    print_items(form, body, kind="job", columns=_COLUMNS, wide=[node])
+    print_items(form, body, kind="job", columns=_COLUMNS, wide=[("NODE", session.place_of)])
     for job in body["items"]:
         if job["warning"]:
             warn(f"job/{job['id']}: {job['warning']}")
