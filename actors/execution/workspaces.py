@@ -328,7 +328,7 @@ class Workspaces:
         launch = with_own_volume(launch, Volume(top, f"/{CONTAINER_WORK}", is_own=True))
         if not _runs_apart(spec):
             return replace(launch, cwd=launch.cwd or top, folder=launch.cwd or top)
-        start = f"/{CONTAINER_WORK}" if launch.container and _starts_in_work(spec) else None
+        start = f"/{CONTAINER_WORK}" if launch.container and spec.starts_in_work else None
         return replace(launch, cwd=launch.cwd or start, folder=top)
 
     async def check_datasets(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
@@ -517,12 +517,7 @@ def _of_each_attempt(spec: JobSpec) -> JobSpec:
 
 
 def _has_volume(spec: JobSpec) -> bool:
-    return spec.placement.pool is not None if spec.is_resumable else _starts_in_work(spec)
-
-
-def _starts_in_work(spec: JobSpec) -> bool:
-    """Return whether a container needs a working directory, and not only folders of its own."""
-    return spec.artifacts is not None or any(each.target[:1] != "/" for each in spec.files)
+    return spec.placement.pool is not None if spec.is_resumable else spec.starts_in_work
 
 
 def _record_of(packed: Packed, artifacts: Artifacts) -> ArtifactRecord:

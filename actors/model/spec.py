@@ -282,6 +282,11 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         return self.gpu if self.placement.pool is None else None
 
     @property
+    def starts_in_work(self) -> bool:
+        """Whether a container needs a working directory, and not only folders of its own."""
+        return self.artifacts is not None or any(each.target[:1] != "/" for each in self.files)
+
+    @property
     def is_resumable(self) -> bool:
         """Whether all of its attempts and resumes share one working directory."""
         return self.checkpoint is not None and self.checkpoint.folder

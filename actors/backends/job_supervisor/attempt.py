@@ -313,6 +313,7 @@ class Attempt:
         artifacts_error: str = "",
         left_in: str = "",
         lacks_state: bool = False,
+        warning: str = "",
     ) -> None:
         """Report the end; `reason` and `detail` count unless there was another cause."""
         if self.crash:
@@ -347,6 +348,7 @@ class Attempt:
             left_in=left_in,
             has_saved=self._has_saved(),
             lacks_state=lacks_state,
+            warning=warning,
         )
         self._report(self._with_output(exit_record))
 

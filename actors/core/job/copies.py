@@ -30,6 +30,7 @@ from actors.core.records.content import Change
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, exists
 from actors.core.store.view import View
+from actors.core.supervisor.pools.kubernetes import unkept_start
 from actors.model import keys
 from actors.model.checkpoint import PARTIAL_SCHEMA, Copies, StateCopy
 from actors.model.job import Job
@@ -65,8 +66,12 @@ def last_copy(view: View, attempt: str) -> str:
 
 
 def copy_warning(view: View, job_id: str, job: Job) -> str:
-    """Return why the latest saves of a running job have no copy, or ""."""
-    return copies_of(view, job_id, job).problem if job.state == "running" else ""
+    """Return why a job's latest saves have no copy, or may never get one, or ""."""
+    entry = view.get(keys.spec(job_id)) if job.type == "container" else None
+    unkept = ""
+    if entry and (spec := entry.noun).placement.pool and spec.is_resumable:
+        unkept = unkept_start(spec.cwd, has_work=spec.starts_in_work) * (job.state != "succeeded")
+    return unkept or (copies_of(view, job_id, job).problem if job.state == "running" else "")
 
 
 def copy_of(digest: str, taken_ms: int, stamps: Stamps, busy: str = "") -> StateCopy:

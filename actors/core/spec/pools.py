@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.problems import Path, Problems
-from actors.core.supervisor.pools.kubernetes import POD_FOLDER, unkept_start
+from actors.core.supervisor.pools.kubernetes import unkept_start
 from actors.core.supervisor.pools.settings import KINDS
 
 _CHOOSES_GPUS: Final = "the pool chooses whole GPUs, so give only their number"
@@ -70,8 +70,8 @@ def pool_warnings(written: Values) -> Iterator[tuple[Path, str]]:
     if all(_at(written, key) for key in ("placement.pool", "image", "checkpoint.folder")):
         files = written["files"] if type(written.get("files")) is list else ()
         is_sent = any(not str(_at(each, "target")).startswith("/") for each in files)
-        default = POD_FOLDER if is_sent or written.get("artifacts") else None
-        if warning := unkept_start(written.get("cwd") or default):
+        has_work = is_sent or bool(written.get("artifacts"))
+        if warning := unkept_start(written.get("cwd"), has_work=has_work):
             yield ("checkpoint", "folder"), warning
 
 

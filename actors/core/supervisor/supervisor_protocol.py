@@ -117,6 +117,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     has_saved: bool | None = None  # after a kill: whether it changed its checkpoint, if known
     may_have_metrics: bool = False  # in its log
     lacks_state: bool = False  # its pool hasn't returned its last checkpoint
+    warning: str = ""  # from its pool, about its job folder
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):

@@ -12,6 +12,8 @@ from functools import partial
 from pathlib import Path
 from typing import Final, Protocol
 
+from msgspec.structs import replace
+
 from actors import limits
 from actors.core.files.kept import Selection, WrittenFile
 from actors.core.files.listing import Read
@@ -38,7 +40,7 @@ from actors.core.job.leftovers import (
     unreplaced_warning,
 )
 from actors.core.job.moves import awaited_by
-from actors.core.job.work import load
+from actors.core.job.work import brief, load
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
@@ -234,6 +236,8 @@ class AttemptFolders:
                 left = await self._leave_own(attempt, spec, exit_, ending)
             if spec.checkpoint is not None:
                 left = await self._leave_shared(attempt, spec, work_ms, ending, left)
+            if exit_.warning:
+                left = replace(left, warnings=(*left.warnings, brief(exit_.warning)))
         except JobdError as error:
             if work_ms and isinstance(error, ReadOnly):
                 raise

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 from msgspec.structs import replace
@@ -78,6 +79,15 @@ def test_a_job_that_waits_in_its_pool_says_why_until_it_starts(served, jobctl):
     served.node.pool_waits.clear()
     assert served.ask("GET", f"/api/v1/jobs/{job_id}").json["pool_wait"] is None
     assert served.ask("GET", f"/api/v1/jobs/{job_id}/explain").json["reasons"] == []
+    assert re.search("pool/big .* running in pool big", jobctl("ps").text)
+
+
+def test_a_resumable_pod_outside_its_folder_keeps_its_warning(served, jobctl):
+    served.node.pools["big"] = replace(BIG, kind="kubernetes")
+    flags = ("--pool", "big", "--image", "mine", "--resumable")
+    made = jobctl("run", "--detach", *flags, "--", "true", code=0)
+    assert "keeps only /jobd/work" in made.err
+    assert "keeps only /jobd/work" in jobctl("job", "get", made.text.strip()).text
 
 
 def test_a_relative_directory_does_not_pin_a_job_of_a_pool_to_this_node(jobctl):

@@ -153,6 +153,7 @@ class Pooled:
             obstacle=end.obstacle,
             image=end.image,
             artifacts_error=end.artifacts_error,
+            warning=end.warning,
             lacks_state=self.has_started and not Path(attempt.directory, HAS_LAST_STATE).exists(),
             left_in=str(folder) if folder.exists() else "",
         )

@@ -60,6 +60,7 @@ class End(NamedTuple):
     obstacle: str = ""
     image: str = ""
     artifacts_error: str = ""
+    warning: str = ""
 
     def without_state(self, launch: Launch, cause: object) -> End:
         """Add that the last save is missing. A resumable job's artifacts are part of it."""

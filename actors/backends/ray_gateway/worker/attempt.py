@@ -178,7 +178,7 @@ class Attempt:
         if not self._cause and (damage := await self._home.dataset_damage()):
             end |= {"reason": "spawn", "obstacle": "files", "detail": damage}
         output_bytes = await self._send_output()
-        end["artifacts_error"] = await self._send_artifacts(end)
+        end |= {"artifacts_error": await self._send_artifacts(end), "warning": "; ".join(moved)}
         try:
             if not (self._cause or end["artifacts_error"]):
                 await self._home.send_folder()

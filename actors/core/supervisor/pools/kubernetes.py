@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from actors.core.supervisor.pools.section import Section
 
-POD_FOLDER: Final = "/jobd/work"
+_FOLDER: Final = "/jobd/work"
 _NAMESPACE: Final = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 # The fields of a template that JobD sets, or that would keep its Pods from working.
 _OWN_FIELDS: Final = {
@@ -84,12 +84,12 @@ def _template_problems(template: dict[str, Any]) -> Iterator[tuple[str, str]]:
             yield f"spec.containers.{field}", "leave it out, because JobD decides it for each Pod"
 
 
-def unkept_start(cwd: str | None) -> str:
+def unkept_start(cwd: str | None, *, has_work: bool = False) -> str:
     """Return the warning for a resumable job whose Pod starts outside the job's folder, or ""."""
-    if f"{cwd}/".startswith(f"{POD_FOLDER}/"):
+    if f"{cwd}/".startswith(f"{_FOLDER}/") if cwd else has_work:
         return ""
     return (
         f"the job starts in {cwd or 'the directory of its image'}, but on Kubernetes, JobD keeps "
-        f"only {POD_FOLDER} and $JOBD_CHECKPOINT for the next attempt; save there, or send "
+        f"only {_FOLDER} and $JOBD_CHECKPOINT for the next attempt; save there, or send "
         f"your code with --send{' and leave out --cwd' if cwd else ''}"
     )
