@@ -2,50 +2,171 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
 
 from jobd.api.base.stamp import stamp
 from tests.cluster.cluster import running
 from tests.cluster.files import hidden_worker
 from tests.environments.pools.engine import started
 from tests.environments.pools.kubernetes_engine import Kubernetes
-from tests.environments.pools.pool_node import POOL, pool_node
+from tests.environments.pools.pool_node import POOL, PoolNode, pool_node
 from tests.environments.pools.ray_engine import Ray
 from tests.integration.containers.engines import Docker, running_engine
 from tests.integration.containers.local_images import import_image
 from tests.integration.containers.offline_node import offline_node
 from tests.integration.node_process import TERMINAL, NodeProcess, until
+from tests.support.jobctl import Laptop
 from tests.support.parts import need
 
 _PATIENCE_S = 180
 _HALFWAY = Path(__file__).parents[1] / "programs/projects/halfway"
 _DERIVED = {"user": "USER 1001", "app": "WORKDIR /app"}
+_COPIES = ("--set=checkpoint.copy_every=2s", "--set=node_lost=requeue")
 
 
-class Place(NamedTuple):
-    node: NodeProcess
-    interrupt: Callable[[str], str]  # returns the job that continues the work
-    flags: tuple[str, ...] = ()
-    resumable_flags: tuple[str, ...] = ()
-    image: Callable[[str], str] | None = None  # given that of a row
+class Place:
+    """A node, which never loses its disk. Each fault returns the job that continues the work."""
+
+    def __init__(self, node: NodeProcess, image: Callable[[str], str] | None = None) -> None:
+        self.node = node
+        self.image = image  # given that of a row
+
+    def flags(self, fault: str) -> tuple[str, ...]:
+        return ()
+
+    def interrupt(self, job: str) -> str:
+        self.node.call("POST", f"/jobs/{job}/hold")
+        self.await_job(job, lambda its: its["state"] == "pending")
+        self.node.call("POST", f"/jobs/{job}/release")
+        return job
+
+    def lose(self, job: str) -> str:
+        return self.interrupt(job)
+
+    def lose_after_copy(self, job: str) -> str:
+        return self.lose(job)
+
+    @contextmanager
+    def without_machine(self, job: str) -> Iterator[None]:
+        """Take away the machine on which a job has succeeded. A pool has done that already."""
+        yield
+
+    def await_job(self, job: str, holds: Callable[[dict], object]) -> None:
+        until(lambda: holds(self.node.job(job)), _PATIENCE_S)
+
+    def jobctl(self, *words: str) -> str:
+        return Laptop(self.node, self.node.data.parent)(*words, code=0).both
 
 
-def _hold(node: NodeProcess, job: str) -> str:
-    node.call("POST", f"/jobs/{job}/hold")
-    until(lambda: node.job(job)["state"] == "pending", _PATIENCE_S)
-    node.call("POST", f"/jobs/{job}/release")
-    return job
+class Remote(Place):
+    """The job's machine may vanish."""
+
+    def await_copy(self, job: str, since_s: float, *, is_quiet: bool = False) -> None:
+        def will_do(copy: dict) -> bool:
+            is_new = copy["taken_at"] >= stamp(int(since_s * 1000))
+            return is_new and not (is_quiet and copy["busy"])
+
+        self.await_job(job, lambda its: any(map(will_do, its["copies"])))
+
+    def lose_after_copy(self, job: str) -> str:
+        self.await_copy(job, time.time() + 6)  # by then, the earlier files are at rest
+        return self.lose(job)
 
 
-def _resume(node: NodeProcess, job: str) -> str:
-    node.call("POST", f"/jobs/{job}/cancel")
-    until(lambda: node.job(job)["state"] in TERMINAL, _PATIENCE_S)
-    return node.call("POST", f"/jobs/{job}/retry?resume=true")["id"]
+class Worker(Remote):
+    """Jobs start on a rented machine, and continue at home."""
+
+    def __init__(self, home: NodeProcess, rented: NodeProcess) -> None:
+        super().__init__(home)
+        self._rented = rented
+        self.jobctl("node", "cordon", home.name)
+
+    def flags(self, fault: str) -> tuple[str, ...]:
+        if fault == "move":
+            return ("--node", "rented")
+        return (*_COPIES, "--set=checkpoint.wait=1s") if fault else ()
+
+    def interrupt(self, job: str) -> str:
+        (marker,) = self._rented.data.glob(f"work/{job}*/files/passed-halfway")
+        self.await_copy(job, marker.stat().st_mtime, is_quiet=True)
+        return self.lose(job)
+
+    @contextmanager
+    def _going_home(self, job: str) -> Iterator[None]:
+        self.jobctl("node", "uncordon", self.node.name)
+        yield
+        self.await_job(job, lambda its: its["attempt"] == 2 or its["state"] in TERMINAL)
+        self.jobctl("node", "cordon", self.node.name)
+
+    def lose(self, job: str) -> str:
+        self._rented.lose_power()
+        with self._going_home(job):
+            pass
+        self._rented.start()
+        return job
+
+    def move(self, job: str) -> str:
+        with self._going_home(job):
+            drained = self.jobctl("node", "drain", "rented", "--evacuate")
+            self.jobctl(*re.search(f"jobctl (job update {job} .*)", drained)[1].split())
+        self.jobctl("node", "uncordon", "rented")
+        return job
+
+    @contextmanager
+    def without_machine(self, job: str) -> Iterator[None]:
+        self.await_job(job, lambda its: not its["copies"])
+        self._rented.lose_power()
+        yield
+        self._rented.start()
+
+
+class Pool(Remote):
+    def __init__(self, node: PoolNode, image: Callable[[str], str] | None = None) -> None:
+        super().__init__(node, image)
+        self._engine = node.engine
+
+    def flags(self, fault: str) -> tuple[str, ...]:
+        return ("--pool", POOL, *(_COPIES if fault.startswith("lose") else ()))
+
+    def lose(self, job: str) -> str:
+        self._engine.vanish()
+        return job
+
+
+class Pods(Pool):
+    def interrupt(self, job: str) -> str:
+        self._engine.evict()
+        return job
+
+    def move(self, job: str) -> str:
+        """The node has no engine, so the job waits there until it is sent back."""
+        (node,) = self.node.call("GET", "/nodes")["items"]
+        self.jobctl("job", "update", job, "--node", node["name"])
+        assert self.node.job(job)["pool"] is None
+        self.jobctl("job", "update", job, "--pool", POOL)
+        return job
+
+
+class OnRay(Pool):
+    def flags(self, fault: str) -> tuple[str, ...]:
+        return () if fault == "move" else super().flags(fault)
+
+    def interrupt(self, job: str) -> str:
+        self.node.call("POST", f"/jobs/{job}/cancel")
+        self.await_job(job, lambda its: its["state"] in TERMINAL)
+        return self.node.call("POST", f"/jobs/{job}/retry?resume=true")["id"]
+
+    def move(self, job: str) -> str:
+        """The job has started on the node."""
+        self.jobctl("job", "update", job, "--pool", POOL)
+        assert self.node.job(job)["pool"] == POOL
+        return job
 
 
 def _docker(engine: Docker, *words: object) -> bytes:
@@ -68,41 +189,20 @@ def _engine_with_images() -> Iterator[Docker]:
 @contextmanager
 def on_node(folder: Path) -> Iterator[Place]:
     with running([folder / "data"]) as cluster:
-        yield Place(cluster.nodes[0], partial(_hold, cluster.nodes[0]))
+        yield Place(cluster.nodes[0])
 
 
 @contextmanager
 def in_docker(folder: Path) -> Iterator[Place]:
     with _engine_with_images() as engine, offline_node(engine, folder / "data") as node:
-        yield Place(node, partial(_hold, node), image=str)
+        yield Place(node, str)
 
 
 @contextmanager
 def on_worker(folder: Path) -> Iterator[Place]:
-    """Jobs start on a rented machine. It loses power, and they continue from a copy."""
-    with running([folder / "data"]) as cluster, hidden_worker(cluster, "rented") as rented:
-        home = cluster.nodes[0]
-        ids = {each["name"]: each["id"] for each in home.call("GET", "/nodes")["items"]}
-        home.call("POST", f"/nodes/{ids[home.name]}/cordon")
-
-        def vanish(job: str) -> str:
-            (newest,) = rented.data.glob(f"work/{job}*/files/passed-halfway")
-            written_at = stamp(newest.stat().st_mtime_ns // 10**6)
-            until(lambda: _has_copy(home.job(job), ids[home.name], written_at), _PATIENCE_S)
-            rented.lose_power()
-            home.call("POST", f"/nodes/{ids[home.name]}/uncordon")
-            until(lambda: home.job(job)["attempt"] == 2, _PATIENCE_S)
-            home.call("POST", f"/nodes/{ids[home.name]}/cordon")
-            rented.start()
-            return job
-
-        keys = ("checkpoint.copy_every=1s", "checkpoint.wait=1s", "node_lost=requeue")
-        yield Place(home, vanish, resumable_flags=tuple(f"--set={each}" for each in keys))
-
-
-def _has_copy(job: dict, node: str, since: str) -> bool:
-    quiet = (each for each in job["copies"] if not each["busy"])
-    return any(each["taken_at"] >= since and node in each["nodes"] for each in quiet)
+    slow = {"JOBD_CFG_NODE__COPY_ARTIFACTS_UP_TO": "2MiB"}
+    with running([folder / "data"]) as cluster, hidden_worker(cluster, "rented", slow) as rented:
+        yield Worker(cluster.nodes[0], rented)
 
 
 @contextmanager
@@ -116,20 +216,14 @@ def in_pod(folder: Path, *, is_restricted: bool = False) -> Iterator[Place]:
             level = "pod-security.kubernetes.io/enforce=restricted"
             cluster.kubectl("label", "--overwrite", "namespace/jobd", level)
         section = cluster.section(pod_template=template)
-
-        def evict(job: str) -> str:
-            cluster.evict()
-            return job
-
         with pool_node(folder / "data", cluster, kubernetes=section) as node:
-            image = (lambda _: "user") if is_restricted else str
-            yield Place(node, evict, ("--pool", POOL), image=image)
+            yield Pods(node, (lambda _: "user") if is_restricted else str)
 
 
 @contextmanager
 def on_ray(folder: Path) -> Iterator[Place]:
     with started(Ray(cpus=2)) as cluster, pool_node(folder / "data", cluster) as node:
-        yield Place(node, partial(_resume, node), ("--pool", POOL))
+        yield OnRay(node)
 
 
 PLACES = {

@@ -11,18 +11,20 @@ from tests.environments.programs.table import PROGRAMS
 PODS = ("pod", "restricted")
 CONTAINERS = ("docker", *PODS)
 COMMANDS = ("node", "worker", "ray")
+REMOTE = ("worker", "ray", *PODS)
 EVERYTHING = ("--resumable", "--send", ".", "--get", ".")
 
 
 @dataclass(frozen=True, kw_only=True)
 class Row:
-    """A resumable row is interrupted when it calls ./halfway."""
+    """A resumable row meets its `fault`, usually a method of `Place`, when it calls ./halfway."""
 
     name: str  # also that of its folder in programs/projects, if it has one
     prepare: str = ""  # a shell command that generates the inputs
     start: str  # a shell command
     load: str  # a shell command that prints the results
     flags: tuple[str, ...] = EVERYTHING
+    fault: str = "interrupt"
     download: tuple[str, ...] = ()  # flags of `job download`
     image: str = "tools"  # or `user`, with USER 1001, or `app`, with WORKDIR /app
     places: tuple[str, ...] = (*COMMANDS, *CONTAINERS)
@@ -34,11 +36,72 @@ def _program(name: str, load: str = "") -> Row:
     return Row(name=name, prepare=found.prepare, start=found.start, load=load or found.load)
 
 
+def _busy(write: str) -> str:
+    """Return a command that keeps writing until the fault, so that no copy is quiet."""
+    loop = f"for i in $(seq 100 9999); do {write}; sleep 0.2; done"
+    return f'mkdir -p out; [ -e passed-halfway ] || [ -z "$TO_BE_INTERRUPTED" ] || {loop} & '
+
+
+_ONCE = "[ -e {0} ] || echo ${{JOBD_ATTEMPT:-1}} >{0}"  # shows whether the work was done again
+_VENV = Row(
+    name="virtual-environment",
+    start=f"[ -d .venv ] || {sys.executable} -m venv --without-pip .venv; "
+    ". .venv/bin/activate; ./halfway; "
+    "python -c 'import os, sys; print(os.path.relpath(sys.prefix))' >prefix",
+    load="cat prefix",
+    flags=("--resumable", "--send", ".", "--get", "prefix"),
+    places=COMMANDS,
+    warnings={"worker": "use --project"},
+)
+_HOME = Row(
+    name="home",
+    start='mkdir -p "$HOME/.cache/model" && id -un && echo done >result',
+    load="cat result",
+    flags=("--send", ".", "--get", "result", "--set", "user='1000'"),
+    places=CONTAINERS,
+)
+
 ROWS = (
     # Without a signal, make takes a half-written target for finished, also in a shell.
     replace(_program("make", "cat out/*"), places=("node", "ray", *CONTAINERS)),
     _program("sqlite3"),
     _program("outdated-target"),
+    Row(
+        name="batch",
+        start=_busy("echo {} >out/$i.json")
+        + f"for i in 1 2 3; do {_ONCE.format('out/$i.json')}; done; ./halfway",
+        load="cat out/?.json",
+        fault="lose_after_copy",
+    ),
+    Row(
+        name="busy-database",
+        start=_busy("echo $i >>mlflow.db") + f"{_ONCE.format('last.pt')}; ./halfway",
+        load="cat last.pt",
+        fault="lose_after_copy",
+    ),
+    Row(
+        name="large-model",  # above `copy_artifacts_up_to` of the worker
+        start="echo >step; sleep 8; mkdir -p model; seq 500000 >model/last",
+        load="cksum model/last",
+        flags=("--resumable", "--send", ".", "--get", "model/"),
+        fault="lose_after_success",
+    ),
+    Row(
+        name="lost-before-a-copy",
+        start="echo saved >last; ./halfway",
+        load="cat last",
+        flags=(*EVERYTHING, "--set=checkpoint.copy_every=1h"),
+        fault="lose",
+        places=REMOTE,
+        warnings=dict.fromkeys(REMOTE, "started from scratch"),
+    ),
+    Row(
+        name="moved",
+        start=f"{_ONCE.format('last.pt')}; ./halfway",
+        load="cat last.pt",
+        fault="move",
+        places=REMOTE,
+    ),
     Row(
         name="code-in-the-image",
         start="[ -e step ] || echo $JOBD_ATTEMPT | tr -d 1 >step; ./halfway",
@@ -62,22 +125,15 @@ ROWS = (
         load="cat model",
         image="user",
     ),
-    Row(
-        name="home",
-        start='mkdir -p "$HOME/.cache/model" && id -un && echo done >result',
-        load="cat result",
-        flags=("--send", ".", "--get", "result", "--set", "user='1000'"),
-        places=PODS,
-    ),
-    Row(
-        name="virtual-environment",
-        start=f"[ -d .venv ] || {sys.executable} -m venv --without-pip .venv; "
-        ". .venv/bin/activate; ./halfway; "
-        "python -c 'import os, sys; print(os.path.relpath(sys.prefix))' >prefix",
-        load="cat prefix",
-        flags=("--resumable", "--send", ".", "--get", "prefix"),
-        places=COMMANDS,
-        warnings={"worker": "use --project"},
+    _HOME,
+    replace(_HOME, name="home-of-the-image", flags=("--get", "result"), image="user"),
+    _VENV,
+    replace(
+        _VENV,
+        name="moved-virtual-environment",
+        fault="move",
+        places=("ray",),
+        warnings={"ray": "use --project"},
     ),
     Row(
         name="typo-in-get",
