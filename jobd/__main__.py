@@ -24,6 +24,7 @@ from actors.errors import (
     Unauthenticated,
 )
 from jobd import config as configuration
+from jobd.cli.base.long_help import LongHelp
 from jobd.cli.base.stdio import exit_code_of, streams
 from jobd.keys_command import keys
 from jobd.service import commands as service
@@ -66,7 +67,19 @@ def cli() -> None:
     """
 
 
-@cli.command()
+@cli.command(
+    cls=LongHelp,
+    examples={
+        "Start a node that keeps its data in ./jobd-data.": "jobd start",
+        "Take the settings from a file.": "jobd start --config jobd.yaml",
+        "Join a cluster with an invite.": "jobd start --join invite.txt --name pc",
+    },
+    sections={
+        "Common options": "--config --data --name --slots --label",
+        "Addresses": "--http --cluster --metrics",
+        "Joining a cluster": "--join --join-token --join-token-file",
+    },
+)
 @click.option(
     "--config",
     "config_file",

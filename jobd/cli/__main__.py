@@ -31,6 +31,11 @@ def _print_version(ctx: click.Context, param: click.Parameter, wanted: bool) -> 
 @click.group(
     cls=Jobctl,
     commands=Commands(),
+    examples={
+        "Run a command, and watch its output.": "jobctl run -- uname -a",
+        "List your jobs.": "jobctl ps",
+        "Create the jobs, schedules or pipelines of a spec file.": "jobctl apply -f nightly.yaml",
+    },
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
 @click.option(
@@ -61,7 +66,8 @@ def cli(
 ) -> None:
     """Submit and manage jobs on a JobD cluster.
 
-    On a machine that runs a node, jobctl finds the node's URL and token automatically.
+    On a machine that runs a node, jobctl finds the node's URL and token automatically. On any
+    other machine, begin with `jobctl login`.
     """
     from jobd.cli.base.session import Session
     from jobd.cli.base.suggestions import suggest_options

@@ -60,7 +60,21 @@ def broadcast() -> None:
     """Run a job on every node and combine the outputs."""
 
 
-@broadcast.command(cls=SpecCommand)
+@broadcast.command(
+    cls=SpecCommand,
+    examples={
+        "Show the load of every node.": "jobctl broadcast run --wait -- uptime",
+        "Add up their cores.": "jobctl broadcast run --reduce sum --wait 'nproc >$JOBD_OUTPUT'",
+        "Collect the values that JavaScript returns.": (
+            "jobctl broadcast run --wait --code 'function main(ctx) { return ctx.job.nodeId }'"
+        ),
+    },
+    sections={
+        "Common options": "--wait --follow --reduce --node-label --exclude --timeout --name",
+        "What to run": "--file --code --module --image --input --env --env-file --secret",
+        "Rollout": "--count --percent --stagger --max-unavailable --min-success",
+    },
+)
 @click.argument("words", nargs=-1, metavar="[COMMAND]...")
 @click.option(
     "-f", "--file", help="Read the spec from a YAML or JSON file, or from stdin with `-`."
@@ -80,11 +94,7 @@ def run(session: Session, /, file: str | None, key: str | None, form: str, **opt
     """Start a broadcast and print its id.
 
     A broadcast can run a command, JavaScript or a container. A command writes its output as JSON to
-    the file $JOBD_OUTPUT, and JavaScript returns it. For example:
-
-    \b
-        jobctl broadcast run --reduce sum --wait 'nproc >$JOBD_OUTPUT'
-        jobctl broadcast run --code 'function main(ctx) { return ctx.job.nodeId }' --wait
+    the file $JOBD_OUTPUT, and JavaScript returns it.
     """
     stays = [options.pop(flag) for flag in ("wait", "follow", "short_wait")]
     spec = make_broadcast(session, file, click.get_current_context().meta[ARGV], options)
@@ -103,8 +113,8 @@ def run(session: Session, /, file: str | None, key: str | None, form: str, **opt
 def show(session: Session, group_id: str, *, watching: bool, wait: bool, form: str) -> None:
     """Show a broadcast's nodes and result.
 
-    BROADCAST is an id, its beginning, its last six characters or a name. A name selects the newest
-    broadcast with that name.
+    BROADCAST is a name, an id, or the start or the last six characters of an id. A name selects the
+    newest broadcast with that name.
     """
     if watching or wait:
         _follow(session.client, group_id, form)

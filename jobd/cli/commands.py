@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import click
 
+from jobd.cli.base.long_help import LongHelp
 from jobd.system.loading import permanent_imports
 
 # The sections of `jobctl --help`, with each command's entry point and summary.
@@ -108,7 +109,7 @@ _SECTIONS: Final = {
     "Manage the cluster": {
         "status": (
             "jobd.cli.cluster.node:status",
-            "Show what is broken, and the node's status.",
+            "Show what needs attention, and the node's status.",
         ),
         "node": (
             "jobd.cli.cluster.node:node",
@@ -168,7 +169,7 @@ _ALIASES: Final = {
 }
 
 
-class Jobctl(click.Group):
+class Jobctl(LongHelp, click.Group):
     """The top-level command, whose help is grouped by task."""
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:

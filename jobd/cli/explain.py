@@ -53,7 +53,7 @@ def _complete(_ctx: click.Context, _argument: click.Parameter, typed: str) -> li
 def explain(ctx: click.Context, path: str, as_schema: bool) -> None:
     """Describe the keys of a spec without contacting a node.
 
-    To find out why a job is waiting, use `jobctl job explain JOB` instead.
+    To find out why a job is waiting, use `jobctl job why JOB` instead.
     """
     if as_schema:
         click.echo(json.dumps(_for_editors(path), indent=2))

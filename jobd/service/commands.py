@@ -12,6 +12,7 @@ import click
 
 from actors.errors import ActorUnavailable, ConfigError, InvalidInput, JobdError, Unavailable
 from jobd.cli.base.hold import hold_option
+from jobd.cli.base.long_help import LongHelp
 from jobd.system.platforms import require_linux
 
 
@@ -51,7 +52,19 @@ def doctor(config_file: Path | None, data: str | None, recording: Path | None) -
     sys.exit(exit_code_of_findings(findings))
 
 
-@click.command()
+@click.command(
+    cls=LongHelp,
+    examples={
+        "Set up a node for this machine alone.": "sudo jobd install",
+        "Let other machines join this node.": "sudo jobd install --public jobs.example.org",
+        "Join a cluster with an invite.": "sudo jobd install --join invite.txt",
+    },
+    sections={
+        "Connecting machines": "--public --join --acme --local-network",
+        "Access to this machine": "--share --isolate --remote-upgrades",
+        "Restoring a backup": "--restore --skip-damaged --hold",
+    },
+)
 @click.option(
     "--public",
     metavar="NAME",
@@ -83,8 +96,8 @@ def doctor(config_file: Path | None, data: str | None, recording: Path | None) -
     "shares",
     multiple=True,
     metavar="DIR",
-    help="Let jobs read this folder, and let containers mount it. Repeatable. When a new node "
-    "joins a cluster in a terminal, the command asks for a folder.",
+    help="Let jobs read this folder, and let containers mount it. Repeatable. If you join a "
+    "cluster at a terminal, you are asked for a folder.",
 )
 @click.option(
     "--restore",
@@ -98,14 +111,14 @@ def doctor(config_file: Path | None, data: str | None, recording: Path | None) -
 @click.option(
     "--local-network/--no-local-network",
     default=None,
-    help="Accept or refuse direct TLS connections from the local network. When a new node joins "
-    "a cluster in a terminal, the command asks.  [default: refused, or your earlier choice]",
+    help="Accept or refuse direct TLS connections from the local network. If you join a cluster "
+    "at a terminal, you are asked.  [default: refused, or your earlier choice]",
 )
 @click.option(
     "--isolate/--no-isolate",
     default=None,
-    help="Isolate all commands and Python jobs, or only those that ask for it. When a new node "
-    "joins a cluster in a terminal, the command asks.  [default: no, or your earlier choice]",
+    help="Isolate all commands and Python jobs, or only those that ask for it. If you join a "
+    "cluster at a terminal, you are asked.  [default: no, or your earlier choice]",
 )
 @click.option("--dry-run", is_flag=True, help="Print the files instead of writing them.")
 def install(

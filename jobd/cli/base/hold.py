@@ -11,8 +11,8 @@ from jobd.cli.base.output import is_attended, note
 hold_option: Final = click.option(
     "--hold/--no-hold",
     default=None,
-    help="Let the restored cluster start nothing until its workers are adopted, or you run "
-    "`jobctl cluster release`. A terminal asks.  [default: no hold]",
+    help="Keep the restored cluster from starting work until you adopt its workers or run "
+    "`jobctl cluster release`.  [default: ask at a terminal, otherwise no hold]",
 )
 
 

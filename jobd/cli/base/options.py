@@ -27,7 +27,8 @@ create_option = click.option(
 wait_option = click.option(
     "--wait",
     is_flag=True,
-    help="Wait for the end. Exit with a job's exit code, or else with 0 only after a success.",
+    help="Wait until the work has finished. Exit with the job's exit code, or for other work with "
+    "0 only if it succeeded.",
 )
 follow_option = click.option(
     "--follow",
@@ -39,8 +40,8 @@ input_option = click.option(
     "inputs",
     multiple=True,
     metavar="JSON|@FILE|K=V",
-    help="The whole input as JSON or from a file, or one of its keys. V is read as JSON, unless it "
-    "isn't valid or the key's type is text. Repeatable.",
+    help="Set the whole input from JSON or a file, or set the key K. V is read as JSON if "
+    "possible, unless the key's type is text. Repeatable.",
 )
 no_cache_option = click.option(
     "--no-cache", is_flag=True, help="Run even if a result is cached, and replace that result."

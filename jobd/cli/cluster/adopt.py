@@ -30,8 +30,8 @@ def adopt(session: Session, reference: str, force: bool) -> None:
     The worker keeps its files and settings, and permanently leaves the old cluster.
 
     If the worker has records that are newer than the backup, the command lists the work that would
-    be forgotten or repeated. A terminal then asks you. A script needs --force if the restore had
-    --hold.
+    be forgotten or repeated. At a terminal, it then asks you to confirm. In a script, you need
+    --force if you restored with --hold.
     """
     from actors.model.dataset import RECOVERED  # msgspec would slow down every command
 

@@ -142,9 +142,10 @@ def restore(session: Session, backup: Path, skip_damaged: bool, hold: bool | Non
 
     Choose the directory with `jobctl --data`. The restored node is the first node of a new cluster.
     Attempts that were running at the time of the backup count as lost, and each job's `node_lost`
-    policy applies. Damaged logs are named and left out.
+    policy applies. The command lists any damaged logs, and leaves them out.
 
-    A worker's backup asks for the recovery key, unless it is in JOBD_RECOVERY_KEY or on stdin.
+    For a worker's backup, the command asks for the recovery key, unless it is in JOBD_RECOVERY_KEY
+    or on stdin.
     """
     require_linux("jobctl backup")
     from jobd.node.backup.backup_files import read_manifest

@@ -65,8 +65,8 @@ _WIDE: Final[tuple[Column, ...]] = (
 def status(session: Session, watching: bool, form: str) -> None:
     """Show what needs attention, and the node's status.
 
-    The first table has the same list as the overview of the admin UI, unless all is well.
-    With -o json, you get only the node's status.
+    Any problems come first, as in the overview of the admin UI. With -o json, you get only the
+    node's status.
     """
     read_for, table = None, list[str]()
 

@@ -29,7 +29,7 @@ def retention(session: Session, /, form: str, **settings: str | None) -> None:
     """Show or change how long finished work, logs and artifacts are kept.
 
     A change needs the admin scope. It also applies to existing data, so a shorter age deletes older
-    data at once. A spec's own `artifacts.keep` wins over --artifacts.
+    data at once. A spec's own `artifacts.keep` overrides --artifacts.
 
     Under the default ages, the results of costly work stay longer while there is room. The
     checkpoint of a failed job follows --finished. Each node keeps other checkpoints and folders for

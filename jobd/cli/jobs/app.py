@@ -37,7 +37,11 @@ _common.add_delete(
 
 @app.command("deploy")
 @click.argument("target", metavar="MODULE[:NAME]")
-@click.option("--prune", is_flag=True, help="Delete the schedules and servers that it has dropped.")
+@click.option(
+    "--prune",
+    is_flag=True,
+    help="Delete the schedules and servers that the new version no longer defines.",
+)
 @click.option("--now", is_flag=True, help="Skip the check, so that the version never waits.")
 @pass_session
 def deploy(session: Session, target: str, prune: bool, now: bool) -> None:
@@ -48,7 +52,7 @@ def deploy(session: Session, target: str, prune: bool, now: bool) -> None:
     environment, or else in `.venv`.
 
     A node first installs and imports the code. If that fails, nothing changes. Otherwise all calls
-    that haven't started get the new version. If no fitting node is awake, the version waits, and
+    that haven't started get the new version. If no suitable node is awake, the version waits, and
     the cluster checks it when such a node wakes.
     """
     given = {name: value for name, value in session.given._asdict().items() if value}

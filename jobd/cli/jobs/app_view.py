@@ -177,7 +177,8 @@ def _newest(session: Session, app: str, function: str) -> str:
 def retry(session: Session, name: str, *, wait: bool, follow: bool) -> None:
     """Retry all failed calls that haven't been retried, on the app's current version.
 
-    Write APP/FUNCTION for a single function. A failed call's id then leads its caller to the retry.
+    Write APP/FUNCTION for a single function. A caller that still has a failed call's id gets the
+    result of the retry.
     """
     app, _, function = name.partition("/")
     done = session.client.call(Ops.retry_app_calls(app, function=function or None))

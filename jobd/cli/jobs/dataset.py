@@ -87,7 +87,8 @@ def push(
 def create(session: Session, name: str, job: str, task: int | None) -> None:
     """Create or replace a dataset with the artifacts of a job.
 
-    The files no longer expire. They stay where they are, but one node gathers those of a fan-out.
+    The files no longer expire. They stay on the job's node. The files of a fan-out are gathered on
+    one node.
     """
     from jobd.client.datasets import create_dataset
 

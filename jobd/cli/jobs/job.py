@@ -158,7 +158,9 @@ for _command in (
 @click.option("-q", "--query", help="Search by part of a name or the start of an id.")
 @click.option("--run", type=RUN, help="Only jobs that belong to this pipeline run.")
 @click.option(
-    "--since", metavar="TIME", help="Only jobs submitted since then: 12h, or a timestamp."
+    "--since",
+    metavar="TIME",
+    help="Only jobs submitted since this time, or within this period, such as 12h.",
 )
 @limit_option
 @cursor_option
@@ -210,8 +212,8 @@ def list_(
 def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:
     """Show a job and its output.
 
-    JOB is an id, its beginning, its last six characters, a name, or a pipeline step written as
-    RUN/STEP. A name selects the newest job with that name.
+    JOB is a name, an id, or the start or the last six characters of an id. For a pipeline step,
+    write RUN/STEP. A name selects the newest job with that name.
 
     With `-o wide`, an unfinished job also shows its owner node (`home`), which handles its retries
     and timeouts.

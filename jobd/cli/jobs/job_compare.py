@@ -46,10 +46,11 @@ def compare(
 ) -> None:
     """Compare the parameters and results of jobs.
 
-    The results are the numbers in each job's output and log. The runs are ranked by the first
-    result, validation if there is one, and failed runs come last. `--sort` chooses another result.
-    If its name doesn't say which way is better, the mark is `lowest` or `highest` instead of
-    `best`. `-o wide` shows all results, with each metric's best value in the column NAME.best.
+    The results are the numbers in each job's output and log. The jobs are ranked by the first
+    result, which is a validation metric if there is one. Failed jobs come last. `--sort` chooses
+    another result. The top job is marked `best`, or `lowest` or `highest` if the result's name
+    doesn't show which direction is better. `-o wide` shows all results, with each metric's best
+    value in the column NAME.best.
 
     A fan-out has a row for each task. For the items of a Python map, use `--label map=ID`. A name
     means the newest job with that name.

@@ -58,14 +58,36 @@ _NEWER_KEYS: Final = {
     "$.dependencies": "projects for commands",
 }
 
-_EXAMPLES: Final = """\b
-Examples:
-  jobctl job create my-job "echo 'Hello, World!'"
-  jobctl job create my-job -- grep -r foo /srv
-  jobctl job create nightly --cron "0 2 * * *" -- backup
-  jobctl job create ship --on-event order:made -- ship
-  jobctl job create -f job.yaml --name trial -e DEBUG=1
-"""
+_RUN_EXAMPLES: Final = {
+    "Run a command on any node.": "jobctl run -- uname -a",
+    "Train this folder's project on a GPU, and bring the model back.": (
+        "jobctl run --gpu 1 --resumable --project . --get model/ -- python train.py"
+    ),
+    "Start a container, and return without waiting for it.": (
+        "jobctl run -d --name hello --image alpine -- echo hello"
+    ),
+}
+_CREATE_EXAMPLES: Final = {
+    "Submit a shell command.": 'jobctl job create usage "du -sh /srv/* | sort -h"',
+    "Run a program every night.": 'jobctl job create nightly --cron "0 2 * * *" -- backup',
+    "Submit a spec, with changes.": "jobctl job create -f job.yaml --name trial -e DEBUG=1",
+}
+_SECTIONS: Final = {
+    "Common options": (
+        "--name --detach --project --send --get --gpu --resumable --env --image --timeout"
+    ),
+    "What to run": "--file --type --module --extra --group --input --env-file --secret --set",
+    "Files": "--dataset --from-job --cwd --volume",
+    "Resources and placement": (
+        "--cpu --memory --gpu-memory --node --pool --priority --preempt --concurrency"
+    ),
+    "Failures and interruptions": "--retry --checkpoint --resume",
+    "When to run": "--at --delay --cron --every --timezone --on-event",
+    "Many runs and cached results": (
+        "--sweep --tasks --parallelism --cache --cache-version --no-cache"
+    ),
+    "While the job runs": "--wait --follow --notify --interactive --forward --port",
+}
 
 _OPTIONS: Final = (
     click.option("--name", help="The job's name."),
@@ -91,8 +113,9 @@ _OPTIONS: Final = (
         "--resume",
         type=JOB,
         metavar="JOB",
-        help="Continue this finished job with its spec, which other flags or a command change. "
-        "With -f, or with a command for a job that isn't --resumable, no keys are inherited.",
+        help="Continue this finished job from its checkpoint. Other flags and a command override "
+        "its spec. The old spec isn't used if you give -f, or a command for a job that isn't "
+        "--resumable.",
     ),
     click.option(
         "--sweep",
@@ -148,7 +171,7 @@ def _whole_command(
     return (first, *words) if is_named and isinstance(first, str) else words
 
 
-@click.command(cls=ShellCommand, epilog=_EXAMPLES)
+@click.command(cls=ShellCommand, examples=_CREATE_EXAMPLES, sections=_SECTIONS)
 @click.argument("first", required=False, metavar="[NAME]")
 @click.argument("words", nargs=-1, callback=_whole_command, metavar="[COMMAND | -- ARGV… | IMAGE]")
 @_shared_options
@@ -179,24 +202,24 @@ def create(
         raise SystemExit(report_end(ended, was_followed=request.streams))
 
 
-@click.command(cls=ShellCommand, context_settings={"allow_interspersed_args": False})
+@click.command(
+    cls=ShellCommand,
+    examples=_RUN_EXAMPLES,
+    sections=_SECTIONS,
+    context_settings={"allow_interspersed_args": False},
+)
 @click.argument("words", nargs=-1, metavar="[--] CMD…")
 @_shared_options
 @click.pass_context
 def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options: Any) -> None:
     """Run a command as a job and stream its output.
 
-    With --image and no command, the container runs the image's default command. With -t python,
-    the dependencies in the script's PEP 723 block are installed first.
-
-    Use --project to give the job a folder with its Python packages, --send for other files, and
-    --get to download its artifacts when it ends, even if it failed. Without --name, the job is
-    named after its script or program, and a --resumable job after its make target.
-
     jobctl exits with the job's exit code. Press Ctrl-C to cancel the job. Press it again to exit
     without waiting for the job to stop.
 
-    To create a schedule or a trigger with --cron, --every or --on-event, add -d and --name.
+    Without --name, the job is named after its script or program, and a --resumable job after its
+    make target. To create a schedule or a trigger with --cron, --every or --on-event, add -d and
+    --name.
     """
     session, request = ctx.ensure_object(Session), _take_request(ctx, options)
     if not (request.detach or request.stays or request.sweeps):

@@ -41,9 +41,12 @@ _folder_option = click.option(
     "--folder",
     "is_kept",
     is_flag=True,
-    help="Read the job's working directory, if it is running or its node has kept it.",
+    help="Use the files in the job's working directory. This works while the job runs, and for as "
+    "long as its node keeps the directory.",
 )
-_checkpoint_option = click.option("--checkpoint", is_flag=True, help="Read the job's checkpoint.")
+_checkpoint_option = click.option(
+    "--checkpoint", is_flag=True, help="Use the files in the job's checkpoint."
+)
 _attempt_option = click.option(
     "--attempt",
     type=click.IntRange(1),
@@ -181,11 +184,11 @@ def download(
     download is interrupted, run the same command again to resume it. Artifacts that could not be
     collected come from the job's node.
 
-    A running job sends its files as they are now, without an interruption. This needs `tar` in the
-    job and twice the files' size on your disk, and can't be resumed.
+    For a running job, you get the files as they are now, and the job keeps running. This needs
+    `tar` in the job and twice the files' size on your disk, and can't be resumed.
 
-    If you have edited a file that the job left as it was sent, your version stays, even with
-    --force.
+    If you have edited a file since you sent it, and the job didn't change that file, your version
+    is kept, even with --force.
     """
     _check_source(is_kept, attempt, checkpoint)
     job_id = session.job_id(reference)

@@ -50,8 +50,8 @@ def rerun(
     After you have fixed the pipeline, add `--latest`. Steps whose definition or inputs have changed
     then run again too, unless they come before the step of `--from`.
 
-    No result fits other inputs, so --input starts a whole run of the current definition, in which
-    your values replace those of the old run.
+    With --input, no earlier result is reused. All steps of the current definition run, and your
+    values replace those of the old run.
 
     A pipeline's name means its newest finished run.
     """

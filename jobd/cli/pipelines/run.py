@@ -112,8 +112,8 @@ def print_runs(form: str, body: dict[str, Any]) -> None:
 def show(session: Session, run_id: str, *, watching: bool, form: str) -> None:
     """Show a run and its steps.
 
-    RUN is an id, its beginning, its last six characters, a pipeline's name, or a sub-run written as
-    RUN/STEP. A name selects the pipeline's newest run.
+    RUN is a pipeline's name, an id, or the start or the last six characters of an id. For a
+    sub-run, write RUN/STEP. A name selects the pipeline's newest run.
     """
 
     def lines(body: dict[str, Any]) -> list[str]:

@@ -18,6 +18,7 @@ import click
 from jobd.cli.base.complete import JOB, POOL
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key, read_argument
+from jobd.cli.base.long_help import LongHelp
 from jobd.cli.base.options import input_option, no_cache_option
 from jobd.cli.base.output import warn
 from jobd.cli.specs.module_files import module_files, python_file, python_spec
@@ -78,9 +79,14 @@ _OPTIONS: Final = (
         default="command",
         show_default=True,
         help="The type of job. With `python` or `wasm`, the command is a script or a module on "
-        "this machine, which is sent along with the job.",
+        "this machine, which is sent along with the job. A script's PEP 723 dependencies "
+        "are installed first.",
     ),
-    click.option("--image", help="Run the command in a container from this image."),
+    click.option(
+        "--image",
+        help="Run in a container from this image. Without a command, the image's default "
+        "command runs.",
+    ),
     click.option(
         "--module",
         metavar="FILE|NAME",
@@ -152,7 +158,9 @@ _OPTIONS: Final = (
         type=int,
         help="From 0 to 100. Jobs with a higher priority start first.  [default: 50]",
     ),
-    click.option("--notify", is_flag=True, help="Send a message to your alerts when the job ends."),
+    click.option(
+        "--notify", is_flag=True, help="Notify you through your alerts when the job ends."
+    ),
     click.option(
         "--preempt",
         is_flag=True,
@@ -167,7 +175,8 @@ _OPTIONS: Final = (
         "--concurrency",
         multiple=True,
         metavar="KEY=N[/PER]",
-        help="Share a limit with other jobs: api=4 at once, or api=60/1m starts. Repeatable.",
+        help="Share a limit with other jobs. For example, api=4 allows 4 jobs at once, and "
+        "api=60/1m allows 60 starts a minute. Repeatable.",
     ),
     click.option(
         "--at", metavar="TIME", help="Start at this time, such as 2026-12-01T09:00:00+01:00."
@@ -247,8 +256,8 @@ _OPTIONS: Final = (
         multiple=True,
         metavar="PATH",
         callback=with_slashes,
-        help="Keep this file, folder or glob pattern from the job's working directory, and "
-        "download it if jobctl waits for the job. Repeatable.",
+        help="Keep this file, folder or glob pattern as an artifact, even if the job fails. jobctl "
+        "downloads it if it waits for the job. Repeatable.",
     ),
     click.option(
         "--cache",
@@ -258,7 +267,8 @@ _OPTIONS: Final = (
     click.option(
         "--cache-version",
         metavar="TEXT",
-        help="With --cache, the version of inputs that JobD can't see, such as a volume.",
+        help="With --cache, a version for inputs that JobD can't see, such as a volume. Change it "
+        "whenever they change.",
     ),
     no_cache_option,
     click.option("--user", help="Run as this user."),
@@ -281,7 +291,7 @@ _OPTIONS: Final = (
 )
 
 
-class SpecCommand(click.Command):
+class SpecCommand(LongHelp):
     """A command that takes a job's command behind `--`, where no word has another meaning."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:

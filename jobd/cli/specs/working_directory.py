@@ -192,8 +192,8 @@ def _note_pinned_steps(document: Document, placed: dict[str, Any]) -> None:
         note(
             f"{document.place}: step {name} is pinned to node {node}, because it uses a folder of "
             "this machine",
-            "  To let it run on any node, give it `files: [.]`, or just the files that it needs, "
-            "and no `cwd`.",
+            "  To run the step on any node, leave out `cwd`, and list the files that it needs in "
+            "`files`. For the whole folder, write `files: [.]`.",
         )
 
 

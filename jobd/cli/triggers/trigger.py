@@ -81,8 +81,8 @@ add_run(
     trigger,
     "run",
     "Start any saved job or pipeline now, and print the id.\n\nNAME is a manual job, another "
-    "trigger, a schedule or a pipeline. Use --input for the input that an event, a webhook or "
-    "records would bring. Alerts report a failure as they do for an event.",
+    "trigger, a schedule or a pipeline. Use --input to supply the data that would normally come "
+    "from an event, a webhook or a stream. A failure sends the usual alerts.",
 )
 add_pause_and_resume(
     trigger,

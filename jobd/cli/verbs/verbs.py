@@ -111,14 +111,14 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
         (WORK, output_option),
     ),
     "retry": (
-        (("job", "run"), _flag("--resume", text="Continue from the checkpoints.")),
+        (("job", "run"), _flag("--resume", text="Continue from the saved checkpoints.")),
         (
             ("job",),
             click.option(
                 "-f",
                 "--file",
                 metavar="FILE|-",
-                help="With --resume, give a job this spec instead.",
+                help="With --resume, replace the job's spec with this file.",
             ),
         ),
         (
@@ -136,7 +136,7 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
                 "since",
                 default="failed",
                 metavar="failed|start|STEP",
-                help="Where the new run starts.",
+                help="Repeat a run from its failed steps, from the start, or from this step.",
             ),
         ),
         (("job", "run"), _flag("--latest", text="Use the current definition, with the old input.")),
@@ -159,12 +159,12 @@ _FOR_ANY_KIND: Final = {
     "the code of the first in your list that did not succeed.",
     "retry": "Repeat a finished job or run, or the failed calls of an app.\n\nFor the details, "
     "see `jobctl job retry --help` and `jobctl runs rerun --help`.",
-    "cancel": "Cancel jobs or runs.\n\nIf a name fits several that are unfinished, they are listed "
-    "and nothing is cancelled. No definition is changed.",
+    "cancel": "Cancel jobs or runs.\n\nIf a name matches several unfinished jobs or runs, they "
+    "are listed and nothing is cancelled. Schedules and other definitions don't change.",
 }
 _FOR_DEFINITIONS: Final = {
     "logs": "Print the logs of a {kind}'s newest {work}.",
-    "wait": "Wait for a {kind}'s newest {work}, and exit as it does.",
+    "wait": "Wait for a {kind}'s newest {work}, and exit with its code.",
     "retry": "Repeat a {kind}'s newest finished {work}.",
     "cancel": "Cancel a {kind}'s unfinished {work}.\n\nThe {kind} itself doesn't change. If "
     "several are unfinished, they are listed and nothing is cancelled.",

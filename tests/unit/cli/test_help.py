@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import re
+import shlex
 import subprocess
 import sys
+from collections.abc import Iterator
 
 import click
 import pytest
@@ -13,6 +16,59 @@ import jobd.__main__
 import jobd.cli.__main__
 from jobd.cli.commands import ENTRY_POINTS
 from tests.support.jobctl import InProcess
+
+PROGRAMS = {"jobctl": jobd.cli.__main__.cli, "jobd": jobd.__main__.cli}
+SCREEN_LINES, SCREEN_COLUMNS = 40, 100
+GROUP_OPTIONS = 10
+
+
+def helps(ctx: click.Context) -> Iterator[tuple[click.Context, str]]:
+    """Yield a command and all commands below it, each with its help."""
+    yield ctx, ctx.get_help()
+    if isinstance(ctx.command, click.Group):
+        for name, command in ctx.command.commands.items():
+            yield from helps(click.Context(command, ctx, name))
+
+
+def parse(line: str) -> str:
+    """Parse a command line without running it, and return the name of its command."""
+    name, *words = shlex.split(line.removeprefix("sudo "))
+    ctx = PROGRAMS[name].make_context(name, [*words])
+    while isinstance(ctx.command, click.Group):
+        _, command, rest = ctx.command.resolve_command(ctx, words)
+        assert command is not None
+        ctx, words = command.make_context(words[0], [*rest], ctx), rest
+    assert not any(word.startswith("-") for word in ctx.params.get("words", ())), line
+    return ctx.command_path
+
+
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_a_long_help_begins_with_examples_and_groups_its_options(
+    name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", str(SCREEN_COLUMNS))
+    root = click.Context(PROGRAMS[name], info_name=name, **PROGRAMS[name].context_settings)
+    long = [(ctx, text) for ctx, text in helps(root) if len(text.splitlines()) > SCREEN_LINES]
+    assert long
+    for ctx, text in long:
+        path, examples = ctx.command_path, text.split("\n\n")[2]
+        assert examples.startswith("Examples:\n"), f"`{path}` needs `cls=LongHelp` and examples"
+        commands = [parse(line.strip()) for line in examples.splitlines()[2::2]]
+        assert [command.startswith(path) for command in commands] == [True] * 3, path
+        groups = [re.findall(r"^  -.*?(?=  |$)", part, re.MULTILINE) for part in text.split("\n\n")]
+        assert max(map(len, groups)) <= GROUP_OPTIONS, f"`{path}` needs smaller `sections`"
+        records = [each.get_help_record(ctx) for each in ctx.command.get_params(ctx)]
+        flags = {f"  {each[0]}" for each in records if each and each[0].startswith("-")}
+        assert flags <= {flag for group in groups for flag in group}, path
+
+
+def test_run_lists_the_ten_usual_options_first(jobctl: InProcess) -> None:
+    text = jobctl("run", "--help").out.decode()
+    first = text.partition("\nCommon options:\n")[2].partition("\n\n")[0]
+    assert re.findall(r"^  (?:-\w, )?--([\w-]+)", first, re.MULTILINE) == [
+        *("name", "detach", "project", "send", "get"),
+        *("gpu", "resumable", "env", "image", "timeout"),
+    ]
 
 
 @pytest.mark.parametrize("program", [jobd.__main__.cli, jobd.cli.__main__.cli])
