@@ -73,6 +73,6 @@ def test_a_decision_record_needs_a_known_subject(
     generator: ModuleType, tmp_path: Path, line: str
 ) -> None:
     record = tmp_path / "0099-example.md"
-    record.write_text(f"# 0099: Example\n\n- Status: accepted\n{line}\n")
+    record.write_text(f"# 0099: Example\n\n{line}\n")
     with pytest.raises(ValueError, match="Subject"):
         generator.subject(record)
