@@ -1,8 +1,8 @@
-"""The table that docs/reference/performance.md opens with, measured in one run.
+"""The first two tables of docs/reference/performance.md, measured in one run.
 
 Run: scripts/bench headline [PART...] [--rounds N]. Each part runs another benchmark and picks
-figures from its report. Progress goes to stderr, and the table to stdout. If a benchmark fails or
-a peer is missing, the table says "not measured" and the exit code is 1. The peers are Debian's:
+figures from its report. Progress goes to stderr, and the tables to stdout. If a benchmark fails or
+a peer is missing, its row says "not measured" and the exit code is 1. The peers are Debian's:
 apt-get install redis-server postgresql etcd-server etcd-client nghttp2-client.
 """
 
@@ -60,12 +60,15 @@ def main() -> None:
     asked = parser.parse_args()
     if set(asked.parts) - set(PARTS):
         parser.error(f"parts are {', '.join(PARTS)}")
-    lines = []
+    first: list[str] = []
+    second: list[str] = []
     for name in asked.parts or PARTS:
         figures = _measure(PARTS[name].command, asked.rounds)
-        lines += [table_line(name, row, figures) for row in PARTS[name].rows]
-    print("", HEADER, *lines, sep="\n")
-    sys.exit(any(_MISSING in line for line in lines))
+        for row in PARTS[name].rows:
+            (first if row.is_main else second).append(table_line(name, row, figures))
+    for lines in filter(None, (first, second)):
+        print("", HEADER, *lines, sep="\n")
+    sys.exit(any(_MISSING in line for line in first + second))
 
 
 if __name__ == "__main__":

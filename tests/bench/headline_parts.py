@@ -13,6 +13,7 @@ class Row(NamedTuple):
     peer: str = ""
     theirs: str = ""
     goal: str = ""
+    is_main: bool = False  # the row stands in the first table, which users read
 
 
 class Part:
@@ -26,6 +27,10 @@ class Part:
 _PYTHON: Final = ("`python -c pass`", "python -c pass")
 _SHA256SUM: Final = ("`sha256sum` and a synced `cp`", "sha256sum and cp", "at most 1.5")
 _OPENSSL: Final = ("`openssl dgst` and a synced `cp`", "openssl dgst and cp")
+
+
+def _main(row: Row) -> Row:
+    return row._replace(is_main=True)
 
 
 def _cpu(measurement: str, title: str, peer: str, most: float | None = None) -> Row:
@@ -46,7 +51,7 @@ PARTS: Final = {
     "start": Part(
         "cli --rounds {rounds}",
         Row("`jobctl --help`", "jobctl --help", *_PYTHON, "at most 5"),
-        Row("`jobctl run -- true`", "jobctl run -- true", *_PYTHON, "at most 9"),
+        _main(Row("`jobctl run -- true`", "jobctl run -- true", *_PYTHON, "at most 9")),
         Row("`import jobd.client`", "import jobd.client", *_PYTHON, "at most 15"),
         Row("A Python program that makes one API call", "first call", *_PYTHON),
     ),
@@ -62,27 +67,27 @@ PARTS: Final = {
     ),
     "python": Part(
         "python",
-        _cpu("An empty call in a reused worker", "empty call", "Celery", 1),
-        _cpu("The same", "empty call", "Dramatiq"),
+        _main(_cpu("CPU time of an empty call in a reused worker", "empty call", "Celery", 1)),
+        _main(_cpu("The same", "empty call", "Dramatiq")),
         Row(
             "An empty call in a new process",
             "empty call: JobD without reuse",
             "Celery",
             "empty call: Celery",
         ),
-        _cpu("A Django task", "Django task", "Celery", 1),
-        _cpu("Its `submit`, in the caller's process", "submit", "Celery", 1),
+        _main(_cpu("CPU time of a Django task", "Django task", "Celery", 1)),
+        _cpu("A Django task's `submit`, in the caller's process", "submit", "Celery", 1),
         _cpu("A small PyTorch call", "PyTorch call", "Celery", 1),
         _by_size("A call from a module of 20 KiB", "module", 20),
         _by_size("The node's memory for that call", "node's memory", 20),
         _by_size("A call from a module of 40 KiB", "module", 40),
         _by_size("The node's memory for that call", "node's memory", 40),
-        _cpu("An item of a `map`", "item", "Dramatiq", 0.1),
+        _main(_cpu("CPU time of an item of a `map`", "item", "Dramatiq", 0.1)),
         _cpu("One of 30 scikit-learn fits in a `map`", "fit", "joblib", 1.3),
         _cpu("The same, in new processes", "fit in new processes", "joblib", 1.3),
         _cpu("An inline step", "step", "DBOS", 1.2),
         _cpu("A child in a reused worker", "child", "DBOS", 1),
-        _cpu("A job that runs `true`", "command", "Dramatiq", 1.5),
+        _main(_cpu("CPU time of a job that runs `true`", "command", "Dramatiq", 1.5)),
     ),
     "nodes": Part(
         "consensus jobs --rounds {rounds}",
@@ -92,9 +97,11 @@ PARTS: Final = {
             "one node",
             "one node: CPU of a job in each node",
         ),
-        Row(
-            "One job on one node, from submission to end",
-            "one node: submit to terminal, one at a time, p50",
+        _main(
+            Row(
+                "One job on one node, from submission to end",
+                "one node: submit to terminal, one at a time, p50",
+            )
         ),
     ),
     "send": Part(
@@ -106,15 +113,17 @@ PARTS: Final = {
     ),
     "resend": Part(
         "send again --rounds {rounds}",
-        Row(
-            "`run --send .` with 50,000 small files, after one has changed",
-            "again: whole run",
-            "`cp -r`",
-            "again: cp -r",
-            "at most 3",
+        _main(
+            Row(
+                "`run --send .` with 50,000 small files, after one has changed",
+                "again: whole run",
+                "`cp -r`",
+                "again: cp -r",
+                "at most 3",
+            )
         ),
         Row(
-            "Its CPU time in all processes, with the cleanup",
+            "CPU time of sending 50,000 files again, in all processes and with the cleanup",
             "again: CPU time",
             "`cp -r` and `rm -r`",
             "again: cp -r and rm -r: CPU time",
@@ -127,22 +136,24 @@ PARTS: Final = {
     ),
     "restart": Part(
         "restart --rounds {rounds}",
-        Row("A restart with 100,000 queued jobs", "ready"),
+        _main(Row("A restart with 100,000 queued jobs", "ready")),
     ),
     "idle": Part(
         "idle",
-        Row("All processes of a used node, 15 idle minutes later", "all: PSS", goal="at most 110"),
-        Row("Their wake-ups", "all: wake-ups", goal="at most 15"),
-        Row("Their CPU time", "all: CPU"),
+        _main(Row("Memory of a used node, 15 idle minutes later", "all: PSS", goal="at most 110")),
+        Row("Wake-ups of an idle node", "all: wake-ups", goal="at most 15"),
+        _main(Row("CPU time of that idle node", "all: CPU")),
     ),
     "streams": Part(
         "streams publish consume --rounds {rounds}",
-        Row(
-            "Records published",
-            "publish: JobD, client library",
-            "Redis Streams",
-            "publish: Redis Streams",
-            "at least 4",
+        _main(
+            Row(
+                "Records published",
+                "publish: JobD, client library",
+                "Redis Streams",
+                "publish: Redis Streams",
+                "at least 4",
+            )
         ),
         Row(
             "Records consumed and committed",
@@ -154,15 +165,17 @@ PARTS: Final = {
     ),
     "writes": Part(
         "consensus writes --clients 64 --rounds {rounds}",
-        Row(
-            "Writes to three nodes from 64 clients",
-            "JobD, client library, 64 clients",
-            "etcd from Python",
-            "etcd from Python, 64 clients",
-            "at least 1",
+        _main(
+            Row(
+                "Writes to three nodes from 64 clients",
+                "JobD, client library, 64 clients",
+                "etcd from Python",
+                "etcd from Python, 64 clients",
+                "at least 1",
+            )
         ),
         Row(
-            "The same, from 64 actors in one of the nodes",
+            "Writes to three nodes from 64 actors in one of them",
             "JobD, actors of one, 64 clients",
             "etcd",
             "etcd, 64 clients",
@@ -171,13 +184,17 @@ PARTS: Final = {
     ),
     "failover": Part(
         "consensus failover --rounds {rounds}",
-        Row(
-            "Longest pause of writes when one of three nodes is killed",
-            "longest pause of writes at the other nodes",
+        _main(
+            Row(
+                "Longest pause of writes when one of three nodes is killed",
+                "longest pause of writes at the other nodes",
+            )
         ),
-        Row(
-            "Longest time until its `idempotent` job runs elsewhere",
-            "a killed node's job runs elsewhere after",
+        _main(
+            Row(
+                "Longest time until its `idempotent` job runs elsewhere",
+                "a killed node's job runs elsewhere after",
+            )
         ),
     ),
 }

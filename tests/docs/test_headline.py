@@ -1,4 +1,4 @@
-"""The table of `scripts/bench headline`, and its copy on the performance page."""
+"""The tables of `scripts/bench headline`, and their copies on the performance page."""
 
 from __future__ import annotations
 
@@ -10,8 +10,12 @@ from tests.docs.pages import ROOT, table
 
 def test_the_page_has_the_rows_that_the_command_prints() -> None:
     page = (ROOT / "docs" / "reference" / "performance.md").read_text("utf-8")
-    printed = [(f"`{name}`", row.measurement) for name, part in PARTS.items() for row in part.rows]
-    assert [(row[0], row[1]) for row in table(page, "part")] == printed
+    opening, _, details = page.partition("\n## ")
+    rows = [(f"`{name}`", row) for name, part in PARTS.items() for row in part.rows]
+    for text, is_main in ((opening, True), (details, False)):
+        printed = [(name, row.measurement) for name, row in rows if row.is_main == is_main]
+        assert [(row[0], row[1]) for row in table(text, "part")] == printed
+    assert len(table(opening, "part")) <= 15
 
 
 def test_a_row_has_a_ratio_only_if_both_figures_were_measured() -> None:
