@@ -15,7 +15,7 @@ node, with Docker for containers. Where it says "no", JobD rejects the job or yo
 
 """
 TAIL = """
-[Other container engines](../guides/containers.md#differences-between-the-engines) and
+[Other container engines](containers.md#engines) and
 [pools](../guides/pools.md) have further limits.
 """
 

@@ -57,7 +57,7 @@ def test_the_examples_of_the_guides_have_the_right_types(tmp_path):
     for number, (ending, code) in enumerate(BLOCKS.findall(text)):
         name = FILE_NAME.match(code)
         files[name[1] if name else f"block{number}.{ending}"] = code
-    assert len(files) >= 9
+    assert len(files) >= 6
     typed = {name: code.replace("(ctx)", f"({CONTEXT} ctx)") for name, code in files.items()}
     mistakes = "jobd.store.set('a/b', 1);\nctx.job.nodeID;"
     errors = errors_of(

@@ -1,0 +1,35 @@
+"""The manual stays short, describes today's product, and leads with the main changes."""
+
+from __future__ import annotations
+
+import re
+
+from tests.docs.pages import ROOT
+
+DOCS = ROOT / "docs"
+MANUAL = [
+    page
+    for folder in ("start", "guides", "recipes", "operations")
+    for page in (DOCS / folder).glob("*.md")
+]
+CHANGELOG = (ROOT / "CHANGELOG.md").read_text("utf-8")
+
+
+def test_the_manual_has_at_most_50_000_words() -> None:
+    words = sum(len(page.read_text("utf-8").split()) for page in MANUAL)
+    assert words <= 50_000, "remove a passage that another page or the reference repeats"
+
+
+def test_only_the_page_on_compatibility_names_older_releases() -> None:
+    _, *older = re.findall(r"^## (\d+\.\d+\.\d+)", CHANGELOG, re.MULTILINE)
+    release = re.compile(rf"(?<![\w.=-])(?:{'|'.join(map(re.escape, older))})\b")
+    pages = [*MANUAL, *(DOCS / "reference").glob("*.md")]
+    naming = [page.name for page in pages if release.search(page.read_text("utf-8"))]
+    assert naming == ["compatibility.md"]
+
+
+def test_each_version_begins_with_its_five_main_changes() -> None:
+    for version in CHANGELOG.split("\n## ")[1:]:
+        first = version.split("\n### ")[1]
+        assert first.startswith("Main changes\n"), version[:20]
+        assert len(re.findall(r"^\d+\. ", first, re.MULTILINE)) == 5, version[:20]
