@@ -24,8 +24,8 @@ from actors.errors import (
     Unauthenticated,
 )
 from jobd import config as configuration
-from jobd.cli.base.long_help import LongHelp
 from jobd.cli.base.stdio import exit_code_of, streams
+from jobd.cli.long_help import LongHelp
 from jobd.keys_command import keys
 from jobd.service import commands as service
 from jobd.system.loading import permanent_imports

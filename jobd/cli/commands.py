@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.long_help import LongHelp
+from jobd.cli.long_help import LongHelp
 from jobd.system.loading import permanent_imports
 
 # The sections of `jobctl --help`, with each command's entry point and summary.

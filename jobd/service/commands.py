@@ -12,7 +12,7 @@ import click
 
 from actors.errors import ActorUnavailable, ConfigError, InvalidInput, JobdError, Unavailable
 from jobd.cli.base.hold import hold_option
-from jobd.cli.base.long_help import LongHelp
+from jobd.cli.long_help import LongHelp
 from jobd.system.platforms import require_linux
 
 

@@ -18,9 +18,9 @@ import click
 from jobd.cli.base.complete import JOB, POOL
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key, read_argument
-from jobd.cli.base.long_help import LongHelp
 from jobd.cli.base.options import input_option, no_cache_option
 from jobd.cli.base.output import warn
+from jobd.cli.long_help import LongHelp
 from jobd.cli.specs.module_files import module_files, python_file, python_spec
 
 TYPES: Final = click.Choice(["command", "container", "js", "javascript", "python", "wasm"])
