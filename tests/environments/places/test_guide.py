@@ -33,7 +33,7 @@ def test_the_training_returns_its_model(tmp_path):
         (tmp_path / "image.tar").unlink()
         gpus = json.dumps({"status": {"capacity": {"nvidia.com/gpu": "1"}}})
         cluster.kubectl("patch", "node/127.0.0.1", "--subresource=status", "-p", gpus)
-        cluster.kubectl("taint", "node/127.0.0.1", "nvidia.com/gpu=present:NoSchedule")
+        cluster.kubectl("taint", "nodes", "127.0.0.1", "nvidia.com/gpu=present:NoSchedule")
         _, *words = shlex.split(example(GUIDE, "--resumable").replace("\\\n", ""))
         Laptop(node, folder)(*words, code=0)
     assert (folder / "model/last.pt").exists()
