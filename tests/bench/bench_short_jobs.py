@@ -32,6 +32,7 @@ _CLIENTS = 4  # for each node
 
 def pair_s(directory: Path, checkouts: list[Path], rounds: int, jobs: int) -> list[float]:
     """Return the CPU seconds of a job on a new node of each checkout."""
+    directory.mkdir()
     with ExitStack() as stack:
         nodes = [NodeProcess(directory / str(n), "--slots", "8") for n in range(2)]
         for node, checkout in zip(nodes, checkouts, strict=True):
