@@ -115,6 +115,13 @@ def test_another_kind_leads_to_its_own_command(jobctl: InProcess, line: str, mea
     assert (code, f"Did you mean `jobctl {meant}`?" in err) == (66, True), err
 
 
+@pytest.mark.parametrize("verb", ["get", "delete"])
+def test_a_schedule_is_no_missing_trigger(served: Facade, jobctl: InProcess, verb: str) -> None:
+    served.api("POST", "/jobs", JOB | {"trigger": CRON})
+    code, _, err = jobctl("trigger", verb, "a")
+    assert (code, "a is a schedule, so use `jobctl schedule`" in err) == (66, True), err
+
+
 def test_a_job_may_be_named_like_a_kind(served: Facade, jobctl: InProcess) -> None:
     job_id = served.api("POST", "/jobs", JOB | {"name": "nodes"}).json["id"]
     assert jobctl("get", "nodes", "-o", "name") == (0, f"job/{job_id}\n".encode(), "")
