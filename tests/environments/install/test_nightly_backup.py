@@ -1,0 +1,51 @@
+"""The README's scheduled job runs as written on a blank machine, and its alert arrives."""
+
+import shutil
+
+import pytest
+
+from jobd.release.build import CHECKOUT, clean_copy
+from tests.environments.recipes.reader import example
+from tests.support.machines.machine import machines
+
+pytestmark = pytest.mark.timeout(1200)
+
+# Stands in for ntfy, and writes each message to its output.
+_RECEIVER = """
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
+class Receiver(BaseHTTPRequestHandler):
+    def do_POST(self):
+        print(self.rfile.read(int(self.headers["Content-Length"])).decode(), flush=True)
+        self.send_response(200)
+        self.end_headers()
+
+HTTPServer(("127.0.0.1", 8099), Receiver).serve_forever()
+"""
+_TERMINAL = 'set -e; cd jobd; source .venv/bin/activate; export JOBD_DATA="$PWD/jobd-data"\n'
+
+
+def test_the_backup_is_restored_and_a_failure_is_reported(tmp_path):
+    with machines(tmp_path, "pc") as (pc,):
+        checkout = clean_copy(CHECKOUT, pc.root / "home/ann/jobd")
+        for folder in ("scripts", "docs"):
+            shutil.copytree(CHECKOUT / folder, checkout / folder)
+        (checkout.parent / "receiver.py").write_text(_RECEIVER)
+        pc.run("chown -R ann ~ann; apt-get update -qq; apt-get install -qq -y git >/dev/null")
+        commit = "git -c user.name=JobD -c user.email=jobd@example.org commit -qm Begin"
+        variables = "JOBD_SKIP_UI=1 JOBD_CFG_HOOKS__ALLOWED_NETWORKS=127.0.0.1/32"
+        pc.run("python3 receiver.py &>messages &", user="ann")
+        pc.run(f"cd jobd; git init -q; git add README.md; {commit}", user="ann")
+        run = f"cd jobd; {variables} scripts/run &>log &"
+        wait = "until grep -qs ^Ctrl-C log || ! kill -0 $!; do sleep 0.3; done"
+        assert "\nCtrl-C" in pc.run(f"{run} {wait}; cat log", user="ann")
+
+        def typed(commands, code=0):
+            return pc.run(_TERMINAL + commands, user="ann", code=code)
+
+        typed(example("README.md", "job create backup"))
+        assert "Begin" in typed("git -C restored/backup.git log --oneline")
+        alert = example("README.md", "alert add")
+        typed(alert.replace("ntfys://ntfy.example.org", "ntfy://127.0.0.1:8099"))
+        typed("mv .git moved; jobctl schedule run backup --wait", code=128)
+        pc.wait_for("grep -q 'does not exist' messages", user="ann")
