@@ -61,8 +61,9 @@ def test_answers_are_what_the_document_says(tmp_path: Path) -> None:
             stderr=subprocess.STDOUT,
             text=True,
             check=False,
-            # Each request searches all variables for a proxy, several times.
-            env={"PYTHONUTF8": "1", "JOBD_TEST_JOB": job_id},
+            # Each request searches all variables for a proxy, several times. Without HOME, it
+            # would also ask the user database where .netrc is.
+            env={"PYTHONUTF8": "1", "HOME": str(tmp_path), "JOBD_TEST_JOB": job_id},
         )
         sys.stdout.write(done.stdout)
         assert done.returncode == 0
