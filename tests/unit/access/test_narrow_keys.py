@@ -19,6 +19,7 @@ def shop():
         yield node
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "body", "headers"),
     [

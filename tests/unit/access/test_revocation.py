@@ -115,6 +115,7 @@ async def chain_of(node: Node, name: str, length: int, root: Principal) -> list[
     return chain[1:]
 
 
+@pytest.mark.slow
 @pytest.mark.limits(TOKEN_CREATORS=3)
 @pytest.mark.parametrize("stolen", range(5))
 def test_no_chain_is_long_enough_to_hide_a_token(stolen: int) -> None:

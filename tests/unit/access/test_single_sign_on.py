@@ -28,6 +28,7 @@ def no_pause_between_strangers(monkeypatch):
     monkeypatch.setattr(limits, "STRANGER_CATCH_UP_MS", 0)
 
 
+@pytest.mark.slow
 @pytest.mark.limits("SSO_CLOCK_SKEW_S")
 @pytest.mark.parametrize(
     ("claims", "why"),
@@ -101,6 +102,7 @@ def test_a_code_works_once_and_only_for_the_client_that_asked(monkeypatch):
             await a.ask("sign_in", other)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rule", "matching", "other"),
     [
@@ -260,6 +262,7 @@ def test_a_new_rule_that_may_demote_a_sign_in_is_warned_about():
         assert principal(node, made)
 
 
+@pytest.mark.slow
 @pytest.mark.limits("SSO_TOKENS", "SSO_TOKENS_PER_NAME")
 @pytest.mark.parametrize("limit", ["SSO_TOKENS", "SSO_TOKENS_PER_NAME"])
 def test_expired_sign_ins_make_room_unless_a_token_comes_from_them(monkeypatch, limit):

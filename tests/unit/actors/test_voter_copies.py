@@ -146,6 +146,7 @@ def test_copies_equal_their_originals_despite_lost_answers_and_restarts(worker, 
     assert not voter.partial()
 
 
+@pytest.mark.slow
 def test_the_log_of_a_running_attempt_is_readable_and_sent_only_once(worker, voter):
     (directory := worker.logs.spool_directory(ATTEMPT)).mkdir(parents=True)
     chunks, sent = LogChunks(str(directory), limits.LOG_ATTEMPT_BYTES), []
@@ -351,6 +352,7 @@ def test_a_summary_is_copied_with_values_that_its_log_has_dropped(worker, voter)
     assert LogSummaries(voter.logs).read(asked) == found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lines", [0, 1, 200])
 def test_usage_outlives_a_restart_and_is_copied_with_a_log_of_any_length(worker, voter, lines):
     worker.spool(ATTEMPT, lines)

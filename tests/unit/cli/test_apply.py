@@ -313,6 +313,7 @@ def test_two_specs_of_a_name_do_not_replace_each_other(
     assert "first" in json.dumps(spec)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "about"),
     [

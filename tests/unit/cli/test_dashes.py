@@ -87,6 +87,7 @@ def test_one_string_is_run_by_the_containers_shell(served: Facade, jobctl: InPro
     assert (backend["entrypoint"], backend["command"]) == (["/bin/sh", "-c"], ["echo hi | wc -c"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "argv"),
     [

@@ -28,6 +28,7 @@ def with_files(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Client, "send", answer)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     ["job output {}", "job files {}", "job output-files {} output"],

@@ -107,6 +107,7 @@ def test_an_editor_can_check_a_pipeline_with_the_schema(jobctl):
     assert not is_valid(spec | {"defaults": {"typ": "command"}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("job", "is_valid"),
     [

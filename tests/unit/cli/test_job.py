@@ -126,6 +126,7 @@ def test_run_copies_output_and_takes_the_jobs_code(served: Facade, jobctl: InPro
     assert (job["name"], job["spec"]["argv"]) == ("my", ["/usr/bin/My Prog", "-x"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("ending", "code"),
     [

@@ -202,6 +202,7 @@ def test_a_resumable_job_is_named_after_its_target(command, name):
     assert name_of([command], is_resumable=True) == name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("program", ["--name j ls", "-f job.yaml"])
 @pytest.mark.parametrize(
     ("flags", "key", "value"),

@@ -59,6 +59,7 @@ REFUSED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--records",)])
 @pytest.mark.parametrize("form", REFUSED)
 def test_input_that_is_not_one_record_a_line_is_refused(produce, form: str, options) -> None:

@@ -258,6 +258,7 @@ def test_a_key_is_set_in_the_input_of_a_spec(served, jobctl, tmp_path, command):
         assert spec_of(served, made(jobctl(*words, "--input", given)))["input"] == value
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command", ["pipeline run demo", "schedule run demo", "trigger run t", "retry OLD"]
 )

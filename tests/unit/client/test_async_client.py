@@ -64,6 +64,7 @@ def test_who_waits_hears_that_the_link_broke(door: Door, monkeypatch: pytest.Mon
     asyncio.run(calls())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("run", [asyncio.run, uvloop.run])
 def test_a_client_goes_on_in_the_next_loop(door: Door, run: Callable[[Any], Any]) -> None:
     client = client_of(door)

@@ -150,6 +150,7 @@ def test_a_log_is_read_and_followed(door: Door, client: Client) -> None:
     assert data_of(client.logs(job)) == b"a\n\xff\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("follow", [False, True])
 def test_an_expired_log_is_empty_with_a_warning(door, client, caplog, follow):
     client.set_retention(logs="1h")

@@ -1119,6 +1119,7 @@ def test_every_change_has_a_case() -> None:
     assert set(CASES) == {name for name, route in operations().items() if route.changes}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operation", CASES)
 def test_a_change_is_decided_on_what_others_have_acknowledged(operation: str) -> None:
     async def scenario(a: Node, b: Node) -> None:

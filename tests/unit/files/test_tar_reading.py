@@ -50,6 +50,7 @@ def folder(tmp_path_factory):
     return top
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [

@@ -196,6 +196,7 @@ async def test_a_spare_dataset_is_not_evicted_to_make_room_for_its_own_tree(tmp_
 # -- cancelling
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", ["fill", "collect", "discard"])
 @on_loop
 async def test_work_on_many_empty_files_stops_when_it_is_cancelled(tmp_path, monkeypatch, step):

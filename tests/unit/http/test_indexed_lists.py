@@ -19,6 +19,7 @@ def _submit(served, name, code=None, **labels):
     return job
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "expected"),
     [

@@ -156,6 +156,7 @@ def test_paging_backwards_gives_each_shown_line_once(pieces, count):
     assert lines == re.sub(rb".*\r", b"", b"".join(pieces)).splitlines(keepends=True)
 
 
+@pytest.mark.slow
 @pytest.mark.limits(METRIC_POINTS=4)
 @pytest.mark.parametrize("keeps_redraws", [True, False])
 @pytest.mark.parametrize("redraw", [[], [b"\r1%"], [b"\n", b"\r1%\x1b[A"]])

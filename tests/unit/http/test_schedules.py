@@ -198,6 +198,7 @@ def test_who_changes_the_job_of_a_schedule_answers_for_it(served: Facade) -> Non
     assert entry.noun.principal in token
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("trigger", "expected"),
     [

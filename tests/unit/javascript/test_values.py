@@ -71,6 +71,7 @@ def test_a_large_integer_survives_the_standard_ways_of_reading_json(reading):
     assert f"the integer {ID} is too large" in result.log
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("others", [[ID + 1], [ID - 41], [ID + 512 * n for n in range(1, 20_002)]])
 def test_a_copied_integer_is_never_mistaken_for_another(others):
     result, _ = run("[ctx.input, [ctx.input[0]]]", input=[ID, *others])

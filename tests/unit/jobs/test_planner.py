@@ -286,6 +286,7 @@ def test_a_later_task_of_a_fan_out_has_a_place_in_the_queue(node):
     assert list(node.why(fan_out)) == ["tasks", "queue"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("priority", "code"), [(50, "no_room"), (70, "starting")])
 def test_a_dry_run_with_preempt_counts_only_on_the_room_that_it_may_borrow(node, priority, code):
     node.submit(resources=Resources(8000), **SAVES)

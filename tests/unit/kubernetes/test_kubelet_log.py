@@ -56,6 +56,7 @@ def test_a_log_that_has_its_beginning_gets_no_note(tmp_path, read_at, line_at, e
     assert notes_of(tmp_path, read_at=read_at, line_at=line_at, ended_at=ended_at) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("read_at", "lines", "is_noted"), [(9, 1, False), (9, 20_000, True), (60, 1, True)]
 )

@@ -40,6 +40,7 @@ def test_the_input_of_a_backfill(node) -> None:
         backfill(node, 0, 2, input=largest)
 
 
+@pytest.mark.slow
 @pytest.mark.limits(SCHEDULE_BACKFILLS=2)
 @pytest.mark.parametrize("paused", [False, True])
 def test_backfills(node, paused) -> None:

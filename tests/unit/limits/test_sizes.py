@@ -150,6 +150,7 @@ QUERIES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "request_of", "overhead"), SPECS + VALUES + QUERIES)
 def test_a_size(node, name, request_of, overhead) -> None:
     def send(size: int) -> None:

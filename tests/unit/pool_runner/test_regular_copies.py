@@ -65,6 +65,7 @@ def test_a_batch_with_a_file_for_each_item_is_copied_in_every_interval(an_hour_o
     assert all(len(copy) >= second - 14 for second, copy in job.copies.items())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("period_s", "every_s"), [(8, 900), (45, 10), (400, 60), (400, 900)])
 def test_saves_are_copied_beside_a_database_that_never_rests(an_hour_of, every_s, period_s):
     job = an_hour_of(lambda s: {"last.pt": 999 - s // period_s, "mlflow.db": s}, 1, every_s)
@@ -74,6 +75,7 @@ def test_saves_are_copied_beside_a_database_that_never_rests(an_hour_of, every_s
     assert "mlflow.db" in job.busy[second]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_database", [False, True])
 @pytest.mark.parametrize(("file_s", "every_s"), [(4, 300), (30, 20), (30, 60), (80, 300)])
 @pytest.mark.parametrize("way", ["in place", "renamed", "at once", "numbered"])

@@ -126,6 +126,7 @@ def test_ctrl_c_ends_a_watch(capsys: pytest.CaptureFixture[str]) -> None:
     assert capsys.readouterr().out == "\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", ["cancel", "delete", "retry"])
 def test_a_name_of_several_jobs_changes_none(verb: str) -> None:
     with at_hand() as (door, client):

@@ -47,6 +47,7 @@ def test_a_reader_goes_on_while_the_middle_of_a_log_goes(
     writer.close(0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("before", [0, 10, 60, 150, 400])
 def test_a_successor_goes_on_with_a_log_within_the_same_bound(tmp_path: Path, before: int) -> None:
     directory = tmp_path / "spool" / "j.00000.0001"

@@ -23,6 +23,7 @@ EVENTS = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="needs systemd-analyze")
 @pytest.mark.parametrize("event", EVENTS.split("|"))
 def test_a_calendar_event_has_the_times_that_systemd_computes(event: str) -> None:

@@ -80,6 +80,7 @@ def check(given: Account) -> None:
         assert count == record.fires + record.missed + record.skipped + len(record.queued)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_every_nominal_time_is_accounted_for_once(seed: int) -> None:
     chance = random.Random(seed)

@@ -72,6 +72,7 @@ def _specs(key: str) -> Iterator[dict[str, Any]]:
         yield spec
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", sorted(SCHEMA["properties"]))
 def test_what_the_schema_refuses_the_parser_refuses(key: str) -> None:
     accepted = 0
