@@ -67,6 +67,8 @@ def _condensed(reports):
 class FilePlaceholder(pytest.Item):
     """Stands for the tests of a module that hasn't been imported."""
 
+    originalname = ""  # hooks expect the attributes of a test function
+
     def runtest(self):
         pass
 

@@ -31,15 +31,15 @@ def pytest_itemcollected(item):
 def pytest_ignore_collect(collection_path, config):
     """Import no module, and no folder's conftest.py, that has only tests of another stage."""
     wanted, is_module = config.getoption("markexpr"), collection_path.match("test_*.py")
+    if wanted not in ("slow", "not slow") or not (is_module or collection_path.is_dir()):
+        return None
     if f"{collection_path.relative_to(config.rootpath)}/".startswith(_WHOLE_SYSTEM):
-        if wanted == "not slow" and (is_module or collection_path.is_dir()):
-            modules = [collection_path] if is_module else collection_path.rglob("test_*.py")
-            return all(b"mark.quick" not in _code_of(module) for module in modules) or None
-    elif is_module and wanted == "not slow":
-        return bool(_ALL_SLOW.search(_code_of(collection_path))) or None
-    elif is_module and wanted == "slow":
-        return b"slow" not in _code_of(collection_path) or None
-    return None
+        modules = [collection_path] if is_module else collection_path.rglob("test_*.py")
+        return (wanted != "slow" and all(b"mark.quick" not in _code_of(m) for m in modules)) or None
+    if not is_module:
+        return None
+    code = _code_of(collection_path)
+    return (b"slow" not in code if wanted == "slow" else bool(_ALL_SLOW.search(code))) or None
 
 
 @cache
