@@ -23,6 +23,7 @@ import shutil
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
+from fnmatch import fnmatch
 from pathlib import Path
 from typing import Any, Final
 
@@ -211,10 +212,13 @@ def filling(path: Path, *, new_id: str, backup: str = "") -> Iterator[None]:
             raise
 
 
+def _own_entries(path: Path) -> list[Path]:
+    return [each for each in path.iterdir() if any(fnmatch(each.name, e) for e in DATA_ENTRIES)]
+
+
 def _empty(path: Path) -> None:
     """Delete an unfinished restore, with its mark last. Files that aren't JobD's are kept."""
-    entries = {entry for pattern in DATA_ENTRIES for entry in path.glob(pattern)}
-    for entry in sorted(entries, key=lambda entry: entry.name == "format"):
+    for entry in sorted(_own_entries(path), key=lambda entry: entry.name == "format"):
         if not entry.is_dir():
             entry.unlink()
         elif entry.name != "backups":  # a restore creates none, but a user may
@@ -235,9 +239,9 @@ def new_node_id() -> str:
 
 
 def check_writable(path: Path) -> None:
-    """Raise DataDirectory if an entry can't be written, such as a file that root has left."""
-    for entry in path.iterdir():
-        is_usable = entry.name == _LOST_AND_FOUND or os.access(entry, os.W_OK)
+    """Raise DataDirectory if one of JobD's own entries can't be written, as after a run as root."""
+    for entry in _own_entries(path):
+        is_usable = os.access(entry, os.W_OK)
         if not is_usable and os.path.lexists(entry):  # a running node renames temporary files
             raise _unusable(path, f"{entry.name} is not writable")
 

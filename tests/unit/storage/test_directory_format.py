@@ -62,6 +62,16 @@ def test_the_top_of_a_disk_can_be_a_data_directory(top: Path) -> None:
         NodeDirectory.open(top, new_id="a").close()
 
 
+def test_only_an_unwritable_file_that_the_node_uses_stops_it(top: Path) -> None:
+    top.chmod(0o777)
+    (top / "notes.txt").touch(0o444)
+    with without_root():
+        NodeDirectory.open(top, new_id="a").close()
+    (top / "state.sqlite").touch(0o444)
+    with without_root(), pytest.raises(DataDirectory, match="sqlite is not writable"):
+        NodeDirectory.open(top, new_id="a")
+
+
 def test_a_file_that_a_running_node_has_just_renamed_is_no_fault(tmp_path, monkeypatch) -> None:
     monkeypatch.setattr(Path, "iterdir", lambda path: [path / ".peers.json.new"])
     check_writable(tmp_path)
