@@ -7,14 +7,12 @@ import os
 import sys
 from contextlib import suppress
 from http import HTTPStatus
-from typing import Final
 
 import msgspec
 
 from actors import limits
 from actors.core.security.fetch_port import Received
-
-_PASSED_ON: Final = ("SSL_CERT_FILE", "SSL_CERT_DIR")  # but no proxy, which would hide addresses
+from actors.core.supervisor.machine_variables import authority_variables
 
 
 class AppriseMessage(msgspec.Struct, frozen=True, kw_only=True):
@@ -48,7 +46,7 @@ class AppriseReport(msgspec.Struct, frozen=True):
 
 async def run_apprise(order: AppriseOrder) -> Received:
     """Send the messages. The status is 200 if the service has accepted them all."""
-    environment = {name: os.environ[name] for name in _PASSED_ON if name in os.environ}
+    environment = authority_variables(os.environ)
     trusted = next(iter(environment.values()), "")
     try:
         process = await asyncio.create_subprocess_exec(

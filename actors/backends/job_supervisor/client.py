@@ -24,6 +24,7 @@ from actors.backends.job_supervisor.environment import base_environment
 from actors.backends.job_supervisor.origin import has_older_code, is_from_elsewhere
 from actors.backends.job_supervisor.predecessors import predecessors_of, record_home
 from actors.backends.job_supervisor.spool import seat_of
+from actors.core.supervisor.machine_variables import authority_variables
 from actors.core.supervisor.supervisor_protocol import (
     CAPABILITIES,
     EXEC_ACCEPTED,
@@ -288,10 +289,11 @@ class SupervisorClient(asyncio.Protocol):
         command += self._arguments
         if self._open_files is not None:
             command += ["--open-files", str(self._open_files)]
+        variables = base_environment(os.environ) | authority_variables(os.environ)  # for `fetch`
         return os.posix_spawn(
             sys.executable,
             (sys.executable, *command),
-            os.environ if self._inherits_environment else base_environment(os.environ),
+            os.environ if self._inherits_environment else variables,
             setpgroup=0,  # a Ctrl-C before it has forked must reach the node only
             setsigmask=(),
             setsigdef=(signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGPIPE),

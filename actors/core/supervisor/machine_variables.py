@@ -1,4 +1,4 @@
-"""Choose the variables of a machine that its jobs need: the settings for CUDA and model caches."""
+"""Choose the variables of a machine that its jobs need: settings for CUDA, model caches and TLS."""
 
 from __future__ import annotations
 
@@ -38,6 +38,12 @@ def machine_variables(environment: Mapping[str, str]) -> dict[str, str]:
         for name, value in sorted(environment.items())
         if value and (name in _SETTINGS or name.startswith("NCCL_"))
     }
+
+
+def authority_variables(environment: Mapping[str, str]) -> dict[str, str]:
+    """Return the variables that choose the trusted CAs, for processes that send the node's HTTP."""
+    names = ("SSL_CERT_FILE", "SSL_CERT_DIR")  # but no proxy, which would hide addresses
+    return {name: environment[name] for name in names if name in environment}
 
 
 def named_variables(entries: Iterable[str], environment: Mapping[str, str]) -> dict[str, str]:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import ssl
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Thread
 from typing import Any
@@ -13,6 +15,7 @@ import pytest
 
 from tests.integration.node_process import NodeProcess, running
 from tests.integration.scripts.jobs import ended
+from tests.support.own_certificate import server_context
 from tests.unit.javascript.server import WAIT_S, serving
 
 
@@ -49,13 +52,21 @@ class Server(BaseHTTPRequestHandler):
         """Print nothing."""
 
 
-@pytest.fixture(scope="module")
-def url() -> Iterator[str]:
+@contextmanager
+def listening(tls: ssl.SSLContext | None = None) -> Iterator[str]:
     server = ThreadingHTTPServer(("127.0.0.1", 0), Server)
+    if tls is not None:
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
     Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
-    yield f"http://127.0.0.1:{server.server_port}"
+    yield f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
     server.shutdown()
     server.server_close()
+
+
+@pytest.fixture(scope="module")
+def url() -> Iterator[str]:
+    with listening() as address:
+        yield address
 
 
 @pytest.fixture(scope="module")
@@ -144,3 +155,14 @@ def test_the_requests_of_a_job_end_with_it(open_node: NodeProcess) -> None:
         server.answers["/slow"] = None
         assert ended(open_node, code, input=server.url)["state"] == "failed"
         assert server.events["/left"].wait(WAIT_S)
+
+
+def test_requests_trust_the_nodes_certificate_authorities(tmp_path) -> None:
+    tls = server_context(tmp_path)
+    environment = {
+        "JOBD_CFG_EXECUTION__JS__EGRESS": "127.0.0.1/32",
+        "SSL_CERT_FILE": str(tmp_path / "ca.pem"),
+    }
+    with listening(tls) as url, running(tmp_path / "data", environment=environment) as node:
+        assert output(node, "export const run = async (c) => (await fetch(c.input)).ok", url)
+        assert node.ended(node.submit(shell='test -z "$SSL_CERT_FILE"'))["state"] == "succeeded"
