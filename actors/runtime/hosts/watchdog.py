@@ -1,8 +1,8 @@
 """A watchdog thread that logs the stack of any actor step that blocks the event loop.
 
 The loop only notes when each step begins. The thread sleeps until the earliest moment at which a
-step can have taken `TURN_WARN_MS`, and logs the stack of such a step once. It ends with its host,
-even if the host was never shut down.
+step can have taken `TURN_WARN_MS`, and reports such a step once. Stacks would crowd out the node's
+log, so only one a minute is included. The thread ends with its host, even without a shutdown.
 
 Those looks would be most of an idle process's wake-ups. So the thread *rests* a minute after the
 last busy second or slow step, and then looks only once a second. The loop reports a slow step that
@@ -25,6 +25,7 @@ from actors import limits
 _log: Final = logging.getLogger(__name__)
 _ALERT_S: Final = 60.0
 _RESTING_LOOK_S: Final = 1.0
+_STACK_EVERY_S: Final = 60.0
 _BUSY_STEPS: Final = 50  # in a second; the timers of an idle node cause about ten
 
 
@@ -35,7 +36,7 @@ class Watchdog:
         self.slow_turns = 0
         self.steps = 0  # since they were last counted; the loop adds to them
         self.is_resting = False
-        self._count_at_s = 0.0
+        self._count_at_s = self._stack_at_s = 0.0
         self._rest_at_s = time.perf_counter() + _ALERT_S
         self._reported: tuple[float, str] | None = None
         self._watched = thread
@@ -70,7 +71,7 @@ class Watchdog:
             if now_s < began_s + allowed_s:
                 pause_s = began_s + allowed_s - now_s
             else:
-                self._report(turn, self._stack())
+                self._report(turn, self._stack(now_s))
 
     def _count_steps(self, now_s: float) -> None:
         if now_s >= self._count_at_s:
@@ -79,7 +80,10 @@ class Watchdog:
             self.steps, self._count_at_s = 0, now_s + _RESTING_LOOK_S
         self.is_resting = now_s >= self._rest_at_s
 
-    def _stack(self) -> str:
+    def _stack(self, now_s: float) -> str:
+        if now_s < self._stack_at_s:
+            return "  (no stack, because another was logged within a minute)"
+        self._stack_at_s = now_s + _STACK_EVERY_S
         frame = sys._current_frames().get(self._watched)
         return "".join(traceback.format_stack(frame)) if frame is not None else ""
 

@@ -263,6 +263,8 @@ def test_a_turn_that_holds_up_the_loop_is_reported_with_its_stack(
         assert host.watchdog.slow_turns == 0
         await host.ask("/slow", Count())
         assert host.watchdog.slow_turns == 1
+        await host.ask("/slow", Count())
 
     run(scenario)
-    assert "/slow has blocked the event loop" in caplog.text and "hold_up_the_loop" in caplog.text
+    assert caplog.text.count("/slow has blocked the event loop") == 2
+    assert caplog.text.count("in hold_up_the_loop") == 1, "one stack a minute"
