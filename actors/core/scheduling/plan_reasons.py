@@ -86,7 +86,8 @@ def _obstacles(node: Tenancy, answer: NoPlan) -> Iterator[dict[str, Any]]:
             text = f"{_name(node, tenant)} {_worker_text(tenant, answer.refusals[key])}"
             yield {"code": "worker", "message": text, "job": tenant.work.job_id}
         elif tenant.use is not None:
-            yield _about(node, "server", tenant.work, _server_text(tenant, answer.refusals[key]))
+            text = _server_text(tenant, answer.refusals[key], work)
+            yield _about(node, "server", tenant.work, text)
         elif spec.preempt:
             text = f"can't be interrupted, because {_job_text(tenant.work, work)}"
             yield _about(node, "no_preemption", tenant.work, text)
@@ -114,15 +115,17 @@ def _job_text(holder: Work, asker: Work) -> str:
     return "it submitted this job"
 
 
-def _server_text(server: Tenant, refusal: Refusal) -> str:
+def _server_text(server: Tenant, refusal: Refusal, asker: Work) -> str:
     _, work, use = server
     assert use is not None and work.spec.server is not None, "it is a server"
+    source = work.spec.server.source
+    quiet = duration_text(source.warm_ms)
+    later = f"gives way once it has been quiet for {quiet} (set `yield_after` to change that)"
     if refusal == "busy":
-        return use.doing
-    if refusal == "warm":
-        quiet = duration_text(work.spec.server.source.warm_ms)
-        return f"gives way once it has been quiet for {quiet} (set `yield_after` to change that)"
-    return _urgent_text(work, refusal)
+        waits_longer = source.warm_ms > source.yield_after_ms and use.state == "busy"
+        was_interrupted = asker.record.displaced_by == work.job_id
+        return f"{use.doing}, and {later}" if waits_longer and was_interrupted else use.doing
+    return later if refusal == "warm" else _urgent_text(work, refusal)
 
 
 def _worker_text(worker: Tenant, refusal: Refusal) -> str:

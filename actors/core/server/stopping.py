@@ -102,7 +102,7 @@ class Served:
             doing = f"is busy with {work}{limit if traffic.is_draining else ''}"
         else:
             after = duration_text(self.source.yield_after_ms)
-            doing = f"was busy with {traffic.last_work} less than {after} ago (`yield_after`)"
+            doing = f"was busy with {traffic.last_work} less than {after} ago"
         return ServerUse(
             "draining" if traffic.is_draining else "busy", doing, traffic.idle_ms(now_ms)
         )

@@ -192,7 +192,9 @@ def test_a_chat_keeps_the_gpu_until_it_has_been_quiet_for_five_minutes(node):
     train, llm = _interrupted_training(node)
     for pause_s in (30, 298):
         node.request(llm)
-        node.settle(pause_s)
+        node.settle(2)
+        assert "ago, and gives way once it has been quiet for 5m" in node.why(train)["server"]
+        node.settle(pause_s - 2)
     assert not _leaving(node)
     assert "quiet for 5m (set `yield_after`" in node.why(train)["server"]
     node.settle(4)
