@@ -21,6 +21,7 @@ from actors.core.timing.cluster_clock import ClusterClock
 from actors.errors import DataDirectory, JobdError, StorageFailed
 from actors.execution.gpus import Gpus
 from actors.files.node_files import NodeFiles
+from actors.model import keys
 from actors.model.epoch import Epoch
 from actors.model.event import Event
 from actors.runtime import LoopHost
@@ -66,6 +67,15 @@ def _warn_of_late_peers(config: Config, epoch: Epoch) -> None:
         )
 
 
+def _warn_of_new_host_name(config: Config, earlier: str, name: str) -> None:
+    if not config.node.name and earlier != name:
+        _log.warning(
+            "this node is now named %s, after its host name, so jobs for node %s can't start; "
+            "to keep that name, set node.name to %s and restart the node",
+            *(name, earlier, earlier),
+        )
+
+
 class NodeParts:
     """A node that has recovered its state, before it has an API or any actor."""
 
@@ -95,6 +105,8 @@ class NodeParts:
         self.disk = open_disk(config, directory)
         self.topic_log = open_topic_log(directory.path)
         self.state = self.disk.recovered.state
+        if (session := self.state.get(keys.session(directory.node_id))) is not None:
+            _warn_of_new_host_name(config, session.noun.name or name, name)
         self.group = self._recovered_group()
         _warn_of_late_peers(config, self.group.epoch)
         directory.belong(self.group.epoch.cluster)  # a crash may have been between the two

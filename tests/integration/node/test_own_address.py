@@ -35,3 +35,13 @@ def test_a_node_is_reached_at_its_own_address(tmp_path, host):
             client.request("GET", "/jobs", headers={"Host": "other.example"})
     finally:
         node.end()
+
+
+def test_a_node_warns_when_a_new_host_name_renames_it(tmp_path):
+    node = NodeProcess(tmp_path / "data")
+    try:
+        for host, warnings in ("pc", 0), ("tower", 1):
+            node.patch(f"import socket; socket.gethostname = lambda: {host!r}").start().stop()
+            assert node.log().count("set node.name to pc") == warnings
+    finally:
+        node.end()
