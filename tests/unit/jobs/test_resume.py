@@ -8,6 +8,7 @@ from actors.core.cluster import session
 from actors.core.job.checkpoint import give_up, is_kept, saved
 from actors.core.job.checkpoint_wait import bound_to
 from actors.core.job.task_set import advance
+from actors.core.records.retention_policy import default_policy
 from actors.core.retention.kept import Kept
 from actors.core.retention.room import Room
 from actors.core.retention.unit import Unit, measure_job
@@ -109,7 +110,7 @@ def test_a_job_with_a_checkpoint_is_evicted_last(given):
         unit = Unit(job_id, "work", len(units), is_failure=True)
         list(measure_job(given.state, job_id, unit, 0))
         units.append(msgspec.structs.replace(unit, size_bytes=40))
-    kept = Kept(keep_ms=100, budget_bytes=100)
+    kept = Kept(msgspec.structs.replace(default_policy(), finished_ms=100, budget_bytes=100))
     assert all(kept.add(unit, 0) for unit in units)
     assert kept.surplus() == units[1].key
     assert kept.due(0) is None
