@@ -105,10 +105,8 @@ class NodeParts:
         self.disk = open_disk(config, directory)
         self.topic_log = open_topic_log(directory.path)
         self.state = self.disk.recovered.state
-        if (session := self.state.get(keys.session(directory.node_id))) is not None:
-            _warn_of_new_host_name(config, session.noun.name or name, name)
         self.group = self._recovered_group()
-        _warn_of_late_peers(config, self.group.epoch)
+        self._warn_of_settings(name)
         directory.belong(self.group.epoch.cluster)  # a crash may have been between the two
         voters = self.group.epoch.nodes if config.cluster.enabled else ()
         self.peers = Peers(directory.node_id, voters)
@@ -153,6 +151,11 @@ class NodeParts:
             clock=self.host.clock,
             peers=self.peers,
         )
+
+    def _warn_of_settings(self, name: str) -> None:
+        _warn_of_late_peers(self.config, self.group.epoch)
+        if (session := self.state.get(keys.session(self.directory.node_id))) is not None:
+            _warn_of_new_host_name(self.config, session.noun.name or name, name)
 
     def _recovered_group(self) -> Chain:
         recovered = self.disk.recovered
