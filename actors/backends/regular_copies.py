@@ -7,12 +7,13 @@ import time
 from collections import Counter
 from typing import Final, Protocol
 
-from actors.core.files.settling import Cut, Settling, Stamps
+from actors.core.files.settling import Cut, Settling, Stamps, names
 
 _REST_S: Final = 10.0  # without a write, after which a save counts as complete
 _WAIT_S: Final = 60.0  # for a quiet moment
 _LOOKS: Final = 5  # in a period of rest
 _DRAFTS: Final = 3  # that a file may spoil before a copy does without it
+_LATE_DRAFTS: Final = 10  # after the wait for a quiet moment; each may be spoiled by another file
 
 
 class RunningState(Protocol):
@@ -64,6 +65,7 @@ class _Copier:
             return True
         give_up_s = time.monotonic() + self._wait_s
         spoiled: Counter[str] = Counter()  # drafts, by the files that changed during them
+        late_drafts = 0
         while True:
             await asyncio.sleep(self._rest_s / _LOOKS)
             await self._look(settling)
@@ -78,6 +80,11 @@ class _Copier:
                 settling.note_copy(cut)
                 return not (cut.only_adds or (cut.busy and settling.is_saving))
             spoiled.update(disturbed)
+            if (late_drafts := late_drafts + is_late) == _LATE_DRAFTS:
+                raise OSError(
+                    f"the job keeps changing or deleting older files, such as {names(disturbed)}; "
+                    "let it leave them alone until it ends, or pause between its steps"
+                )
 
     async def _look(self, settling: Settling, after_s: float = 0) -> set[str]:
         stamps = await self._state.look()

@@ -166,7 +166,7 @@ class Settling:
             saving.update(filterfalse(self._is_log, slow), self._writes.keys() & replaced)
         held = busy | saving | self._of_unfinished_saves(saving)
         taken = {path: its for path, its in self._stamps.items() if path not in held}
-        return Cut(taken, frozenset(held), only_adds, _names(busy))
+        return Cut(taken, frozenset(held), only_adds, names(busy))
 
     def _may_belong(self, path: str, writes: Collection[_Writes]) -> bool:
         """Return whether a busy file may be part of the save that made these writes (Q2)."""
@@ -218,11 +218,11 @@ class Settling:
         }
 
 
-def _names(paths: Collection[str]) -> str:
+def names(paths: Collection[str]) -> str:
     """Name some files for the job's user, without the folder that all of its files are in."""
-    names = (path.partition("/")[2] or path for path in sorted(paths)[:_NAMED])
+    inner = (path.partition("/")[2] or path for path in sorted(paths)[:_NAMED])
     more = f" and {len(paths) - _NAMED} more" if len(paths) > _NAMED else ""
-    return ", ".join(name[-100:] for name in names).encode(errors="replace").decode() + more
+    return ", ".join(name[-100:] for name in inner).encode(errors="replace").decode() + more
 
 
 def _series_of(path: str) -> str:

@@ -113,6 +113,20 @@ def test_a_job_is_told_if_its_only_save_never_rests(an_hour_of):
     assert "keeps changing last.ckpt" in note
 
 
+@pytest.mark.parametrize(
+    "sizes_at",
+    [
+        lambda second: {f"files/in/{item}.jpg": 1 for item in range(second, 200)},
+        lambda second: {f"files/in/{item}.jpg": 1 + (item < second) for item in range(200)},
+    ],
+    ids=["deleted", "rewritten"],
+)
+def test_a_job_is_told_if_another_file_spoils_each_draft(an_hour_of, sizes_at):
+    job = an_hour_of(sizes_at, draft_s=1, every_s=20, until_s=150)
+    (note,) = job.notes
+    assert "keeps changing or deleting older files, such as in/" in note and not job.copies
+
+
 @pytest.mark.parametrize("draft_s", [5, 40])
 @pytest.mark.parametrize("save_s", [15, 45, 240])
 @pytest.mark.parametrize("name", ["weights.csv", "step-{}.txt", "state.log"])
