@@ -139,6 +139,9 @@ class Departure:
         cut, earlier, store = snapshot
         rows = {os.fsdecode(e): its for e, its in earlier.rows().items()} if earlier else {}
         kept = cut.kept([e for e, (row, _) in rows.items() if not stat.S_ISDIR(row.mode)]) - {SENT}
+        for top, _, path in (each.partition("/") for each in cut.held - kept):
+            if top == FILES and path in self._sent.files:  # its previous version is the sent one
+                self._send_again(path)
         for each in (each for each in found if each.path in kept):
             is_same = rows[each.path][0].modified_ns == each.stat.st_mtime_ns
             if is_same or is_folder(each.stat):  # reading the disk is cheaper than a download
@@ -203,9 +206,12 @@ class Departure:
             return False
         if self._sent.find(path, stamp_of(found.stat)) is None:
             return False
+        self._send_again(path)
+        return True
+
+    def _send_again(self, path: str) -> None:
         self._sent.files.pop(path, None)
         self._sent = replace(self._sent, sources="")
-        return True
 
     def _link(self, row: Row, target: str) -> Row:
         inside = path_inside(target, self._parts)

@@ -163,3 +163,20 @@ def test_a_partial_copy_has_the_previous_version_of_a_busy_file(disks, only_adds
     top = disks[1].path(FOLDER) / "files"
     assert {e.name: e.read_text() for e in top.iterdir() if e.is_file()} == expected
     assert (top / "old/w").exists() == only_adds and not (top / "half").exists()
+
+
+def test_a_busy_file_that_no_copy_has_is_sent_again(disks):
+    note_sent(write(disks[0], "touch queue.db train.py gone").parent, bool)
+    write(disks[0], "echo row > queue.db; rm gone")
+    taken = dict.fromkeys(("files/train.py", "sent"), (0, 0))
+    chunks, cut = {}, Cut(taken, frozenset({"files/queue.db"}))
+    snapshot = Snapshot(cut, None, chunks.__setitem__)
+    copy = Departure(disks[0], None, Selection(FOLDER, ()), bool, snapshot)
+    files = {entry.path: entry for entry in copy.packed.entries}
+    manifest = b"".join(map(chunks.get, files.pop(MANIFEST).chunks))
+    arrival = ArrivingFolder(disks[1], FOLDER, Recipient(False, None))
+    wanted = arrival.begin(manifest, list(files.values()), bool)
+    arrival.write(((each, chunks[each]) for each in wanted), bool)
+    arrival.complete(bool)
+    arrival.install(False)
+    assert set(read_sent(disks[1].path(FOLDER)).files) == {"train.py", "gone"}
