@@ -30,7 +30,7 @@ from actors.core.job.work import Work, put
 from actors.core.spec.quantity import duration_text
 from actors.core.store.txn import Txn, absent, at, with_checks
 from actors.core.store.view import View
-from actors.errors import Conflict
+from actors.errors import Conflict, InvalidInput
 from actors.model import keys
 from actors.model.job import TERMINAL, Attempt
 from actors.model.spec import JobSpec
@@ -119,13 +119,13 @@ def update(
 
 
 def _check_movable(view: View, work: Work, spec: JobSpec) -> None:
-    """H4."""
+    """Raise Conflict until a job has stopped (H4), or InvalidInput if that wouldn't help."""
     if work.spec.server is not None:
         remedy = "change the server's spec, and apply it"
         raise Conflict(f"job {work.job_id} belongs to a server", remedy=remedy)
     if has_begun(work) and (why := why_immovable(view, work.spec)):
         remedy = "cancel it, and submit it anew to start from scratch"
-        raise Conflict(f"job {work.job_id} can't move, because {why}", remedy=remedy)
+        raise InvalidInput(f"job {work.job_id} can't move, because {why}", remedy=remedy)
     if view.count(keys.attempts_of(work.job_id)) or (spec.fanned_out and not work.job.is_held):
         raise Conflict(
             f"job {work.job_id} can't move while it may be running",

@@ -305,9 +305,16 @@ def _checkpoint_wait(view: View, work: Work, bound: Bound) -> dict[str, Any]:
         then = "if the wait times out, the job continues from its last copy"
     else:
         then = "if the wait times out, the job starts from scratch on any node"
-    text = f"waiting for node {name_of(view, bound.node)}, which has the job's checkpoint; {then}"
+    name, session = name_of(view, bound.node), view.get(keys.session(bound.node))
+    text = f"waiting for node {name}, which has the job's checkpoint; {then}"
+    if bound.until_ms is not None and session is not None and session.noun.state != "up":
+        text += _if_gone(name)
     due = {} if bound.until_ms is None else {"due_ms": bound.until_ms}
     return _reason("checkpoint", text, node=bound.node, **due)
+
+
+def _if_gone(node: str) -> str:
+    return f"; if the node is gone for good, `jobctl cluster remove {node}` ends the wait"
 
 
 def _pending(view: View, spec: JobSpec, nodes: Sequence[NodeRoom], ahead: int | None) -> _Obstacles:
@@ -446,7 +453,7 @@ def _lost(view: View, work: Work) -> Iterable[dict[str, Any]]:
             ):
                 text = (
                     f"node {name} is lost, and has the job's checkpoint; waiting for it to return "
-                    "until checkpoint.wait expires"
+                    f"until checkpoint.wait expires{_if_gone(name)}"
                 )
             elif due_ms > session.noun.since_ms + own.wait_ms:
                 text = (

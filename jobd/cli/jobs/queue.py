@@ -12,7 +12,7 @@ from actors.errors import Conflict, Forbidden
 from jobd.cli.base.complete import JOB, NODE, POOL
 from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.options import limit_option
-from jobd.cli.base.output import Column, age, note, output_option, print_items, warn
+from jobd.cli.base.output import Column, age, because, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
@@ -129,20 +129,28 @@ def update(
     for job_id in _unfinished(session, references):
         change = Ops.update_job(job_id, body={"priority": priority, "timeout": timeout, **place})
         try:
-            session.client.call(change)
+            job = session.client.call(change)
         except Conflict:
             job = session.client.call(Ops.get_job(job_id))
             if not place or (job["state"] != "running" and job["tasks"] == 1):
                 raise
             _while_held(session, job, change)
         note(f"job/{job_id} updated")
+        volumes = job["spec"].get("backend", {}).get("volumes", ())
+        if node and (targets := [each["target"] for each in volumes]):
+            warn(
+                f"volumes don't move with a job, so job/{job_id} will find the data of node {node} "
+                f"in {', '.join(targets)}"
+            )
 
 
 def _while_held(session: Session, job: dict[str, Any], change: Operation[Any]) -> None:
     """Stop a job for a change, and then leave its hold as it was."""
-    session.client.call(Ops.hold_job(job_id := job["id"]))
+    reasons = session.client.call(Ops.explain_job(job_id := job["id"]))["reasons"]
+    session.client.call(Ops.hold_job(job_id))
     try:
-        note(f"waiting for job/{job_id} to stop")
+        lost = (f"  {because(each)}" for each in reasons if each["code"] == "node_lost")
+        note(f"waiting for job/{job_id} to stop", *lost)
         while _has_attempts(session.client.persist(Ops.get_job(job_id))):
             time.sleep(_LOOK_S)
         session.client.call(change)

@@ -5,15 +5,29 @@ from pathlib import Path
 
 import pytest
 
+from actors.core.cluster.session import end_session
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.node import NodeRecord
 from jobd.api.jobs import job_details
 from jobd.api.jobs.job_details import _mark_irrelevant
 from jobd.cli.base.job_text import display_name, sentence
 from jobd.cli.base.progress import why_lines
+from jobd.cli.jobs import queue
+from tests.unit.http.members import set_level
 
 
 def _rows(jobctl):
     rows = [line.split() for line in jobctl("queue").text.splitlines()[1:]]
     return [(place, name, priority) for place, _, name, priority, *_ in rows]
+
+
+@pytest.fixture
+def pc(served):
+    served.do(served.node.commit, Txn((), ((keys.node("w1"), encode(NodeRecord("pc"))),)))
+    set_level(served, SCHEMA)
+    return "pc"
 
 
 @pytest.mark.slow
@@ -39,6 +53,30 @@ def test_a_bad_timeout_changes_nothing(served, jobctl, timeout):
     ran = jobctl("job", "update", "train", "--priority=1", f"--timeout={timeout}")
     assert "not a valid timeout" in ran.err
     assert _rows(jobctl) == [("1", "train", "50")]
+
+
+def test_a_job_that_can_never_move_is_not_interrupted(served, jobctl, pc, monkeypatch):
+    monkeypatch.setattr(queue, "_while_held", lambda *_: pytest.fail("the job is being stopped"))
+    job = jobctl("job", "create", "train", "--resumable", "--cwd", "/srv", "--", "true").text
+    served.do(served.node.start, job.strip())
+    assert "its own `cwd`" in jobctl("job", "update", "train", "--node", pc).err
+
+
+def test_a_move_from_a_lost_node_says_how_to_end_its_wait(served, jobctl, pc, monkeypatch):
+    job = jobctl("job", "create", "train", "--resumable", "--", "true").text.strip()
+    served.do(served.node.start, job)
+    node = served.node
+    served.do(node.commit, Txn((), ((keys.node(node.name), encode(NodeRecord("n1"))),)))
+    served.do(lambda: node.commit(end_session(node.state, node.name, "lost", node.clock.time_ms)))
+    monkeypatch.setattr(queue, "_has_attempts", lambda _: False)
+    assert "`jobctl cluster remove n1`" in jobctl("job", "update", job, "--node", pc).err
+
+
+def test_a_move_names_the_volumes_that_stay_behind(jobctl, pc):
+    jobctl("run", "-d", "--name", "train", "--image", "trainer", "-v", "runs:/runs", code=0)
+    assert "warning" not in jobctl("job", "update", "train", "--priority=1", code=0).err
+    moved = jobctl("job", "update", "train", "--node", pc, code=0)
+    assert "volumes don't move with a job" in moved.err and "/runs" in moved.err
 
 
 def test_lists_tell_a_sweep_apart_and_say_why_it_waits(served, jobctl):
