@@ -2,8 +2,8 @@
 
 Run: scripts/bench headline [PART...] [--rounds N]. Each part runs another benchmark and picks
 figures from its report. Progress goes to stderr, and the tables to stdout. If a benchmark fails or
-a peer is missing, its row says "not measured" and the exit code is 1. The peers are Debian's:
-apt-get install redis-server postgresql etcd-server etcd-client nghttp2-client.
+a peer is missing, its row says "not measured" and the exit code is 1. It needs root, micromamba
+and: apt-get install redis-server postgresql etcd-server etcd-client nghttp2-client.
 """
 
 from __future__ import annotations

@@ -17,14 +17,33 @@ from tests.bench.environments import interpreter
 
 _ROOT: Final = Path(__file__).parents[2]
 _BEGUN_S: Final = 120
+_PACKAGES: Final = {"prefect": "prefect==3.10.0", "dagster": "dagster"}
 Chain = Callable[[int, int], float]  # (steps, the n that each reckons fibo of) → seconds
+
+
+def installed(name: str) -> str:
+    """Return the interpreter of a peer's own environment."""
+    return interpreter(name, (_PACKAGES[name],))
+
+
+def environment_of(python: str, directory: Path) -> dict[str, str]:
+    """Return the variables with which a peer stays in a directory, and sends no telemetry."""
+    return {
+        "PATH": f"{Path(python).parent}:{os.environ['PATH']}",
+        "HOME": str(directory),
+        "PYTHONPATH": str(_ROOT),
+        "DAGSTER_HOME": str(directory),
+        "DAGSTER_DISABLE_TELEMETRY": "1",
+        "PREFECT_SERVER_ANALYTICS_ENABLED": "false",
+        "DO_NOT_TRACK": "1",
+    }
 
 
 @contextmanager
 def flows(name: str, directory: Path) -> Iterator[Chain | None]:
     """Run a peer and what it needs; None, and why, where it can't be installed."""
     try:
-        python = interpreter(name, (name,))
+        python = installed(name)
     except subprocess.CalledProcessError as error:
         print(f"without {name}: it can't be installed ({error})", file=sys.stderr)
         yield None
@@ -32,17 +51,9 @@ def flows(name: str, directory: Path) -> Iterator[Chain | None]:
     directory.mkdir()
     with ExitStack() as stack:
         log = stack.enter_context((directory / "log").open("wb"))
-        environment = {
-            "PATH": f"{Path(python).parent}:{os.environ['PATH']}",
-            "HOME": str(directory),
-            "PYTHONPATH": str(_ROOT),
-            "DAGSTER_HOME": str(directory),
-            "DAGSTER_DISABLE_TELEMETRY": "1",
-            "DO_NOT_TRACK": "1",
-        }
+        environment = environment_of(python, directory)
         if name == "prefect":
-            environment["PREFECT_API_URL"] = f"http://127.0.0.1:{free_port()}/api"
-            stack.enter_context(_server(python, environment, log.fileno()))
+            stack.enter_context(prefect_server(python, environment, log.fileno()))
         caller = subprocess.Popen(
             [python, "-m", "tests.bench.peer.flows", name],
             env=environment,
@@ -72,11 +83,11 @@ def _answer(lines: Iterator[str]) -> str:
 
 
 @contextmanager
-def _server(python: str, environment: dict[str, str], log: int) -> Iterator[None]:
-    """Run Prefect's server, which keeps the states of flows and tasks."""
-    url = environment["PREFECT_API_URL"]
-    port = url.split(":")[2].removesuffix("/api")
-    command = [python, "-m", "prefect", "server", "start", "--port", port]
+def prefect_server(python: str, environment: dict[str, str], log: int) -> Iterator[None]:
+    """Run the server that keeps the states of flows and tasks, and name it in the environment."""
+    port = free_port()
+    url = environment["PREFECT_API_URL"] = f"http://127.0.0.1:{port}/api"
+    command = [python, "-m", "prefect", "server", "start", "--no-ui", f"--port={port}"]
     process = subprocess.Popen(command, env=environment, stdout=log, stderr=log)
     try:
         deadline = time.monotonic() + _BEGUN_S

@@ -33,9 +33,13 @@ def _main(row: Row) -> Row:
     return row._replace(is_main=True)
 
 
-def _cpu(measurement: str, title: str, peer: str, most: float | None = None) -> Row:
+def _beside(measurement: str, title: str, peer: str, most: float | None = None) -> Row:
     goal = f"at most {most}" if most else ""
     return Row(measurement, f"{title}: JobD", peer, f"{title}: {peer}", goal)
+
+
+def _best(measurement: str, title: str, most: float | None = None) -> Row:
+    return _beside(measurement, title, "the best peer", most)
 
 
 def _by_size(measurement: str, title: str, kib: int) -> Row:
@@ -48,6 +52,13 @@ def _by_jobs(measurement: str, title: str) -> Row:
 
 
 PARTS: Final = {
+    "orchestrators": Part(
+        "orchestrators --rounds {rounds}",
+        _best("A shell job, from submission to end", "one job", 0.2),
+        _best("CPU time of a shell job in all processes", "CPU time of a job", 0.1),
+        _best("Shell jobs, eight at a time", "8 at a time"),
+        _best("Memory of all processes after these jobs", "memory"),
+    ),
     "start": Part(
         "cli --rounds {rounds}",
         Row("`jobctl --help`", "jobctl --help", *_PYTHON, "at most 5"),
@@ -67,27 +78,27 @@ PARTS: Final = {
     ),
     "python": Part(
         "python",
-        _main(_cpu("CPU time of an empty call in a reused worker", "empty call", "Celery", 1)),
-        _main(_cpu("The same", "empty call", "Dramatiq")),
+        _main(_beside("CPU time of an empty call in a reused worker", "empty call", "Celery", 1)),
+        _main(_beside("The same", "empty call", "Dramatiq")),
         Row(
             "An empty call in a new process",
             "empty call: JobD without reuse",
             "Celery",
             "empty call: Celery",
         ),
-        _main(_cpu("CPU time of a Django task", "Django task", "Celery", 1)),
-        _cpu("A Django task's `submit`, in the caller's process", "submit", "Celery", 1),
-        _cpu("A small PyTorch call", "PyTorch call", "Celery", 1),
+        _main(_beside("CPU time of a Django task", "Django task", "Celery", 1)),
+        _beside("A Django task's `submit`, in the caller's process", "submit", "Celery", 1),
+        _beside("A small PyTorch call", "PyTorch call", "Celery", 1),
         _by_size("A call from a module of 20 KiB", "module", 20),
         _by_size("The node's memory for that call", "node's memory", 20),
         _by_size("A call from a module of 40 KiB", "module", 40),
         _by_size("The node's memory for that call", "node's memory", 40),
-        _main(_cpu("CPU time of an item of a `map`", "item", "Dramatiq", 0.1)),
-        _cpu("One of 30 scikit-learn fits in a `map`", "fit", "joblib", 1.3),
-        _cpu("The same, in new processes", "fit in new processes", "joblib", 1.3),
-        _cpu("An inline step", "step", "DBOS", 1.2),
-        _cpu("A child in a reused worker", "child", "DBOS", 1),
-        _main(_cpu("CPU time of a job that runs `true`", "command", "Dramatiq", 1.5)),
+        _main(_beside("CPU time of an item of a `map`", "item", "Dramatiq", 0.1)),
+        _beside("One of 30 scikit-learn fits in a `map`", "fit", "joblib", 1.3),
+        _beside("The same, in new processes", "fit in new processes", "joblib", 1.3),
+        _beside("An inline step", "step", "DBOS", 1.2),
+        _beside("A child in a reused worker", "child", "DBOS", 1),
+        _main(_beside("CPU time of a job that runs `true`", "command", "Dramatiq", 1.5)),
     ),
     "nodes": Part(
         "consensus jobs --rounds {rounds}",

@@ -1,6 +1,6 @@
 """The arguments with which each benchmark finishes soon. The figures of such a run mean nothing.
 
-They need these packages of Debian, besides those that `.ci/requirements` installs:
+They need micromamba, and these packages of Debian, besides those that `.ci/requirements` installs:
 
     etcd-client etcd-server nats-server nghttp2-client openssh-server redis-server rsync
 """
@@ -31,6 +31,7 @@ TINY_RUNS = {
     "copies": "--mib 8 --rounds 1",
     "move": "--mib 4 --rounds 2",
     "nodes": "3",
+    "orchestrators": "--rounds 1 --seconds 0.1",
     "pools": "--jobs 500 --kills 0",
     "python": "calls modules map --rounds 1 --calls 32 --items 100",
     "rates": "--max 2 --per 1 --windows 2",

@@ -1,0 +1,147 @@
+"""The same shell command as a job of JobD, Nomad, Temporal and Prefect.
+
+Run: scripts/bench orchestrators [PEER...] [--rounds N] [--seconds S], as root and with micromamba.
+The peers are installed first. Then one system after the other runs in a network namespace that has
+only loopback. Temporal is its development server. docs/reference/performance.md has the method.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from pathlib import Path
+from statistics import median
+from typing import Final, NamedTuple
+
+from jobd.system.process_tree import below, kill_below
+from tests.bench.driver import HISTORY_DELAY_S, Cost, Driver
+from tests.bench.orchestrators import SYSTEMS, Site
+from tests.bench.peer.drive import Timing
+from tests.bench.peer.ledger_jobs import AT_ONCE
+from tests.bench.processes import pss_mib
+from tests.bench.report import Report
+
+# As process 1, the benchmark adopts every daemon, so that none escapes the count or outlives it.
+# Nomad's mounts vanish with the mount namespace.
+_UNSHARE: Final = ("unshare", "--net", "--pid", "--mount-proc", "--kill-child")
+_DYING_WITH_US: Final = ("setpriv", "--pdeathsig=KILL")
+_WITH_LOOPBACK: Final = ("sh", "-ec", 'ip link set lo up; exec "$@"', "sh")
+_PEERS: Final = [name for name in SYSTEMS if name != "JobD"]
+
+
+class _Measure(NamedTuple):
+    title: str
+    unit: str
+    best: Callable[..., str] = min
+    goal: float | None = None  # for the ratio of JobD to the best peer
+
+
+_LATENCY: Final = _Measure("one job", "ms", goal=1 / 5)
+_RATE: Final = _Measure(f"{AT_ONCE} at a time", "jobs/s", max)
+_CPU: Final = _Measure("CPU time of a job", "ms", goal=1 / 10)
+_MEMORY: Final = _Measure("memory", "MiB")
+
+
+def _checked(client: Driver, ledger: Path) -> Driver:
+    """Return a driver that fails unless each job so far has run its command exactly once."""
+    total = 0
+
+    def run(count: int) -> Timing:
+        nonlocal total
+        timing, total = client.run(count), total + count
+        numbers = sorted(map(int, ledger.read_text().split()))
+        assert numbers == list(range(total)), f"{total} jobs, but the ledger has {numbers}"
+        return timing
+
+    return Driver(run, client.pids, HISTORY_DELAY_S)  # the peers, too, record jobs after their end
+
+
+def _latency_s(client: Driver, seconds: float) -> float:
+    took_s = [client.run(1).wall_s]
+    while sum(took_s) < seconds:
+        took_s.append(client.run(1).wall_s)
+    return median(took_s)
+
+
+def _rounds(client: Driver, rounds: int, seconds: float) -> Cost:
+    """Return the median costs. The pace of each round decides the number of jobs in the next."""
+    costs = [client.measure(AT_ONCE)]
+    for _ in range(rounds):
+        costs.append(client.measure(max(AT_ONCE, round(seconds / costs[-1].wall_s))))
+    return Cost(*map(median, zip(*costs[1:], strict=True)))
+
+
+def _measure(name: str, site: Site, rounds: int, seconds: float) -> dict[_Measure, float]:
+    install, start = SYSTEMS[name]
+    with start(site, *install()) as unchecked:
+        client = _checked(unchecked, site.ledger)
+        client.measure(AT_ONCE)  # until all of its processes have started
+        latency_s = _latency_s(client, seconds)
+        cost = _rounds(client, rounds, seconds)
+    memory_mib = sum(map(pss_mib, below(os.getpid())))  # the client has ended
+    return {
+        _LATENCY: latency_s * 1e3,
+        _RATE: 1 / cost.wall_s,
+        _CPU: cost.cpu_s * 1e3,
+        _MEMORY: memory_mib,
+    }
+
+
+def _compare(directory: Path, peers: list[str], rounds: int, seconds: float) -> None:
+    routes = Path("/proc/net/route").read_text().splitlines()[1:]
+    assert (os.getpid(), routes) == (1, []), "the peers may run only in the namespaces"
+    report, found = Report("orchestrators", directory), {}
+    for name in ("JobD", *peers):
+        began = time.monotonic()
+        with Site(directory / name) as site:
+            try:
+                found[name] = _measure(name, site, rounds, seconds)
+            except Exception as error:
+                error.add_note(f"{name}'s log ends:\n{Path(site.log.name).read_text()[-3000:]}")
+                raise
+            finally:
+                kill_below()
+        print(f"{name} took {time.monotonic() - began:.0f} s", file=sys.stderr)
+        for measure, value in found[name].items():
+            report.add(f"{measure.title}: {name}", value, measure.unit)
+    for measure, ours in found["JobD"].items():
+        theirs = {peer: found[peer][measure] for peer in peers}
+        best = measure.best(theirs, key=theirs.get)
+        report.add(f"{measure.title}: the best peer", theirs[best], measure.unit, peer=best)
+        report.add(
+            f"{measure.title}: JobD / {best}", ours / theirs[best], "x", at_most=measure.goal
+        )
+    report.keep()
+
+
+def main() -> None:
+    """Install the peers, and run this program again inside the namespaces."""
+    parser = argparse.ArgumentParser(prog="scripts/bench orchestrators", description=__doc__)
+    parser.add_argument("peers", nargs="*", metavar="PEER", help=f"of {', '.join(_PEERS)}")
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=float, default=4, help="of each round")
+    parser.add_argument("--dir", help="where the data lies; its disk is what is measured")
+    parser.add_argument("--inside", type=Path, help=argparse.SUPPRESS)
+    asked = parser.parse_args()
+    peers = asked.peers or _PEERS
+    if set(peers) - set(_PEERS):
+        parser.error(f"peers are {', '.join(_PEERS)}")
+    if asked.inside:
+        _compare(asked.inside.resolve(), peers, asked.rounds, asked.seconds)
+        return
+    if os.geteuid() != 0:
+        sys.exit("Run this benchmark as root, which Nomad's client and the namespaces need.")
+    for peer in peers:
+        SYSTEMS[peer].install()
+    with tempfile.TemporaryDirectory(dir=asked.dir) as directory:
+        again = [sys.executable, "-m", __spec__.name, *sys.argv[1:], f"--inside={directory}"]
+        sys.exit(subprocess.call([*_DYING_WITH_US, *_UNSHARE, *_WITH_LOOPBACK, *again]))
+
+
+if __name__ == "__main__":
+    main()
