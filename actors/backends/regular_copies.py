@@ -65,6 +65,7 @@ class _Copier:
             return True
         give_up_s = time.monotonic() + self._wait_s
         spoiled: Counter[str] = Counter()  # drafts, by the files that changed during them
+        drafted: Stamps = {}  # by the first draft
         late_drafts = 0
         while True:
             await asyncio.sleep(self._rest_s / _LOOKS)
@@ -72,7 +73,9 @@ class _Copier:
             is_late = time.monotonic() >= give_up_s - self._rest_s * settling.is_between_saves
             if not (settling.is_quiet or is_late):
                 continue
-            cut = settling.cut([path for path in spoiled if is_late and spoiled[path] >= _DRAFTS])
+            unsteady = [path for path in spoiled if is_late and spoiled[path] >= _DRAFTS]
+            cut = settling.cut(unsteady, settling.inputs(drafted if is_late else {}))
+            drafted = drafted or cut.taken
             if settling.is_futile(cut):
                 raise OSError(f"the job keeps changing {cut.busy}; let it pause between its saves")
             if not (disturbed := await self._draft(settling, cut)):

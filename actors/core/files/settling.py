@@ -10,16 +10,20 @@ Q2  A partial copy replaces or deletes files only if no busy file may belong to 
 Q3  A new file waits for a busy file with the same serial number, as in `step-200/`.
 Q4  A log is taken as it is. A slow save grows just like a log, so a log needs a log's name. A
     table, and a log that starts again from the top, must also have outlasted a save.
+Q5  A batch may delete each input after its use, which spoils every draft. So if several files of
+    one folder and type have gone since the first draft, and several remain unchanged, those count
+    as busy. They belong to no save.
 """
 
 from __future__ import annotations
 
 import re
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Mapping, Set
 from dataclasses import dataclass
 from itertools import filterfalse
 from math import inf
+from posixpath import dirname, splitext
 from typing import Final, NamedTuple
 
 Stamps = Mapping[str, tuple[int, float]]  # the size and the time of each file, by its path
@@ -27,6 +31,7 @@ Stamps = Mapping[str, tuple[int, float]]  # the size and the time of each file, 
 LONGEST_SAVE_S: Final = 300.0
 _OFTEN: Final = 4  # periods of rest; a file that grows may be a slow save, and needs thrice that
 _NAMED: Final = 3
+_SEVERAL: Final = 3
 _UNKNOWN: Final = (-1, 0.0)  # the stamp of a file that an earlier attempt may have copied
 
 _TABLE: Final = r"\.(out|txt|csv|tsv|jsonl|ndjson)"
@@ -151,14 +156,23 @@ class Settling:
         recent = (e for e, its in self._writes.items() if self._now_s - its.last_s < self._rest_s)
         return any(path not in self._busy and not self._is_log(path) for path in recent)
 
-    def cut(self, unsteady: Collection[str] = ()) -> Cut:
+    def inputs(self, drafted: Stamps) -> set[str]:
+        """Return the present and past inputs of a batch, given the first draft's files (Q5)."""
+        unchanged = {path for path, its in drafted.items() if self._stamps.get(path) == its}
+        gone = Counter(map(_kind_of, drafted.keys() - self._stamps.keys()))
+        common = gone & Counter(map(_kind_of, unchanged))
+        past = (self._copied.keys() | self._writes.keys()) - self._stamps.keys()
+        return {path for path in unchanged | past if common[_kind_of(path)] >= _SEVERAL}
+
+    def cut(self, unsteady: Collection[str] = (), inputs: Set[str] = frozenset()) -> Cut:
         """Return the copy to make now. The `unsteady` files don't rest for as long as it takes."""
         busy = {path for path in self._busy if not self._is_log(path)}.union(unsteady)
+        busy |= inputs & self._stamps.keys()
         if not busy:
             return Cut(self._stamps)
-        saving = busy - self._independent
+        saving = busy - self._independent - inputs
         changed = (path for path, its in self._copied.items() if self._stamps.get(path) != its)
-        replaced = [path for path in changed if path not in busy and not self._is_log(path)]
+        replaced = list(filterfalse(self._is_log, set(changed) - busy - inputs))
         writes = [self._writes[path] for path in replaced if path in self._writes]
         only_adds = bool(replaced) and any(self._may_belong(path, writes) for path in saving)
         if only_adds:  # there may be no previous copy, or it may lack a part of the last save
@@ -223,6 +237,10 @@ def names(paths: Collection[str]) -> str:
     inner = (path.partition("/")[2] or path for path in sorted(paths)[:_NAMED])
     more = f" and {len(paths) - _NAMED} more" if len(paths) > _NAMED else ""
     return ", ".join(name[-100:] for name in inner).encode(errors="replace").decode() + more
+
+
+def _kind_of(path: str) -> tuple[str, str]:
+    return dirname(path), splitext(path)[1]
 
 
 def _series_of(path: str) -> str:

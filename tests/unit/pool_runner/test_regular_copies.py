@@ -113,15 +113,24 @@ def test_a_job_is_told_if_its_only_save_never_rests(an_hour_of):
     assert "keeps changing last.ckpt" in note
 
 
-@pytest.mark.parametrize(
-    "sizes_at",
-    [
-        lambda second: {f"files/in/{item}.jpg": 1 for item in range(second, 200)},
-        lambda second: {f"files/in/{item}.jpg": 1 + (item < second) for item in range(200)},
-    ],
-    ids=["deleted", "rewritten"],
-)
-def test_a_job_is_told_if_another_file_spoils_each_draft(an_hour_of, sizes_at):
+@pytest.mark.parametrize("made_s", [0, 1], ids=["sent", "made by the job"])
+@pytest.mark.parametrize(("draft_s", "every_s"), [(1, 20), (5, 60)])
+def test_a_batch_that_deletes_each_input_is_copied(an_hour_of, made_s, draft_s, every_s):
+    def sizes_at(second):
+        inputs = {f"files/in/{item}.jpg": 1 for item in range(second, 400) if second >= made_s}
+        return inputs | {f"files/out/{item}.json": 2 for item in range(second)}
+
+    job = an_hour_of(sizes_at, draft_s, every_s, until_s=300)
+    assert len(job.copies) >= 3 and not job.notes
+    for second, copy in job.copies.items():
+        assert {f"files/out/{item}.json" for item in range(second - 20)} <= copy.keys()
+        assert "files/in/0.jpg" not in copy and "in/" in job.busy[second]
+
+
+def test_a_job_is_told_if_another_file_spoils_each_draft(an_hour_of):
+    def sizes_at(second):
+        return {f"files/in/{item}.jpg": 1 + (item < second) for item in range(200)}
+
     job = an_hour_of(sizes_at, draft_s=1, every_s=20, until_s=150)
     (note,) = job.notes
     assert "keeps changing or deleting older files, such as in/" in note and not job.copies
