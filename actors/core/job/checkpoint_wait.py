@@ -198,8 +198,8 @@ def _fresh_start_warning(job: Job) -> str:
         text += f"; that copy was {age} old when the attempt before it ended"
     if start.busy:
         text += (
-            f"; it is partial, and lacks the latest version of {start.busy}. To use the last quiet "
-            "copy instead, cancel the job and run `jobctl job retry JOB --resume --older-copy`"
+            f"; it is partial, and lacks the latest version of {start.busy}. If the job also has a "
+            "quiet copy, you can cancel it and run `jobctl job retry JOB --resume --older-copy`"
         )
     return text
 

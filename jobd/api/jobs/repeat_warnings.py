@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from actors.core.job.checkpoint import saved
+from actors.core.job.copies import copies_of
 from actors.core.job.input import whole
 from actors.core.job.latest import is_outdated, template_of
 from actors.core.job.resume import resumed_spec
@@ -35,6 +36,12 @@ def retry_warnings(
             f"and run `jobctl job retry {old_id} --resume`"
         )
         yield Place("$.checkpoint", 0, 0, text)
+    if (new := load_job(view, new_id)) is not None:
+        copies = copies_of(view, new_id, new.job)
+        for each in copies.kept:
+            if each.set == copies.restores and each.busy:
+                text = f"the older copy is partial too, and lacks the latest version of {each.busy}"
+                yield Place("$.checkpoint", 0, 0, text)
     if old.spec.app_call is not None and not resume:  # it gets its app's current version
         return
     if latest:

@@ -17,8 +17,10 @@ from actors.core.scheduling.waiting import as_placed
 from actors.model import keys
 from actors.model.checkpoint import Custody, StateCopy
 from actors.model.codec import decode, encode
+from actors.model.ids import make_id
 from actors.model.job_files import ArtifactRecord
 from actors.model.spec import Checkpoint
+from jobd.api.jobs.repeat_warnings import retry_warnings
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST, resume
 
@@ -169,3 +171,20 @@ def kinds_on(given, job_id):
 def test_the_released_form_of_a_custody_is_read_and_still_written():
     old = msgspec.convert(["job", {NODE: [0]}, []], Custody)
     assert (old.elsewhere, encode(old)[0]) == ({}, 7)
+
+
+@pytest.mark.parametrize("busy", ["", "db"])
+def test_a_resume_warns_if_the_older_copy_is_partial_too(busy):
+    given = Given()
+    given.commit(NEWEST)
+    attempt = given.claim(old := given.accept(checkpoint=Checkpoint(copy_every_ms=1000)))
+    for n, its_busy in enumerate((busy, "db")):
+        copy = copies.copy_of(f"{n:064x}", n, {"last.pt": (9, n)}, its_busy)
+        given.commit(hold(given.state, Summary(copy.set, 1, 1), NODE, given.now))
+        given.commit(copies.record_copy(given.state, attempt, copy, given.now))
+    given.finish(attempt, "failed")
+    new, spec = make_id(given.now, 99), load(given.state, old, 0).spec
+    asked = {"principal": "", "body_hash": "", "resumes": old, "older_copy": True}
+    given.commit(job.accept(given.state, spec, new, now_ms=given.now, **asked))
+    warnings = list(retry_warnings(given.state, old, new, resume=True, latest=False))
+    assert ["latest version of db" in each.message for each in warnings] == [True] * bool(busy)
