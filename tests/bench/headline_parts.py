@@ -54,10 +54,10 @@ def _by_jobs(measurement: str, title: str) -> Row:
 PARTS: Final = {
     "orchestrators": Part(
         "orchestrators --rounds {rounds}",
-        _best("A shell job, from submission to end", "one job", 0.2),
-        _best("CPU time of a shell job in all processes", "CPU time of a job", 0.1),
-        _best("Shell jobs, eight at a time", "8 at a time"),
-        _best("Memory of all processes after these jobs", "memory"),
+        _main(_best("A shell job, from submission to end", "one job", 0.2)),
+        _main(_best("CPU time of a shell job in all processes", "CPU time of a job", 0.1)),
+        _main(_best("Shell jobs, eight at a time", "8 at a time")),
+        _main(_best("Memory of all processes after these jobs", "memory")),
     ),
     "start": Part(
         "cli --rounds {rounds}",
@@ -86,14 +86,14 @@ PARTS: Final = {
             "Celery",
             "empty call: Celery",
         ),
-        _main(_beside("CPU time of a Django task", "Django task", "Celery", 1)),
+        _beside("CPU time of a Django task", "Django task", "Celery", 1),
         _beside("A Django task's `submit`, in the caller's process", "submit", "Celery", 1),
         _beside("A small PyTorch call", "PyTorch call", "Celery", 1),
         _by_size("A call from a module of 20 KiB", "module", 20),
         _by_size("The node's memory for that call", "node's memory", 20),
         _by_size("A call from a module of 40 KiB", "module", 40),
         _by_size("The node's memory for that call", "node's memory", 40),
-        _main(_beside("CPU time of an item of a `map`", "item", "Dramatiq", 0.1)),
+        _beside("CPU time of an item of a `map`", "item", "Dramatiq", 0.1),
         _beside("One of 30 scikit-learn fits in a `map`", "fit", "joblib", 1.3),
         _beside("The same, in new processes", "fit in new processes", "joblib", 1.3),
         _beside("An inline step", "step", "DBOS", 1.2),
@@ -124,14 +124,12 @@ PARTS: Final = {
     ),
     "resend": Part(
         "send again --rounds {rounds}",
-        _main(
-            Row(
-                "`run --send .` with 50,000 small files, after one has changed",
-                "again: whole run",
-                "`cp -r`",
-                "again: cp -r",
-                "at most 3",
-            )
+        Row(
+            "`run --send .` with 50,000 small files, after one has changed",
+            "again: whole run",
+            "`cp -r`",
+            "again: cp -r",
+            "at most 3",
         ),
         Row(
             "CPU time of sending 50,000 files again, in all processes and with the cleanup",
@@ -153,7 +151,7 @@ PARTS: Final = {
         "idle",
         _main(Row("Memory of a used node, 15 idle minutes later", "all: PSS", goal="at most 110")),
         Row("Wake-ups of an idle node", "all: wake-ups", goal="at most 15"),
-        _main(Row("CPU time of that idle node", "all: CPU")),
+        Row("CPU time of that idle node", "all: CPU"),
     ),
     "streams": Part(
         "streams publish consume --rounds {rounds}",
