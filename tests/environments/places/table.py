@@ -74,6 +74,15 @@ ROWS = (
         fault="lose_after_copy",
     ),
     Row(
+        name="batch-that-deletes-its-inputs",
+        prepare="mkdir in; for i in $(seq 100 999); do echo $i >in/$i.txt; done",
+        start=_busy("cp in/$i.txt out; rm in/$i.txt")
+        + f"{_ONCE.format('out/first')}; ./halfway; cp in/* out",
+        load="cat out/* | cksum",
+        fault="lose_after_copy",
+        places=REMOTE,
+    ),
+    Row(
         name="busy-database",
         start=_busy("echo $i >>mlflow.db") + f"{_ONCE.format('last.pt')}; ./halfway",
         load="cat last.pt",
