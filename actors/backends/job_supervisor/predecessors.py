@@ -72,7 +72,12 @@ class Predecessors:
                 jobs += own
                 if not is_removed:  # or it could record a stopped job as a success
                     kill_all([pid])
-        jobs += survivors(lambda pid, _: self._is_job(pid) and not spools.keys() & lineage(pid))
+        found = survivors(lambda pid, _: self._is_job(pid) and not spools.keys() & lineage(pid))
+        if found:
+            current = (
+                supervisor_spools().keys()
+            )  # this node may have started a supervisor meanwhile
+            jobs += [pid for pid in found if not current & lineage(pid)]
         with self._lock:
             return awaited + self._terminate(set(jobs))
 

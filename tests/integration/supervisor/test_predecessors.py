@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from actors.backends.job_supervisor import predecessors
 from actors.backends.job_supervisor.process_tree import kill_all
 from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.supervisor_protocol import Kill, Start
@@ -59,6 +60,26 @@ def test_the_old_job_stops_first(tmp_path: Path, supervisor: str, is_moved: bool
         await (await Node(data).connect()).end()
         assert not is_alive(pid)
         assert (tmp_path / "saved").exists()
+
+    asyncio.run(scenario())
+
+
+def test_a_job_that_starts_during_the_search_continues(tmp_path: Path, monkeypatch) -> None:
+    """While a node searches on behalf of one job type, another type's supervisor starts a job."""
+    data, find = tmp_path / "data", predecessors.supervisor_spools
+
+    async def scenario() -> None:
+        before = find()
+        _, pid = await leave_job(data, "alive")
+        outdated = [before, before]  # for the search's first two looks
+        monkeypatch.setattr(
+            predecessors, "supervisor_spools", lambda: outdated.pop() if outdated else find()
+        )
+        try:
+            assert predecessors.Predecessors(data).stop() == []
+            assert is_alive(pid)
+        finally:
+            await (await Node(data, 2).connect()).end()
 
     asyncio.run(scenario())
 
