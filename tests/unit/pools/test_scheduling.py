@@ -175,6 +175,7 @@ def calls_for_a_local_job(held):
 
 @pytest.mark.slow
 def test_a_local_job_costs_the_same_however_many_attempts_the_pool_has():
+    calls_for_a_local_job(3)  # the first job fills caches
     assert calls_for_a_local_job(300) <= 1.05 * calls_for_a_local_job(3)
 
 
