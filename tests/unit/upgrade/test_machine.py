@@ -145,8 +145,8 @@ async def test_an_edit_that_no_node_has_started_with_blocks_changes(pc, text):
 
 @on_loop
 async def test_an_entry_that_would_keep_the_node_from_starting_blocks_changes(pc):
-    pc.upgrade(fault=f"pathlib.Path('{pc.data}/stray').symlink_to('nowhere')")
-    assert "stray is not writable" in await pc.failure()
+    pc.upgrade(fault=f"pathlib.Path('{pc.data}/artifacts').symlink_to('nowhere')")
+    assert "artifacts is not writable" in await pc.failure()
 
 
 @on_loop
