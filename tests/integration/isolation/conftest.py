@@ -17,7 +17,9 @@ AS_A_USER = ("unshare", "--map-user=1000", "--map-group=1000") if os.geteuid() =
 
 
 def need_isolation():
-    found = obstacle_to_namespaces()
+    for _ in range(5):  # the probe also fails if another test's container ends meanwhile
+        if (found := obstacle_to_namespaces()) is None:
+            break
     need("bubblewrap", found is None, str(found))
 
 
