@@ -161,10 +161,15 @@ def inherited(
     }
 
 
+def is_costly_run(spec: JobSpec, ran_ms: int) -> bool:
+    """Return whether work with this spec is costly if it runs for this long."""
+    return is_costly(ran_ms, has_checkpoint=bool(spec.checkpoint), has_gpu=bool(spec.gpu))
+
+
 def work_of(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> int:
     """Return how many milliseconds an attempt has worked, or 0 unless that work was costly."""
     ran_ms = max(exit_.ended_ms - exit_.started_ms, 1) if exit_.started_ms else 1
-    if not is_costly(ran_ms, has_checkpoint=bool(spec.checkpoint), has_gpu=bool(spec.gpu)):
+    if not is_costly_run(spec, ran_ms):
         return 0
     is_repeated = ending.awaits or is_unmet_check(spec, ending.reason, ending.exit_code)
     return 0 if is_repeated or exit_.reason == "spawn" else ran_ms
@@ -176,8 +181,7 @@ def recorded_work(view: View, attempt: str) -> int:
     if (work := load(view, job_id, index)) is None:
         return 0
     ran_ms = max([1, *(e.ended_ms - e.started_ms for e in work.record.last if e.n == n)])
-    spec = work.spec
-    return ran_ms * is_costly(ran_ms, has_checkpoint=bool(spec.checkpoint), has_gpu=bool(spec.gpu))
+    return ran_ms * is_costly_run(work.spec, ran_ms)
 
 
 def may_forget_artifacts(spec: JobSpec, ending: Ending) -> bool:

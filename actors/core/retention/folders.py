@@ -19,8 +19,8 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.kept import KeptFolder, is_job_folder
-from actors.core.files.work_port import is_costly
 from actors.core.health.subjects import subjects_of_job
+from actors.core.job.artifacts import is_costly_run
 from actors.core.job.checkpoint import give_up, is_promised, lineage_of
 from actors.core.job.folders import is_needed, kept_until, owner_of, work_in
 from actors.core.job.keeping import kept_until_ms, record_deletion
@@ -143,10 +143,9 @@ def with_superseded(
     """Mark the groups after whose end a costly run of their definition has come to this node."""
     costly = {each.job_id for each in groups if each.result.is_costly}
     for key, entry in view.scan(keys.ATTEMPTS):
-        if entry.noun.node == node and (work := load_job(view, keys.attempt_parts(key)[0])):
-            ran_ms, spec = now_ms - entry.noun.started_ms, work.spec
-            if is_costly(ran_ms, has_checkpoint=bool(spec.checkpoint), has_gpu=bool(spec.gpu)):
-                costly.add(work.job_id)
+        work = load_job(view, keys.attempt_parts(key)[0]) if entry.noun.node == node else None
+        if work is not None and is_costly_run(work.spec, now_ms - entry.noun.started_ms):
+            costly.add(work.job_id)
     runs = defaultdict(list)
     for work in filter(None, (load_job(view, each) for each in costly)):
         own = keys.job(work.job_id)

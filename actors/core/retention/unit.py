@@ -8,8 +8,7 @@ from typing import Final
 import msgspec
 
 from actors.core.dag.reuses import Reuses
-from actors.core.files.work_port import is_costly
-from actors.core.job.artifacts import recorded_work
+from actors.core.job.artifacts import is_costly_run, recorded_work
 from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.leftovers import left_files
 from actors.core.job.work import load, load_job
@@ -64,14 +63,11 @@ def costly_results(view: View, key: str, now_ms: int) -> Iterator[Result]:
                 part = keys.job(step.job) if step.job else keys.run(step.run)
                 yield from costly_results(view, part, now_ms)
     elif (work := load_job(view, id_)) is not None:
-        job, spec = work.job, work.spec
+        job = work.job
         sampled = range(min(job.tasks, _SAMPLED_TASKS))
         dates = [_last_promise_ms(view, id_, index, now_ms) for index in sampled]
-        if job.tasks > _SAMPLED_TASKS and is_costly(  # any of the other tasks may be costly
-            job.since_ms - job.submitted_ms,
-            has_checkpoint=bool(spec.checkpoint),
-            has_gpu=bool(spec.gpu),
-        ):
+        may_be_costly = is_costly_run(work.spec, job.since_ms - job.submitted_ms)
+        if job.tasks > _SAMPLED_TASKS and may_be_costly:  # in one of the other tasks
             dates.append(job.since_ms + policy_of(view).finished_ms)
         for until_ms in filter(None, dates):
             yield Result(
