@@ -1,4 +1,4 @@
-"""Disks of a test's nodes: one that forgets what was not synced, one that is small."""
+"""A disk that forgets everything that was not synced."""
 
 from __future__ import annotations
 
@@ -47,24 +47,10 @@ class Forgetful:
 
     def close(self) -> None:
         """Unmount it and end its process."""
-        unmount(self.mount)
+        until(lambda: subprocess.run(["umount", self.mount], check=False).returncode == 0)
         # A mount namespace that another test has made meanwhile would keep the process alive.
         self._process.kill()
         self._process.wait()
         for stream in (self._process.stdin, self._process.stdout):
             if stream is not None:
                 stream.close()
-
-
-def small_disk(place: Path, mib: int) -> Path:
-    """Mount a file system of its own with so much room."""
-    need("root", os.geteuid() == 0, "only root mounts a file system")
-    place.mkdir()
-    command = ["mount", "-t", "tmpfs", "-o", f"size={mib}m", "tmpfs", str(place)]
-    subprocess.run(command, check=True)
-    return place
-
-
-def unmount(place: Path) -> None:
-    """Unmount once nothing uses it any more."""
-    until(lambda: subprocess.run(["umount", place], check=False).returncode == 0)

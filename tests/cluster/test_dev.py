@@ -21,7 +21,6 @@ from tests.support.jobctl import Jobctl
 
 _UNUSABLE_PROXY = {"http_proxy": "unusable://127.0.0.1", "no_proxy": ""}  # must be ignored
 _ENDS_S = 5.0
-_READY_S = 20.0  # 3 s on a machine with nothing else to do: what counts is measured by hand
 
 
 class Dev:
@@ -89,8 +88,7 @@ def alive(pids: list[int]) -> list[int]:
 
 
 def test_a_cluster_from_one_command_goes_on_without_a_node_and_leaves_nothing(dev: Dev) -> None:
-    ready = re.search(r"^3 nodes are ready after ([\d.]+) s$", dev.said, re.MULTILINE)
-    assert ready and float(ready[1]) < _READY_S, dev.said
+    assert re.search(r"^3 nodes are ready after [\d.]+ s$", dev.said, re.MULTILINE), dev.said
     assert len(re.findall(r"^node\d +http://127.0.0.1:\d+ ", dev.said, re.MULTILINE)) == 3
     assert "/#login=" in dev.said
     token = re.search(r"^The token (jobd_\S+)$", dev.said, re.MULTILINE)

@@ -11,20 +11,17 @@ import pytest
 from tests.cluster.checks import check_all
 from tests.cluster.clients import Clients
 from tests.cluster.cluster import running
-from tests.cluster.disk import small_disk, unmount
 from tests.cluster.network import Direct
 from tests.cluster.trace import Trace
 from tests.integration.faults.full_disk import fill
 from tests.integration.node_process import until
+from tests.support.small_disk import mounted_disk
 
 
 @pytest.fixture
 def small(tmp_path: Path) -> Iterator[Path]:
-    place = small_disk(tmp_path / "small", 64)
-    try:
+    with mounted_disk(tmp_path / "small", 64) as place:
         yield place
-    finally:
-        unmount(place)
 
 
 def test_a_full_disk_of_one_node_stops_nobody_else(tmp_path: Path, small: Path) -> None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import subprocess
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -13,7 +11,7 @@ import pytest
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.support.forking.fork import fork_helpers
 from tests.support.jobctl import Jobctl
-from tests.support.parts import need
+from tests.support.small_disk import mounted_disk
 
 SLOTS = 4
 
@@ -63,11 +61,5 @@ def _cancel_leftovers(node: NodeProcess) -> bool:
 @pytest.fixture
 def small_disk(tmp_path: Path) -> Iterator[Path]:
     """A file system of its own with 48 MiB."""
-    need("root", os.geteuid() == 0, "only root mounts a file system")
-    place = tmp_path / "small"
-    place.mkdir()
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=48m", "tmpfs", place], check=True)
-    try:
+    with mounted_disk(tmp_path / "small", 48) as place:
         yield place
-    finally:
-        until(lambda: subprocess.run(["umount", place], check=False).returncode == 0)

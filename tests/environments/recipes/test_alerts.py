@@ -15,13 +15,13 @@ import pytest
 
 from actors.core.ownership.homes import ranked
 from actors.model import keys
-from tests.cluster.disk import small_disk, unmount
 from tests.integration.cluster.three import three
 from tests.integration.faults.full_disk import fill
 from tests.integration.hooks.mail_server import receiving_mail
 from tests.integration.hooks.receiver import Answer, receiving
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.support.jobctl import Jobctl
+from tests.support.small_disk import mounted_disk
 
 SCRIPT = 'grep -q broken "$JOBD_INPUT" || exit 0; echo "No space left for $KEY"; exit 11'
 
@@ -136,16 +136,15 @@ def test_whole_runs_and_triggered_jobs_are_reported_but_steps_are_not(tmp_path: 
 
 
 def test_a_full_disk_is_reported_once(tmp_path: Path) -> None:
-    disk = small_disk(tmp_path / "small", 64)
-    try:
-        with alerting(disk / "data") as (_, text):
-            filler = fill(disk)
-            until(lambda: "is unhealthy (disk full)" in text(), 60)
-            filler.unlink()
-            until(lambda: "has recovered (disk full)" in text(), 90)
-            assert text().count("is unhealthy (disk full)") == 1
-    finally:
-        unmount(disk)
+    with (
+        mounted_disk(tmp_path / "small", 64) as disk,
+        alerting(disk / "data") as (_, text),
+    ):
+        filler = fill(disk)
+        until(lambda: "is unhealthy (disk full)" in text(), 60)
+        filler.unlink()
+        until(lambda: "has recovered (disk full)" in text(), 90)
+        assert text().count("is unhealthy (disk full)") == 1
 
 
 def test_a_secret_that_colours_have_split_stays_masked(tmp_path: Path) -> None:

@@ -22,7 +22,7 @@ from tests.integration.backup.conftest import Source, fill, lag_of, made
 from tests.integration.node_process import NodeProcess, running, until
 from tests.support.forking.commands import forked
 from tests.support.jobctl import Jobctl
-from tests.support.parts import need
+from tests.support.small_disk import mounted_disk
 
 
 def flip(path: Path) -> None:
@@ -195,11 +195,7 @@ def test_one_that_is_being_copied_stays(source: Source, tmp_path: Path) -> None:
 
 
 def test_no_room(source: Source, tmp_path: Path) -> None:
-    need("root", os.geteuid() == 0, "a small file system has to be mounted")
-    small = tmp_path / "small"
-    small.mkdir()
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", small], check=True)
-    try:
+    with mounted_disk(tmp_path / "small", 1) as small:
         for done in (
             Jobctl(source.node.data)("backup", "create", small),
             Jobctl(small)("backup", "restore", source.path),
@@ -207,8 +203,6 @@ def test_no_room(source: Source, tmp_path: Path) -> None:
             assert done.code == 70
             assert "MiB free" in done.err
         assert not list(small.iterdir())
-    finally:
-        subprocess.run(["umount", small], check=True)
 
 
 def test_a_node_that_serves_no_image(tmp_path: Path) -> None:

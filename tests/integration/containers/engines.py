@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager, nullcontext, suppress
 from functools import cached_property
 from http.client import HTTPConnection
 from pathlib import Path
@@ -18,10 +18,10 @@ from pathlib import Path
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import Cri, CriError, info_of
 from actors.backends.job_supervisor.containers.engine import ATTEMPT_LABEL, name_of
-from tests.cluster.disk import small_disk
 from tests.docs.pages import ROOT
 from tests.integration.node_process import until
 from tests.support.parts import need
+from tests.support.small_disk import mounted_disk
 
 SCRIPT = ROOT / "scripts" / "engine"
 IMAGE = "busybox:test"
@@ -337,13 +337,12 @@ def running_engine(name: str, disk_mib: int = 0) -> Iterator[Engine]:
     # Podman refuses a directory as long as pytest's.
     engine = kind(Path(tempfile.mkdtemp(prefix="engine-")))
     engine.variables = _FRUGAL_GO
-    try:
-        if disk_mib:
-            small_disk(engine.directory / "data", disk_mib)
-        engine.start()
-        yield engine
-    finally:
-        engine.stop()
+    with mounted_disk(engine.directory / "data", disk_mib) if disk_mib else nullcontext():
+        try:
+            engine.start()
+            yield engine
+        finally:
+            engine.stop()
 
 
 def _full(image: str) -> str:

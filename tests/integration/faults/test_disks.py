@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
 import threading
@@ -106,8 +105,9 @@ def test_a_node_starts_again_without_free_inodes_and_says_so(small_disk: Path) -
     with running(small_disk / "data") as node:
         node.ended(node.submit(cmd="true"))
         node.kill()
-        for number in range(os.statvfs(small_disk).f_favail):
-            (small_disk / f"empty-{number}").touch()
+        with pytest.raises(OSError, match="No space left"):
+            for number in range(2000):
+                (small_disk / f"empty-{number}").touch()
         node.start()
         until(lambda: "too few free inodes" in str(node.call("GET", "/nodes")))
         for file in small_disk.glob("empty-*"):

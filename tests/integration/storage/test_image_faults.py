@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import random
 import shutil
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -15,6 +14,7 @@ from actors.backends.state_rocksdb import RocksdbStateStore
 from actors.backends.state_sqlite import SqliteStateStore
 from actors.core.storage.ports import Row, StateStore
 from actors.errors import Corrupt, DataDirectory, JobdError, ReadOnly
+from tests.support.small_disk import mounted_disk
 
 pytestmark = pytest.mark.quick
 
@@ -131,18 +131,8 @@ def test_a_row_is_checked_whenever_it_is_read(tmp_path: Path) -> None:
 @pytest.fixture
 def small(tmp_path: Path) -> Iterator[Path]:
     """A file system of 4 MiB."""
-    mount = tmp_path / "mnt"
-    mount.mkdir()
-    done = subprocess.run(
-        ["mount", "-t", "tmpfs", "-o", "size=4m", "none", str(mount)], capture_output=True
-    )
-    if done.returncode:
-        reason = f"can't mount a tmpfs: {done.stderr.decode().strip()}"
-        if "root" in os.environ.get("JOBD_REQUIRE", "").split(","):
-            pytest.fail(reason)
-        pytest.skip(reason)
-    yield mount
-    subprocess.run(["umount", "-l", str(mount)], check=True)
+    with mounted_disk(tmp_path / "mnt", 4) as mount:
+        yield mount
 
 
 def test_a_full_file_system_makes_it_read_only_until_there_is_room(small: Path) -> None:

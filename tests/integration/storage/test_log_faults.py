@@ -22,6 +22,7 @@ from actors.core.storage.log_format import decode_header, decode_slot, group_byt
 from actors.core.storage.ports import LogEntry
 from actors.errors import Corrupt, DataDirectory, ReadOnly, StorageFailed
 from tests.integration.storage.faults import FaultyDisk
+from tests.support.small_disk import mounted_disk
 
 SEGMENT = 64 * 1024
 FLIPS = int(os.environ.get("JOBD_FLIPS", "2500"))  # the campaign of a release: 10,000
@@ -120,17 +121,7 @@ def test_after_a_failed_write_or_sync_the_log_refuses_further_use(
 
 
 def test_a_real_full_file_system(tmp_path: Path) -> None:
-    mount = tmp_path / "mnt"
-    mount.mkdir()
-    done = subprocess.run(
-        ["mount", "-t", "tmpfs", "-o", "size=2m", "none", str(mount)], capture_output=True
-    )
-    if done.returncode:
-        reason = f"can't mount a tmpfs: {done.stderr.decode().strip()}"
-        if "root" in os.environ.get("JOBD_REQUIRE", "").split(","):
-            pytest.fail(reason)
-        pytest.skip(reason)
-    try:
+    with mounted_disk(tmp_path / "mnt", 2) as mount:
         log, last = SegmentLog.open(mount / "log", 256 * 1024), 0
         with pytest.raises(ReadOnly):
             for last in range(0, 100_000, 50):
@@ -142,8 +133,6 @@ def test_a_real_full_file_system(tmp_path: Path) -> None:
         assert log.last_index == last + 50
         assert everything(log)[-50:] == entries(last + 1, 50, 400)
         log.close()
-    finally:
-        subprocess.run(["umount", "-l", str(mount)], check=True)
 
 
 # -- death

@@ -27,7 +27,7 @@ from tests.integration.supervisor.node import (
     run,
     shell,
 )
-from tests.support.parts import need
+from tests.support.small_disk import mounted_disk
 from tests.support.waiting import eventually
 
 SERVE = """
@@ -71,15 +71,8 @@ def test_it_ends_when_it_holds_nothing_and_nobody_comes(tmp_path: Path) -> None:
 @pytest.fixture
 def small_disk(tmp_path: Path) -> Iterator[Path]:
     """A data directory of 1 MiB."""
-    place = tmp_path / "small"
-    place.mkdir()
-    mount = ["mount", "-t", "tmpfs", "-o", "size=1m", "small", str(place)]
-    mounted = os.geteuid() == 0 and subprocess.run(mount, check=False).returncode == 0
-    need("root", mounted, "only root mounts a tmpfs")
-    try:
+    with mounted_disk(tmp_path / "small", 1) as place:
         yield place
-    finally:
-        subprocess.run(["umount", "--lazy", str(place)], check=True)
 
 
 def fill(disk: Path) -> Path:
