@@ -21,6 +21,7 @@ Outcome = Literal["succeeded", "failed", "lost", "superseded", "cancelled", "pre
 Standing = Literal["running", "queued", "waiting", "held"]  # of an unfinished job, in the queue
 
 TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
+OWNER: Final = "jobd.owner"  # the label that ties a job to its submitter
 UNUSED_GPU_SCHEMA: Final = 9
 QUEUE_SCHEMA: Final = 7  # of the fields that change how a job waits
 FRESH_START_SCHEMA: Final = 8

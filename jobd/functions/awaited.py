@@ -13,9 +13,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, Final
 
-from actors.core.job.owner import OWNER
 from actors.core.python.stop import stop
 from actors.errors import Conflict, JobdError, NotFound
+from actors.model.job import OWNER
 from jobd.client import Client
 
 kept: Final = stop.kept_calls

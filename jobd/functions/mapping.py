@@ -26,7 +26,6 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from actors.core.job.retry import may_retry
 from actors.core.python.conversion import mismatch
 from actors.core.python.failures import exit_code_in, split_reason
 from actors.core.python.groups import (
@@ -357,6 +356,8 @@ class _Map:
         if not wanted.is_plain or mismatch(results, list[wanted.schema_type]):  # type: ignore[name-defined]
             results = [self._typed(each, job, group.first + i) for i, each in enumerate(results)]
         for position, (reason, summary, traceback) in output[ERRORS].items():
+            from actors.core.job.retry import may_retry  # its package takes long to load
+
             i = int(position)
             if may_retry(retry, 1, reason, exit_code_in(summary)):
                 attempts = retry.max_attempts - 1

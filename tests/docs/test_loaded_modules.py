@@ -112,6 +112,11 @@ def test_the_whole_client_library_loads_no_part_of_a_node() -> None:
     assert not modules & {"actors.core.job", "actors.core.spec", "actors.store", "jobd.node"}
 
 
+def test_calls_maps_and_deploys_load_no_decisions_about_jobs() -> None:
+    modules = loaded_by("import jobd.deploy_command, jobd.functions.call, jobd.functions.mapping")
+    assert "actors.core.job" not in modules
+
+
 @pytest.mark.parametrize("name", ["actors.runtime", "jobd.client"])
 def test_a_package_with_lazy_names_has_all_that_it_exports(name: str) -> None:
     package = import_module(name)

@@ -23,7 +23,7 @@ from actors.core.job.cancel import cancel, flag
 from actors.core.job.deployed import is_outdated
 from actors.core.job.displace import displacer, has_given_way
 from actors.core.job.finish import lose, loss_due_at
-from actors.core.job.owner import OWNER, why_abandoned
+from actors.core.job.owner import why_abandoned
 from actors.core.job.redeploy import update_call
 from actors.core.job.states import move
 from actors.core.job.stop_reasons import EXPIRED, TOTAL_TIMEOUT
@@ -35,7 +35,7 @@ from actors.core.timing.due import earliest
 from actors.model import keys
 from actors.model.call import SUSPENDED
 from actors.model.event import EventDraft
-from actors.model.job import TERMINAL, Job, JobState, Permit, Progress, Task
+from actors.model.job import OWNER, TERMINAL, Job, JobState, Permit, Progress, Task
 from actors.model.spec import Concurrency, JobSpec
 
 

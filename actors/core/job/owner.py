@@ -18,9 +18,8 @@ from typing import Final, NamedTuple
 from actors.core.job.calls import is_needed
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.job import TERMINAL, Job
+from actors.model.job import OWNER, TERMINAL, Job
 
-OWNER: Final = "jobd.owner"
 _VALUE: Final = re.compile(r"(\w+)(?:/([0-9]{1,9})/([0-9]{1,9}))?")
 
 
