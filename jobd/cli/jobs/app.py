@@ -72,9 +72,10 @@ def _python() -> str:
     is_in_project = Path(sys.prefix).parent == Path.cwd()
     if not is_in_project and (on_path := shutil.which("python")):  # as in a Conda environment
         pythons.append(Path(on_path))
-    for python in pythons:
+    for python in filter(Path.exists, pythons):
         probe = [str(python), "-c", "import jobd.deploy_command"]
-        if python.exists() and not subprocess.call(probe, stderr=subprocess.DEVNULL):  # noqa: S603
+        is_own = python.absolute() == Path(sys.executable)  # the probe takes most of a second
+        if is_own or not subprocess.call(probe, stderr=subprocess.DEVNULL):  # noqa: S603
             return str(python)
     return sys.executable
 

@@ -77,3 +77,6 @@ def test_a_deploy_imports_the_app_in_the_python_on_the_path(tmp_path, monkeypatc
     assert _python() == str(python)
     python.write_text("#!/bin/sh\nexit 1")  # it lacks JobD
     assert _python() == sys.executable
+    monkeypatch.setattr(sys, "executable", str(python))
+    python.write_text(f"#!/bin/sh\n: > {tmp_path}/probed")
+    assert _python() == str(python) and not (tmp_path / "probed").exists()
