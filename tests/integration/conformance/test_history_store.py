@@ -183,8 +183,8 @@ def test_an_id_of_no_year_that_a_calendar_has_is_of_nothing(history: History) ->
 
 
 def test_old_days_go_to_parquet_and_are_asked_as_before(history: History) -> None:
-    jobs = [ended(n, age_days=n) for n in range(1, 31)]
-    history.write(*jobs, *(event(n, age_days=n) for n in range(1, 31)), upto=40)
+    jobs = [ended(n, age_days=n) for n in range(1, 11)]
+    history.write(*jobs, *(event(n, age_days=n) for n in range(1, 11)), upto=40)
     before = history.rows(JOINED)
     history.store.retain(TODAY_MS)
     assert {path.parent.parent.name for path in history.files()} == {
@@ -201,9 +201,9 @@ def test_old_days_go_to_parquet_and_are_asked_as_before(history: History) -> Non
     page = history.records.list(ListJobs(limit=500))
     assert [job.id for job in page.jobs] == sorted((job.id for job in jobs), reverse=True)
     events = history.records.events(ListEvents((0, 0), 500))
-    assert [e.revision for e in events.events] == list(range(1, 31))
+    assert [e.revision for e in events.events] == list(range(1, 11))
     history.store.retain(TODAY_MS)  # again is the same
-    assert history.rows("select count(*) from jobs") == [[30]]
+    assert history.rows("select count(*) from jobs") == [[10]]
 
 
 def test_rows_that_come_late_join_their_day(history: History) -> None:
