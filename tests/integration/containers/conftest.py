@@ -17,6 +17,8 @@ from tests.integration.containers.gaps import GAPS
 from tests.integration.node_process import NodeProcess, running
 
 ENGINE = os.environ.get("JOBD_TEST_ENGINE", "docker")
+# A patch for a node that can neither signal nor read what another user's container has.
+UNPRIVILEGED = "from tests.support.forking.fork import drop_capabilities; drop_capabilities()"
 
 
 def pytest_runtest_setup(item: pytest.Function) -> None:

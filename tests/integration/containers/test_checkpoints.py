@@ -1,11 +1,12 @@
 """A node without privileges keeps the checkpoint of a container that runs as another user."""
 
+from pathlib import Path
 from typing import ClassVar
 
 import pytest
 
 from tests.cluster.cluster import running
-from tests.integration.containers.conftest import ENGINE
+from tests.integration.containers.conftest import ENGINE, UNPRIVILEGED
 from tests.integration.containers.jobs import IMAGE, submit
 from tests.integration.job_files.conftest import kept_files, succeeded
 from tests.integration.job_files.folder_scenarios import RESUMABLE, FolderScenarios
@@ -22,7 +23,7 @@ echo up; sleep 99 & wait"""
 def node(engine, tmp_path_factory):
     node = NodeProcess(tmp_path_factory.mktemp("node") / "data")
     if ENGINE != "containerd":  # which can't read private files for its node
-        node.prefix = ("setpriv", "--inh-caps=-all", "--bounding-set=-all")
+        node.patch(UNPRIVILEGED)
     node.environment |= engine.environment
     try:
         yield node.start()
@@ -48,6 +49,9 @@ def test_a_resumable_container_owns_its_folder_as_git_demands(engine, tmp_path):
 def test_private_files_are_downloaded_and_resumed(node, engine, tmp_path):
     job_id, jobctl = submit(node, TRAINING, user="1000:1000", checkpoint={}), Jobctl(node.data)
     until(lambda: any(line["text"] == "up\n" for line in node.logs(job_id)))
+    if ENGINE != "containerd":
+        for pid in (node.pid, node.supervisor_pid(node.data / "containers")):
+            assert f"CapPrm:\t{0:016}" in Path(f"/proc/{pid}/status").read_text()
     node.call("POST", f"/jobs/{job_id}/hold")
     until(lambda: node.job(job_id)["state"] == "pending")
     jobctl("job", "download", job_id, "--checkpoint", "--to", str(tmp_path / "got"), code=0)
@@ -85,7 +89,7 @@ def pair(node, engine, tmp_path_factory):
     ):
         for each in (first := cluster.nodes[0], pc):
             each.stop()
-            each.prefix = node.prefix
+            each.program = node.program
             each.start()
         yield first, pc
 

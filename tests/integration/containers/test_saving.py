@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.integration.containers.conftest import ENGINE
+from tests.integration.containers.conftest import ENGINE, UNPRIVILEGED
 from tests.integration.containers.jobs import ended, lines, submit
 from tests.integration.containers.kills import kill_supervisor
 from tests.integration.containers.trainer import build, cancelled
@@ -18,7 +18,7 @@ from tests.integration.supervisor.launch_lines import LINES, SAVED, argv_of, ins
 @pytest.fixture(scope="module")
 def node(engine, shared, tmp_path_factory):
     node = NodeProcess(tmp_path_factory.mktemp("node") / "data", "--slots=4")
-    node.prefix = ("setpriv", "--inh-caps=-all", "--bounding-set=-all")
+    node.patch(UNPRIVILEGED)
     node.environment |= engine.environment
     node.environment["JOBD_CFG_EXECUTION__CONTAINER__VOLUME_ROOTS"] = f"/usr,{shared}"
     try:

@@ -23,6 +23,7 @@ from tests.support.forking.commands import HISTORY, NODE, forked
 _LIBC = ctypes.CDLL(None)
 _LIMITS = {getattr(resource, name) for name in dir(resource) if name.startswith("RLIMIT_")}
 _STAND_IN_WORDS = 5
+_PR_CAPBSET_DROP, _CAPABILITY_VERSION_3 = 24, 0x20080522
 
 
 def run_for(stand_in: int, files: list[int], program: str) -> NoReturn:
@@ -66,8 +67,9 @@ def _take_files(files: list[int]) -> None:
 
 
 def _inherit(pid: int) -> None:
-    """Take over the namespaces, the folder, the variables, the umask and the limits."""
+    """Take over the namespaces, folder, variables, umask, limits and lack of capabilities."""
     theirs = Path(f"/proc/{pid}")
+    status = (theirs / "status").read_text()
     for kind in ("ns/net", "ns/mnt"):
         if (theirs / kind).readlink() != Path("/proc/self", kind).readlink():
             with (theirs / kind).open("rb") as namespace:
@@ -77,9 +79,19 @@ def _inherit(pid: int) -> None:
     os.environ.update(each.split("=", 1) for each in _words(theirs / "environ"))
     time.tzset()
     tempfile.tempdir = None
-    os.umask(int(re.search(r"Umask:\s(\d+)", (theirs / "status").read_text())[1], 8))
+    os.umask(int(re.search(r"Umask:\s(\d+)", status)[1], 8))
     for limit in _LIMITS:
         resource.setrlimit(limit, resource.prlimit(pid, limit))
+    if os.geteuid() == 0 and re.search(r"CapBnd:\s0+$", status, re.MULTILINE):
+        drop_capabilities()
+
+
+def drop_capabilities() -> None:
+    """Leave root no privileges, in this thread and in all that it starts."""
+    for number in range(int(Path("/proc/sys/kernel/cap_last_cap").read_text()) + 1):
+        assert _LIBC.prctl(_PR_CAPBSET_DROP, number, 0, 0, 0) == 0, number
+    header, none = (ctypes.c_uint32 * 2)(_CAPABILITY_VERSION_3, 0), (ctypes.c_uint32 * 6)()
+    assert _LIBC.capset(header, none) == 0
 
 
 def fork_helpers(replace: Callable[[object, str, object], None]) -> None:
