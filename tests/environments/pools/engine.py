@@ -42,8 +42,11 @@ class Engine(Protocol):
     def on_worker(self) -> dict[str, Any]:
         """Return the keys that make a job run where `lose_worker` hits it."""
 
-    def lose_worker(self) -> None:
-        """Destroy the worker or the Pods of the running jobs, and get ready for further jobs."""
+    def lose_worker(self, *, is_replaced: bool = True) -> None:
+        """Destroy the worker or the Pods of the running jobs.
+
+        If the worker isn't replaced at once, the next call of `on_worker` starts another.
+        """
 
     def evict(self) -> None:
         """End the same worker in an orderly way, as an autoscaler does."""

@@ -85,7 +85,7 @@ class Kubernetes:
     def on_worker(self):
         return {}
 
-    def lose_worker(self):
+    def lose_worker(self, *, is_replaced=True):
         self.kubectl("delete", "pods", "--all", "--grace-period=1", "--wait=false")
 
     def evict(self):

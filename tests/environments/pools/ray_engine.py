@@ -42,6 +42,7 @@ class Ray:
         self.shared = self.directory / "shared"
         self._cpus = cpus
         self._ports = itertools.count(7810)
+        self._lacks_worker = False
 
     @property
     def network_pid(self) -> int:
@@ -55,7 +56,7 @@ class Ray:
         need("ray", installed.returncode == 0, installed.stderr[-2000:])
         self.shared.mkdir()
         self.script("start", "--num-cpus", str(self._cpus))
-        self.script("worker", *_WORKER)
+        self._add_worker()
 
     def stop(self) -> None:
         if (self.directory / "token").exists():
@@ -76,12 +77,20 @@ class Ray:
         return {"type": "command", "shell": script}
 
     def on_worker(self) -> dict[str, Any]:
+        if self._lacks_worker:
+            self._add_worker()
         return {"resources": {"gpu": 1}}
 
-    def lose_worker(self, number: int = signal.SIGKILL) -> None:
+    def _add_worker(self) -> None:
+        self._lacks_worker = False
+        self.script("worker", *_WORKER)
+
+    def lose_worker(self, number: int = signal.SIGKILL, *, is_replaced: bool = True) -> None:
         for pid in self.processes("cmdline", b"raylet/raylet\0", b"GPU,2"):
             os.kill(pid, number)
-        self.script("worker", *_WORKER)
+        self._lacks_worker = not is_replaced
+        if is_replaced:
+            self._add_worker()
 
     def evict(self) -> None:
         self.lose_worker(signal.SIGTERM)

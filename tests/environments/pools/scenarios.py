@@ -235,7 +235,7 @@ class Faults:
     def test_a_lost_worker_is_a_lost_node(self, node):
         job = node.run(f"echo ready; {FOREVER}", node_lost="fail", **node.engine.on_worker())
         node.await_line(job, b"ready")
-        node.engine.lose_worker()
+        node.engine.lose_worker(is_replaced=False)
         assert (node.ended(job)["state"], node.job(job)["reason"]) == ("failed", "node_lost")
 
 

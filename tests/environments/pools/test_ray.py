@@ -48,8 +48,10 @@ def python_job(node, code, **keys):
 
 
 def test_the_script_starts_no_ray_whose_requests_it_cannot_disable(tmp_path):
-    lock = Path(SCRIPT).with_name("requirements-ray.lock").read_bytes()
-    empty = tmp_path / f"jobd/ray-{hashlib.sha256(lock).hexdigest()[:12]}"
+    lock = Path(SCRIPT).with_name("requirements-ray.lock").read_text()
+    python = (Path(SCRIPT).parents[1] / ".venv/bin/python").resolve()
+    digest = hashlib.sha256(f"{lock}{python}\n".encode()).hexdigest()
+    empty = tmp_path / f"jobd/ray-{digest[:12]}"
     venv.create(empty)
     (empty / "installed").touch()
     command, variables = [SCRIPT, "start", tmp_path / "cluster"], {"XDG_CACHE_HOME": str(tmp_path)}
