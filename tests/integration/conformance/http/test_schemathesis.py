@@ -1,8 +1,8 @@
 """Schemathesis finds no answer of a real node that its openapi.json does not say.
 
 It makes requests up from the document, right ones and wrong ones, and holds the answers against it:
-statuses, headers, types, credentials, what is gone after it was deleted. `schemathesis.toml` says
-what is left out and why.
+statuses, headers, types, credentials, what is gone after it was deleted. `schemathesis.toml` and
+`frugal_tool.py` say what is left out and why.
 """
 
 from __future__ import annotations
@@ -24,11 +24,7 @@ from tests.support.parts import need
 ROOT = Path(__file__).resolve().parents[4]
 TOOL = ROOT / ".venv" / "schemathesis" / "bin" / "schemathesis"
 CONFIG = Path(__file__).with_name("schemathesis.toml")
-# The tool keeps all of its cases, which the garbage collector would visit again and again.
-PROGRAM = """
-import gc; gc.set_threshold(200_000, 50, 50)
-from schemathesis.cli import schemathesis; schemathesis()
-"""
+PROGRAM = Path(__file__).with_name("frugal_tool.py")
 EXAMPLES = 3  # of each operation, beside those that cover each bound of its document
 
 
@@ -44,13 +40,14 @@ def test_answers_are_what_the_document_says(tmp_path: Path) -> None:
             supervisor = until(partial(node.supervisor_pid, node.data / place))
             os.kill(supervisor, signal.SIGSTOP)
         job_id = node.submit(name="subject", cmd="true", trigger={"delay": "1h"})
-        spec = {"name": "subject", "type": "command", "cmd": "true", "trigger": {"every": "1h"}}
-        node.call("PUT", "/schedules/subject", spec)
+        spec = b"{name: subject, type: command, cmd: 'true', trigger: {every: 1h}}"
+        for media_type in ("application/x-yaml", "text/yaml"):
+            node.call("PUT", "/schedules/subject", spec, {"Content-Type": media_type})
         node.call("PUT", "/streams/subject", {"partitions": 2})
         node.call("PUT", "/streams/subject/groups/subject/members/subject", {})
         done = subprocess.run(
             [
-                *(TOOL.with_name("python"), "-c", PROGRAM),
+                *(TOOL.with_name("python"), PROGRAM),
                 *("--config-file", CONFIG, "run", f"{node.url}/api/v1/openapi.json"),
                 *("--header", f"Authorization: Bearer {node.token}"),
                 *("--generation-deterministic", "--max-examples", str(EXAMPLES)),
