@@ -60,7 +60,10 @@ class FailedEvents(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Announced(msgspec.Struct, frozen=True, array_like=True):
-    """The last news that a destination got. `breaks` counts the breaks in quick succession."""
+    """The last news that a destination got. `breaks` counts the breaks in quick succession.
+
+    `broken` without a break stands for a separate failure whose recovery is owed.
+    """
 
     news: Literal["broken", "recovered", "ended", "waiting"]
     at_ms: int

@@ -25,7 +25,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.alert.message import FAILED, Notice, may_have_arrived
-from actors.core.alert.news import failures_for, news_for
+from actors.core.alert.news import failures_for, news_for, owes_recovery
 from actors.core.health.record import record_health
 from actors.core.health.subjects import subject_name
 from actors.core.store.txn import Txn, at
@@ -71,6 +71,11 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
             if last is not None:
                 announced[subject][destination] = last
         failures, left = _failure_news(view, destination, hook, known)
+        for told in failures:
+            last = announced[told.subject].get(destination)
+            is_open = last is not None and last.news == "broken"
+            if not is_open and owes_recovery(view, told.subject, told.separate):
+                announced[told.subject][destination] = Announced("broken", now_ms, breaks=0)
         for subject, count in left.items():
             untold[subject][destination] = count
         if notices or failures:

@@ -97,7 +97,9 @@ def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
     for delivery in deliveries:
         for notice in msgspec.convert(delivery.event.data.get("notices", ()), list[Notice]):
             adds_up = notice.news == FAILED
-            key = notice.subject, adds_up
+            key, state = (notice.subject, adds_up), latest.get((notice.subject, False))
+            if state and state.news == "recovered" and any(not e.input for e in notice.separate):
+                del latest[notice.subject, False]
             latest[key] = _merged(latest.get(key), notice)
             unconfirmed[key] = may_have_arrived(delivery) or (
                 adds_up and unconfirmed.get(key, False)

@@ -10,6 +10,8 @@ N4  A separate failure is news by itself, once `after` runs have failed in a row
     break only if it is still the problem when a reminder is due.
 N5  A broken reference or a wrong clock is news only after `HEALTH_SETUP_S`, because the rest of an
     `apply`, or the schedule itself, may repair it.
+N6  A schedule's next success makes up for a run by hand or a retry, so a destination that has heard
+    of such a failure also hears of the recovery. It still hears of a break that comes first.
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from actors import limits
-from actors.core.health.assess import FAILURES
+from actors.core.health.assess import FAILURES, schedule_of
 from actors.core.health.setup import SETUP_PROBLEMS
 from actors.core.store.view import View
 from actors.model import keys
@@ -47,7 +49,7 @@ def news_for(
         is_asked = notifies and health.last.at_ms >= hook.created_ms
         is_owed = before.news != "ended" if before else is_asked
         return Announced("ended", now_ms) if is_owed else None
-    if before is not None and before.news == "broken":
+    if before is not None and before.news == "broken" and (before.breaks or not health.problem):
         if health.problem is not None:
             is_due = 0 < hook.alert.remind_ms <= now_ms - before.at_ms
             return Announced("broken", now_ms, before.breaks) if is_due else None
@@ -73,6 +75,11 @@ def failures_for(hook: HookRecord, health: HealthRecord, untold: int) -> Sequenc
     assert hook.alert is not None, "only alerts get news"
     newest = health.separate[-untold:] if untold else ()
     return newest if any(each.in_a_row >= hook.alert.after for each in newest) else ()
+
+
+def owes_recovery(view: View, subject: str, told: Sequence[SeparateFailure]) -> bool:
+    """Return whether a recovery must follow the news of these separate failures (N6)."""
+    return any(not each.input for each in told) and schedule_of(view, subject) is not None
 
 
 def may_have_news(subject: str, health: HealthRecord) -> bool:

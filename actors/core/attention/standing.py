@@ -16,7 +16,7 @@ from actors.model.trigger import TriggerRecord
 def standing_problem(view: View, subject: str, health: HealthRecord) -> Item | None:
     """Return a subject's problem. A past failure counts only while an alert reminds of it."""
     problem = health.problem
-    is_reminded = any(each.news == "broken" for each in health.announced.values())
+    is_reminded = any(each.news == "broken" and each.breaks for each in health.announced.values())
     if problem is None or (health.is_separate(problem) and not is_reminded):
         return None
     of_object = "/".join(subject.split("/")[:2])  # a node has a subject for each condition

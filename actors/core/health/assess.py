@@ -83,7 +83,7 @@ def assess(
     if stored is not None and stored.noun.created_ms == blank.created_ms:
         health = stored.noun
     health, results = _new_results(view, subject, health, work, now_ms)
-    after_ms, schedule = health.unstarted_ms, _schedule_of(view, subject)
+    after_ms, schedule = health.unstarted_ms, schedule_of(view, subject)
     unstarted = list(_last_refusals(work, after_ms)) if is_older else []
     if schedule is not None:
         unstarted += _unstarted(view, rooms, keys.last(subject), schedule, work, after_ms)
@@ -199,7 +199,8 @@ def _counted(
     return health
 
 
-def _schedule_of(view: View, subject: str) -> Schedule | None:
+def schedule_of(view: View, subject: str) -> Schedule | None:
+    """Return the schedule that starts a subject's regular runs, if there is one."""
     key = keys.schedule(keys.last(subject))
     entry = view.get(key)
     return entry.noun if entry is not None and subject_of(view, key) == subject else None

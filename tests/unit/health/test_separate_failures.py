@@ -8,6 +8,7 @@ from msgspec.structs import astuple, replace
 from actors import limits
 from actors.core import schedule
 from actors.core.alert.body import write_alert
+from actors.core.attention.standing import standing_problem
 from actors.core.store.txn import Txn
 from actors.core.trigger import Sent, sent
 from actors.model import keys
@@ -147,17 +148,11 @@ def test_a_person_hears_of_another_error_and_can_repair_a_schedule(is_retry: boo
     world = Orders()
     world.titles(1)
     for code, text in ((2, "failed on pc: exit code 2"), (0, "has recovered")):
-        new_id = world.new_id()
         if is_retry:
-            new_id = world.start(Cause("retry", world.jobs[0]))
+            world.end_with(world.start(Cause("retry", world.jobs[0])), code)
+            world.look(KEY)
         else:
-            fired = schedule.fire_now(
-                world.state, NAME, new_id=new_id, now_ms=world.now, principal="t"
-            )
-            assert isinstance(fired, Txn)
-            world.commit(fired)
-        world.end_with(new_id, code)
-        world.look(KEY)
+            run_by_hand(world, code)
         assert text in world.text()
 
 
@@ -209,3 +204,44 @@ def test_a_cluster_with_older_nodes_keeps_the_earlier_record() -> None:
     health = world.look(SHIP)
     assert (encode(health)[0], world.deliver()[0].title) == (7, "Trigger ship failed")
     assert decode("health", encode(astuple(health)[:10])) == health != HealthRecord()
+
+
+def run_by_hand(world: Orders, code: int) -> None:
+    new_id = world.new_id()
+    fired = schedule.fire_now(world.state, NAME, new_id=new_id, now_ms=world.now, principal="t")
+    assert isinstance(fired, Txn)
+    world.commit(fired)
+    world.end_with(new_id, code)
+    world.look()
+
+
+def test_a_schedule_recovers_once_from_a_failed_run_by_hand() -> None:
+    world, titles = Orders(), []
+    for code in (1, 0, 0):
+        run_by_hand(world, code)
+        titles += [each.title for each in world.deliver()]
+    assert titles == ["Schedule nightly failed", "Schedule nightly has recovered"]
+
+
+def test_a_failed_run_by_hand_hides_no_scheduled_failure() -> None:
+    world = Orders()
+    run_by_hand(world, 1)
+    assert world.text()
+    assert standing_problem(world.state, KEY, world.state.get(keys.health(KEY)).noun) is None
+    assert world.titles(2, 2, 0) == ["Schedule nightly failed", "Schedule nightly has recovered"]
+
+
+def test_a_failure_that_was_not_reported_has_no_recovery() -> None:
+    world = Orders(after=2)
+    run_by_hand(world, 1)
+    run_by_hand(world, 0)
+    assert not world.deliver()
+
+
+def test_a_failed_run_by_hand_replaces_a_recovery_that_is_not_sent_yet() -> None:
+    world = Orders()
+    world.titles(1)
+    run_by_hand(world, 0)
+    run_by_hand(world, 2)
+    assert world.text() == "Schedule nightly failed on pc: exit code 2."
+    assert world.titles(0) == ["Schedule nightly has recovered"]
