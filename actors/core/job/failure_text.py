@@ -14,6 +14,4 @@ def failure_text(job: Job) -> str:
     code = job.last[-1].exit_code if job.last and job.reason == "exit" else None
     if not code or (code == 1 and job.detail and job.type in _RAISING):
         return job.detail
-    exited = f"exit code {code}"
-    note = job.detail.removeprefix(f"{exited}; ")  # an isolated job's detail has the code too
-    return f"{exited}; {note}" if note else exited
+    return f"exit code {code}; {job.detail}" if job.detail else f"exit code {code}"

@@ -53,8 +53,8 @@ def with_isolation_note(exit_: ExitRecord) -> ExitRecord:
     """Say in the detail of a failure that the job was isolated, which may be the cause."""
     if exit_.reason == "killed" or (exit_.reason, exit_.code) == ("exit", 0):
         return exit_
-    said = exit_.detail or (f"exit code {exit_.code}" if exit_.reason == "exit" else exit_.reason)
-    return replace(exit_, detail=f"{said}; {_NOTE}")
+    said = exit_.detail or ("" if exit_.reason == "exit" else exit_.reason)
+    return replace(exit_, detail=f"{said}; {_NOTE}" if said else _NOTE)
 
 
 def first_executors(*, can_isolate: bool, is_forced: bool) -> frozenset[str]:

@@ -119,7 +119,9 @@ def test_a_cwd_in_the_shared_folder_works(node, shared):
 
 
 def test_a_failure_says_that_the_job_was_isolated(node):
-    assert run(node, "exit 3")["detail"] == "exit code 3; the job was isolated"
+    failed = run(node, "exit 3")
+    assert failed["detail"] == "the job was isolated"
+    assert failed["sentence"].endswith(": exit code 3; the job was isolated")
     assert run(node, "true")["detail"] in ("", None)
     program = node.data.parent / "home/tool"
     program.touch(0o755)
