@@ -27,9 +27,10 @@ import msgspec
 from actors import limits
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
-from actors.errors import AskTimeout, Cancelled, InvalidInput, TooLarge
+from actors.errors import Cancelled, InvalidInput, TooLarge
 from jobd.api.views.topic_views import Placed, PlacedBatch, TopicSettings
 from jobd.client.endpoints import Ops
+from jobd.client.flow import WaitTimeout
 from jobd.client.json_value import json_of
 from jobd.client.operation import Operation
 from jobd.transport.origin import Origin
@@ -80,7 +81,7 @@ class Delivery(msgspec.Struct, frozen=True, eq=False, gc=False):
         try:
             return Placed(self._batch.partition, self._batch.done.result(timeout_s) + self._index)
         except TimeoutError:
-            raise AskTimeout(f"the record was not acknowledged within {timeout_s:g} s") from None
+            raise WaitTimeout(f"the record was not acknowledged within {timeout_s:g} s") from None
 
     def __await__(self) -> Generator[Any, None, Placed]:
         if not self.done():

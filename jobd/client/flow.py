@@ -100,6 +100,10 @@ def all_items(listed: Operation[Any]) -> Flow[list[Any]]:
             return items
 
 
+class WaitTimeout(AskTimeout, TimeoutError):
+    """The caller's own time limit has passed, which Python's futures report as TimeoutError."""
+
+
 def until(
     states: Container[str],
     get: Operation[S],
@@ -116,6 +120,6 @@ def until(
         if found.state in states:
             return found
         if time.monotonic() >= deadline:
-            raise AskTimeout(
+            raise WaitTimeout(
                 f"{noun} {found.id} is still {found.state} after {timeout_s:g} s", remedy=remedy
             )

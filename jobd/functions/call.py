@@ -125,8 +125,9 @@ class Call(Generic[R]):
     def result(self, timeout_s: float | None = None, *, logs: bool = False) -> R:
         """Wait for the job, and return the function's result, or a list of them for `tasks`.
 
-        Raises JobFailed, and AskTimeout on timeout. The job continues if you stop waiting. Without
-        a timeout, this method also waits for as long as the cluster can't be reached.
+        Raises JobFailed, and on timeout an AskTimeout that is also a TimeoutError. The job
+        continues if you stop waiting. Without a timeout, this method also waits for as long as the
+        cluster can't be reached.
         With `logs`, it prints the job's log meanwhile.
         """
         deadline = _deadline(timeout_s)

@@ -6,6 +6,7 @@ import hashlib
 import io
 import json
 import os
+import pickle
 import threading
 from collections.abc import Iterable
 from pathlib import Path
@@ -92,8 +93,10 @@ def test_a_schedule_is_not_waited_for(client: Client) -> None:
 
 def test_wait_returns_the_ended_job(door: Door, client: Client) -> None:
     job = client.submit(SPEC)
-    with pytest.raises(AskTimeout, match="still pending"):
+    with pytest.raises(AskTimeout, match="still pending") as caught:
         client.wait(job, timeout_s=0.1)
+    assert isinstance(pickle.loads(pickle.dumps(caught.value)), TimeoutError)
+    assert "job why" in caught.value.remedy
     timer = threading.Timer(0.1, door.do, (door.node.run, job.id))
     timer.start()
     assert client.wait(job).state == "succeeded"
