@@ -40,6 +40,10 @@ def share(folder: Path, data: Path, config: Path, say: Callable[[str], None]) ->
     option = f"-v {shlex.quote(f'{folder}:/data')}"
     how = "`source` and `target` in a spec's `volumes`" if ":" in str(folder) else option
     say(f"Jobs can read it, and containers can mount it with {how}.")
+    if needs_lists:
+        say("To let commands write there, which SQLite may need even for reading, run:")
+        allow = f"sudo setfacl --recursive --modify user:{user.pw_name}:rwX"
+        say(f"  {allow} {shlex.quote(str(folder))}    # from the package acl")
     parents = [str(path) for path in opened if path != folder]
     if parents:
         say(
