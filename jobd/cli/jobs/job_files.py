@@ -17,11 +17,17 @@ from actors.errors import JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
+from jobd.cli.base.job_text import sentence
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.leaving import staying_for_artifacts
-from jobd.cli.jobs.left_files import mention_folder, mention_leftovers, mention_tensorboard
+from jobd.cli.jobs.left_files import (
+    mention_folder,
+    mention_last_success,
+    mention_leftovers,
+    mention_tensorboard,
+)
 from jobd.cli.specs.job_spec import with_slashes
 from jobd.client.endpoints import Ops
 from jobd.files.sizes import files_text
@@ -29,6 +35,7 @@ from jobd.files.sizes import files_text
 if TYPE_CHECKING:
     from jobd.cli.jobs.live_files import LiveFiles
     from jobd.files.merge import Before
+    from jobd.files.outcomes import Downloaded
 
 _T = TypeVar("_T")
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -192,6 +199,7 @@ def download(
     """
     _check_source(is_kept, attempt, checkpoint)
     job_id = session.job_id(reference)
+    mention_last_success(session, reference, job_id)
 
     def matches(live: LiveFiles, spec: dict[str, Any]) -> list[str]:
         from jobd.cli.specs.resumed_spec import artifact_paths
@@ -205,7 +213,7 @@ def download(
             raise _unwritten(job_id, paths)
         note("jobctl: the running attempt has no such artifacts yet")
         running = None  # an earlier attempt may have left them
-    unmatched = _fetch(
+    done = _fetch(
         session.client,
         job_id,
         paths,
@@ -217,15 +225,29 @@ def download(
         attempt=attempt,
         checkpoint=checkpoint,
     )
-    if unmatched:
+    if done.unmatched:
         flag = " --folder" * is_kept + " --checkpoint" * checkpoint
         if not flag:
             mention_folder(session.client, job_id)
         raise Failure(
-            f"the files of job {job_id} contain no {', '.join(unmatched)}",
+            f"the files of job {job_id} contain no {', '.join(done.unmatched)}",
             remedy=f"`jobctl job files {job_id}{flag}` lists them.",
             exit_code=NOT_FOUND,
         )
+    if not (done.files or running or is_kept or checkpoint):
+        _check_artifacts(session.client, job_id, task)
+
+
+def _check_artifacts(client: Client, job_id: str, task: int | None) -> None:
+    """Say if a job's artifacts are empty. That is an error unless the job has succeeded."""
+    job = client.call(Ops.get_job(job_id))
+    if task is None and job["tasks"] > 1:
+        return
+    if not client.call(Ops.list_job_files(job_id, task=task, limit=1))["items"]:
+        mention_folder(client, job_id)
+        if job["state"] != "succeeded":
+            raise NotFound(f"job {job_id} has left no artifacts ({sentence(job)})")
+        warn(f"job {job_id} has left no artifacts")
 
 
 def _unwritten(job_id: str, paths: Sequence[str]) -> NotFound:
@@ -262,7 +284,7 @@ def _get(client: Client, job: dict[str, Any], before: Before) -> bool:
     again = f"Run `jobctl job download {job['id']}` to try the download again."
     try:
         with staying_for_artifacts(job["id"]):
-            unmatched = _fetch(client, job["id"], before.paths, Path(), before=before)
+            unmatched = _fetch(client, job["id"], before.paths, Path(), before=before).unmatched
     except JobdError as failure:
         failure.remedy = f"{failure.remedy} {again}".strip()
         if job["state"] == "succeeded":
@@ -286,8 +308,8 @@ def _fetch(
     before: Before | None = None,
     running: tuple[LiveFiles, list[str]] | None = None,
     **source: Any,
-) -> Sequence[str]:
-    """Download a job's files, and return the paths that matched nothing."""
+) -> Downloaded:
+    """Download a job's files, and say what has arrived."""
     from jobd.cli.base.transfers import transferring
     from jobd.cli.jobs.outdated_download import edits_since_sending, warn_of_edits
     from jobd.client.job_download import JobDownload
@@ -310,4 +332,4 @@ def _fetch(
     if events := list(filter(is_event_file, wanted.written)):
         logs = folder / posixpath.commonpath(list(map(posixpath.dirname, events)))
         note(f"jobctl: to open TensorBoard: tensorboard --logdir {shlex.quote(str(logs))}")
-    return done.unmatched
+    return done

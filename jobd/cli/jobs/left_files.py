@@ -10,7 +10,9 @@ from typing import Any
 from actors.core.text.tensorboard_names import EVENT_FILES, is_event_file
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
+from jobd.cli.base.job_text import filters_for
 from jobd.cli.base.output import note, warn
+from jobd.cli.base.session import Session
 from jobd.client.endpoints import Ops
 from jobd.files.sizes import files_text
 
@@ -61,6 +63,17 @@ def mention_tensorboard(job_id: str, flags: str, paths: Sequence[str]) -> None:
         pattern = shlex.quote(top + EVENT_FILES)
         download = f"jobctl job download {job_id}{flags} {pattern} --to tb/{job_id} --force"
         note("jobctl: to open TensorBoard:", f"  {download} && tensorboard --logdir tb")
+
+
+def mention_last_success(session: Session, name: str, job_id: str) -> None:
+    """Warn if the newest job of a name has not succeeded, but an earlier job has."""
+    state = session.listed.get(job_id, {}).get("state")
+    if state in (None, "running", "succeeded"):
+        return
+    named = Ops.list_jobs(limit=1, state=["succeeded"], **filters_for(name))
+    for good in session.client.call(named)["items"]:
+        warn(f"{name} means the newest job of that name, whose state is {state}")
+        note(f"  To fetch the last successful job instead: jobctl job download {good['id']}")
 
 
 def mention_folder(client: Client, job_id: str) -> None:

@@ -11,6 +11,7 @@ import shutil
 import pytest
 
 from actors import limits
+from jobd.cli.base.failure import NOT_FOUND
 from tests.integration.job_files.conftest import artifacts
 from tests.integration.node_process import until
 from tests.support.jobctl import InProcess
@@ -142,3 +143,19 @@ def test_node_disk_names_jobs_and_caches_and_prune_takes_a_cache_only_by_name(no
     assert "not found" in jobctl("node", "prune", name, "--cache", "isolated/..", code=1).err
     jobctl("node", "prune", name, "--cache", "isolated/huggingface", code=0)
     assert not cache.exists()
+
+
+def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp_path):
+    def night(shell):
+        return node.ended(node.submit(name="nightly", shell=shell, artifacts=["backup"]))["id"]
+
+    good = night("echo all > backup")
+    night("exit 3")
+    ran = jobctl("job", "download", "nightly", code=NOT_FOUND)
+    assert "has left no artifacts (failed: exit code 3" in ran.err
+    assert f"jobctl job download {good}" in ran.err
+    night("echo half > backup; exit 3")
+    assert f"jobctl job download {good}" in jobctl("job", "download", "nightly", code=0).err
+    night("true")
+    ran = jobctl("job", "download", "nightly", code=0)
+    assert "has left no artifacts" in ran.err and good not in ran.err
