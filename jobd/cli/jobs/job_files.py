@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar
 
 import click
 
@@ -225,17 +225,21 @@ def download(
         attempt=attempt,
         checkpoint=checkpoint,
     )
+    flag = " --folder" * is_kept + " --checkpoint" * checkpoint
     if done.unmatched:
-        flag = " --folder" * is_kept + " --checkpoint" * checkpoint
-        if not flag:
-            mention_folder(session.client, job_id)
-        raise Failure(
-            f"the files of job {job_id} contain no {', '.join(done.unmatched)}",
-            remedy=f"`jobctl job files {job_id}{flag}` lists them.",
-            exit_code=NOT_FOUND,
-        )
-    if not (done.files or running or is_kept or checkpoint):
+        _reject_unmatched(session.client, job_id, done.unmatched, flag)
+    if not (done.files or running or flag):
         _check_artifacts(session.client, job_id, task)
+
+
+def _reject_unmatched(client: Client, job_id: str, paths: Sequence[str], flag: str) -> NoReturn:
+    if not flag:
+        mention_folder(client, job_id)
+    raise Failure(
+        f"the files of job {job_id} contain no {', '.join(paths)}",
+        remedy=f"`jobctl job files {job_id}{flag}` lists them.",
+        exit_code=NOT_FOUND,
+    )
 
 
 def _check_artifacts(client: Client, job_id: str, task: int | None) -> None:
