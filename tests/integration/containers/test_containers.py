@@ -146,9 +146,10 @@ def test_secrets_are_masked(node: NodeProcess) -> None:
 
 def test_nothing_is_lost_of_containers_that_end_at_once(node: NodeProcess) -> None:
     script = "echo first; seq 1 2000; echo last >&2"
-    jobs = [submit(node, script) for _ in range(12)]
-    for job_id in jobs:
-        job = node.ended(job_id)
+    with ThreadPoolExecutor(8) as pool:
+        jobs = list(pool.map(lambda i: ended(node, f"{script}; exit {i % 2}"), range(12)))
+    assert [job["exit_code"] for job in jobs] == [i % 2 for i in range(12)]
+    for job in jobs:
         assert lines(node, job) == ["first", *map(str, range(1, 2001))]
         assert lines(node, job, "stderr") == ["last"]
 
@@ -471,12 +472,6 @@ def test_a_kill_reaches_a_pull_that_hangs(engine: Engine, node: NodeProcess) -> 
         assert time.monotonic() - began < 5
     finally:
         registry.communicate()
-
-
-def test_many_at_once(node: NodeProcess) -> None:
-    with ThreadPoolExecutor(8) as pool:
-        jobs = list(pool.map(lambda i: ended(node, f"exit {i % 2}"), range(16)))
-    assert [job["exit_code"] for job in jobs] == [i % 2 for i in range(16)]
 
 
 def test_the_examples_of_the_guide_run(engine: Engine, node: NodeProcess, tmp_path: Path) -> None:

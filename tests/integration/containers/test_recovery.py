@@ -205,37 +205,31 @@ def test_exit_code_255_counts_if_the_engine_saw_the_end(engine: Engine, node: No
     assert node.ended(runs_on)["state"] == "cancelled"
 
 
-@pytest.mark.parametrize("with_supervisor", [False, True])
-def test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code(
-    engine: Engine, node: NodeProcess, with_supervisor: bool
+def test_a_container_that_its_engine_has_ended_is_lost_or_requeued(
+    engine: Engine, node: NodeProcess
 ) -> None:
+    """A checkpoint makes the difference, and the exit code makes none."""
+    idles = "echo up; while :; do sleep 0.1; done"
+    saves = "cat /checkpoint/step && exit; trap 'echo 7 > /checkpoint/step; exit {}' TERM; " + idles
+    as_by_default = "--live-restore=false"
     engine.halt(signal.SIGTERM)
-    engine.start("--live-restore=false")  # as engines are by default
-    script = "trap 'exit 0' TERM; echo up; while :; do sleep 0.1; done"
-    job_id = running_job(node, script)
-    if with_supervisor:
-        node.kill()
-        kill_supervisor(node)
-    engine.halt(signal.SIGTERM)
-    engine.start()
-    if with_supervisor:
-        node.start()
-    assert is_lost(node, job_id)
-
-
-def test_a_restart_of_the_engine_requeues_jobs_with_a_checkpoint(engine, node) -> None:
-    engine.halt(signal.SIGTERM)
-    engine.start("--live-restore=false")
-    script = (
-        "cat /checkpoint/step && exit; trap 'echo 7 > /checkpoint/step; exit {}' TERM; "
-        "echo up; while :; do sleep 0.1; done"
-    )
-    jobs = [submit(node, script.format(code), checkpoint={}) for code in (0, 1)]
+    engine.start(as_by_default)
+    watched = running_job(node, f"trap 'exit 0' TERM; {idles}")
+    jobs = [submit(node, saves.format(code), checkpoint={}) for code in (0, 1)]
     until(lambda: all(lines(node, {"id": job_id}) for job_id in jobs))
     engine.halt(signal.SIGTERM)
-    engine.start()
+    engine.start(as_by_default)
+    assert is_lost(node, watched)
     for job in map(node.ended, jobs):
         assert (job["state"], job["attempt"], lines(node, job)) == ("succeeded", 2, ["7"]), job
+
+    unwatched = running_job(node, f"trap 'exit 0' TERM; {idles}")
+    node.kill()
+    kill_supervisor(node)
+    engine.halt(signal.SIGTERM)
+    engine.start()
+    node.start()
+    assert is_lost(node, unwatched)
 
 
 def test_a_volume_goes_whose_labels_an_engine_forgot_as_it_stopped(engine: Engine) -> None:
