@@ -127,7 +127,7 @@ def test_every_health_record_with_an_alert_has_its_item(site, jobctl):
         "node/n2/lost": HealthRecord(problem=HealthFinding("lost", 1, "this voter is offline")),
         "node/n2/disk_short": HealthRecord(problem=HealthFinding("disk_short", 2, "no room")),
         "schedule/weekly": HealthRecord(problem=old, last=old, failures=2),
-        "pipeline/reminded": HealthRecord(**past, announced={"a/b": Announced("broken", 1)}),
+        "pipeline/reminded": HealthRecord(**past, announced={"a/b": Announced("broken", 1, 1)}),
         "pipeline/forgotten": HealthRecord(**past),
     }
     for subject, health in records.items():
