@@ -21,6 +21,7 @@ from jobd.cli.specs.documents import as_single_job
 from jobd.cli.specs.job_spec import pairs
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.operation import Operation
+from jobd.client.sent_again import sent_paths
 
 # Where the commands of a group look for a name, in this order.
 _NOUNS: Final = {
@@ -90,6 +91,13 @@ def add_run(group: click.Group, verb: str, text: str) -> None:
             except NotFound:
                 if found is not None or noun == nouns[-1]:
                     raise
+            except SystemExit as end:
+                if end.code and kind == "job" and found and sent_paths(found["spec"] or {}):
+                    note(
+                        f"jobctl: the {noun} keeps the files that were sent when you saved it",
+                        "  To send your changes, repeat its `jobctl job create` or `jobctl apply`.",
+                    )
+                raise
 
 
 def _candidates(

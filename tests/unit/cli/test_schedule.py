@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from jobd.client.endpoints import Ops
 from tests.support.jobctl import InProcess
 
 FILE = """name: nightly
@@ -106,3 +107,38 @@ def test_a_backfill_takes_days_in_the_zone_of_its_schedule(served, jobctl, days,
     assert (backfill["first"], backfill["last"]) == (first, last)
     for wrong in ("2026-02-30", "2027-01-16", "9999-12-31"):
         jobctl("schedule", "backfill", "n", "--from", days[0], "--to", wrong, code=64)
+
+
+@pytest.mark.slow
+def test_a_replacement_names_the_settings_that_it_drops(jobctl: InProcess) -> None:
+    def create(*flags: str) -> str:
+        return jobctl("job", "create", "report", *flags, "--", "true", code=0).err
+
+    flags = ("--retry", "2", "--timeout", "10m", "--timezone", "Asia/Tokyo")
+    assert not create("--every", "1h") + create("--cron", "0 3 * * *", *flags)
+    assert not create("--cron", "0 4 * * *", *flags, "--set", "warn_after=2h")
+    said = create("--cron", "0 4 * * *", "--set", "warn_after=1h")
+    assert "replaced the schedule report, and removed its retry, timeout, trigger.timezone;" in said
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("flags", "state", "is_hinted"),
+    [
+        (["--send", "a.sh"], "failed", True),
+        (["--send", "a.sh"], "succeeded", False),
+        ([], "failed", False),
+    ],
+)
+def test_a_failed_run_by_hand_says_that_its_files_are_the_saved_ones(
+    jobctl, tmp_path, monkeypatch, flags, state, is_hinted
+):
+    def wait_for(client, job_id):
+        return client.call(Ops.get_job(job_id)) | {"state": state}
+
+    monkeypatch.setattr("jobd.cli.jobs.starting.wait_for", wait_for)
+    monkeypatch.chdir(tmp_path)
+    Path("a.sh").write_text("false")
+    jobctl("job", "create", "mirror", "--every", "1h", *flags, "--", "sh", "a.sh", code=0)
+    said = jobctl("schedule", "run", "mirror", "--wait", code=int(state == "failed")).err
+    assert ("the schedule keeps the files that were sent" in said) == is_hinted
