@@ -31,7 +31,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.health.apps import failed_deploy, result_of_call
-from actors.core.health.delays import delay_of, has_slept
+from actors.core.health.delays import delay_of, has_slept, with_obstacle
 from actors.core.health.origin import REGULAR, Origin, origin_of
 from actors.core.health.results import is_inconclusive, listed, result_of, with_log
 from actors.core.health.setup import setup_problem
@@ -106,7 +106,8 @@ def assess(
         is_known = health.problem is not None and health.problem.detail == shortened(found).detail
         health = with_problem(health, health.problem if is_known else found, now_ms)
     elif delay := next(filter(None, delays), None):
-        health = with_problem(health, with_log(view, delay), now_ms)
+        delay = with_obstacle(view, rooms, with_log(view, delay), now_ms)
+        health = with_problem(health, delay, now_ms)
     else:
         health = with_problem(health, health.last if health.failures else None, now_ms)
     return None if health == blank else health

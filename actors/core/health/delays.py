@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from msgspec.structs import replace
+
 from actors import limits
 from actors.core.cluster.absence import obstacles
 from actors.core.dag.definition import plan_of
 from actors.core.job.files import holders_for
 from actors.core.job.work import load_job
 from actors.core.placement import NodeRoom, feasible
+from actors.core.scheduling.explain import explain
 from actors.core.spec.quantity import duration_text
 from actors.core.store.view import View
 from actors.model import keys
@@ -44,6 +47,17 @@ def delay_of(
                 return HealthFinding("stuck", stuck_ms, detail, key)
     due_ms = max(spec.trigger.at_ms or 0, work.submitted_ms + (spec.trigger.delay_ms or 0))
     return _overdue(key, due_ms, spec.warn_after_ms, now_ms)
+
+
+def with_obstacle(
+    view: View, rooms: Sequence[NodeRoom], delay: HealthFinding, now_ms: int
+) -> HealthFinding:
+    """Add the first reason for which the job of overdue work waits, as `job why` gives it."""
+    why = explain(view, delay.job, rooms, now_ms) if delay.state == "overdue" else None
+    first = why["reasons"][0] if why and why["reasons"] else None
+    if first is None or first["code"] == "starting":  # only the scheduler knows its queue
+        return delay
+    return replace(delay, detail=f"{delay.detail}: {first['message']}")
 
 
 def has_slept(view: View, rooms: Sequence[NodeRoom], key: str, since_ms: int) -> bool:

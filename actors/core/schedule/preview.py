@@ -63,9 +63,7 @@ def reasons(view: View, name: str, schedule: Schedule, now_ms: int) -> list[dict
     still = [each for each in schedule.running if is_open(view, schedule.target, each)]
     if still and recurrence.overlap in ("skip", "queue_one", "queue_all"):
         then = "will be skipped" if recurrence.overlap == "skip" else "will wait for it"
-        text = (
-            f"{schedule.target.kind} {still[-1]} is still running, so the next scheduled run {then}"
-        )
+        text = f"{schedule.target.kind} {still[-1]} is unfinished, so the next scheduled run {then}"
         found.append(("overlap", text))
     if not found and schedule.next_ms > now_ms:
         found.append(("waiting", "the schedule is waiting for its next run time"))

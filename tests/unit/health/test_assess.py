@@ -14,6 +14,7 @@ from actors.core.health.nodes import node_problems
 from actors.core.health.results import result_of
 from actors.core.health.work_index import WorkIndex
 from actors.core.job.work import put
+from actors.core.schedule.preview import reasons
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.spec import Placement
@@ -146,6 +147,18 @@ def test_waiting_counts_for_warn_after_and_the_job_continues() -> None:
     assert world.wait(60_000) == "overdue: it has not finished within 1m (warn_after)"
     world.end(world.jobs[0])
     assert not world.wait(0)
+
+
+def test_overdue_work_names_the_node_that_it_waits_for() -> None:
+    world = Watched({"warn_after_ms": 60_000})
+    world.lose_node()
+    world.wait()
+    index, now_ms = WorkIndex(world.state), world.now + 60_000
+    index.read(keys.job(world.jobs[0]))
+    problem = assess(world.state, [], KEY, index.work_of(KEY), now_ms).problem
+    assert "within 1m (warn_after): waiting for node pc, which is away" in problem.detail
+    [overlap] = reasons(world.state, NAME, world.schedule, now_ms)
+    assert f"job {world.jobs[0]} is unfinished" in overlap["message"]
 
 
 def test_a_node_may_sleep_for_a_night_but_not_for_days() -> None:
