@@ -178,7 +178,8 @@ def _frames() -> dict[threading.Thread, FrameType]:
 
 
 def _is_foreign(thread: threading.Thread) -> bool:
-    return not thread.name.startswith(("jobd", "sentry-sdk."))  # or a note ends the traceback
+    """Leave out the threads that print nothing, because a note would end most logs."""
+    return not thread.name.startswith(("jobd", "sentry-sdk.", "tqdm_monitor"))
 
 
 def _waits(frame: FrameType) -> bool:

@@ -71,7 +71,7 @@ class JobFolders:
         try:
             return await self._host.ask(at_node(node, actor), message)
         except (ActorDied, ActorUnavailable, AskTimeout, DeadLetter) as error:
-            raise NodeUnreachable.at(node, _WHAT, str(error)) from error
+            raise NodeUnreachable.at(node, _WHAT) from error
 
     async def offer(self, takers: Iterable[str], request: msgspec.Struct, actor: str) -> str:
         """Have the first node that can do so fetch some data. Return why none could, or ""."""

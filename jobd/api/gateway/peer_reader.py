@@ -133,7 +133,7 @@ class PeerReader:
                 await asyncio.sleep(_RELINK_S)
                 return await self._host.ask(address, message, timeout_s=READ_S)
         except AWAY as error:
-            raise NodeUnreachable.at(node, what, str(error)) from error
+            raise _unreachable(node, what, error) from error
 
     def forget(self, job_id: str) -> None:
         """Have the other nodes let a deleted job's files go; one that is away keeps them."""
@@ -159,7 +159,7 @@ class PeerReader:
         try:
             value = await self._host.ask(address, request, timeout_s=READ_S + takes_s)
         except AWAY as error:
-            raise NodeUnreachable.at(node, "it", str(error)) from error
+            raise _unreachable(node, "it", error) from error
         return _accepted(ApiReply.of(value))
 
     async def download(
@@ -181,7 +181,7 @@ class PeerReader:
                 break
             except AWAY as error:
                 if begun or again or not isinstance(error, ActorUnavailable):
-                    raise NodeUnreachable.at(node, "the file", str(error)) from error
+                    raise _unreachable(node, "the file", error) from error
                 again = True
                 await asyncio.sleep(_RELINK_S)
         _accepted(ApiReply.of(pieces.value))
@@ -221,6 +221,11 @@ class PeerReader:
             except JobdError:
                 wake()
             await asyncio.sleep(_AGAIN_S)
+
+
+def _unreachable(node: str, what: str, error: Exception) -> NodeUnreachable:
+    """Name only an overload as the cause. The other errors describe actors and their links."""
+    return NodeUnreachable.at(node, what, "it is busy" if isinstance(error, Busy) else "")
 
 
 def _accepted(reply: ApiReply) -> ApiReply:

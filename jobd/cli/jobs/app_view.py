@@ -69,7 +69,8 @@ def _total(field: str) -> Column:
 def _version(item: _Item) -> str:
     restores = f" (copy of {item['restores']})" if item.get("restores") else ""
     undone = " (rolled back)" if item.get("rolled_back") else ""
-    return f"{item['version']}{restores}{'' if item['checked'] else ' (unchecked)'}{undone}"
+    unchecked = "" if item["checked"] else " (deployed unchecked)"
+    return f"{item['version']}{restores}{unchecked}{undone}"
 
 
 def _commit(version: _Item) -> str:

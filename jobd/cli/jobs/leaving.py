@@ -26,13 +26,14 @@ _FOLLOW: Final = {"broadcast": "broadcast get -w", "job": "job logs -f", "run": 
 @contextmanager
 def staying_with(id_: str, noun: str = "job", *, has_artifacts: bool = False) -> Iterator[None]:
     """Wait out outages while following a job, a run or a broadcast."""
-    advice = [
-        f"jobctl: {noun} {id_} continues in the background",
+    fate = f"{noun} {id_} continues in the background"
+    ways_back = [
         f"  Run `jobctl {_FOLLOW[noun]} {id_}` to follow it again.",
         *([_how_to_fetch(id_)] if has_artifacts else []),
     ]
+    advice = [f"jobctl: {fate}", *ways_back]
     try:
-        with outlasting(advice), advising_on_signal(advice):
+        with outlasting([f"  If you leave, {fate}.", *ways_back]), advising_on_signal(advice):
             yield
     except JobdError as refusal:
         if refusal.status and of_error(refusal) not in (NOT_FOUND, USAGE):

@@ -114,6 +114,7 @@ def test_a_submission_without_a_response_can_be_continued(node, start, ending):
 def test_ctrl_c_during_an_outage(node, start, presses):
     with BadNetwork(node.url, "reset", [FOLLOW]) as network:
         run = start(network, "run", "--name", f"pressed-{presses}", "sleep 600")
+        read_until(run, "If you leave, job")
         read_until(run, "to follow it again")
         run.send_signal(signal.SIGINT)
         read_until(run, "cancelling")

@@ -130,6 +130,7 @@ def test_threads_cost_no_worker_and_stay_out_of_other_logs(calls):
     pid = calls.value()
     for write in ("print", "in_thread", "raw"):
         assert "is dropped" in calls.log(f"leave(threading.Thread(target=on_cue, args=[{write}]))")
+    assert calls.log("leave(threading.Thread(target=GO.wait, name='tqdm_monitor'))") == ""
     assert calls.log("GO.set()") == ""  # not earlier: a write that is under way can't be dropped
     for n in range(2):
         assert calls.log(f"POOL.submit(print, {n}).result(), time.sleep(0.05)") == f"{n}\n"

@@ -161,7 +161,7 @@ def test_a_log_is_read_where_it_is() -> None:
         assert await reader.read_log("n2", ATTEMPT, 0, 10, None) == PAGE
         with pytest.raises(NotFound):
             await reader.read_log("n2", keys.attempt(JOB, 0, 2), 0, 10, None)
-        with pytest.raises(NodeUnreachable, match="n3") as caught:
+        with pytest.raises(NodeUnreachable, match=r"n3, .* from here\n") as caught:
             await reader.read_log("n3", ATTEMPT, 0, 10, None)
         assert caught.value.node == "n3"
 

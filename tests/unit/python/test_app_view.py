@@ -105,7 +105,7 @@ def test_each_rollback_goes_further_back(node, jobctl):
     put("6")
     assert "version 7 is current, a copy of version 5" in rollback()
     assert "has no earlier version" in rollback()
-    assert "6 (unchecked) (rolled back)" in jobctl("app", "get", "shop").text
+    assert "6 (deployed unchecked) (rolled back)" in jobctl("app", "get", "shop").text
     assert "version 8 is current, a copy of version 3" in rollback("3")
     assert "version 9 is current, a copy of version 7" in rollback()
 
