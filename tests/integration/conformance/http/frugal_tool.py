@@ -7,6 +7,7 @@ import gc
 
 import schemathesis
 from schemathesis.cli import schemathesis as main
+from schemathesis.config import ProjectConfig
 
 # Nearly all routes have these parameters, and the node deals with them before it calls a handler.
 _FRESHNESS = ("min_revision", "consistency")
@@ -56,6 +57,21 @@ def _essence(case):
     return case.method, case.path, parts
 
 
+def _remembering(look_up):
+    """The tool merges an operation's settings from the whole configuration for each request."""
+    known = {}
+
+    def remembered(config, *, operation=None, **more):
+        key = operation and (operation.label, *more.values())
+        if key is None or key not in known:
+            known[key] = look_up(config, operation=operation, **more)
+        return known[key]
+
+    return remembered
+
+
 if __name__ == "__main__":
+    for name in ("checks_config_for", "generation_for", "phases_for"):
+        setattr(ProjectConfig, name, _remembering(getattr(ProjectConfig, name)))
     gc.set_threshold(200_000, 50, 50)  # the tool keeps all of its cases
     main()

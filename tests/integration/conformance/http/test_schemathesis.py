@@ -12,11 +12,13 @@ import re
 import signal
 import subprocess
 import sys
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
 import pytest
 
+from actors.backends.job_supervisor.endpoint import connect
 from actors.core.spec.job_types import JOB_TYPES
 from tests.integration.node_process import NodeProcess, until
 from tests.support.parts import need
@@ -26,6 +28,12 @@ TOOL = ROOT / ".venv" / "schemathesis" / "bin" / "schemathesis"
 CONFIG = Path(__file__).with_name("schemathesis.toml")
 PROGRAM = Path(__file__).with_name("frugal_tool.py")
 EXAMPLES = 3  # of each operation, beside those that cover each bound of its document
+
+
+def listens(supervisors_folder: Path) -> bool:
+    with suppress(OSError), connect(supervisors_folder):
+        return True
+    return False
 
 
 @pytest.mark.timeout(1500)
@@ -38,6 +46,7 @@ def test_answers_are_what_the_document_says(tmp_path: Path) -> None:
         # What a fuzzer makes up is not run on anybody's machine: whoever would run it stands still.
         for place in (each.directory for each in JOB_TYPES.values() if not each.needs_engine):
             supervisor = until(partial(node.supervisor_pid, node.data / place))
+            until(partial(listens, node.data / place))  # or the node would keep starting others
             os.kill(supervisor, signal.SIGSTOP)
         job_id = node.submit(name="subject", cmd="true", trigger={"delay": "1h"})
         spec = b"{name: subject, type: command, cmd: 'true', trigger: {every: 1h}}"
