@@ -90,9 +90,10 @@ def test_ci_gives_every_stage_the_share_that_docs_name() -> None:
     assert shares == {name: int(float(minutes) * 60) for name, minutes in rows}
     stages = listed_in_test_script(r"^stages=\((.+)\)$")
     assert shares.keys() == {"install", "static", "reinstall", *stages}
-    assert shares.pop("sim") <= shares["slow"] + shares["ui"]
-    beside_ui = shares["upgrade"] + shares["python"] + shares["lowest"]
-    assert beside_ui <= shares["ui"] and sum(shares.values()) - beside_ui <= 40 * 60
+    assert shares.pop("static") <= shares["quick"]
+    assert shares.pop("sim") <= shares["slow"] + shares["upgrade"] + shares["ui"]
+    assert shares.pop("python") + shares.pop("lowest") <= shares["upgrade"]
+    assert sum(shares.values()) <= 55 * 60
 
 
 def test_every_benchmark_has_a_tiny_run() -> None:
