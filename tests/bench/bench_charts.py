@@ -19,7 +19,7 @@ from jobd.ui import STATIC
 from jobd.ui.export import export
 from tests.bench.report import Report
 from tests.environments.ui.conftest import CHROMIUM_FLAGS, find_chromium
-from tests.environments.ui.tab import Tab
+from tests.environments.ui.tab import Tab, new_context
 from tests.integration.node_process import running
 
 _RUNS: Final = 20
@@ -63,7 +63,7 @@ def main() -> None:
         submitted = [node.submit(cmd=sys.executable, args=each) for each in commands]
         jobs = [node.ended(job)["id"] for job in submitted]
         browser = playwright.chromium.launch(executable_path=find_chromium(), args=CHROMIUM_FLAGS)
-        tab = Tab(browser, node)
+        tab = Tab(new_context(browser, node.url), node)
         tab.log_in()
         tab.page.add_init_script(_NOTE_PAINTING)
         rounds = [(painting_ms(tab, jobs[:1]), painting_ms(tab, jobs)) for _ in turns]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import socket
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from typing import Any
@@ -11,7 +12,8 @@ import pytest
 from playwright.sync_api import Browser, expect, sync_playwright
 
 from jobd.ui import STATIC
-from tests.environments.ui.tab import Tab
+from tests.environments.ui.tab import Tab, new_context
+from tests.environments.ui.warm_context import WarmContext
 from tests.integration.node_process import NodeProcess, running
 from tests.support.parts import need
 from tests.unit.http.facade import Facade
@@ -25,6 +27,11 @@ DISABLED_FEATURES = (
     "SpareRendererForSitePerProcess",
     "WebUIOmniboxAimPopup",
     "WebUIOmniboxPopup",
+    # These cost CPU time in each page load, and no page can notice them.
+    "PartitionAllocBackupRefPtr",
+    "PartitionAllocMemoryReclaimer",
+    "RenderDocument",
+    "ScriptStreaming",
     # The flag replaces Playwright's own list. These are its entries that affect navigation.
     "AvoidUnnecessaryBeforeUnloadCheckSync",
     "DestroyProfileOnBrowserClose",
@@ -38,6 +45,9 @@ DISABLED_FEATURES = (
     "PreconnectToSearch",
 )
 CHROMIUM_FLAGS = ("--disable-gpu", f"--disable-features={','.join(DISABLED_FEATURES)}")
+
+# The tabs of a context share a process, and are closed too soon for optimized code to pay off.
+FRUGAL_FLAGS = ("--renderer-process-limit=1", "--js-flags=--no-opt --no-maglev --single-threaded")
 
 
 class NodeInMemory(Facade):
@@ -59,7 +69,8 @@ def browser() -> Iterator[Browser]:
     need("browser", chromium is not None, "chromium-headless-shell or chromium on PATH")
     need("browser", STATIC.exists(), "scripts/ui build")
     with sync_playwright() as playwright:
-        yield playwright.chromium.launch(executable_path=chromium, args=CHROMIUM_FLAGS)
+        flags = CHROMIUM_FLAGS + FRUGAL_FLAGS
+        yield playwright.chromium.launch(executable_path=chromium, args=flags)
 
 
 @pytest.fixture(scope="module")
@@ -74,10 +85,11 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
 
 @pytest.fixture
 def new_tab(browser: Browser) -> Iterator[Callable[..., Tab]]:
+    """Open tabs that have a context of their own, with empty caches."""
     tabs: list[Tab] = []
 
     def open_tab(node: NodeProcess, **options: Any) -> Tab:
-        tabs.append(Tab(browser, node, **options))
+        tabs.append(Tab(new_context(browser, node.url, **options), node))
         return tabs[-1]
 
     yield open_tab
@@ -86,14 +98,29 @@ def new_tab(browser: Browser) -> Iterator[Callable[..., Tab]]:
     assert [error for each in tabs for error in each.errors] == []
 
 
-@pytest.fixture
-def tab(new_tab: Callable[..., Tab], node: NodeProcess) -> Tab:
-    return new_tab(node)
+@pytest.fixture(scope="package")
+def warm_context(browser: Browser) -> Iterator[WarmContext]:
+    with closing(WarmContext(browser)) as context:
+        yield context
 
 
 @pytest.fixture
-def memory_tab(new_tab):
-    with closing(NodeInMemory()) as node:
-        tab = new_tab(node)
-        yield tab
-        tab.page.context.close()
+def tab(warm_context: WarmContext, node: NodeProcess) -> Iterator[Tab]:
+    with warm_context.tab(node) as opened:
+        yield opened
+
+
+@pytest.fixture(scope="package")
+def memory_context(browser: Browser) -> Iterator[tuple[WarmContext, int]]:
+    """The nodes in memory share a port, which stays reserved between them, and so a context."""
+    with closing(WarmContext(browser)) as context, socket.socket() as reserved:
+        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reserved.bind(("127.0.0.1", 0))
+        yield context, reserved.getsockname()[1]
+
+
+@pytest.fixture
+def memory_tab(memory_context):
+    context, port = memory_context
+    with closing(NodeInMemory(port=port)) as node, context.tab(node) as opened:
+        yield opened

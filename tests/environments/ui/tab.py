@@ -7,7 +7,16 @@ import shlex
 from typing import Any, Final
 
 from click.testing import CliRunner
-from playwright.sync_api import Browser, ConsoleMessage, Download, Locator, Request, Route, expect
+from playwright.sync_api import (
+    Browser,
+    BrowserContext,
+    ConsoleMessage,
+    Download,
+    Locator,
+    Request,
+    Route,
+    expect,
+)
 
 from jobd.cli.__main__ import cli
 from tests.integration.node_process import NodeProcess
@@ -20,16 +29,20 @@ PHONE: Final[dict[str, Any]] = {
 _MENU_OPENER: Final = "xpath=parent::*[@popover]/preceding-sibling::button"
 
 
+def new_context(browser: Browser, url: str, **options: Any) -> BrowserContext:
+    defaults: dict[str, Any] = {"viewport": {"width": 1280, "height": 800}, "locale": "en-GB"}
+    return browser.new_context(base_url=url, **defaults | options)
+
+
 class Tab:
     """`errors` collects console errors, uncaught exceptions and requests to other sites."""
 
-    def __init__(self, browser: Browser, node: NodeProcess, **options: Any) -> None:
+    def __init__(self, context: BrowserContext, node: NodeProcess) -> None:
         self.node = node
         self._sites = [f"{node.url}/"]
         self.errors: list[str] = []
         self._expected: list[str] = []
-        defaults: dict[str, Any] = {"viewport": {"width": 1280, "height": 800}, "locale": "en-GB"}
-        self.page = browser.new_context(base_url=node.url, **defaults | options).new_page()
+        self.page = context.new_page()
         self.page.on("console", self._logged)
         self.page.on("pageerror", lambda error: self.errors.append(str(error)))
         self.page.on("request", self._requested)

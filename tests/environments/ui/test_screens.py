@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from urllib.parse import urlsplit
 
 import pytest
@@ -201,6 +201,7 @@ def test_the_check_finds_a_nameless_button_and_faint_text(tab: Tab) -> None:
     assert found == ["button-name", "color-contrast", "color-contrast"]
 
 
-def test_the_first_load_is_small(tab: Tab) -> None:
+def test_the_first_load_is_small(node: NodeProcess, new_tab: Callable[..., Tab]) -> None:
+    tab = new_tab(node)
     tab.log_in()
     assert 50_000 < tab.page.evaluate(BYTES_LOADED) <= FIRST_LOAD_BYTES

@@ -28,10 +28,10 @@ class Answer(NamedTuple):
 class Facade(NodeThread):
     """`ask` sends one request."""
 
-    def __init__(self, **options: Any) -> None:
+    def __init__(self, *, port: int = 0, **options: Any) -> None:
         super().__init__()
         self._options = options
-        self.serve(0)
+        self.serve(port)
 
     @property
     def url(self) -> str:
