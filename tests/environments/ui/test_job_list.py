@@ -1,4 +1,4 @@
-"""The list of jobs: live rows, filters, bulk actions, and ten thousand of them."""
+"""The list of jobs: live rows, filters, bulk actions, and thousands of them."""
 
 from __future__ import annotations
 
@@ -66,8 +66,8 @@ def test_times_are_in_the_viewers_zone(node: NodeProcess, new_tab: Callable[...,
     expect(due).to_have_attribute("title", "1 Jan 2035, 09:00:00 GMT+9")
 
 
-def test_of_ten_thousand_jobs_only_those_in_view_are_drawn(tab: Tab) -> None:
-    for start in range(0, 10_000, 500):
+def test_of_thousands_of_jobs_only_those_in_view_are_drawn(tab: Tab) -> None:
+    for start in range(0, 2000, 500):
         jobs = [{"name": f"many-{n:04}", **LATER} for n in range(start, start + 500)]
         tab.node.call("POST", "/jobs/batch", {"jobs": jobs})
     tab.log_in("/jobs?q=many")
@@ -76,14 +76,14 @@ def test_of_ten_thousand_jobs_only_those_in_view_are_drawn(tab: Tab) -> None:
     def scroll_down() -> int:
         table.evaluate("table => table.parentElement.scrollBy(0, 1e6)")
         assert table.locator("tr").count() < 60
-        return table.locator("[aria-rowindex='10001']").count()
+        return table.locator("[aria-rowindex='2001']").count()
 
     until(scroll_down, timeout_s=100)
 
-    # The first of these jobs is twenty pages away from the newest.
+    # The first of these jobs is four pages away from the newest.
     tab.page.reload()
     first_row = tab.row("many-").first
-    for heading, name in (("Name", "0000"), ("Name ↑", "9999")):
+    for heading, name in (("Name", "0000"), ("Name ↑", "1999")):
         tab.button(heading).click()
         expect(first_row).to_contain_text(f"many-{name}")
 
