@@ -22,7 +22,7 @@ pytest_plugins = ["tests.support.quick_stage", "tests.support.costliest_files"]
 os.environ["DOCKER_HOST"] = "unix:///none"  # a test that wants an engine starts its own
 # These folders keep large installations in your cache from one run to the next.
 _INSTALLING = {"bench", "environments"}
-_FORKING = {"pools", "ui"}  # among the environments
+_FORKING = {"pools", "ui", "upgrade"}  # among the environments; an `Installation` is never forked
 
 # A shell starts background commands with these signals ignored, and so does nohup. The processes
 # that tests start would inherit that, whereas a handler is reset to the default for them.

@@ -25,7 +25,7 @@ from tests.integration.job_files.conftest import succeeded, upload
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
 from tests.integration.storage.released_data import ALLOWED, fill
-from tests.support.jobctl import MODULE, Jobctl
+from tests.support.jobctl import Jobctl
 
 # Each reason lists the places that it explains. `+` marks a new item, and `-` a missing one.
 ALWAYS = {
@@ -109,7 +109,7 @@ class Site:
         return node
 
     def at(self, node):
-        return Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, self.place, MODULE)
+        return Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, self.place)
 
     def sending(self, name):
         """Return the keys of a job whose code no node has run yet."""
@@ -192,7 +192,8 @@ class Site:
             "backup", "create", "backups", "--without-files", code=0
         ).text.strip()
         port = next(word for word in self.cloud._args if word.startswith("--cluster="))
-        new = self._own(NodeProcess(self.place / "new", port))
+        new = NodeProcess(self.place / "new", port)
+        self.stack.callback(new.end)
         new.environment["JOBD_CFG_HTTP__PUBLIC"] = self.cloud.environment["JOBD_CFG_HTTP__PUBLIC"]
         ran = self.at(new)("backup", "restore", "--hold", backup, stdin=self.key.encode(), code=0)
         assert "are missing" not in ran.err

@@ -14,6 +14,7 @@ from actors.model.codec import SCHEMA
 from tests.cluster.checks import check_all
 from tests.cluster.clients import Clients
 from tests.cluster.cluster import DEFAULTS, Cluster
+from tests.cluster.network import Direct
 from tests.cluster.trace import Trace
 from tests.docs.pages import ROOT
 from tests.environments.upgrade.releases import COMMITS, Installation, checkout_of
@@ -24,13 +25,13 @@ from tests.support.jobctl import Jobctl
 
 # Each job prints a line, waits for the gate, prints another line, and has the output 7.
 COMMAND = """
-echo before; until test -e "$GATE"; do sleep 0.1; done; echo after; echo 7 > "$JOBD_OUTPUT"
+echo before; until test -e "$GATE"; do sleep 0.5; done; echo after; echo 7 > "$JOBD_OUTPUT"
 """
 SCRIPT = """
 export async function run(ctx) {
   ctx.log("before");
   while ((await fetch(ctx.input, { method: "POST", body: "?" })).status !== 204)
-    await new Promise((done) => setTimeout(done, 200));
+    await new Promise((done) => setTimeout(done, 1000));
   ctx.log("after");
   return 7;
 }
@@ -40,7 +41,7 @@ import os, time
 def run():
     print("before", flush=True)
     while not os.path.exists(os.environ["GATE"]):
-        time.sleep(0.1)
+        time.sleep(0.5)
     print("after")
     return 7
 """
@@ -69,10 +70,10 @@ class PatientClients(Clients):
 
     @contextmanager
     def busy(self):
-        """Triple the load while a node leaves and returns."""
-        self._pace *= 3
+        """Raise the load while a node leaves and returns."""
+        self._pace *= 6
         yield
-        self._pace /= 3
+        self._pace /= 6
 
 
 class Upgrade:
@@ -81,7 +82,7 @@ class Upgrade:
     def __init__(self, version, place, receiver):
         self.version, self.release, self.receiver = version, checkout_of(version), receiver
         places = (place / f"n{number}" for number in (1, 2, 3))
-        self.cluster = Cluster(places, "--slots=8", environment=SETTINGS)
+        self.cluster = Cluster(places, "--slots=8", environment=SETTINGS, network=Direct())
         self.nodes = self.cluster.nodes
         self.installations = {}
         for node in self.nodes:
@@ -116,8 +117,12 @@ class Upgrade:
             assert "".join(each["text"] for each in node.logs(job)).split() == ["before", "after"]
 
     def replace(self, node):
+        """Only the first node has jobs that outlive it, so the others can return as forks."""
         node.stop()
         self.installations[node].install(ROOT)
+        if node is not self.nodes[0]:
+            node.prefix = ()
+            del node.environment["PYTHONSAFEPATH"]
         node.launch()
         until(node.ready, 120)
 
@@ -177,7 +182,7 @@ def test_a_cluster_keeps_working_and_loses_nothing(upgrade, tmp_path):
     step = {"type": "command", "cmd": "true"}
     first.call("PUT", "/pipelines/p", {"name": "p", "jobs": {"a": step}})
     trace, ledger = Trace(), tmp_path / "ledger"
-    clients = PatientClients(cluster, trace, ledger, pace=0.1).start()
+    clients = PatientClients(cluster, trace, ledger, pace=0.05).start()
     waiting = upgrade.start_jobs(first, waiting=True)
     held = supervisors(first)
 

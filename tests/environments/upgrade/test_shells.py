@@ -7,7 +7,7 @@ import pytest
 from tests.docs.pages import ROOT
 from tests.environments.upgrade.releases import Installation, checkout_of
 from tests.integration.node_process import NodeProcess, until
-from tests.support.jobctl import MODULE, Laptop
+from tests.support.jobctl import Laptop
 
 
 @pytest.mark.timeout(900)  # it may have to install the release first
@@ -18,7 +18,7 @@ def test_first_the_node_and_then_its_supervisor_is_too_old(tmp_path):
 
     def errors():
         commands = (("job", "exec", job), ("run", "--interactive"))
-        ran = [Laptop(node, tmp_path, MODULE)(*each, "--", "true", stdin=b"") for each in commands]
+        ran = [Laptop(node, tmp_path)(*each, "--", "true", stdin=b"") for each in commands]
         assert all(each.code for each in ran), ran
         return [each.err for each in ran]
 
@@ -30,7 +30,7 @@ def test_first_the_node_and_then_its_supervisor_is_too_old(tmp_path):
         installation.install(ROOT)
         node.start()
         until(lambda: node.call("GET", "/cluster")["level"] >= 6)
-        laptop = Laptop(node, tmp_path, MODULE)
+        laptop = Laptop(node, tmp_path)
         assert "an earlier release" in laptop("job", "exec", job, "--", "true", stdin=b"").err
         laptop("run", "--interactive", "--", "true", stdin=b"", code=0)
         node.call("POST", f"/jobs/{job}/cancel")
