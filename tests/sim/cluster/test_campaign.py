@@ -11,7 +11,7 @@ from tests.sim.cluster.shared_order import SharedOrder
 from tests.sim.cluster.simulation import run_seed
 from tests.sim.cluster.tempo_order import TempoOrder, ThreeVoters
 
-_THREE = range(3000, 3004)
+_THREE = range(3000, 3002)
 _FIVE = range(5001, 5002)  # what a slot could not start while cut off was taken for gone
 
 

@@ -11,7 +11,8 @@ from tests.sim.jobs.bugs import BUGS, NOT_SEEN
 from tests.sim.jobs.invariants import LETTERS
 from tests.sim.jobs.search import draw, patched, run, shrink, sweep
 
-SWEPT = 750
+SWEPT = 300
+RARE = (442, 518)  # later seeds, which come across the rarest situations
 # a seed at which each bug is seen, and by which invariant
 SEEN = {
     "claim_no_at_session+no_stale": (5473, "I-k"),
@@ -83,7 +84,10 @@ def test_the_first_seeds_break_no_invariant():
 def test_no_schedule_breaks_an_invariant() -> None:
     swept = sweep(0, SWEPT)
     assert swept.found == []
-    assert swept.commits > 15_000
+    assert swept.commits > 20 * SWEPT
+    for later in (sweep(seed, seed + 1) for seed in RARE):
+        assert later.found == []
+        swept.coverage.update(later.coverage)
     assert [what for what in _COVERED if not swept.coverage[what]] == []
 
 

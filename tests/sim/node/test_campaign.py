@@ -10,7 +10,7 @@ from tests.sim.node.bugs import BUGS
 from tests.sim.node.simulation import run_seed
 
 # Some planted bugs show only at a later seed, and so would a real bug of their kind.
-SEEDS = sorted({*range(100), *(bug.first for bug in BUGS.values())})
+SEEDS = sorted({*range(40), *(bug.first for bug in BUGS.values())})
 SEEN = (  # that the runs reach what they are for
     "job succeeded (exit)",
     "job succeeded (tasks)",

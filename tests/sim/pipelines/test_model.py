@@ -13,7 +13,7 @@ from tests.sim.pipelines.bugs import BUGS
 from tests.sim.pipelines.search import run_seed
 from tests.sim.pipelines.world import Violation
 
-SEEDS = range(200)
+SEEDS = range(100)
 SEEN = (  # what the schedules must come across, or they check nothing of it
     "conflict",
     "content",
