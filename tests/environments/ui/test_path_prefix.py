@@ -8,6 +8,7 @@ import pytest
 from aiohttp import ClientSession, web
 from playwright.sync_api import expect
 
+from jobd.http.connections import note_arrival
 from tests.environments.ui.conftest import NodeInMemory
 
 PREFIX = "/tools/jobd"
@@ -18,6 +19,7 @@ def proxied(new_tab):
     """Return a tab on a proxy that strips the prefix, and that refuses every other path."""
 
     async def forward(request):
+        note_arrival(request)  # or the listener would cut off a stream, as a request that is late
         url = node.url + request.raw_path.removeprefix(PREFIX)
         sent = {"headers": request.headers, "data": await request.read() or None}
         async with (
