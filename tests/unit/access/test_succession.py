@@ -213,6 +213,22 @@ def test_an_app_and_its_calls_survive_the_replacement_of_both_tokens():
             assert node.principal(node.token_of(job_id)).scopes == ("read", "run", "write")
 
 
+def test_the_idempotency_keys_of_a_narrow_token_pass_only_to_its_successor():
+    @play
+    async def _(node):
+        async def call(token):
+            body = {"idempotency_key": "order-17"}
+            made = await node.ask("call_function", body, principal=token, name="a", function="f")
+            return made.value.id
+
+        await node.ask("put_app", APP, principal=await node.token("admin"), name="a")
+        old, new, stranger = [await node.token(only=["app/a"]) for _ in range(3)]
+        first = await call(old)
+        await node.retire(old, new)
+        assert await call(new) == first
+        assert await call(stranger) != first
+
+
 def _names_token(info):
     if isinstance(info, msgspec.inspect.StructType):
         return any(f.name in ("principal", "caller") or _names_token(f.type) for f in info.fields)

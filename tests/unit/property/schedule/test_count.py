@@ -13,8 +13,7 @@ from actors.core.recurrence.times import nominal_times
 from actors.core.recurrence.zone import stretch_at
 from actors.model.recurrence import Dst, Recurrence
 from tests.support.properties import examples, given
-
-pytestmark = pytest.mark.slow
+from tests.unit.schedule.scheduled import at
 
 DAY_MS = 86_400_000
 ZONES = ["UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Asia/Kolkata"]
@@ -27,6 +26,16 @@ EXPRESSIONS = st.tuples(
 ).map(lambda parts: f"{parts[0]} {parts[1]} {parts[2].format(parts[3])}")
 
 
+@pytest.mark.parametrize(
+    ("days", "count"), [("L * *", 2), ("15W * *", 3), ("* * 5#2", 3), ("* * friL", 2)]
+)
+def test_of_days_that_depend_on_the_month(days: str, count: int) -> None:
+    recurrence = Recurrence(cron=(f"0 9 {days}",))
+    after_ms, until_ms = at("2027-01-01T00:00:00Z"), at("2027-03-20T00:00:00Z")
+    assert count_times(recurrence, "x", after_ms, until_ms) == count
+
+
+@pytest.mark.slow
 @examples(150)
 @given(
     cron=st.lists(EXPRESSIONS, min_size=1, max_size=3),
@@ -49,6 +58,7 @@ def test_around_a_change_of_the_clock(
     assert count_times(recurrence, "x", after_ms, until_ms) == len(list(each))
 
 
+@pytest.mark.slow
 @given(st.integers(1, 10**6), st.integers(0, 10**7), st.integers(0, 10**7), st.integers(0, 10**7))
 def test_of_an_interval(every_ms: int, anchor_ms: int, after_ms: int, span_ms: int) -> None:
     recurrence = Recurrence(every_ms=every_ms * 1000, anchor_ms=anchor_ms)
