@@ -65,6 +65,10 @@ class _Finder:
         if kind == "job":
             return Target(kind, self._job(name), name)
         if kind == "run":
+            is_name = name and "/" not in name and not is_id(name)
+            is_repeat = is_name and self._ended and not self._resume
+            if is_repeat and (found := peek(self._session.client, "pipeline", name)):
+                self._to_repeat("pipeline", found)
             return Target(kind, self._run(name))
         if kind == "broadcast":
             return Target(kind, _broadcast_id(self._session, name, is_open=self._ended is False))
@@ -96,8 +100,16 @@ class _Finder:
         for noun in ("schedule", "trigger") if text and not is_id(text) else ():
             found = peek(self._session.client, noun, text)
             if found and (found["starts"] == "job" or found.get("manual")):
-                jobs = Started(self._session.current, noun, found).newest_first(ended=True)
-                return next((self._chosen("job", job["id"], text) for job in jobs), "")
+                job_id = self._to_repeat(noun, found)
+                return job_id and self._chosen("job", job_id, text)
+        return ""
+
+    def _to_repeat(self, noun: str, definition: dict[str, Any]) -> str:
+        """Return a definition's newest finished work, or "". Raises Failure (T4)."""
+        started = Started(self._session.current, noun, definition)
+        for newest in started.newest_first(ended=True):
+            _check_repeat(f"{noun}/{definition['name']}", started, newest)
+            return str(newest["id"])
         return ""
 
     def _run(self, text: str) -> str:

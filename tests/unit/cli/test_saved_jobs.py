@@ -7,10 +7,12 @@ import pytest
 
 from actors.core.job.run_date import date_of
 from actors.core.schedule.turn import Turn
+from actors.core.store.txn import Txn
 from actors.core.trigger.firing import SearchResult, fire
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.event import Event
+from actors.model.health import HealthFinding, HealthRecord, SeparateFailure
 from jobd.cli.base.client import Client as CommandClient
 from jobd.cli.base.health_columns import readable
 from jobd.client import Client
@@ -133,6 +135,17 @@ def test_latest_keeps_the_date_of_a_backfilled_day(jobctl, served):
     new = started(jobctl, "retry", "schedule/ship", "--latest")
     assert date_of(state, state.get(keys.job(new)).noun) == "2024-01-01"
     assert spec_of(served, new)["argv"] == ["echo", "new"]
+
+
+def test_a_name_repeats_no_good_day_instead_of_a_failed_day(jobctl, served):
+    save(served)
+    bad = failed(served, started(jobctl, "trigger", "run", "ship"))
+    served.node.clock.time_ms += 1000
+    served.do(served.node.run, started(jobctl, "trigger", "run", "ship"))
+    day = SeparateFailure(HealthFinding("failed", 1, "exit code 3", keys.job(bad)), "12-29", 1)
+    health = keys.health(keys.trigger("ship")), encode(HealthRecord(separate=(day,)))
+    served.do(served.node.commit, Txn((), (health,)))
+    assert f"job/{bad}  failed for 12-29" in jobctl("retry", "ship", code=64).err
 
 
 def test_a_saved_jobs_name_means_its_newest_job_and_its_runs_are_counted(jobctl, served):

@@ -187,7 +187,8 @@ def test_a_name_repeats_the_newest_finished_work(served, jobctl):
     assert served.api("GET", f"/jobs/{made(jobctl('retry', 'a'))}").json["retry_of"] == job
 
 
-def test_a_retry_repeats_no_success_instead_of_an_earlier_failure(served, jobctl):
+@pytest.mark.parametrize("name", ["pipeline/demo", "demo"])
+def test_a_retry_repeats_no_success_instead_of_an_earlier_failure(served, jobctl, name):
     put(served, DEMO)
     bad = trigger(served)
     end(served, bad, "one", good=False)
@@ -199,7 +200,7 @@ def test_a_retry_repeats_no_success_instead_of_an_earlier_failure(served, jobctl
     )
     health = keys.health(keys.pipeline("demo")), encode(HealthRecord(separate=(failure,)))
     served.do(served.node.commit, Txn((), (health,)))
-    refused = jobctl("retry", "pipeline/demo")
+    refused = jobctl("retry", name)
     assert (refused.code, f"run/{bad}" in refused.err, good in refused.err) == (64, True, True)
     assert len(served.api("GET", "/runs").json["items"]) == 2
 
