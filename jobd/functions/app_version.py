@@ -146,7 +146,7 @@ class Version:
 
         `trial` is an expression that each check evaluates. Raises JobFailed.
         """
-        if left_out := left_out_of(each.keys() for each in self._specs):
+        if left_out := left_out_of([each.keys() for each in self._specs]):
             self._say(left_out)
         client, app = self._client, self._app
         bases = [msgspec.json.decode(text) for text in self._bases]
