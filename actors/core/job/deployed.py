@@ -71,10 +71,11 @@ def _parsed(_digest: str) -> _Parsed:
     return _Parsed()
 
 
-def find_app(view: View, name: str) -> Entry[App]:
+def find_app(view: View, name: str, *, suggests: bool = True) -> Entry[App]:
     """Return the record of an app. Raises NotFound."""
     if (entry := view.get(keys.app(name))) is None:
-        raise NotFound(unknown(view, "app", name), remedy="Deploy it with `jobctl app deploy`.")
+        message = unknown(view, "app", name, suggests=suggests)
+        raise NotFound(message, remedy="Deploy it with `jobctl app deploy`.")
     return entry
 
 
@@ -110,7 +111,7 @@ def read_spec(code: AppCode, function: str, index: int, *, is_stored: bool) -> J
 
 def find_function(view: View, call: AppCall) -> Deployed:
     """Return the function that a call names. Raises NotFound, and InvalidInput for its queue."""
-    entry = find_app(view, call.app)
+    entry = find_app(view, call.app, suggests=False)  # a narrow token may not see other apps
     return _function_in(view, entry, entry.noun, call)
 
 

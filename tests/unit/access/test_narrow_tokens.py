@@ -178,6 +178,11 @@ def test_a_grant_follows_the_name_of_a_pipeline(shop):
     assert spec == {"name": "embed", "inputs": INPUTS}
 
 
+def test_a_call_of_a_missing_app_names_no_other_app(shop):
+    answer = shop.api("POST", "/apps/sites/functions/site", {}, token=shop.mint("app/sites"))
+    assert (answer.status, answer.json["detail"]) == (404, "there is no app sites")
+
+
 def test_a_new_token_of_the_same_name_inherits_nothing(shop):
     key = {"headers": {"Idempotency-Key": "order-7"}}
     run_id = shop.trigger(shop.narrow, **key)
