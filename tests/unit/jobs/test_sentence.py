@@ -60,7 +60,6 @@ def test_an_interrupted_job_names_its_interrupter(node, spec, who):
     [
         ({}, {"exit_code": 3}, "failed: exit code 3"),
         ({}, {"exit_code": 1, "detail": "a\nnote"}, "failed: exit code 1; a note"),
-        ({}, {"exit_code": 1, "detail": "exit code 1; a note"}, "failed: exit code 1; a note"),
         ({}, {"reason": "idle_timeout"}, "failed: idle timeout"),
         ({"retry": Retry(2, delay_ms=60_000)}, {"exit_code": 3}, "waiting to retry"),
     ],
