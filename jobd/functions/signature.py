@@ -39,7 +39,10 @@ class Signature:
     def __init__(self, function: Callable[..., Any]) -> None:
         self._name = function.__name__
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-            raise TypeError(f"{self._name} can't be a job, because it yields; return a list")
+            raise TypeError(
+                f"{self._name} can't be a job, because it yields; return a list. To stream a "
+                "response, run your own HTTP server with a `serve` trigger"
+            )
         self._annotated = Annotations(function)
         self._signature = self._annotated.signature
         for name, parameter in self._signature.parameters.items():

@@ -18,7 +18,8 @@ def public_methods(cls: type, instance: object) -> dict[str, Callable[..., Any]]
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             raise TypeError(
                 f"{cls.__name__}.{name} can't be served, because it yields; return a list, or "
-                "begin its name with an underscore"
+                "begin its name with an underscore. To stream a response, run your own HTTP server "
+                "with a `serve` trigger"
             )
         if inspect.isfunction(function) and hasattr(member, "__get__"):
             found[name] = member.__get__(instance, cls)

@@ -95,7 +95,7 @@ def add_run(group: click.Group, verb: str, text: str) -> None:
                 if end.code and kind == "job" and found and sent_paths(found["spec"] or {}):
                     note(
                         f"jobctl: the {noun} keeps the files that were sent when you saved it",
-                        "  To send your changes, repeat its `jobctl job create` or `jobctl apply`.",
+                        "  If you have edited them, repeat its `jobctl job create` or `apply`.",
                     )
                 raise
 
