@@ -23,6 +23,7 @@ _METRICS = {
 
 
 @pytest.mark.quick
+@pytest.mark.timeout(600)
 def test_every_node_answers_and_a_broadcast_outlives_its_coordinator(tmp_path: Path) -> None:
     places = [tmp_path / f"n{number}" for number in (1, 2, 3)]
     with running(places, environment=DEFAULTS, network=Direct()) as cluster:
