@@ -1,6 +1,8 @@
 """The part of `jobctl app deploy` that runs in the project's own Python, which can import the app.
 
-python -m jobd.deploy_command MODULE[:NAME] [--prune] [--now]
+python -m jobd.deploy_command MODULE[:NAME] [--prune] [--now] [--advice TEXT]
+
+TEXT is printed if an import fails.
 """
 
 from __future__ import annotations
@@ -50,6 +52,7 @@ def deploy(target: str, *, prune: bool, now: bool) -> None:
 
 
 if __name__ == "__main__":
+    advice = sys.argv[-1:] if "--advice" in sys.argv[2:] else []
     try:
         deploy(sys.argv[1], prune="--prune" in sys.argv[2:], now="--now" in sys.argv[2:])
     except JobFailed as failed:
@@ -63,8 +66,10 @@ if __name__ == "__main__":
         sys.exit("\n".join(["Error: the app is invalid", *places, error.remedy]).strip())
     except JobdError as error:
         sys.exit(f"Error: {error.message}\n{error.remedy}".strip())
-    except ModuleNotFoundError as error:
-        traceback.print_exception(error, limit=-1)
-        sys.exit(_MISSING.format(python=sys.executable, module=error.name))
+    except ImportError as error:
+        is_missing = isinstance(error, ModuleNotFoundError)
+        traceback.print_exception(error, limit=-1 if is_missing else None)
+        lines = [_MISSING.format(python=sys.executable, module=error.name)] if is_missing else []
+        sys.exit("\n".join(lines + advice) or 1)
     except KeyboardInterrupt:
         sys.exit(130)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -11,6 +12,7 @@ from typing import Final
 
 import click
 
+import jobd
 from actors.errors import Conflict
 from jobd.cli.base.complete import APP
 from jobd.cli.base.output import note
@@ -61,23 +63,51 @@ def deploy(session: Session, target: str, prune: bool, now: bool) -> None:
         variables.pop(f"JOBD_{name.upper()}", None)
     variables |= {f"JOBD_{name.upper()}": value for name, value in given.items()}
     flags = [flag for flag, is_set in (("--prune", prune), ("--now", now)) if is_set]
-    command = [_python(), "-m", "jobd.deploy_command", target, *flags]
+    python, passed_over = _python()
+    advice = ["--advice", _repair(passed_over)] if passed_over else []
+    command = [python, "-m", "jobd.deploy_command", target, *flags, *advice]
     raise SystemExit(subprocess.call(command, env=variables))  # noqa: S603
 
 
-def _python() -> str:
-    """Return the project's Python if it has JobD, and otherwise that of jobctl."""
+def _python() -> tuple[str, Path | None]:
+    """Return the project's Python if it has JobD, and otherwise that of jobctl.
+
+    The second value is the Python of the user's environment, if it was passed over.
+    """
     folder = Path(os.environ.get("VIRTUAL_ENV") or ".venv")
+    conda = os.environ.get("CONDA_PREFIX") or folder
     pythons = [folder / "bin/python", folder / "Scripts/python.exe"]
     is_in_project = Path(sys.prefix).parent == Path.cwd()
     if not is_in_project and (on_path := shutil.which("python")):  # as in a Conda environment
         pythons.append(Path(on_path))
+    passed_over = None
     for python in filter(Path.exists, pythons):
         probe = [str(python), "-c", "import jobd.deploy_command"]
         is_own = python.absolute() == Path(sys.executable)  # the probe takes most of a second
         if is_own or not subprocess.call(probe, stderr=subprocess.DEVNULL):  # noqa: S603
-            return str(python)
-    return sys.executable
+            return str(python), passed_over
+        if python.is_relative_to(folder) or python.is_relative_to(conda):
+            passed_over = passed_over or python
+    return sys.executable, passed_over
+
+
+def _repair(python: Path) -> str:
+    """Return the advice for an environment that lacks JobD, with the commands that install it."""
+    from jobd.release.installed import own_release
+
+    named, checkout = shlex.quote(str(python)), Path(jobd.__file__).parents[1]
+    has_pip = any(python.parent.glob("pip*"))
+    install = f"{named} -m pip install" if has_pip else f"uv pip install --python {named}"
+    lines = [f"{python} can't import JobD, so jobctl used another Python. To install JobD, run:"]
+    if release := own_release():  # unpacked outside the project's code, which a deploy sends
+        archive = shlex.quote(str(release.archive))
+        wheels = shlex.quote(str(python.parents[1] / f"jobd-{release.version}"))
+        lines += [f"{named} -m zipfile -e {archive} {wheels}", f"{install} {wheels}/*.whl"]
+    elif (checkout / "pyproject.toml").exists():
+        lines.append(f"{install} {shlex.quote(str(checkout))}")
+    else:
+        lines.append(f"{install} JOBD_WHEEL_OR_CHECKOUT")
+    return "\n  ".join(lines)
 
 
 @app.command("rollback")

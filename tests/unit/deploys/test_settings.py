@@ -74,9 +74,9 @@ def test_a_deploy_imports_the_app_in_the_python_on_the_path(tmp_path, monkeypatc
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("VIRTUAL_ENV", raising=False)
     monkeypatch.setenv("PATH", str(tmp_path))
-    assert _python() == str(python)
+    assert _python()[0] == str(python)
     python.write_text("#!/bin/sh\nexit 1")  # it lacks JobD
-    assert _python() == sys.executable
+    assert _python()[0] == sys.executable
     monkeypatch.setattr(sys, "executable", str(python))
     python.write_text(f"#!/bin/sh\n: > {tmp_path}/probed")
-    assert _python() == str(python) and not (tmp_path / "probed").exists()
+    assert _python()[0] == str(python) and not (tmp_path / "probed").exists()
