@@ -19,6 +19,7 @@ from jobd.files.project import code_folder
 from jobd.functions.app import App
 from jobd.functions.app_version import DeployOptions
 from jobd.functions.failure import JobFailed
+from jobd.functions.server import is_lone_server
 
 _MISSING: Final = (
     "Error: a deploy imports your app on this machine, but {python} can't find {module}\n"
@@ -42,6 +43,14 @@ def deploy(target: str, *, prune: bool, now: bool) -> None:
         deploy_backend(name or "default", DeployOptions(prune=prune, now=now))
         return
     apps = {key: each for key, each in vars(module).items() if type(each) is App}
+    warm = [key for key, each in vars(module).items() if is_lone_server(each)]
+    if name in warm or (warm and not apps):
+        name = name if name in warm else warm[0]
+        raise InvalidInput(
+            f"{name} is a warm class that belongs to no jobd.App",
+            remedy=f"Call `{name}.deploy(check=True)` in Python. Or declare the class with "
+            "`@app.server` instead of `@jobd.server`, and deploy that app.",
+        )
     if not (app := apps.get(name or (min(apps) if len(apps) == 1 else ""))):
         raise InvalidInput(
             f"{path} has no jobd.App named {name}" if name else f"{path} has {len(apps)} apps",

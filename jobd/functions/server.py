@@ -137,6 +137,12 @@ def declaration_of(cls: type) -> tuple[type, LoadedModule, dict[str, Any]]:
     return current, declared.loaded, app.as_stored(current, declared.keys) if app else declared.keys
 
 
+def is_lone_server(value: object) -> bool:
+    """Return whether a value is a server's class that belongs to no app."""
+    declared = vars(value).get(_DECLARED) if issubclass(type(value), type) else None
+    return declared is not None and APP not in declared.keys
+
+
 def _current(cls: type) -> type:
     """Return a class or, if its module has been reloaded, the class in its place."""
     old = _declared(cls)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from actors.core.python.call_lines import NARROW_HEADER
-from actors.core.spec.job_types.python import PYTHON
+from actors.core.spec.job_types.python import is_warm_class
 from actors.core.store.view import View
 from actors.model import keys
 from jobd.tunnel.ends import End
@@ -13,7 +13,7 @@ from jobd.tunnel.messages import Message
 def for_narrow_token(view: View, attempt: str, end: End) -> End:
     """Return the end through which a narrow token talks to a server's attempt."""
     spec = view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-    if spec is None or spec.noun.type != PYTHON.name or PYTHON.keys_of(spec.noun).methods is None:
+    if spec is None or not is_warm_class(spec.noun):
         return end
     return _Marked(end)
 

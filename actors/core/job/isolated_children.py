@@ -21,7 +21,7 @@ from actors.core.job.deployed import find_function
 from actors.core.job.priority import URGENT
 from actors.core.job.work import Work, load_job
 from actors.core.python.app_name import APP
-from actors.core.spec.job_types.python import PYTHON
+from actors.core.spec.job_types.python import is_warm_class
 from actors.core.store.view import View
 from actors.core.supervisor.isolation import PROCESS_TYPES
 from actors.errors import Forbidden
@@ -59,9 +59,8 @@ def as_isolated_child(view: View, spec: JobSpec, parent_id: str) -> JobSpec:
 
 def may_call_server(view: View, job_id: str, server: JobSpec) -> bool:
     """Return whether an isolated job may call the server that has this template (C6)."""
-    is_class = server.type == PYTHON.name and PYTHON.keys_of(server).methods is not None
     app = server.labels.get(APP)
-    return bool(is_class and server.isolated and app and app == _app_of(view, job_id))
+    return bool(is_warm_class(server) and server.isolated and app and app == _app_of(view, job_id))
 
 
 def _app_of(view: View, job_id: str) -> str | None:

@@ -9,6 +9,7 @@ from actors.core.cluster.node_names import name_of
 from actors.core.job.failure_text import failure_text
 from actors.core.server.chance import NO_CHANCE
 from actors.core.server.status import Server, node_of, state_of
+from actors.core.spec.job_types.python import is_warm_class
 from actors.core.spec.quantity import duration_text
 from actors.core.store.view import View
 from actors.model import keys
@@ -123,7 +124,11 @@ def too_late(view: View, server: Server, why: Explanation, problem: str) -> Refu
         details[:0] = [reason["message"] for reason in reasons if reason["code"] not in _PUBLIC]
     waited = duration_text(server.source.wait_ms)
     message = f"the server {server.name} was not ready within {waited}"
-    remedy = f"Try again, or raise `trigger.serve.wait`. {_ask(server)}"
+    key = "`trigger.serve.wait`"
+    if is_warm_class(server.template):
+        key = f"`wait` in the class's decorator ({key} in a spec)"
+    first = "A first start takes longer if it installs packages. " if state == "starting" else ""
+    remedy = f"{first}Try again, or raise {key}. {_ask(server)}"
     detail = "; ".join(filter(None, details))
     return Refusal(f"{message}: {cause}" if cause else message, detail, remedy)
 

@@ -65,7 +65,7 @@ class Request:
 
     def __init__(self, name: str, takes_s: float, began_s: float) -> None:
         self.name, self.takes_s, self.began_s = name, takes_s, began_s
-        self.result = self.job_id = ""
+        self.result = self.remedy = self.job_id = ""
         self.waited_s = 0.0
         self.tries = 0
 
@@ -153,7 +153,7 @@ class ServerCluster(Simulation):
         request.waited_s = self.now_s - request.began_s
         need(error is None or isinstance(error, JobdError), "V-c", f"a request raised {error!r}")
         if error is not None:
-            request.result = error.message
+            request.result, request.remedy = error.message, error.remedy
 
     def _late(self, process: Process, request: Request) -> None:
         if process.machine.process is not process:

@@ -135,7 +135,8 @@ def test_the_idle_clock_starts_at_readiness_and_again_after_a_restart_of_the_nod
     cluster.define(
         "s", msgspec.structs.replace(SOURCE, idle_ms=5_000, wait_ms=1_000), gpu=GpuRequest()
     )
-    assert "still starting" in cluster.finish(cluster.request("s"))[0]
+    assert "still starting" in cluster.finish(request := cluster.request("s"))[0]
+    assert "installs packages. Try again, or raise `trigger.serve.wait`" in request.remedy
     assert cluster.run_until(lambda: cluster.state("s") == "ready", 10)
     cluster.run_for(4)
     cluster.crash(PC, back_s=0.1)

@@ -214,6 +214,14 @@ def test_a_narrow_token_is_told_only_the_reasons_that_are_known_to_be_harmless(s
     assert (HIDDEN in refusal.message, HIDDEN in refusal.detail) == (False, True)
 
 
+def test_the_caller_of_a_late_warm_class_is_told_the_key_of_its_decorator(shop):
+    spec = {"type": "python", "code": "class A: ...", "function": "A", "methods": {}}
+    shop.call("POST", "/jobs", spec | {"name": "a", "trigger": {"serve": {}}})
+    view = shop.node.state
+    refusal = shop.do(lambda: too_late(view, server_named(view, "a"), {"reasons": []}, ""))
+    assert refusal.remedy.startswith("Try again, or raise `wait` in the class's decorator")
+
+
 def test_a_missing_grant_is_audited_as_a_denial(shop):
     answer = shop.api("POST", "/pipelines/payroll/trigger", token=shop.narrow)
     assert "limited to pipeline/embed, trigger/ollama" in answer.json["remedy"]

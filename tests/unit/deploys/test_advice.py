@@ -8,7 +8,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from actors.errors import InvalidInput
 from jobd.cli.jobs.app import _python, _repair
+from jobd.deploy_command import deploy
 from tests.support.jobctl import MODULE, Jobctl
 
 
@@ -51,3 +53,14 @@ def test_an_installed_release_supplies_the_wheel(tmp_path, monkeypatch):
         "  env/bin/python -m zipfile -e '/my jobd/release.zip' env/jobd-1.2.3",
         "  env/bin/python -m pip install env/jobd-1.2.3/*.whl",
     ]
+
+
+@pytest.mark.parametrize("target", ["lone_class:Embedder", "lone_class"])
+def test_a_warm_class_without_an_app_is_told_how_to_deploy(tmp_path, monkeypatch, target):
+    (tmp_path / "lone_class.py").write_text("import jobd\n@jobd.server\nclass Embedder: ...")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    with pytest.raises(InvalidInput, match="Embedder is a warm class") as refused:
+        deploy(target, prune=False, now=False)
+    del sys.modules["lone_class"]
+    assert "`Embedder.deploy(check=True)`" in refused.value.remedy

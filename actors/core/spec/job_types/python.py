@@ -183,3 +183,8 @@ PYTHON: Final = JobType(
     starts_on_demand=True,
     has_token=True,
 )
+
+
+def is_warm_class(spec: JobSpec) -> bool:
+    """Return whether a job serves the methods of a Python class."""
+    return spec.type == PYTHON.name and PYTHON.keys_of(spec).methods is not None
