@@ -27,6 +27,10 @@ def read(serve: Any, program: dict[str, Any] = COMMAND, **more: Any) -> JobSpec:
     return job_from_mapping({"name": "s", "trigger": {"serve": serve}} | program | more, now_ms=0)
 
 
+def test_a_server_can_stay_for_a_year() -> None:
+    assert read({"idle": "365d"}).trigger.serve.idle_ms == 365 * 86_400_000
+
+
 def test_the_defaults() -> None:
     spec = read({})
     assert spec.trigger.serve == ServeSource(0, "/", 600_000, 120_000, 1_800_000, keep_ms=300_000)
