@@ -21,6 +21,7 @@ import click
 
 from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.errors import InvalidInput, InvalidSpec, Problem, TooLarge
+from actors.model.ids import NAME_RE
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note, note_problems, note_warnings
@@ -42,6 +43,12 @@ _TRIGGERS: Final = (
     (("cron", "every", "every_secs", "every_ms"), "schedule"),
     (("event", "webhook", "stream", "serve"), "trigger"),
 )
+# A key that only one kind has in the output of `jobctl get`, and the route of that kind's spec.
+_SOURCES: Final = {
+    "recurrence": "/schedules/{}/source",
+    "emits": "'/triggers/{}/source?with_trigger=true'",
+    "steps": "/pipelines/{}/source",
+}
 _DIVIDER: Final = re.compile(rb"---(?=\s|$)")
 _JSON: Final = re.compile(rb'\s*(\{\s*["}]|\[)')
 
@@ -262,6 +269,11 @@ def is_valid(document: Document, *, warns: bool) -> bool:
         note(f"{document.place}: {e.message}")
         note(f"  {e.remedy}")
         return False
+    if problems and (route := _source_route(document)):
+        note(f"{document.place}: this is the output of `get`, not a spec. To print the spec, run:")
+        note(f"  jobctl api GET {route} | jq -r .source")
+        note("  The UI also shows it, in the tab Definition.")
+        return False
     unplaced = {} if document.line else {"line": 0}
     note_problems(document.file, [each._asdict() | unplaced for each in problems])
     if any(each.path in _BROADCAST_KEYS for each in problems):
@@ -269,6 +281,16 @@ def is_valid(document: Document, *, warns: bool) -> bool:
     if warns:
         note_warnings(document.file, [each._asdict() | unplaced for each in warnings])
     return not problems
+
+
+def _source_route(document: Document) -> str:
+    """Return the route of a definition's spec if the document is its status, and otherwise ""."""
+    with suppress(InvalidSpec, TooLarge):
+        match values_of(document):
+            case {"name": str(name), "revision": _, "spec": _, **rest} if NAME_RE.fullmatch(name):
+                routes = (_SOURCES[key].format(name) for key in _SOURCES if key in rest)
+                return next(routes, "") if str(rest.get("starts", "job")).startswith("job") else ""
+    return ""
 
 
 def findings(document: Document) -> tuple[Sequence[Problem], Sequence[Problem]]:

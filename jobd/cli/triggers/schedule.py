@@ -118,7 +118,11 @@ def upcoming(session: Session, limit: int, form: str) -> None:
 
 
 def show(session: Session, name: str, *, form: str) -> None:
-    """Show a schedule, what it is waiting for, and the results of its recent runs."""
+    """Show a schedule, what it is waiting for, and the results of its recent runs.
+
+    For a spec that `jobctl apply` accepts, open the tab Definition in the UI, or run
+    `jobctl api GET /schedules/NAME/source | jq -r .source`.
+    """
     body = session.client.call(Ops.get_schedule(name))
     if form not in ("table", "wide"):
         print_one(form, body, name=f"schedule/{name}")

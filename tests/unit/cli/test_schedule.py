@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from datetime import datetime
 from pathlib import Path
 
@@ -68,6 +69,30 @@ def test_a_file_is_put_whenever_it_is_applied(tmp_path: Path, jobctl: InProcess)
     assert (shown.code, "+    - 0 3 * * *" in shown.text) == (1, True)
     jobctl("schedule", "put", "nightly", "-f", str(file), code=0)
     jobctl("diff", "-f", str(file), code=0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("kind", "text"),
+    [
+        ("schedule", FILE),
+        ("trigger", "{name: nightly, type: command, cmd: backup, trigger: manual}"),
+        ("pipeline", "{name: nightly, jobs: {a: {type: command, cmd: backup}}}"),
+    ],
+)
+def test_the_output_of_get_leads_to_a_spec_that_can_be_applied(
+    tmp_path: Path, jobctl: InProcess, kind: str, text: str
+) -> None:
+    (file := tmp_path / "nightly.yaml").write_text(text)
+    jobctl("apply", "-f", file, code=0)
+    (copy := tmp_path / "copy.yaml").write_bytes(jobctl(kind, "get", "nightly", "-o", "yaml").out)
+    refused = jobctl("apply", "-f", copy, code=78).err
+    assert "is the output of `get`" in refused and "unknown key" not in refused
+    words = shlex.split(refused.partition("  jobctl ")[2].partition(" | jq -r .source\n")[0])
+    copy.write_text(json.loads(jobctl(*words, code=0).out)["source"])
+    jobctl(kind, "delete", "nightly", code=0)
+    jobctl("apply", "-f", copy, code=0)
+    jobctl("diff", "-f", file, code=0)
 
 
 def test_why_names_what_started_a_job_or_why_there_is_none(jobctl: InProcess) -> None:
