@@ -78,7 +78,7 @@ def _is_accepted(service: Any, message: AppriseMessage, url: str) -> bool:
     text = apprise.NotifyFormat.TEXT  # Apprise escapes it for a service that needs another format
     body = write_alert(
         message.lines,
-        message.log,
+        message.logs,
         message.link,
         most_bytes=service.body_maxlen - len(message.title),
         is_fenced=service.resolve_format(text) == text and not _PLAIN_SCHEMES.match(url),

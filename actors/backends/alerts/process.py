@@ -11,6 +11,7 @@ from http import HTTPStatus
 import msgspec
 
 from actors import limits
+from actors.core.alert.body import QuotedLog
 from actors.core.security.fetch_port import Received
 from actors.core.supervisor.machine_variables import authority_variables
 
@@ -20,7 +21,7 @@ class AppriseMessage(msgspec.Struct, frozen=True, kw_only=True):
 
     title: str
     lines: list[str]
-    log: list[str]
+    logs: list[QuotedLog]
     link: str
     tone: str
     to: tuple[str, ...] = ()

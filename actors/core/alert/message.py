@@ -1,6 +1,6 @@
 """Write the message for an alert's pending deliveries.
 
-Later news about a subject replaces earlier news, but its separate failures add up.
+Later news about a subject replaces earlier news, but its failed jobs add up.
 """
 
 from __future__ import annotations
@@ -55,16 +55,17 @@ class Notice(msgspec.Struct, frozen=True):
 
 
 class AlertMessage(NamedTuple):
-    """`lines` may quote a job. `page` is a path in the UI, and `log` has the job to quote.
+    """`lines` may quote a job. `page` is a path in the UI.
 
-    `pages` has the paths to which single lines link, by their index.
+    `logs` has the jobs to quote, each with its heading. `pages` has the paths to which single lines
+    link, by their index.
     """
 
     title: str
     lines: list[str]
     tone: Literal["info", "success", "failure"] = "info"
     page: str = "/"
-    log: HealthFinding | None = None
+    logs: Sequence[tuple[str, HealthFinding]] = ()
     pages: Mapping[int, str] = {}
 
     def linked_lines(self, origin: str) -> list[str]:
@@ -98,8 +99,12 @@ def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
         for notice in msgspec.convert(delivery.event.data.get("notices", ()), list[Notice]):
             adds_up = notice.news == FAILED
             key, state = (notice.subject, adds_up), latest.get((notice.subject, False))
-            if state and state.news == "recovered" and any(not e.input for e in notice.separate):
+            breaks = notice.news == "broken" or any(not e.input for e in notice.separate)
+            if state and state.news == "recovered" and breaks:
                 del latest[notice.subject, False]
+                if unsent := _unsent_failure(state):
+                    kept = replace(state, news=FAILED, failures=1, separate=(unsent,))
+                    latest[notice.subject, True] = _merged(latest.get((notice.subject, True)), kept)
             latest[key] = _merged(latest.get(key), notice)
             unconfirmed[key] = may_have_arrived(delivery) or (
                 adds_up and unconfirmed.get(key, False)
@@ -121,7 +126,11 @@ def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
         lines,
         "success" if _is_good(first) else "info" if first.news == "waiting" else "failure",
         _page(first) if len(notices) == 1 else "/",
-        None if first.news == "recovered" else first.finding,
+        [
+            (f"The log of {e.name} ({of.job}) ends:" if len(rows) > 1 else "The log ends:", of)
+            for e in notices
+            if (of := e.finding) and of.job
+        ],
         {i: _page_of(work) for i, (_, work) in enumerate(rows) if work and len(rows) > 1},
     )
 
@@ -133,6 +142,13 @@ def _merged(earlier: Notice | None, notice: Notice) -> Notice:
     separate = listed([failure for each in both for failure in each.separate])
     count = sum(each.failures for each in both)
     return replace(notice, finding=separate[0].finding, failures=count, separate=separate)
+
+
+def _unsent_failure(recovery: Notice) -> SeparateFailure | None:
+    """Return the failed run that a recovery has overtaken, if any."""
+    finding = recovery.finding
+    is_run = finding and finding.work and finding.state in ("failed", "expired")
+    return SeparateFailure(finding, "", 1) if finding and is_run else None
 
 
 def _without_repeats(notices: list[Notice]) -> list[Notice]:
@@ -149,10 +165,7 @@ def _without_repeats(notices: list[Notice]) -> list[Notice]:
 def _rows(notice: Notice) -> Iterator[tuple[str, str]]:
     """Yield a notice's lines, each with the work to which it links, if any."""
     if not notice.separate:
-        yield (
-            _line(notice),
-            notice.finding.work if notice.finding and notice.news == "waiting" else "",
-        )
+        yield _line(notice), notice.finding.work if notice.finding else ""
         return
     if notice.is_list:
         shown = len(notice.separate)
@@ -187,7 +200,7 @@ def _headline(notice: Notice) -> str:
     if notice.is_list:
         return f"{kind.capitalize()} {notice.name}: {notice.failures} runs failed"
     if notice.news == "recovered" or notice.finding is None:
-        verb = "has recovered"
+        verb = "failed and has recovered" if _unsent_failure(notice) else "has recovered"
     else:
         state = notice.finding.state
         verb = "is unhealthy" if condition else _VERBS.get(state, state)

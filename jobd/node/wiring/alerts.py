@@ -29,6 +29,7 @@ from jobd.config import Config
 
 _log: Final = logging.getLogger(__name__)
 _LOG_S: Final = 5.0
+_FEWEST_LINES: Final = 3  # of each log, where several share `log_lines`
 
 
 class AlertSender:
@@ -83,11 +84,14 @@ class AlertSender:
     async def _complete(
         self, to: tuple[str, ...], message: AlertMessage, log_lines: int
     ) -> AppriseMessage:
-        origin = self._origin()
+        origin, logs = self._origin(), message.logs[: max(log_lines // _FEWEST_LINES, 1)]
+        tails = await asyncio.gather(
+            *(self._log_tail(of, log_lines // len(logs)) for _, of in logs)
+        )
         return AppriseMessage(
             title=message.title,
             lines=message.linked_lines(origin),
-            log=await self._log_tail(message.log, log_lines),
+            logs=[(heading, tail) for (heading, _), tail in zip(logs, tails, strict=True) if tail],
             link=origin + message.page,
             tone=message.tone,
             to=to,
@@ -101,8 +105,8 @@ class AlertSender:
             return f"https://{public[0]}"
         return f"http://{self._addresses.get('http', http.bind)}"
 
-    async def _log_tail(self, of: HealthFinding | None, count: int) -> list[str]:
-        if of is None or not of.job or not count:
+    async def _log_tail(self, of: HealthFinding, count: int) -> list[str]:
+        if not count:
             return []
         try:
             async with asyncio.timeout(_LOG_S):

@@ -23,7 +23,12 @@ pytestmark = pytest.mark.usefixtures("forked_helpers")
 
 def message(title: str, to: tuple[str, ...] = ()) -> AppriseMessage:
     return AppriseMessage(
-        title=title, lines=["cause"], log=["``` @all"], link="link", tone="failure", to=to
+        title=title,
+        lines=["cause"],
+        logs=[("Log:", ["``` @all"])],
+        link="link",
+        tone="failure",
+        to=to,
     )
 
 

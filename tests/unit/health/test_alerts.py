@@ -18,6 +18,7 @@ from actors.model.health import HealthFinding, HealthRecord
 from tests.unit.health.watched import Alerted
 
 BROKEN, RECOVERED = "Schedule nightly failed", "Schedule nightly has recovered"
+BOTH = "Schedule nightly failed and has recovered. The problem was: exit code 11."
 
 
 def test_after_ignores_a_single_failure_and_its_recovery() -> None:
@@ -35,12 +36,43 @@ def test_flapping_work_is_quiet_until_it_has_settled() -> None:
     assert world.titles(0, 0, 0, 1, 0) == [RECOVERED, BROKEN, RECOVERED]
 
 
-def test_a_recovery_replaces_a_failure_that_was_not_delivered() -> None:
+def test_a_recovery_reports_a_failure_that_was_not_delivered() -> None:
     world = Alerted()
     world.run(11, 0)
     [message] = world.deliver()
-    assert message.lines == [f"{RECOVERED}. The problem was: exit code 11."]
+    assert message.lines == [BOTH]
+    assert message.page == f"/job?id={world.jobs[0]}"
+    assert [(heading, of.job) for heading, of in message.logs] == [("The log ends:", world.jobs[0])]
     assert not world.deliver()
+
+
+@pytest.mark.parametrize("codes", [(11, 0, 12), (11, 0, 12, 0)])
+def test_a_second_break_hides_no_failure_that_was_not_delivered(codes: tuple[int, ...]) -> None:
+    world = Alerted()
+    world.run(*codes)
+    [message] = world.deliver()
+    assert set(message.pages.values()) == {f"/job?id={world.jobs[i]}" for i in (0, 2)}
+    assert ("has recovered" in message.lines[-1]) == (codes[-1] == 0)
+
+
+def test_a_combined_message_links_to_each_job_and_quotes_its_log() -> None:
+    world = Alerted()
+    world.run(11)
+    jobs = [*world.jobs, report := world.accept(notify=True)]
+    world.finish(world.claim(report), "succeeded")
+    world.look(keys.job(report))
+    [message] = world.deliver()
+    assert [line.partition(" ui/job?id=")[2] for line in message.linked_lines("ui")] == jobs
+    assert [of.job for _, of in message.logs] == jobs
+    assert message.logs[1][0] == f"The log of work ({report}) ends:"
+
+
+@pytest.mark.parametrize("most_bytes", [160, 500, 4000])
+def test_logs_share_the_room_of_a_message(most_bytes: int) -> None:
+    logs = [(f"Log {i}:", ["x" * 40] * 99 + [f"end {i}"]) for i in range(6)]
+    body = write_alert(["a", "b"], logs, "link", most_bytes=most_bytes, is_fenced=True)
+    assert len(body.encode()) <= most_bytes
+    assert most_bytes == 160 or all(f"end {i}" in body for i in range(6))
 
 
 def test_fifty_schedules_that_break_within_a_minute_make_a_few_messages() -> None:
@@ -65,14 +97,14 @@ def test_the_end_of_a_job_is_reported_once_if_it_asks(notify: bool, titles: list
 
 @pytest.mark.parametrize("text", ["@everyone", "<!channel>", "<@U1>", "<b>", "[a](b)", "```", "\r"])
 def test_a_log_cannot_mention_people_or_add_markup(text: str) -> None:
-    assert text not in write_alert([text], [text], "link", most_bytes=2000, is_fenced=False)
+    logs = [(text, [text])]
+    assert text not in write_alert([text], logs, "link", most_bytes=2000, is_fenced=False)
 
 
 @pytest.mark.limits("ALERT_BODY_BYTES")
 def test_a_long_message_keeps_its_cause_its_last_line_and_its_link() -> None:
-    body = write_alert(
-        ["cause"] * 900, ["ü" * 99] * 99 + ["last"], "link", most_bytes=9999, is_fenced=True
-    )
+    logs = [("The log ends:", ["ü" * 99] * 99 + ["last"])]
+    body = write_alert(["cause"] * 900, logs, "link", most_bytes=9999, is_fenced=True)
     assert len(body.encode()) <= limits.ALERT_BODY_BYTES
     assert body.startswith("```\ncause\n")
     assert body.endswith("last\n```\nlink")
@@ -97,7 +129,7 @@ def test_a_recipient_gets_only_the_news_that_it_lacks() -> None:
     assert list(messages_by_recipients(world.ledger())) == [()]
     world.run(0)
     assert {to: each.lines for to, each in messages_by_recipients(world.ledger()).items()} == {
-        (): [f"{RECOVERED}. The problem was: exit code 11."],
+        (): [BOTH],
         ("me",): [f"{RECOVERED}."],
     }
 

@@ -73,7 +73,7 @@ def test_a_full_list_of_long_failures_fits_into_a_message() -> None:
     world.look(SHIP)
     [message] = world.deliver()
     lines = message.linked_lines("https://jobd.example.org")
-    body = write_alert(lines, ["log"] * 20, "link", most_bytes=9999, is_fenced=False)
+    body = write_alert(lines, [("Log:", ["log"] * 20)], "link", most_bytes=9999, is_fenced=False)
     assert "25 runs failed since the last message. These are the last 10." in body
     assert [each for each in failed if each in body] == failed[-limits.HEALTH_FAILED_RUNS :]
 
