@@ -348,7 +348,7 @@ def _on_nodes(view: View, spec: JobSpec, nodes: Sequence[NodeRoom]) -> _Obstacle
     recorded = filter(None, (recorded_room(view, node["node"]) for node in unheard))
     awaited = [node for node in unheard if obstacles(view, node["node"], spec) == []]
     if awaited and all(map(_never_fits, heard)):
-        reasons.append(_awaited(view, awaited))
+        reasons.append(_awaited(view, awaited, _cordon(heard)))
     elif not any(spec.type in node.capacity.executors for node in (*nodes, *recorded)):
         text = f"no node can run jobs of type {spec.type}"
         if JOB_TYPES[spec.type].needs_engine:
@@ -364,14 +364,22 @@ def _on_nodes(view: View, spec: JobSpec, nodes: Sequence[NodeRoom]) -> _Obstacle
         full = list(_full_disks(suitable))
         if full and len(full) == len(suitable):
             return full, lacking
-        forever = all(map(_never_fits, lacking))
-        text = (
-            "no node meets the job's requirements"
-            if forever
-            else "no node has enough free capacity right now"
-        )
-        reasons.append(_reason("no_node" if forever else "no_room", text))
+        if suitable:
+            texts = "no node has enough free capacity right now", _cordon(heard)
+            reasons.append(_reason("no_room", "; ".join(filter(None, texts))))
+        else:
+            text = _cordon(lacking) or "no node meets the job's requirements"
+            reasons.append(_reason("no_node", text))
     return reasons, lacking
+
+
+def _cordon(nodes: Iterable[dict[str, Any]]) -> str:
+    """Name the first node whose only lasting obstacle is a cordon, or return ""."""
+    for node in nodes:
+        if [each["code"] for each in node["reasons"] if each["permanent"]] == ["cordoned"]:
+            name = node["name"] or node["node"]
+            return f"node {name} is cordoned (`jobctl node uncordon {name}` lifts that)"
+    return ""
 
 
 def _full_disks(nodes: Iterable[dict[str, Any]]) -> Iterator[dict[str, Any]]:
@@ -386,16 +394,14 @@ def _never_fits(node: dict[str, Any]) -> bool:
     return any(reason["permanent"] for reason in node["reasons"])
 
 
-def _awaited(view: View, nodes: Sequence[dict[str, Any]]) -> dict[str, Any]:
+def _awaited(view: View, nodes: Sequence[dict[str, Any]], cordon: str) -> dict[str, Any]:
     """Name the absent nodes that could run a job which no other node can run."""
     sessions = [view.get(keys.session(node["node"])) for node in nodes]
     is_up = any(session is not None and session.noun.state == "up" for session in sessions)
     names = " or ".join(node["name"] or node["node"] for node in nodes)
     how = "not in direct contact with this node" if is_up else "away"
-    text = (
-        f"waiting for node {names}, which {'is' if len(nodes) == 1 else 'are'} {how}; no other "
-        "node meets the job's requirements"
-    )
+    others = cordon or "no other node meets the job's requirements"
+    text = f"waiting for node {names}, which {'is' if len(nodes) == 1 else 'are'} {how}; {others}"
     return _reason("node_away", text, nodes=[node["node"] for node in nodes])
 
 

@@ -183,9 +183,21 @@ def test_every_node_says_what_it_lacks() -> None:
         ["label"],
         ["cordoned"],
     ]
-    assert _messages(told) == ["no node has enough free capacity right now"]
+    assert _messages(told) == [
+        "no node has enough free capacity right now; "
+        "node n2 is cordoned (`jobctl node uncordon n2` lifts that)"
+    ]
     told = _explain(given, wanted, *nodes, IDLE._replace(node="n3", labels={"zone": "a"}))
     assert _messages(told) == ["a node is about to start the job"]
+
+
+def test_a_cordon_is_blamed_only_if_the_node_could_run_the_job() -> None:
+    given, pc = Given(), IDLE._replace(name="pc", cordoned=True, slots_free=0)
+    assert _messages(_explain(given, given.accept(), pc)) == [
+        "node pc is cordoned (`jobctl node uncordon pc` lifts that)"
+    ]
+    too_big = given.accept(resources=Resources(9000))
+    assert _messages(_explain(given, too_big, pc)) == ["no node meets the job's requirements"]
 
 
 def test_a_node_that_is_lost_may_come_back() -> None:
