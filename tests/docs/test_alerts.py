@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import json
+import re
+import shlex
+import sys
 from pathlib import Path
 
 import pytest
@@ -15,7 +18,9 @@ from tests.support.jobctl import Jobctl
 
 @pytest.mark.slow
 def test_the_phone_and_the_monitor_get_their_messages(tmp_path: Path) -> None:
-    spec = files((ROOT / "docs/recipes/alerts.md").read_text("utf-8"))["heartbeat.yaml"]
+    page = (ROOT / "docs/recipes/alerts.md").read_text("utf-8")
+    spec = files(page)["heartbeat.yaml"]
+    (own_message,) = re.findall(r"^jobctl (run .*apprise.*)", page, re.MULTILINE)
     loopback = {"JOBD_CFG_HOOKS__ALLOWED_NETWORKS": "127.0.0.1/32"}
     with receiving() as receiver, running(tmp_path / "data", environment=loopback) as node:
         receiver.answer = lambda _: (200, {})
@@ -29,6 +34,10 @@ def test_the_phone_and_the_monitor_get_their_messages(tmp_path: Path) -> None:
         message = json.loads(receiver.came[1].body)
         assert message["title"] == "Job train succeeded"
         assert "loss 0.1" in message["message"]
+
+        apprise = str(Path(sys.executable).with_name("apprise"))
+        jobctl(*shlex.split(own_message.replace("apprise", apprise)), code=0)
+        assert json.loads(receiver.came[2].body)["message"] == "The price has dropped"
 
         local = spec.replace("https://hc-ping.com", receiver.url)
         assert "https://" not in local
