@@ -20,6 +20,7 @@ from jobd.files.merge import Before, Merge
 from jobd.files.outcomes import Downloaded
 from jobd.files.received import Received
 from jobd.files.sent_sets import Sent
+from jobd.files.set_aside import set_aside
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting, overlapped
 
@@ -62,6 +63,7 @@ class Download:
         merge = Merge(entries, self._present, sent, received, inside, before, overwrite)
         self._entries = sorted(merge.entries, key=lambda entry: entry.path)
         self.paths = [entry.path for entry in self._entries]
+        self._unsent = merge.unsent
         self.warnings = list(merge.warnings())
         if cut_off := Links(wanted).dangling().keys() - Links(listing).dangling().keys():
             self.warnings.append(
@@ -71,6 +73,11 @@ class Download:
     def write(self, progress: Progress | None = None) -> Downloaded:
         """Write the files, which may add to `warnings`. Raises as `unpack` does."""
         entries, present = self._entries, self._present
+        if self._unsent:
+            self.warnings.append(
+                f"the job's files replace {some_of(self._unsent)}, which the job didn't get; your "
+                f"version is now in {set_aside(present.directory, self._unsent)}"
+            )
         missing = [piece for entry in entries for piece in present.missing_pieces(entry)]
         total = sum(size_bytes for _, size_bytes in missing)
         chunks = fetch_chunks(self._read_chunks, missing)

@@ -36,7 +36,7 @@ data_folders: Final[set[Path]] = set()
 
 _HISTORY: Final = re.compile(r"\.git|\.hg|\.svn")
 _NEVER_NEEDED: Final = re.compile(
-    rf"{_HISTORY.pattern}|__pycache__|\.DS_Store|\.jobd-[0-9a-f]{{16}}\.part"
+    rf"{_HISTORY.pattern}|__pycache__|\.DS_Store|\.jobd-([0-9a-f]{{16}}\.part|replaced)"
 )
 _CREDENTIALS: Final = re.compile(
     r"\.env(\.(?!(example|sample|template)$).+)?|\.envrc|\.netrc|\.npmrc|\.pypirc|\.git-credentials"

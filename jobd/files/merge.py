@@ -10,6 +10,8 @@ M3  Without one, a local file is replaced only with `overwrite`, and only if the
 M4  Nothing is written if a file is in the way and no rule resolves that.
 M5  With a `Before`, nothing is written over or into local credentials or a folder such as `.git`,
     unless they were sent or downloaded. The job's version gets another name.
+M6  With a `Before`, any other file that was neither sent nor downloaded is set aside before it is
+    replaced, because it may be the only copy.
 
 The client's caches only ever allow it to replace a file, so losing them can't lose an edit.
 """
@@ -19,6 +21,7 @@ from __future__ import annotations
 import itertools
 import os
 import posixpath
+import stat
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
@@ -85,6 +88,7 @@ class Merge:
         overwrite: bool,
     ) -> None:
         self.entries: list[FileEntry] = []
+        self.unsent: list[str] = []  # the files to set aside (M6)
         self._present = present
         self._sent = sent
         self._received = received
@@ -138,6 +142,8 @@ class Merge:
             self._add_blocked(entry)
         elif state == "missing" or self._may_replace(path):
             self.entries.append(entry)
+            if state != "missing" and self._is_only_copy(path):
+                self.unsent.append(path)
         elif self._before is not None:
             self._add_beside(entry, path)
         elif self._overwrite:
@@ -187,6 +193,11 @@ class Merge:
         if original and not self._received.has(path, version):  # a resume may send nothing
             return self._has(original)
         return self._before.is_unchanged(path, version)
+
+    def _is_only_copy(self, path: str) -> bool:
+        version = self._present.different[path]
+        is_known = path in self._originals.entries or self._received.has(path, version)
+        return stat.S_ISREG(version[0]) and not is_known
 
     def _add_blocked(self, entry: FileEntry) -> None:
         obstacle = self._present.obstacle(entry)

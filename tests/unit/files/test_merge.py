@@ -100,7 +100,6 @@ CASES = {  # the files at the start, the changes on each side, the result, and w
     "I make its folder a file": ({"a/b": "1"}, MINE, {}, MINE, False),
     "my folder, its file": ({}, {"a/b": "1"}, JOB, {"a/b": "1", "a.from-job": "the job's"}, True),
     "my file, its folder": ({}, MINE, {"a/b/c": "1"}, MINE | {"a.from-job/b/c": "1"}, True),
-    "an ignored result is renewed": ({"w.pt": "1"}, {}, {"w.pt": "2"}, {"w.pt": "2"}, False),
     "I change an ignored result": (
         {"w.pt": "1"},
         {"w.pt": "my edit"},
@@ -275,3 +274,34 @@ def test_a_link_to_a_file_that_is_not_sent_is_named(tmp_path):
     warnings = []
     with_sets({"files": ["top"]}, tmp_path, lambda each: warnings.extend(prepare(each).warnings))
     assert warnings == ["the targets of these links aren't sent: l"]
+
+
+@pytest.mark.parametrize("has_links", [True, False])
+def test_get_sets_aside_a_file_that_the_job_never_had(tmp_path, monkeypatch, has_links):
+    def no_link(*_):
+        raise PermissionError
+
+    if not has_links:
+        monkeypatch.setattr(os, "link", no_link)
+    run = Run(tmp_path, {"d/w.pt": "a month of work"})
+    change(run.job, {"d/w.pt": "fresh"})
+    with Received(run.mine) as received:
+        (download := run.download(before=Before(run.mine, ["."]), received=received)).write()
+    (kept,) = run.mine.glob(".jobd-replaced/*/d/w.pt")
+    assert (kept.read_text(), (run.mine / "d/w.pt").read_text()) == ("a month of work", "fresh")
+    assert f"now in .jobd-replaced/{kept.parts[-3]}" in download.warnings[0]
+
+    shutil.rmtree(run.job)
+    second = Run(tmp_path, {".jobdignore": "*.pt\n!.jobd-replaced/*"})
+    change(second.job, {"d/w.pt": "fresher"})
+    assert second.get() == []
+    assert not (second.job / ".jobd-replaced").exists()
+    assert list(run.mine.glob(".jobd-replaced/*/d/w.pt")) == [kept]
+
+
+def test_get_replaces_no_file_that_it_cannot_set_aside(tmp_path):
+    run = Run(tmp_path, {"w.pt": "mine", ".jobd-replaced": "not a folder"})
+    change(run.job, {"w.pt": "fresh"})
+    with pytest.raises(Conflict, match="can't hold a copy"):
+        run.get()
+    assert (run.mine / "w.pt").read_text() == "mine"
