@@ -98,7 +98,8 @@ async def roll_back_app(call: Call[ChangeQuery, RollbackBody]) -> Reply:
     that only the replaced version has are deleted. Naming the current version only discards an
     unchecked or failed version. You also need the scope `run`.
     """
-    name, principal = deployed_name(call), call.principal.token_id
+    call.principal.check_defines()
+    name, principal = call.path("name"), call.principal.token_id
     revision = await call.gateway.apps.roll_back(name, call.body.version, principal=principal)
     return Reply(_latest(call), revision=revision)
 

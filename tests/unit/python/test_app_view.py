@@ -135,3 +135,7 @@ def test_each_failed_call_is_retried_once(node, jobctl):
         thread.submit(lambda: until(lambda: counts(node)["send"][0] == 2) and node.run_pending(3))
         assert "retried 2 of 2" in jobctl("app", "retry", "shop/send", "--wait", code=3).err
     assert counts(node, "other")["send"] == (0, 1)
+
+
+def test_a_rollback_finds_no_app_with_an_impossible_name(node):
+    assert node.api("POST", "/apps/shop./rollback", {"version": 1}).status == 404
