@@ -503,7 +503,10 @@ def _node(view: View, spec: JobSpec, node: NodeRoom) -> dict[str, Any]:
     reasons = []
     for reason in placement.feasible(spec, node):
         message, data = reason.message, {"permanent": reason.permanent}
-        if reason.code == "gpu" and not reason.permanent:
+        if reason.code == "gpu" and _is_looking_for_gpus(view, node):
+            message = "the node has just started, and hasn't found its GPU yet"
+            data = {"permanent": False}
+        elif reason.code == "gpu" and not reason.permanent:
             told, more = _until_gpus(view, spec, node)
             message, data = message + told, data | more
         elif reason.code == NOT_READY and NOT_READY in node.conditions:
@@ -513,6 +516,12 @@ def _node(view: View, spec: JobSpec, node: NodeRoom) -> dict[str, Any]:
             message += f" (held by {_names(view, holders)})" if holders else ""
         reasons.append(_reason(reason.code, message, **data))
     return {"node": node.node, "name": node.capacity.name, "reasons": reasons}
+
+
+def _is_looking_for_gpus(view: View, node: NodeRoom) -> bool:
+    """A node's profile keeps its cards only for a short time after a start."""
+    recorded = None if node.cards else recorded_room(view, node.node)
+    return recorded is not None and bool(recorded.cards)
 
 
 def _until_gpus(view: View, spec: JobSpec, node: NodeRoom) -> tuple[str, dict[str, Any]]:

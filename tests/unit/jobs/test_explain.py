@@ -11,6 +11,7 @@ from actors.core.job import task_set
 from actors.core.placement import NodeCapacity, NodeRoom
 from actors.core.scheduling.explain import explain, forecast
 from actors.model import keys
+from actors.model.gpu import GpuRequest
 from actors.model.recurrence import Recurrence
 from actors.model.spec import (
     Concurrency,
@@ -22,6 +23,7 @@ from actors.model.spec import (
     Trigger,
 )
 from tests.unit.jobs.given import NODE, Given
+from tests.unit.jobs.home import Home
 
 IDLE = NodeCapacity(NODE, 4, 4, 4000, 4000, 2**33, 2**33, frozenset(("command",)))
 
@@ -250,3 +252,14 @@ def test_the_holders_of_a_key_are_listed_as_in_a_sentence(names: str, told: str)
         given.claim(given.accept(name=name, concurrency=key))
     (message,) = _messages(_explain(given, given.accept(concurrency=key)))
     assert message.endswith(f"in use by {told}")
+
+
+def test_a_node_that_has_just_restarted_is_not_said_to_lack_its_gpu() -> None:
+    home = Home()  # the PC has recorded a card, but hasn't found it again
+    wanted = home.accept(gpu=GpuRequest(1))
+    told = _explain(home, wanted, IDLE._replace(name="first"), IDLE._replace(node="cloud"))
+    assert _messages(told) == ["no node has enough free capacity right now"]
+    assert [[r["message"] for r in node["reasons"]] for node in told["nodes"]] == [
+        ["the node has just started, and hasn't found its GPU yet"],
+        ["the node has no GPU"],
+    ]
