@@ -30,6 +30,7 @@ from jobd.cli.jobs.left_files import (
 )
 from jobd.cli.specs.job_spec import with_slashes
 from jobd.client.endpoints import Ops
+from jobd.client.flow import all_items
 from jobd.files.sizes import files_text
 
 if TYPE_CHECKING:
@@ -244,10 +245,9 @@ def _reject_unmatched(client: Client, job_id: str, paths: Sequence[str], flag: s
 
 def _check_artifacts(client: Client, job_id: str, task: int | None) -> None:
     """Say if a job's artifacts are empty. That is an error unless the job has succeeded."""
-    job = client.call(Ops.get_job(job_id))
-    if task is None and job["tasks"] > 1:
-        return
-    if not client.call(Ops.list_job_files(job_id, task=task, limit=1))["items"]:
+    results = client.run(all_items(Ops.list_results(job_id, limit=500)))
+    if not any(each["files"] for each in results if task in (None, each["task"])):
+        job = client.call(Ops.get_job(job_id))
         mention_folder(client, job_id)
         if job["state"] != "succeeded":
             raise NotFound(f"job {job_id} has left no artifacts ({sentence(job)})")

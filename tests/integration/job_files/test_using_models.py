@@ -146,8 +146,9 @@ def test_node_disk_names_jobs_and_caches_and_prune_takes_a_cache_only_by_name(no
 
 
 def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp_path):
-    def night(shell):
-        return node.ended(node.submit(name="nightly", shell=shell, artifacts=["backup"]))["id"]
+    def night(shell, **more):
+        job_id = node.submit(name="nightly", shell=shell, artifacts=["backup"], **more)
+        return node.ended(job_id)["id"]
 
     good = night("echo all > backup")
     night("exit 3")
@@ -159,3 +160,8 @@ def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp
     night("true")
     ran = jobctl("job", "download", "nightly", code=0)
     assert "has left no artifacts" in ran.err and good not in ran.err
+    night("true", tasks=2)
+    assert "has left no artifacts" in jobctl("job", "download", "nightly", code=0).err
+    night('[ "$JOBD_TASK_INDEX" = 0 ] || echo one > backup', tasks=2)
+    for _ in range(2):  # the second download finds its files in place
+        assert "no artifacts" not in jobctl("job", "download", "nightly", code=0).err
