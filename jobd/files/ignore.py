@@ -28,6 +28,7 @@ from jobd.files.repository import Repository, is_repository, read_repository
 
 JOBDIGNORE: Final = ".jobdignore"
 GITIGNORE: Final = ".gitignore"
+REPLACED: Final = ".jobd-replaced"  # has copies of the files that a download has replaced
 IGNORED: Final = "ignored"
 CREDENTIALS: Final = "may contain credentials"
 ENVIRONMENT: Final = "installed packages"
@@ -36,7 +37,7 @@ data_folders: Final[set[Path]] = set()
 
 _HISTORY: Final = re.compile(r"\.git|\.hg|\.svn")
 _NEVER_NEEDED: Final = re.compile(
-    rf"{_HISTORY.pattern}|__pycache__|\.DS_Store|\.jobd-([0-9a-f]{{16}}\.part|replaced)"
+    rf"{_HISTORY.pattern}|__pycache__|\.DS_Store|\.jobd-[0-9a-f]{{16}}\.part|{re.escape(REPLACED)}"
 )
 _CREDENTIALS: Final = re.compile(
     r"\.env(\.(?!(example|sample|template)$).+)?|\.envrc|\.netrc|\.npmrc|\.pypirc|\.git-credentials"

@@ -8,12 +8,10 @@ import tempfile
 import time
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Final
 
 from actors.errors import Conflict
+from jobd.files.ignore import REPLACED
 from jobd.files.sizes import some_of
-
-REPLACED: Final = ".jobd-replaced"
 
 
 def set_aside(folder: Path, paths: Sequence[str]) -> str:
