@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from actors.backends.fork_server.failure import report_failure
-from actors.core.python.failures import RetryRequest, exit_code_in, reason_for
+from actors.core.python.failures import RetryRequest, exit_code_in, library_remedy, reason_for
 from actors.core.python.variables import DEPLOYER_PYTHON, OWN_PACKAGE, PROJECT, RETRY_FOR
 
 _TOLD: Final = "_jobd_told"  # marks an exception that the hook has got
@@ -59,6 +59,8 @@ def _other_python() -> str:
 
 
 def _remedy(error: BaseException) -> str:
+    if isinstance(error, (ImportError, OSError)) and (remedy := library_remedy(str(error))):
+        return f"; {remedy}"
     if isinstance(error, FileNotFoundError) and os.access(OWN_PACKAGE, os.F_OK):
         packages = os.listdir(OWN_PACKAGE)  # noqa: PTH208 - pathlib is slow to import
         return _NO_DATA if any(f"/{name}/" in str(error.filename) for name in packages) else ""

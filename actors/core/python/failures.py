@@ -50,6 +50,12 @@ def may_damage_process(error: BaseException) -> bool:
     return bool(re.search(_DAMAGE, "".join(traceback.format_exception(error, limit=0))))
 
 
+def library_remedy(text: str) -> str:
+    """Return the remedy if a text has the dynamic loader's error for a missing library, or ""."""
+    found = re.search(r"(?<![\w/.+-])(lib[\w.+-]+): cannot open shared object file", text)
+    return f"install the system package with {found[1]} on the job's node" if found else ""
+
+
 def _with_members(error: BaseException) -> Iterator[BaseException]:
     yield error
     group: Any = getattr(builtins, "BaseExceptionGroup", ())  # Ray may run Python 3.10

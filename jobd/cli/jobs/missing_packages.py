@@ -1,4 +1,4 @@
-"""Say how to give a job the Python or the packages for whose lack it has failed."""
+"""Say how to give a job the Python, the packages or the library for whose lack it has failed."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
+from actors.core.python.failures import library_remedy
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import note
@@ -35,7 +36,7 @@ def explain_missing_packages(client: Client, ended: dict[str, Any], typed: Seque
     with suppress(JobdError):  # the job's exit code matters more
         if ended.get("reason") == "install":
             _mention_local_python()
-        elif ended["type"] == "command" and (hint := _hint(client, ended, typed)):
+        elif hint := _hint(client, ended, typed):
             note(*hint)
             return True
     return False
@@ -44,10 +45,13 @@ def explain_missing_packages(client: Client, ended: dict[str, Any], typed: Seque
 def _hint(client: Client, ended: dict[str, Any], typed: Sequence[str]) -> tuple[str, ...]:
     from jobd.files.project import requirements_file
 
-    if (file := requirements_file(Path())) is None:
+    log = "" if ended.get("reason") == "spawn" else _end_of_log(client, ended["id"])
+    if remedy := library_remedy(log):
+        return (f"jobctl: {remedy}",)
+    if ended["type"] != "command" or (file := requirements_file(Path())) is None:
         return ()
     spec = client.call(Ops.get_job(ended["id"]))["spec"]
-    if not _lacks_something(client, ended, spec):
+    if not (_lacks_program(spec) if ended.get("reason") == "spawn" else _LACK.search(log)):
         return ()
     if "dependencies" in spec.get("backend", {}):
         file = "pyproject.toml" if file == "uv.lock" else file
@@ -58,14 +62,17 @@ def _hint(client: Client, ended: dict[str, Any], typed: Sequence[str]) -> tuple[
     return f"jobctl: to give the job Python and the packages in {file}, use --project:", f"  {line}"
 
 
-def _lacks_something(client: Client, ended: dict[str, Any], spec: dict[str, Any]) -> bool:
-    if ended.get("reason") == "spawn":
-        program = spec["argv"][0]
-        is_python = re.fullmatch(r"python[\d.]*|pip3?|uv", program) is not None
-        has_project = "dependencies" in spec.get("backend", {})
-        return is_python or (has_project and "/" not in program) or _is_in_environment(program)
-    page = client.call(Ops.read_logs(ended["id"], tail=_LINES))
-    return any(_LACK.search(each.get("text", "")) for each in page["items"])
+def _end_of_log(client: Client, job_id: str) -> str:
+    page = client.call(Ops.read_logs(job_id, tail=_LINES))
+    return "\n".join(each.get("text", "") for each in page["items"])
+
+
+def _lacks_program(spec: dict[str, Any]) -> bool:
+    """Return whether Python or a package would bring the program that couldn't be started."""
+    program = spec["argv"][0]
+    is_python = re.fullmatch(r"python[\d.]*|pip3?|uv", program) is not None
+    has_project = "dependencies" in spec.get("backend", {})
+    return is_python or (has_project and "/" not in program) or _is_in_environment(program)
 
 
 def _is_in_environment(program: str) -> bool:

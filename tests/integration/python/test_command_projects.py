@@ -194,6 +194,19 @@ def test_a_command_without_its_project_is_told_the_line_that_works(project):
     project.jobctl(*words, code=0)
 
 
+@pytest.mark.parametrize("line", ["python3 t.py", "-t python t.py"])
+def test_a_missing_system_library_is_blamed_on_the_node(project, line):
+    project.write({"t.py": "import ctypes; ctypes.CDLL('libabsent.so.1')"})
+    failed = project.jobctl("run", "--send", ".", *line.split(), code=1)
+    remedy = "install the system package with libabsent.so.1 on the job's node"
+    assert failed.err.count(remedy) == 1
+    if line.startswith("-t"):  # as a function's caller gets it
+        (newest,) = json.loads(project.jobctl("job", "list", "--limit=1", "-o", "json").out)[
+            "items"
+        ]
+        assert remedy in newest["detail"]
+
+
 def test_a_python_job_finds_the_programs_of_its_environment_last(project):
     code = "import os, sys; print(os.environ['PATH'].endswith(f':{sys.prefix}/bin'))"
     project.write({"requirements.txt": "one", "t.py": code})
