@@ -71,17 +71,19 @@ class _Copier:
             await asyncio.sleep(self._rest_s / _LOOKS)
             await self._look(settling)
             is_late = time.monotonic() >= give_up_s - self._rest_s * settling.is_between_saves
-            if not (settling.is_quiet or is_late):
+            is_spoiled = max(spoiled.values(), default=0) >= _DRAFTS
+            whole = None if is_late or is_spoiled else settling.between_writes()
+            if not (settling.is_quiet or is_late or whole):
                 continue
             unsteady = [path for path in spoiled if is_late and spoiled[path] >= _DRAFTS]
-            cut = settling.cut(unsteady, settling.inputs(drafted if is_late else {}))
+            cut = whole or settling.cut(unsteady, settling.inputs(drafted if is_late else {}))
             drafted = drafted or cut.taken
             if settling.is_futile(cut):
                 raise OSError(f"the job keeps changing {cut.busy}; let it pause between its saves")
             if not (disturbed := await self._draft(settling, cut)):
                 await self._state.keep()
                 settling.note_copy(cut)
-                return not (cut.only_adds or (cut.busy and settling.is_saving))
+                return bool(whole) or not (cut.only_adds or (cut.busy and settling.is_saving))
             spoiled.update(disturbed)
             if (late_drafts := late_drafts + is_late) == _LATE_DRAFTS:
                 raise OSError(

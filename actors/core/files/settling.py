@@ -13,6 +13,9 @@ Q4  A log is taken as it is. A slow save grows just like a log, so a log needs a
 Q5  A batch may delete each input after its use, which spoils every draft. So if several files of
     one folder and type have gone since the first draft, and several remain unchanged, those count
     as busy. They belong to no save.
+Q6  A database survives a crash. So if only databases are busy, a partial copy takes all files as
+    they are at one moment. Times in whole seconds can't prove that no write fell into that draft.
+    Otherwise a database and its journal keep their previous versions together, or both are taken.
 """
 
 from __future__ import annotations
@@ -40,6 +43,8 @@ _SURE_LOG: Final = re.compile(
     rf"|[/_.-](logs?|stdout|stderr|progress|metrics|status|heartbeat)(\.json|{_TABLE})?$"
 )
 _LOG: Final = re.compile(rf"{_SURE_LOG.pattern}|{_TABLE}$")
+_JOURNAL: Final = re.compile(r"(-journal|-wal|-shm|\.wal)$")
+_DATABASE: Final = re.compile(rf"\.(db3?|sqlite3?|duckdb)$|{_JOURNAL.pattern}")
 _SERIAL: Final = re.compile(r"\d+")
 
 
@@ -103,7 +108,7 @@ class Settling:
         self._independent: set[str] = set()  # until they rest
         self._logs: set[str] = set()  # the series that have outlasted a save
         self._now_s = 0.0
-        self._adding_since_s: float | None = None  # when a series of `only_adds` copies began
+        self._lacking_since_s: float | None = None  # when the copies began to lack the job's saves
 
     def observe(self, stamps: Stamps, now_s: float, *, after_gap: bool = False) -> set[str]:
         """Take note of a look, and return the files other than logs that have changed."""
@@ -164,6 +169,16 @@ class Settling:
         past = (self._copied.keys() | self._writes.keys()) - self._stamps.keys()
         return {path for path in unchanged | past if common[_kind_of(path)] >= _SEVERAL}
 
+    def between_writes(self) -> Cut | None:
+        """Return a copy of all files, if only databases that don't rest are busy (Q6)."""
+        busy = {path for path in self._busy if not self._is_log(path)}
+        if not all(_DATABASE.search(path.lower()) for path in busy):
+            return None
+        is_precise = all(self._stamps[path][1] % 1 for path in busy & self._stamps.keys())
+        spans_s = (self._writes[path].last_s - self._writes[path].busy_since_s for path in busy)
+        is_restless = max(spans_s, default=0) >= self._rest_s / 2
+        return Cut(self._stamps, busy=names(busy)) if is_precise and is_restless else None
+
     def cut(self, unsteady: Collection[str] = (), inputs: Set[str] = frozenset()) -> Cut:
         """Return the copy to make now. The `unsteady` files don't rest for as long as it takes."""
         busy = {path for path in self._busy if not self._is_log(path)}.union(unsteady)
@@ -179,6 +194,7 @@ class Settling:
             slow = (e for e, its in self._writes.items() if its.last_s > its.first_s)
             saving.update(filterfalse(self._is_log, slow), self._writes.keys() & replaced)
         held = busy | saving | self._of_unfinished_saves(saving)
+        held |= self._of_same_databases(held.union(replaced) if only_adds else held)
         taken = {path: its for path, its in self._stamps.items() if path not in held}
         return Cut(taken, frozenset(held), only_adds, names(busy))
 
@@ -204,25 +220,37 @@ class Settling:
         recent = (e for e, its in self._writes.items() if self._now_s - its.last_s < LONGEST_SAVE_S)
         return {e for e in recent if e not in self._copied and number_of(e) in open_numbers}
 
+    def _of_same_databases(self, paths: Set[str]) -> set[str]:
+        """Return the present and copied parts of the databases that these files belong to (Q6)."""
+        journals = filter(_JOURNAL.search, self._stamps.keys() | self._copied.keys())
+        parts: dict[str, set[str]] = {}
+        for journal in journals:
+            database = _JOURNAL.sub("", journal)
+            parts.setdefault(database, {database}).add(journal)
+        return {path for its in parts.values() if not its.isdisjoint(paths) for path in its}
+
     def is_outdated(self) -> bool:
         """Return whether any file differs from the last copy."""
         return self._stamps != self._copied
 
     def is_futile(self, cut: Cut) -> bool:
         """Return whether another copy would again lack the job's saves."""
-        if not cut.busy or self._adding_since_s is None:
+        if not cut.busy or self._lacking_since_s is None:
             return False
+        is_overdue = self._now_s - self._lacking_since_s > 2 * LONGEST_SAVE_S
         if cut.only_adds:
-            is_overdue = self._now_s - self._adding_since_s > 2 * LONGEST_SAVE_S
             return is_overdue and all(map(self._is_log, cut.taken.keys() - self._copied.keys()))
+        return (is_overdue or not self.is_saving) and self._has_only_logs(cut)
+
+    def _has_only_logs(self, cut: Cut) -> bool:
         saved = (path for path, its in cut.taken.items() if its != self._start.get(path))
-        return not self.is_saving and all(map(self._is_log, saved))
+        return all(map(self._is_log, saved))
 
     def note_copy(self, cut: Cut) -> None:
         """Remember a copy that has been kept."""
-        self._adding_since_s = (
-            min(self._adding_since_s or inf, self._now_s) if cut.only_adds else inf
-        )
+        lacks_saves = cut.only_adds or (cut.busy and self._has_only_logs(cut))
+        since_s = min(self._lacking_since_s or inf, self._now_s)
+        self._lacking_since_s = since_s if lacks_saves else inf
         self._copied = {**cut.taken, **{e: self._copied[e] for e in cut.kept(self._copied)}}
         self._writes = {
             path: its

@@ -16,8 +16,9 @@ class Done(Exception):
 class Timeline:
     """A job whose files have the sizes `sizes_at(second)`. A draft takes `draft_s`."""
 
-    def __init__(self, sizes_at, draft_s, until_s):
+    def __init__(self, sizes_at, draft_s, until_s, time):
         self.sizes_at, self.draft_s, self.until_s, self.now_s = sizes_at, draft_s, until_s, 0
+        self.time = time  # of each file
         self.copies, self.busy, self.notes, self.last = {}, {}, [], {}
 
     async def sleep(self, seconds):
@@ -27,7 +28,7 @@ class Timeline:
 
     async def look(self):
         sizes = self.sizes_at(self.now_s) | {"train.log": self.now_s}
-        return {path: (size, 0) for path, size in sizes.items()}
+        return {path: (size, self.time) for path, size in sizes.items()}
 
     async def draft(self, cut):
         await self.sleep(self.draft_s)
@@ -44,8 +45,8 @@ class Timeline:
 
 @pytest.fixture
 def an_hour_of(monkeypatch):
-    def play(sizes_at, draft_s=5, every_s=60, until_s=3600):
-        job = Timeline(sizes_at, draft_s, until_s)
+    def play(sizes_at, draft_s=5, every_s=60, until_s=3600, time=0.5):
+        job = Timeline(sizes_at, draft_s, until_s, time)
         monkeypatch.setattr(regular_copies, "asyncio", job)
         monkeypatch.setattr(regular_copies, "time", SimpleNamespace(monotonic=lambda: job.now_s))
         with pytest.raises(Done):
@@ -101,6 +102,41 @@ def test_no_copy_mixes_two_saves(an_hour_of, way, file_s, every_s, has_database)
         assert way == "numbered" or len(set(saved)) <= 1
         assert way != "numbered" or saved.count(max(saved)) == 3
     assert max(size for size in job.last.values() if size % 1000 == 0) >= 3000
+
+
+@pytest.mark.parametrize("names", [["study.db"], ["runs.sqlite3", "runs.sqlite3-wal"]])
+def test_a_database_that_never_rests_is_copied_between_two_writes(an_hour_of, names):
+    job = an_hour_of(lambda second: dict.fromkeys(names, second // 2), draft_s=1, until_s=600)
+    assert 6 <= len(job.copies) <= 10 and not job.notes
+    for second, copy in job.copies.items():
+        assert copy == dict.fromkeys(names, second // 2) and job.busy[second]
+        assert (second - 1) // 2 == second // 2  # no write fell into the draft
+
+
+def test_a_database_is_never_ahead_of_the_files_that_it_lists(an_hour_of):
+    def sizes_at(second):
+        return {"done.db": second // 2} | {f"out/{item}.json": 2 for item in range(second // 2)}
+
+    job = an_hour_of(sizes_at, draft_s=1, until_s=300)
+    assert job.copies and all("done.db" not in copy for copy in job.copies.values())
+
+
+def test_a_busy_database_is_left_out_where_times_are_whole_seconds(an_hour_of):
+    job = an_hour_of(lambda second: {"study.db": second // 2}, draft_s=1, until_s=900, time=0)
+    assert job.copies and all("study.db" not in copy for copy in job.copies.values())
+    assert "keeps changing study.db" in job.notes[0]
+
+
+@pytest.mark.parametrize("busy", ["data", "data-wal"])
+def test_a_database_and_its_journal_come_from_the_same_moment(an_hour_of, busy):
+    def sizes_at(second):
+        after_pause = max(0, second - 150)
+        sizes = dict.fromkeys(("data", "data-wal"), min(second, 1) + after_pause // 100)
+        return sizes | {busy: min(second, 1) + after_pause, "last.pt": second // 100}
+
+    job = an_hour_of(sizes_at, draft_s=1, until_s=900)
+    assert {(each["data"], each["data-wal"]) for each in job.copies.values()} == {(1, 1)}
+    assert job.last["last.pt"] >= 7
 
 
 def test_a_save_that_outpaces_a_copy_does_not_cost_the_other_files(an_hour_of):
