@@ -87,8 +87,9 @@ class _Copier:
             spoiled.update(disturbed)
             if (late_drafts := late_drafts + is_late) == _LATE_DRAFTS:
                 raise OSError(
-                    f"the job keeps changing or deleting older files, such as {names(disturbed)}; "
-                    "let it leave them alone until it ends, or pause between its steps"
+                    "the job keeps changing or deleting older files, such as "
+                    f"{names(sorted(disturbed))}; let it leave them alone until it ends, or pause "
+                    "between its steps"
                 )
 
     async def _look(self, settling: Settling, after_s: float = 0) -> set[str]:

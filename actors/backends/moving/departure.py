@@ -61,14 +61,14 @@ def stamps_of(work: WorkDirectories, connect: Connect, folder: str, check: Check
     return stamps
 
 
-def _entry(found: Found, store: Store | None, progress: Progress) -> FileEntry:
-    """Read a file up to the size that it had when it was found."""
+def _entry(found: Found, size_bytes: int, store: Store | None, progress: Progress) -> FileEntry:
+    """Read the first bytes of a file."""
     with reading(found.source), os.fdopen(os.open(found.source, READ_FLAGS), "rb") as file:
         is_same = os.path.samestat(os.fstat(file.fileno()), found.stat)
-        chunks = split(file.read, found.stat.st_size, store, progress) if is_same else None
+        chunks = split(file.read, size_bytes, store, progress) if is_same else None
     if chunks is None:
         raise FileChanged(found.source)
-    return FileEntry(found.path, "file", found.stat.st_size, chunks)
+    return FileEntry(found.path, "file", size_bytes, chunks)
 
 
 class Snapshot(NamedTuple):
@@ -111,23 +111,25 @@ class Departure:
             entries += [replace(entry, path=str(len(rows)))] if entry else []
             rows.append(row)
         entries.append(self._held(MANIFEST, msgspec.msgpack.encode(rows)))
-        readable, private = [], {}
+        readable, private, lengths = [], {}, dict(snapshot.cut.lengths if snapshot else ())
         for name, found in sorted(files.items(), key=lambda each: not is_log(each[1].path)):
             if found.path == SENT:
                 entries.append(self._held(name, msgspec.msgpack.encode(self._sent)))
             elif os.access(found.source, os.R_OK):
-                readable.append(found._replace(path=name))
+                size_bytes = min(found.stat.st_size, lengths.get(found.path, found.stat.st_size))
+                readable.append((found._replace(path=name), size_bytes))
             else:
                 private[found.path] = name
         check_size(0, sum(each.stat.st_size for each in files.values()))
-        entries += (*(_entry(e, store, progress) for e in readable), *self._through_engine(private))
+        entries += [_entry(*each, store, progress) for each in readable]
+        entries += self._through_engine(private)
         if store is not None:
             try:
                 for digest in (*self._in_memory, *self._in_archive):
                     store(digest, self.read(digest, self._check))
             finally:
                 self.rest()
-        self.packed = Packed(entries, [], {each.path: each.source for each in readable})
+        self.packed = Packed(entries, [], {each.path: each.source for each, _ in readable})
 
     def _check(self) -> None:
         self._progress(0)

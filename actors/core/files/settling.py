@@ -8,8 +8,10 @@ Q2  A partial copy replaces or deletes files only if no busy file may belong to 
     one may, the copy only adds files. A file that was busy well before those files were written, or
     for longer than a save takes, is independent of them.
 Q3  A new file waits for a busy file with the same serial number, as in `step-200/`.
-Q4  A log is taken as it is. A slow save grows just like a log, so a log needs a log's name. A
+Q4  A log is taken while it grows. A slow save grows just like a log, so a log needs a log's name. A
     table, and a log that starts again from the top, must also have outlasted a save.
+    A job may skip the items that its log lists. So a partial copy has each log as it was before
+    the files that it lacks were written: cut short, or else in its previous version.
 Q5  A batch may delete each input after its use, which spoils every draft. So if several files of
     one folder and type have gone since the first draft, and several remain unchanged, those count
     as busy. They belong to no save.
@@ -21,8 +23,8 @@ Q6  A database survives a crash. So if only databases are busy, a partial copy t
 from __future__ import annotations
 
 import re
-from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping, Set
+from collections import Counter, defaultdict, deque
+from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass
 from itertools import filterfalse
 from math import inf
@@ -39,7 +41,7 @@ _UNKNOWN: Final = (-1, 0.0)  # the stamp of a file that an earlier attempt may h
 
 _TABLE: Final = r"\.(out|txt|csv|tsv|jsonl|ndjson)"
 _SURE_LOG: Final = re.compile(
-    r"\.(log(\.\d+)?|err)$|\.tfevents\.|/wandb/|/mlruns/.*/metrics/|/nohup\.out$"
+    r"\.(log(\.\d+)?|err)$|\.tfevents\.|/wandb/|/mlruns/.*/metrics/|/(nohup\.out|joblog)$"
     rf"|[/_.-](logs?|stdout|stderr|progress|metrics|status|heartbeat)(\.json|{_TABLE})?$"
 )
 _LOG: Final = re.compile(rf"{_SURE_LOG.pattern}|{_TABLE}$")
@@ -63,12 +65,14 @@ class Cut(NamedTuple):
     """A copy has the current version of the `taken` files, and the previous one of the `held`.
 
     If it `only_adds`, it has all files of the previous copy unchanged. `busy` names the cause.
+    `lengths` has the logs of which it takes only the first bytes.
     """
 
     taken: Stamps
     held: frozenset[str] = frozenset()
     only_adds: bool = False
     busy: str = ""
+    lengths: tuple[tuple[str, int], ...] = ()
 
     def kept(self, previous: Collection[str]) -> set[str]:
         """Return the files of the previous copy that stay as they are."""
@@ -107,6 +111,8 @@ class Settling:
         self._busy: set[str] = set()
         self._independent: set[str] = set()  # until they rest
         self._logs: set[str] = set()  # the series that have outlasted a save
+        # The recent looks, with the earlier size of each log that has changed, or 0 for a rewrite.
+        self._appends: deque[tuple[float, dict[str, int]]] = deque()
         self._now_s = 0.0
         self._lacking_since_s: float | None = None  # when the copies began to lack the job's saves
 
@@ -131,7 +137,12 @@ class Settling:
                 self._logs.update([_series_of(path)] * is_log(path))
         self._busy = {path for path in self._busy | changed if not self._rests(self._writes[path])}
         self._independent &= self._busy
-        return {path for path in changed if not self._is_log(path)}
+        logs = set(filter(self._is_log, changed))
+        sizes = {path: _size_before_append(path, before, stamps) for path in logs & stamps.keys()}
+        self._appends.append((now_s, sizes))
+        while now_s - self._appends[0][0] > 2 * LONGEST_SAVE_S:
+            self._appends.popleft()
+        return changed - logs
 
     def _rests(self, its: _Writes) -> bool:
         rested_s, often_s = self._now_s - its.last_s, _OFTEN * self._rest_s
@@ -177,14 +188,14 @@ class Settling:
         is_precise = all(self._stamps[path][1] % 1 for path in busy & self._stamps.keys())
         spans_s = (self._writes[path].last_s - self._writes[path].busy_since_s for path in busy)
         is_restless = max(spans_s, default=0) >= self._rest_s / 2
-        return Cut(self._stamps, busy=names(busy)) if is_precise and is_restless else None
+        return self._without(set(), busy) if is_precise and is_restless else None
 
     def cut(self, unsteady: Collection[str] = (), inputs: Set[str] = frozenset()) -> Cut:
         """Return the copy to make now. The `unsteady` files don't rest for as long as it takes."""
         busy = {path for path in self._busy if not self._is_log(path)}.union(unsteady)
         busy |= inputs & self._stamps.keys()
         if not busy:
-            return Cut(self._stamps)
+            return self._without(set())
         saving = busy - self._independent - inputs
         changed = (path for path, its in self._copied.items() if self._stamps.get(path) != its)
         replaced = list(filterfalse(self._is_log, set(changed) - busy - inputs))
@@ -195,8 +206,24 @@ class Settling:
             saving.update(filterfalse(self._is_log, slow), self._writes.keys() & replaced)
         held = busy | saving | self._of_unfinished_saves(saving)
         held |= self._of_same_databases(held.union(replaced) if only_adds else held)
+        return self._without(held, busy)._replace(only_adds=only_adds)
+
+    def _without(self, held: Set[str], busy: Set[str] = frozenset()) -> Cut:
+        """Return a copy that lacks these files, and has the logs as they were before those (Q4)."""
+        since_s = min((self._writes[e].last_s for e in held & self._writes.keys()), default=inf)
+        sizes: dict[str, int] = {}
+        for at_s, before in self._appends:
+            for log in before.keys() & self._stamps.keys():
+                if at_s >= since_s:
+                    sizes[log] = min(before[log], sizes.get(log, before[log]))
+                elif not log.lower().endswith(".json"):  # it may grow during the draft
+                    sizes[log] = self._stamps[log][0]
+        held = held | {log for log, size in sizes.items() if not size and self._stamps[log][0]}
+        lengths = tuple(sorted(each for each in sizes.items() if each[0] not in held))
         taken = {path: its for path, its in self._stamps.items() if path not in held}
-        return Cut(taken, frozenset(held), only_adds, names(busy))
+        taken |= {log: (size, taken[log][1]) for log, size in lengths}
+        lacked = [*sorted(busy), *sorted((held - busy) & self._stamps.keys())]
+        return Cut(taken, frozenset(held), busy=names(lacked), lengths=lengths)
 
     def _may_belong(self, path: str, writes: Collection[_Writes]) -> bool:
         """Return whether a busy file may be part of the save that made these writes (Q2)."""
@@ -260,9 +287,9 @@ class Settling:
         }
 
 
-def names(paths: Collection[str]) -> str:
+def names(paths: Sequence[str]) -> str:
     """Name some files for the job's user, without the folder that all of its files are in."""
-    inner = (path.partition("/")[2] or path for path in sorted(paths)[:_NAMED])
+    inner = (path.partition("/")[2] or path for path in paths[:_NAMED])
     more = f" and {len(paths) - _NAMED} more" if len(paths) > _NAMED else ""
     return ", ".join(name[-100:] for name in inner).encode(errors="replace").decode() + more
 
@@ -273,6 +300,11 @@ def _kind_of(path: str) -> tuple[str, str]:
 
 def _series_of(path: str) -> str:
     return _SERIAL.sub("0", path)
+
+
+def _size_before_append(path: str, before: Stamps, after: Stamps) -> int:
+    is_appended = _size(after, path) > _size(before, path) and not path.lower().endswith(".json")
+    return _size(before, path) if is_appended else 0
 
 
 def _size(stamps: Stamps, path: str) -> int:

@@ -54,12 +54,13 @@ def test_a_later_copy_moves_only_the_changes(tmp_path, pool):
     if pool == "kubernetes":
         state = PodState(wire, None, handover, SimpleNamespace())
 
-    async def copy(script, *busy, only_adds=False):
+    async def copy(script, *busy, only_adds=False, lengths=()):
         subprocess.run(["sh", "-ec", script], cwd=folder, check=True)
         wire.sent.clear()
         busy = frozenset(f"checkpoint/{path}" for path in busy)
         taken = {path: its for path, its in (await state.look()).items() if path not in busy}
-        await state.draft(Cut(taken, busy, only_adds, "db" * bool(busy)))
+        taken |= {path: (size, taken[path][1]) for path, size in lengths}
+        await state.draft(Cut(taken, busy, only_adds, "db" * bool(busy), lengths))
         await state.keep()
         if pool == "ray":
             with wire.held.receiving() as archive:
@@ -82,6 +83,8 @@ def test_a_later_copy_moves_only_the_changes(tmp_path, pool):
         assert read_report(held).busy == "db"
         rest = {"empty": False, "db": 1, "a b": 2, "new": 2, "half": False, "half/w": 1}
         assert await copy(":", "db") == (rest, True)
-        assert await copy(":") == (rest | {"db": 2}, True)
+        cut_short = (("checkpoint/log", 2),)
+        assert await copy("seq 3 >log", "db", lengths=cut_short) == (rest | {"log": 2}, True)
+        assert await copy(":") == (rest | {"db": 2, "log": 6}, True)
 
     asyncio.run(scenario())

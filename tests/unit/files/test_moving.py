@@ -165,6 +165,19 @@ def test_a_partial_copy_has_the_previous_version_of_a_busy_file(disks, only_adds
     assert (top / "old/w").exists() == only_adds and not (top / "half").exists()
 
 
+def test_a_partial_copy_has_only_the_start_of_a_log(disks):
+    write(disks[0], "seq 3 > jobs.log")
+    chunks, cut = {}, Cut({"files/jobs.log": (2, 0)}, lengths=(("files/jobs.log", 2),))
+    snapshot = Snapshot(cut, None, chunks.__setitem__)
+    entries = Departure(disks[0], None, Selection(FOLDER, ()), bool, snapshot).packed.entries
+    files = {entry.path: entry for entry in entries}
+    arrival = ArrivingFolder(disks[1], FOLDER, Recipient(False, None))
+    arrival.begin(chunks[files.pop(MANIFEST).chunks[0]], list(files.values()), bool)
+    arrival.write(chunks.items(), bool)
+    arrival.install(False)
+    assert (disks[1].path(FOLDER) / "files/jobs.log").read_text() == "1\n"
+
+
 def test_a_busy_file_that_no_copy_has_is_sent_again(disks):
     note_sent(write(disks[0], "touch queue.db train.py gone").parent, bool)
     write(disks[0], "echo row > queue.db; rm gone")

@@ -36,6 +36,7 @@ class Timeline:
 
     async def keep(self):
         taken = {path: size for path, size in self.read.items() if path in self.cut.taken}
+        taken |= {path: size for path, size in self.cut.lengths if path in taken}
         self.last = taken | {path: self.last[path] for path in self.cut.kept(self.last)}
         self.copies[self.now_s], self.busy[self.now_s] = self.last, self.cut.busy
 
@@ -137,6 +138,36 @@ def test_a_database_and_its_journal_come_from_the_same_moment(an_hour_of, busy):
     job = an_hour_of(sizes_at, draft_s=1, until_s=900)
     assert {(each["data"], each["data-wal"]) for each in job.copies.values()} == {(1, 1)}
     assert job.last["last.pt"] >= 7
+
+
+@pytest.mark.parametrize("ledger", ["jobs.log", "joblog"])
+def test_a_log_never_lists_an_item_whose_result_the_copy_lacks(an_hour_of, ledger):
+    def sizes_at(second):
+        return {ledger: second} | {f"out/{item}.json": 2 for item in range(second)}
+
+    job = an_hour_of(sizes_at, draft_s=1, every_s=20, until_s=120)
+    assert len(job.copies) >= 4
+    for second, copy in job.copies.items():
+        assert second - 14 <= copy[ledger] <= len(copy) - 1
+
+
+def test_a_quiet_copy_has_no_line_of_an_item_that_ends_during_the_draft(an_hour_of):
+    def sizes_at(second):
+        items = second // 17
+        return {"jobs.log": items} | {f"out/{item}.json": 2 for item in range(items)}
+
+    job = an_hour_of(sizes_at, draft_s=9, until_s=600)
+    assert len(job.copies) >= 6 and not any(job.busy.values())
+    assert all(copy["jobs.log"] == len(copy) - 1 for copy in job.copies.values())
+
+
+@pytest.mark.parametrize("size_at", [lambda s: s, lambda s: 1000 - s], ids=["grows", "shrinks"])
+def test_a_rewritten_status_is_neither_cut_nor_ahead_of_the_results(an_hour_of, size_at):
+    def sizes_at(second):
+        return {"status.json": size_at(second)} | {f"out/{item}.json": 2 for item in range(second)}
+
+    job = an_hour_of(sizes_at, draft_s=1, every_s=20, until_s=120)
+    assert len(job.copies) >= 2 and all("status.json" not in e for e in job.copies.values())
 
 
 def test_a_save_that_outpaces_a_copy_does_not_cost_the_other_files(an_hour_of):

@@ -117,7 +117,7 @@ class HeldState:
         for name in made:
             (draft / name).mkdir(0o700)
         skipped = tuple(f"{each}/" for each in (self.left_out if WORK in made else [WORK]))
-        cut = Cut({})
+        cut, written = Cut({}), {}
         with self._archive.open("rb") as file:
             for member in (archive := TarReader(file)):
                 name = member.name = member.name.rstrip("/")
@@ -136,6 +136,11 @@ class HeldState:
                     made[name] = member
                 elif _write(archive, member, draft):
                     self._stamp(member, draft)
+                    written[name] = member
+        for name, size_bytes in cut.lengths:
+            if (log := written.get(name)) and log.isreg() and size_bytes < log.size:
+                os.truncate(draft / name, size_bytes)
+                self._stamp(log, draft)
         if cut.taken or cut.held:
             self._add_earlier(cut, draft, made)
         for folder in filter(None, made.values()):

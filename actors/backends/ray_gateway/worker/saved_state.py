@@ -53,7 +53,7 @@ class SavedState:
             same = {e: self._sent[e] for e in regular if self._sent.get(e, ()) == cut.taken.get(e)}
             wanted = cut.taken.keys() - same.keys()
             files = [each for each in files if each.member.isdir() or each.member.name in wanted]
-            last = cut_member(cut._replace(taken=same)) if same or cut.busy else b""
+            last = cut_member(cut._replace(taken=same))
             self._drafted = same if cut.only_adds else cut.taken
             self._change = sum(each.member.size for each in files) if same else None
         pieces = in_pieces(chain(state_pieces(files), [last, bytes(tarfile.RECORDSIZE)]))
