@@ -25,8 +25,8 @@ from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.cluster.adopt import adopt, release
 from jobd.cli.cluster.ca import ca
 from jobd.cli.cluster.node_names import node_id
+from jobd.cli.cluster.removal import remove_node
 from jobd.cli.cluster.retention import retention
-from jobd.cli.cluster.sole_copies import confirm_removal
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 from jobd.client.operation import Operation
@@ -121,8 +121,7 @@ def remove(session: Session, references: tuple[str, ...]) -> None:
     """
     for reference in references:
         member = node_id(session, reference, of_any=True)
-        confirm_removal(session, member)
-        session.client.call(Ops.remove_member(member))
+        remove_node(session, member)
         node = session.client.find(Ops.get_node(member))
         if node is None or node["state"] != "up":
             note(f"node/{reference} removed")

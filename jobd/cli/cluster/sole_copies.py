@@ -5,10 +5,8 @@ from __future__ import annotations
 import time
 from typing import Any, Final
 
-import click
-
 from actors.core.text.sizes import size_text
-from jobd.cli.base.output import is_attended, note
+from jobd.cli.base.output import note
 from jobd.cli.base.session import Session
 from jobd.client.endpoints import Ops
 
@@ -58,16 +56,6 @@ def note_stranded(name: str, found: Any) -> None:
         note(
             f"Some jobs can run only on node {name}. To move them to a node (or a --pool):", *lines
         )
-
-
-def confirm_removal(session: Session, node_id: str) -> None:
-    """List the data that the removal of a node gives up, and ask at a terminal."""
-    node = session.client.find(Ops.get_node(node_id))
-    if node is None or node["state"] == "up":  # which is at most demoted
-        return
-    found = session.client.find(Ops.get_sole_copies(node_id))
-    if note_sole_copies(node["name"], found) and is_attended():
-        click.confirm("Remove the node and lose this data?", abort=True, err=True)
 
 
 def _described(item: dict[str, Any]) -> str:

@@ -6,8 +6,10 @@ import json
 import threading
 import time
 from collections.abc import Iterator
+from types import SimpleNamespace
 
 import pytest
+from msgspec.structs import replace
 
 from actors.core.job import Ending
 from actors.core.store.txn import Txn
@@ -18,6 +20,7 @@ from actors.model.file_set import FileSet
 from actors.model.join_token import parse_join_token
 from actors.model.node import NodeRecord
 from actors.model.session import Session
+from jobd.cli.cluster import removal
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade, facade
 from tests.unit.http.jobs import submit
@@ -141,6 +144,23 @@ def test_members_are_removed(jobctl: InProcess) -> None:
     assert b"warning" in jobctl("cluster").out
     jobctl("cluster", "remove", "w1", code=76)
     jobctl("cluster", "add", "w1", code=66)
+
+
+def test_a_removal_waits_until_the_jobs_of_a_vanished_worker_are_requeued(
+    served, jobctl, monkeypatch
+):
+    job_id, node = submit(served, checkpoint={"wait": "12h"}), served.node
+    attempt = served.do(node.start, job_id)
+    records = {
+        attempt: replace(node.state.get(attempt).noun, node="w1"),
+        keys.node("w1"): NodeRecord("name-w1"),
+        keys.session("w1"): Session("lost", 1, node.clock.time_ms, "name-w1"),
+    }
+    served.do(node.commit, Txn((), tuple((key, encode(each)) for key, each in records.items())))
+    requeue = SimpleNamespace(sleep=lambda _: served.do(node.commit, Txn((), ((attempt, None),))))
+    monkeypatch.setattr(removal, "time", requeue)
+    told = jobctl("cluster", "remove", "name-w1", code=0).err
+    assert "waiting until its attempts are given up" in told and "node/name-w1 removed" in told
 
 
 def test_a_removal_names_the_lost_datasets(served: Facade, jobctl: InProcess) -> None:

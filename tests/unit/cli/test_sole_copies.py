@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import click
 import pytest
 
-from jobd.cli.cluster import sole_copies
+from jobd.cli.cluster import removal, sole_copies
 
 MODEL = {"description": "the model", "size_bytes": None, "copying": True, "problem": None}
 
@@ -24,7 +24,7 @@ class Worker:
         found = {"data": [MODEL] * (progress < 200), "omitted": 0, "evacuating": False}
         return found | {"progress": progress, "name": "rented", "state": "lost"}
 
-    persist = find
+    persist = call = find
 
 
 @pytest.mark.parametrize(("stalls_s", "waited_s", "left"), [(999, 200, []), (100, 145, [MODEL])])
@@ -38,8 +38,8 @@ def test_a_transfer_is_awaited_while_it_makes_progress(monkeypatch, stalls_s, wa
 
 def test_a_removal_lists_the_data_and_asks_only_at_a_terminal(monkeypatch, capfd):
     monkeypatch.setattr("click.termui.visible_prompt_func", lambda _: "")
-    sole_copies.confirm_removal(Worker(0), "w1")
+    removal.remove_node(Worker(0), "w1")
     assert "Only node rented has:\n  the model" in capfd.readouterr().err
-    monkeypatch.setattr(sole_copies, "is_attended", lambda: True)
+    monkeypatch.setattr(removal, "is_attended", lambda: True)
     with pytest.raises(click.Abort):
-        sole_copies.confirm_removal(Worker(0), "w1")
+        removal.remove_node(Worker(0), "w1")

@@ -1,0 +1,46 @@
+"""Remove a node: ask about the data that only it has, and wait for its attempts to be given up."""
+
+from __future__ import annotations
+
+import time
+from typing import Final
+
+import click
+
+from actors.errors import Conflict
+from jobd.cli.base.output import is_attended, note
+from jobd.cli.base.session import Session
+from jobd.cli.cluster.sole_copies import note_sole_copies
+from jobd.client.endpoints import Ops
+
+_LOOKS: Final = 150  # a second apart, which outlasts the default of `node_lost.wait`
+
+
+def remove_node(session: Session, node_id: str) -> None:
+    """Remove a node that is down, or demote a voter that is up. Raises JobdError."""
+    node = session.client.find(Ops.get_node(node_id))
+    is_down = False
+    if node is not None and (is_down := node["state"] != "up"):
+        found = session.client.find(Ops.get_sole_copies(node_id))
+        if note_sole_copies(node["name"], found) and is_attended():
+            click.confirm("Remove the node and lose this data?", abort=True, err=True)
+    try:
+        session.client.call(Ops.remove_member(node_id))
+    except Conflict:
+        if not (is_down and _await_drain(session, node_id)):
+            raise
+        session.client.call(Ops.remove_member(node_id))
+
+
+def _await_drain(session: Session, node_id: str) -> bool:
+    """Wait for the drain that a removal has begun, and return whether it has ended."""
+    for look in range(_LOOKS):
+        node = session.client.persist(Ops.get_node(node_id))
+        if not node["drain"] or not node["drain"]["running"]:
+            return bool(node["drain"])
+        if not look:
+            note(
+                f"node {node['name']} may still be running; waiting until its attempts are given up"
+            )
+        time.sleep(1)
+    return False
