@@ -27,12 +27,22 @@ def mention_leftovers(
     with suppress(JobdError):  # the job's exit code matters more
         if (job := client.call(Ops.get_job(job_id))).get("warning"):
             warn(job["warning"])
+        if job["state"] == "failed" and job["reason"] in ("exit", "spawn"):
+            _mention_empty_start(job["spec"])
         note_left_files(job)
         if (is_unmatched or job["state"] == "failed") and not job.get("left_files"):
             mention_folder(client, job_id)
         if job["state"] != "succeeded" and job.get("checkpoints"):
             flags = "".join(f" {shlex.quote(word)}" for word in sent)
             note(f"jobctl: to continue from the checkpoint: jobctl run --resume {job_id}{flags}")
+
+
+def _mention_empty_start(spec: dict[str, Any]) -> None:
+    if spec["type"] == "container" and "artifacts" in spec and not {"files", "cwd"} & spec.keys():
+        note(
+            "jobctl: the job has artifacts, so it started in an empty working directory",
+            "  If it needs files from its image's directory, name them by their absolute paths.",
+        )
 
 
 def note_left_files(job: dict[str, Any]) -> None:

@@ -7,7 +7,10 @@ from pathlib import Path
 import pytest
 import yaml
 
+from actors.core.job import Ending
 from actors.core.supervisor.volume import is_name
+from jobd.cli.jobs import job_create
+from jobd.client.endpoints import Ops
 from tests.docs.pages import ROOT, files
 from tests.unit.cli.jobs import newest, spec_of, succeed
 
@@ -75,3 +78,20 @@ def test_the_fine_tuning_recipe_keeps_its_downloads_in_a_named_volume():
 def test_a_cache_version_needs_a_cache(jobctl):
     ran = jobctl("run", "--image", "alpine", "--cache-version", "2")
     assert "--cache-version needs --cache" in ran.err
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("flags", "is_told"), [("--get out", True), ("--get out --cwd /app", False), ("", False)]
+)
+def test_a_failure_in_an_empty_working_directory_says_why_the_job_started_there(
+    served, jobctl, monkeypatch, flags, is_told
+):
+    def fail(client, job_id, request):
+        attempt = served.do(served.node.start, job_id)
+        served.do(served.node.end, attempt, Ending("failed", "exit", exit_code=2))
+        return client.call(Ops.get_job(job_id))
+
+    monkeypatch.setattr(job_create, "_see_end", fail)
+    ran = jobctl("run", "--image", "app", *flags.split(), "--", "make", code=2)
+    assert ("started in an empty working directory" in ran.err) == is_told
