@@ -239,11 +239,12 @@ def _check_not_deleted(view: View, job_id: str, place: Place, spec: JobSpec) -> 
 def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
     spec = spec_of(view, job_id)
     if spec.is_resumable and has_own_folder(spec) and (work := load_job(view, job_id)):
-        remedy = (
-            "Leave out --attempt."
-            if saved(view, job_id)
-            else f"That is because {why_not_saved(view, work)}."
-        )
+        if not saved(view, job_id):
+            remedy = f"That is because {why_not_saved(view, work)}."
+        else:
+            remedy = (
+                "Leave out --attempt." if n else "Its node was removed, or has lost the folder."
+            )
     elif saved(view, job_id):
         remedy = "To read its checkpoint, use --checkpoint instead of --folder."
     elif JOB_TYPES[spec.type].files == "container" and not (spec.files or spec.artifacts):
