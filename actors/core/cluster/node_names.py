@@ -22,6 +22,11 @@ def name_of(view: View, node: str) -> str:
     return (entry.noun.name if entry is not None else "") or node
 
 
+def is_known(view: View, node: str) -> bool:
+    """Return whether the cluster has a node with this id or name."""
+    return any(node in (keys.last(key), entry.noun.name) for key, entry in view.scan(keys.NODES))
+
+
 def with_node_names(view: View, text: str) -> str:
     """Return a text with each node's id replaced by its name. The first mention keeps the id."""
     mentioned: set[str] = set()

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from actors.core.alert.announce import destinations
 from actors.core.cluster.absence import recorded_room
+from actors.core.cluster.node_names import is_known
 from actors.core.gpu.admission import lack
 from actors.core.python.variables import PYLOCK
 from actors.core.scheduling.pool_report import pool_reasons
@@ -21,7 +23,7 @@ _PYLOCK_SCHEMA: Final = 7
 
 
 def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
-    """Return warnings if the job would wait in an idle cluster, lose its lock or notify nobody."""
+    """Return warnings if the job would wait in an idle cluster, risk its work or notify nobody."""
     found = _placement_warnings(gateway, spec)
     if spec.notify and not destinations(gateway.view):
         text = "nobody will be notified, unless you run `jobctl alert add` before the job ends"
@@ -31,12 +33,28 @@ def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
 
 def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
     if spec.placement.pool is None:
-        return _gpu_warnings(gateway, spec) + _lock_warnings(gateway.view, spec)
+        found = _gpu_warnings(gateway, spec) + _lock_warnings(gateway.view, spec)
+        return found + list(_checkpoint_warnings(gateway.view, spec))
     return [
         Problem("$.placement.pool", 0, 0, f"the job will wait: {reason['message']}")
         for reason in pool_reasons(gateway.view, list(gateway.rooms()), spec)
         if reason["code"] == "pool_unknown" or reason.get("problem") == "dataset"
     ]
+
+
+def _checkpoint_warnings(view: View, spec: JobSpec) -> Iterator[Problem]:
+    """Yield the warnings about a job whose machine may vanish, or has."""
+    if spec.checkpoint is None:
+        return
+    if (node := spec.placement.node) and not is_known(view, node):
+        text = f"the job will wait: there is no node {node}; `jobctl job update --node` moves it"
+        yield Problem("$.placement.node", 0, 0, text)
+    if spec.is_resumable and spec.checkpoint.copy_every_ms and spec.artifacts is None:
+        text = (
+            "when the job succeeds, its copies are deleted and only its node has its files; "
+            "name its results with --get (`artifacts`), so that they reach another machine"
+        )
+        yield Problem("$.checkpoint.copy_every", 0, 0, text)
 
 
 def _lock_warnings(view: View, spec: JobSpec) -> list[Problem]:

@@ -6,13 +6,12 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from actors.core.cluster.node_names import name_of
+from actors.core.cluster.node_names import is_known
 from actors.core.job.input import whole
 from actors.core.job.shared_code import with_shared_code
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.spec import job_from_mapping
 from actors.errors import InvalidInput, NotFound
-from actors.model import keys
 from actors.model.spec import JobSpec, Placement, Trigger
 from jobd.api.jobs.written_job import written_job
 
@@ -23,8 +22,7 @@ if TYPE_CHECKING:
 def placed_anew(gateway: Gateway, node: str | None, pool: str | None, spec: JobSpec) -> JobSpec:
     """Return the spec, if the new place would accept it. Raises InvalidSpec, NotFound."""
     view, placement = gateway.view, Placement(node=node, pool=pool)
-    nodes = [keys.last(key) for key, _ in view.scan(keys.NODES)]
-    if node is not None and not any(node in (each, name_of(view, each)) for each in nodes):
+    if node is not None and not is_known(view, node):
         raise NotFound(f"there is no node {node}", remedy="`jobctl node list` shows the nodes")
     plain = replace(with_shared_code(view, spec), placement=placement, trigger=Trigger())
     written = written_job(whole(view, replace(plain, module_digest="")))

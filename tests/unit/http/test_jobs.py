@@ -15,6 +15,7 @@ from actors.errors import Busy, OutcomeUnknown, ReadOnly
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job import Output
+from actors.model.node import NodeRecord
 from tests.unit.http.facade import Facade
 from tests.unit.http.jobs import SPEC, submit
 
@@ -303,3 +304,18 @@ def test_a_small_output_can_come_in_place_of_the_spec(served: Facade) -> None:
     job = served.api("GET", f"/jobs/{job_id}?output=true").json
     assert (job["output_json"], job["spec"]) == ("[1]", {})
     assert served.api("GET", f"/jobs/{job_id}").json["output_json"] is None
+
+
+def test_a_job_with_copies_is_told_that_its_result_needs_artifacts(served: Facade) -> None:
+    job = SPEC | {"checkpoint": {"folder": True, "copy_every": "1m"}}
+    (warning,) = served.api("POST", "/jobs", job).json["warnings"]
+    assert "name its results with --get" in warning["message"]
+    assert not served.api("POST", "/jobs", job | {"artifacts": ["model"]}).json.get("warnings")
+
+
+def test_a_job_with_a_checkpoint_is_told_if_its_node_is_gone(served: Facade) -> None:
+    job = SPEC | {"checkpoint": {}, "placement": {"node": "spot"}}
+    (warning,) = served.api("POST", "/jobs", job).json["warnings"]
+    assert "there is no node spot" in warning["message"]
+    served.do(served.node.commit, Txn((), ((keys.node("n7"), encode(NodeRecord("spot"))),)))
+    assert not served.api("POST", "/jobs", job).json.get("warnings")
