@@ -78,8 +78,6 @@ class _Copier:
             unsteady = [path for path in spoiled if is_late and spoiled[path] >= _DRAFTS]
             cut = whole or settling.cut(unsteady, settling.inputs(drafted if is_late else {}))
             drafted = drafted or cut.taken
-            if settling.is_futile(cut):
-                raise OSError(f"the job keeps changing {cut.busy}; let it pause between its saves")
             if not (disturbed := await self._draft(settling, cut)):
                 await self._state.keep()
                 settling.note_copy(cut)

@@ -24,6 +24,7 @@ class StateCopy(msgspec.Struct, frozen=True, array_like=True):
     saves: str
     log_bytes: int = 0
     busy: str = ""  # names the files that made it a partial copy
+    stalled_ms: int = 0  # for how long the partial copies before it have had the same `saves`
 
 
 class Copies(msgspec.Struct, frozen=True, array_like=True):

@@ -105,7 +105,7 @@ class Settling:
     """The history of a running job's files, which begins with the look `start`."""
 
     def __init__(self, start: Stamps, rest_s: float) -> None:
-        self._start, self._stamps, self._rest_s = start, start, rest_s
+        self._stamps, self._rest_s = start, rest_s
         self._copied = dict.fromkeys(start, _UNKNOWN)
         self._writes: dict[str, _Writes] = {}  # of the files that are busy or not yet copied
         self._busy: set[str] = set()
@@ -114,7 +114,6 @@ class Settling:
         # The recent looks, with the earlier size of each log that has changed, or 0 for a rewrite.
         self._appends: deque[tuple[float, dict[str, int]]] = deque()
         self._now_s = 0.0
-        self._lacking_since_s: float | None = None  # when the copies began to lack the job's saves
 
     def observe(self, stamps: Stamps, now_s: float, *, after_gap: bool = False) -> set[str]:
         """Take note of a look, and return the files other than logs that have changed."""
@@ -260,24 +259,8 @@ class Settling:
         """Return whether any file differs from the last copy."""
         return self._stamps != self._copied
 
-    def is_futile(self, cut: Cut) -> bool:
-        """Return whether another copy would again lack the job's saves."""
-        if not cut.busy or self._lacking_since_s is None:
-            return False
-        is_overdue = self._now_s - self._lacking_since_s > 2 * LONGEST_SAVE_S
-        if cut.only_adds:
-            return is_overdue and all(map(self._is_log, cut.taken.keys() - self._copied.keys()))
-        return (is_overdue or not self.is_saving) and self._has_only_logs(cut)
-
-    def _has_only_logs(self, cut: Cut) -> bool:
-        saved = (path for path, its in cut.taken.items() if its != self._start.get(path))
-        return all(map(self._is_log, saved))
-
     def note_copy(self, cut: Cut) -> None:
         """Remember a copy that has been kept."""
-        lacks_saves = cut.only_adds or (cut.busy and self._has_only_logs(cut))
-        since_s = min(self._lacking_since_s or inf, self._now_s)
-        self._lacking_since_s = since_s if lacks_saves else inf
         self._copied = {**cut.taken, **{e: self._copied[e] for e in cut.kept(self._copied)}}
         self._writes = {
             path: its

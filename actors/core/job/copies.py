@@ -12,6 +12,7 @@ P4  The copies go when the job's checkpoint is given up, or once it has succeede
     are on another machine or have expired. Those artifacts are copied whatever their size.
 P5  A job in a pool has copies by default. They stay on the pool's holder, which isn't the machine
     that runs the job.
+P6  A job gets a warning once its partial copies have gained only logs for longer than a save takes.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from msgspec.structs import replace
 
 from actors.core.files.listing import digest_of
 from actors.core.files.references import holders_of
-from actors.core.files.settling import Stamps, is_log, latest_log_bytes
+from actors.core.files.settling import LONGEST_SAVE_S, Stamps, is_log, latest_log_bytes
 from actors.core.job.checkpoint import change_custody, custody_of, directory_of
 from actors.core.job.work import Work, brief, load
 from actors.core.records.content import Change
@@ -91,9 +92,23 @@ def record_copy(view: View, attempt: str, outcome: StateCopy | str, now_ms: int)
     if isinstance(outcome, str):
         new = replace(old, problem=brief(outcome))
     else:
-        new = replace(old, kept=(*_older(old.kept, outcome), outcome), problem="")
+        copy = replace(outcome, stalled_ms=_stalled_ms(old.kept, outcome))
+        new = replace(old, kept=(*_older(old.kept, copy), copy), problem=_stall_problem(copy))
     change = _with_copies(view, work, new)
     return Txn((exists(attempt), *change.checks), change.ops, now_ms=now_ms)
+
+
+def _stalled_ms(kept: Sequence[StateCopy], new: StateCopy) -> int:
+    if not (kept and (last := kept[-1]).busy and new.busy and last.saves == new.saves):
+        return 0
+    return last.stalled_ms + max(0, new.taken_ms - last.taken_ms)
+
+
+def _stall_problem(copy: StateCopy) -> str:
+    """Return the warning if partial copies have gained only logs for too long (P6), or ""."""
+    text = f"the job keeps changing {copy.busy}, so its copies lack those changes"
+    is_stalled = copy.stalled_ms >= LONGEST_SAVE_S * 1000
+    return brief(f"{text}; let it pause between its saves") if is_stalled else ""
 
 
 def _older(kept: Sequence[StateCopy], new: StateCopy) -> list[StateCopy]:

@@ -89,6 +89,25 @@ ROWS = (
         fault="lose_after_copy",
     ),
     Row(
+        name="restless-database",  # as Optuna keeps a study
+        start="sqlite3 study.db 'create table if not exists trials(attempt)'; "
+        + _busy("""sqlite3 study.db "insert into trials values ($JOBD_ATTEMPT)"; sleep 0.3""")
+        + """[ -n "$TO_BE_INTERRUPTED" ] || sqlite3 study.db 'insert into trials values (1)'; """
+        "./halfway",
+        load="sqlite3 study.db 'pragma integrity_check; select min(attempt) from trials'",
+        fault="lose_after_copy",
+        places=("worker", "ray"),
+    ),
+    Row(
+        name="job-log",  # as GNU parallel skips the items in its log
+        start="touch jobs.log; "
+        + _busy("echo {} >out/$i.json; echo out/$i.json >>jobs.log")
+        + "./halfway; for each in $(cat jobs.log); do [ -e $each ] || echo $each; done >lost",
+        load="cat lost",
+        fault="lose_after_copy",
+        places=REMOTE,
+    ),
+    Row(
         name="large-model",  # above `copy_artifacts_up_to` of the worker
         start="echo >step; sleep 8; mkdir -p model; seq 500000 >model/last",
         load="cksum model/last",

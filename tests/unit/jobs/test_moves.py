@@ -91,6 +91,26 @@ def test_the_last_quiet_copy_stays_beside_a_partial_copy(level, kept):
     assert ("too old" in copies.copy_warning(*of_job)) == (level == 8)
 
 
+def test_a_job_is_warned_while_its_copies_gain_nothing_because_of_a_busy_file():
+    given = Given()
+    given.set_level(9)
+    attempt = given.claim(job_id := given.accept(checkpoint=Checkpoint(copy_every_ms=1000)))
+
+    def warning_after(minute, busy, save=0):
+        stamps = {"config.yaml": (9, save), "train.log": (minute, minute)}
+        copy = copies.copy_of(f"{minute:064x}", minute * 60_000, stamps, busy)
+        given.commit(hold(given.state, Summary(copy.set, 1, 1), NODE, given.now))
+        given.commit(copies.record_copy(given.state, attempt, copy, given.now))
+        return copies.copy_warning(given.state, job_id, given.job(job_id))
+
+    assert not any(
+        warning_after(minute, "" if minute < 9 else "big.bin") for minute in range(1, 14)
+    )
+    assert "keeps changing big.bin" in warning_after(14, "big.bin")
+    assert "keeps changing big.bin" in warning_after(15, "big.bin")
+    assert not warning_after(16, "big.bin", save=1)
+
+
 @pytest.mark.parametrize("end", ["copied", "expired"])
 def test_copies_outlast_a_success_until_the_artifacts_are_safe(end):
     given = Drained()

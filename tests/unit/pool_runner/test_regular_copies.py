@@ -123,9 +123,8 @@ def test_a_database_is_never_ahead_of_the_files_that_it_lists(an_hour_of):
 
 
 def test_a_busy_database_is_left_out_where_times_are_whole_seconds(an_hour_of):
-    job = an_hour_of(lambda second: {"study.db": second // 2}, draft_s=1, until_s=900, time=0)
+    job = an_hour_of(lambda second: {"study.db": second // 2}, draft_s=1, until_s=300, time=0)
     assert job.copies and all("study.db" not in copy for copy in job.copies.values())
-    assert "keeps changing study.db" in job.notes[0]
 
 
 @pytest.mark.parametrize("busy", ["data", "data-wal"])
@@ -175,9 +174,10 @@ def test_a_save_that_outpaces_a_copy_does_not_cost_the_other_files(an_hour_of):
     assert job.last["first.pt"] == 1
 
 
-def test_a_job_is_told_if_its_only_save_never_rests(an_hour_of):
-    (note,) = an_hour_of(lambda second: {"files/last.ckpt": second}).notes
-    assert "keeps changing last.ckpt" in note
+def test_a_table_is_copied_beside_a_file_that_never_rests(an_hour_of):
+    job = an_hour_of(lambda second: {"answers.jsonl": second, "cache.bin": second}, until_s=900)
+    assert job.last.keys() == {"answers.jsonl"} and job.last["answers.jsonl"] > 800
+    assert all("cache.bin" in busy for busy in job.busy.values())
 
 
 @pytest.mark.parametrize("made_s", [0, 1], ids=["sent", "made by the job"])
