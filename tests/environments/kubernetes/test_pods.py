@@ -208,7 +208,8 @@ def test_a_pod_that_is_stuck_shows_the_kubelets_warning(hold):
 def test_a_quota_delays_a_job_or_says_what_it_requires(holder, cluster):
     cluster.kubectl("create", "quota", "small", "--hard=requests.cpu=100m")
     try:
-        until(lambda: cluster.items("quota")[0]["status"].get("used"))
+        unused = {"requests.cpu": "0"}  # once the Pods of earlier tests have gone
+        until(lambda: cluster.items("quota")[0]["status"].get("used") == unused, 90)
         key, unbounded = holder.run("true", cpu_milli=200), holder.run("true")
         holder.await_wait(key, "exceeded quota: small")
         assert "can never fit" in holder.waits[key]

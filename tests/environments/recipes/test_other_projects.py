@@ -72,8 +72,8 @@ def reader(engine, tmp_path):
 @pytest.mark.parametrize(
     ("command", "name", "text", "place"),
     [
-        ("docker build", "Dockerfile", "FROM python:3.12\nRUN pip install six", "site-packages"),
-        ("pip install", "requirements.txt", "six", "site-packages"),
+        ("docker build", "Dockerfile", "FROM python:3.12\nRUN pip install six", "-packages/six"),
+        ("pip install", "requirements.txt", "six", "-packages/six"),
         (
             "mamba create",
             "environment.yml",

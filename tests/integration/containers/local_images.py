@@ -6,7 +6,6 @@ import os
 import re
 import subprocess
 import sys
-import sysconfig
 import tempfile
 from collections.abc import Iterable, Mapping
 from pathlib import Path
@@ -39,7 +38,7 @@ def import_image(
         root = Path(name)
         _write_base(root)
         if python:
-            stdlib, prefix = Path(sysconfig.get_path("stdlib")), python.parents[1]
+            stdlib, prefix = _stdlib_of(python), python.parents[1]
             (variables["PYTHONPATH"],) = map(str, prefix.glob("lib/*/site-packages"))
             unused = ("site-packages", "test", "config-", "EXTERNALLY-MANAGED")
             folders += [each for each in stdlib.iterdir() if not each.name.startswith(unused)]
@@ -57,6 +56,12 @@ def import_image(
             command = ["docker", "import", *changes, "-", tag]
             subprocess.run(command, stdin=tar.stdout, env=engine.client_environment, check=True)
         assert tar.returncode == 0
+
+
+def _stdlib_of(python: Path) -> Path:
+    """A cached environment may come from another Python than that of the tests."""
+    code = "import sysconfig; print(sysconfig.get_path('stdlib'), end='')"
+    return Path(subprocess.check_output([python, "-c", code], text=True))
 
 
 def _write_base(root: Path) -> None:
