@@ -30,7 +30,7 @@ class Training:
     """The recipe's job, which is sent from `folder` and reports its progress there."""
 
     def __init__(self, node: NodeProcess, folder: Path) -> None:
-        self.node, self.folder, self.jobctl = node, folder, Laptop(node, folder)
+        self.node, self.folder = node, folder
         spec = set_up_recipe(folder, TEXT) | {"resources": {"gpu": 1}}
         spec["environment"]["HF_HUB_OFFLINE"] = "1"
         spec["shell"] = f"""
@@ -42,6 +42,10 @@ class Training:
         (folder / "steps").touch()
         (folder / "slow").touch()
         self.id = self.jobctl("job", "create", "-f", "train.yaml", code=0).text.strip()
+
+    @property
+    def jobctl(self) -> Laptop:
+        return Laptop(self.node, self.folder)  # a restart changes the node's port
 
     @property
     def steps(self) -> int:

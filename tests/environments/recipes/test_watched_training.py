@@ -8,7 +8,6 @@ import re
 import shutil
 import sqlite3
 import subprocess
-import sys
 from contextlib import closing
 from pathlib import Path
 
@@ -41,7 +40,8 @@ def home(inside, tmp_path):
 
 def python_folders():
     """Return the folders that turn an empty image into one with Transformers."""
-    return [str(Path(training_python()).parents[1]), sys.base_prefix, "/lib", "/lib64"]
+    python = Path(training_python())
+    return [str(python.parents[1]), str(python.resolve().parents[1]), "/lib", "/lib64"]
 
 
 def submit(laptop, name, **keys):
