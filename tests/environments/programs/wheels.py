@@ -15,8 +15,7 @@ def wheels_of(python: Path) -> Path:
     listing, pip = folder / "requirements.txt", (python, "-m", "pip")
     frozen = subprocess.check_output([*pip, "freeze", "--all"], text=True)
     if not listing.exists() or listing.read_text() != frozen:
-        subprocess.run(
-            [*pip, "wheel", "-qq", "--no-deps", "-w", folder, *frozen.split()], check=True
-        )
+        build = (*pip, "wheel", "-qq", "--no-deps", "--use-pep517", "-w", folder)
+        subprocess.run([*build, *frozen.split()], check=True)
         listing.write_text(frozen)
     return folder
