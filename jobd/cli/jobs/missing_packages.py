@@ -45,7 +45,7 @@ def explain_missing_packages(client: Client, ended: dict[str, Any], typed: Seque
 def _hint(client: Client, ended: dict[str, Any], typed: Sequence[str]) -> tuple[str, ...]:
     from jobd.files.project import requirements_file
 
-    log = "" if ended.get("reason") == "spawn" else _end_of_log(client, ended["id"])
+    log = _end_of_log(client, ended["id"]) if ended.get("reason") == "exit" else ""
     if remedy := library_remedy(log):
         return (f"jobctl: {remedy}",)
     if ended["type"] != "command" or (file := requirements_file(Path())) is None:
