@@ -154,6 +154,9 @@ class Settling:
         has_shrunk = path in self._busy and self._writes[path].has_shrunk
         return not has_shrunk and _SURE_LOG.search(f"/{path.lower()}") is not None
 
+    def _busy_beside_logs(self) -> set[str]:
+        return set(filterfalse(self._is_log, self._busy))
+
     @property
     def is_quiet(self) -> bool:
         """Whether nothing but logs is being written."""
@@ -181,7 +184,7 @@ class Settling:
 
     def between_writes(self) -> Cut | None:
         """Return a copy of all files, if only databases that don't rest are busy (Q6)."""
-        busy = {path for path in self._busy if not self._is_log(path)}
+        busy = self._busy_beside_logs()
         if not all(_DATABASE.search(path.lower()) for path in busy):
             return None
         is_precise = all(self._stamps[path][1] % 1 for path in busy & self._stamps.keys())
@@ -191,7 +194,7 @@ class Settling:
 
     def cut(self, unsteady: Collection[str] = (), inputs: Set[str] = frozenset()) -> Cut:
         """Return the copy to make now. The `unsteady` files don't rest for as long as it takes."""
-        busy = {path for path in self._busy if not self._is_log(path)}.union(unsteady)
+        busy = self._busy_beside_logs().union(unsteady)
         busy |= inputs & self._stamps.keys()
         if not busy:
             return self._without(set())
@@ -215,7 +218,7 @@ class Settling:
             for log in before.keys() & self._stamps.keys():
                 if at_s >= since_s:
                     sizes[log] = min(before[log], sizes.get(log, before[log]))
-                elif not log.lower().endswith(".json"):  # it may grow during the draft
+                elif _can_be_cut(log):  # it may grow during the draft
                     sizes[log] = self._stamps[log][0]
         held = held | {log for log, size in sizes.items() if not size and self._stamps[log][0]}
         lengths = tuple(sorted(each for each in sizes.items() if each[0] not in held))
@@ -285,8 +288,13 @@ def _series_of(path: str) -> str:
     return _SERIAL.sub("0", path)
 
 
+def _can_be_cut(log: str) -> bool:
+    """Return whether the first bytes of a log are readable without the rest."""
+    return not log.lower().endswith(".json")
+
+
 def _size_before_append(path: str, before: Stamps, after: Stamps) -> int:
-    is_appended = _size(after, path) > _size(before, path) and not path.lower().endswith(".json")
+    is_appended = _size(after, path) > _size(before, path) and _can_be_cut(path)
     return _size(before, path) if is_appended else 0
 
 
