@@ -35,7 +35,7 @@ WITHOUT_CLIENT = {
     "the steps of a push": "begin_push offer_chunks push_chunks finish_push",
 }
 ONLY_IN_LIBRARY = {
-    "shared transfers": "add_chunks put_file_set get_listing_chunk list_results open_job_folder "
+    "shared transfers": "add_chunks put_file_set get_listing_chunk open_job_folder "
     "put_dataset put_file_times read_dataset_chunks read_folder_chunks read_job_chunks",
     "for the Python in which jobctl deploys": "deploy_app put_app",
     "shared with jobctl": "get_deploy roll_back_app",
