@@ -375,7 +375,7 @@ def test_who_may(client, tokens, invalid, path: str, method: str) -> None:
     is_public = route.scope == "public"
     for token in invalid:
         status = client.status(method, concrete, token)
-        assert status in (200, 400, 404, 503) if is_public else status == 401
+        assert status in ((200, 400, 404, 503) if is_public else (401,))
     for role, token in tokens:
         if is_public or route.scope in role or "admin" in role:
             if route.produces != SSE:  # of no job: an open stream has no status to wait for

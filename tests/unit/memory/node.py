@@ -94,6 +94,21 @@ class StillClock:
         return self.monotonic_ms / 1000
 
 
+class PatientHost(LoopHost):
+    """A host whose requests expire only once its own clock has reached their deadline.
+
+    Under a still clock, all requests share one timer, which runs in real time. It would otherwise
+    expire whichever request happens to be pending.
+    """
+
+    def _call_at(self, time_ms, function, number):
+        def call_if_due(number):
+            if self.now_ms() >= time_ms:
+                function(number)
+
+        return super()._call_at(time_ms, call_if_due, number)
+
+
 class Dropped(LoopActor):
     """An event log from which everything has gone up to a revision."""
 
@@ -164,7 +179,7 @@ class MemoryNode:
     def __init__(self, name: str, order: Order, clock: Clock | None = None) -> None:
         self.name = name
         self.order = order
-        self.host = LoopHost(clock=clock)
+        self.host = PatientHost(clock=clock) if clock else LoopHost()
         self.state = State()
         self.peers = Peers(name)
         role = "voter" if len(order.epoch.members) > 1 else "solo"
