@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import time
 from contextlib import ExitStack, closing
 
 import pytest
@@ -79,6 +80,7 @@ def double(n: int) -> int:
 """
 NEW = "import jobd\ndef run():\n    return jobd.__version__, jobd.get_function.__name__"
 NEVER = {"cron": "0 0 29 2 *"}
+PATIENCE_S = 60
 
 
 class Site:
@@ -253,12 +255,24 @@ def pass_gates(node, run_id):
     return run["state"] not in ("pending", "running") and run["state"]
 
 
+def reasons(explained, ids):
+    return {why: at.replace("HELD", ids["held"]) for why, at in (ALWAYS | explained).items()}
+
+
+def read_at_rest(node, ids):
+    """Repeat `read_all` until two readings agree, because nodes tidy up after a job has ended."""
+    deadline, earlier = time.monotonic() + PATIENCE_S, read_all(node)
+    while changes := unexplained(earlier[0], (later := read_all(node))[0], reasons({}, ids)):
+        assert time.monotonic() < deadline, "\n".join(changes)
+        earlier = later
+    return later
+
+
 def check_unchanged(node, before, explained, ids):
-    explained = {why: at.replace("HELD", ids["held"]) for why, at in (ALWAYS | explained).items()}
-    changes = unexplained(before, read_all(node)[0], explained)
-    if changes:  # a node that has just started may still be looking around
-        changes = unexplained(before, read_all(node)[0], explained)
-    assert not changes, "\n".join(changes)
+    """Wait until only explained changes remain. A node that has just started looks around first."""
+    deadline = time.monotonic() + PATIENCE_S
+    while changes := unexplained(before, read_all(node)[0], reasons(explained, ids)):
+        assert time.monotonic() < deadline, "\n".join(changes)
 
 
 def with_new_voter(answers, old, new):
@@ -273,14 +287,14 @@ def test_nothing_changes_in_an_upgrade_or_a_recovery(tmp_path):
     with ExitStack() as stack:
         site = Site(stack, tmp_path)
         ids = site.fill()
-        before, _ = read_all(site.cloud)
+        before, _ = read_at_rest(site.cloud, ids)
         site.upgrade()
         check_unchanged(site.cloud, before, AFTER_AN_UPGRADE, ids)
         job = succeeded(site.cloud, site.cloud.submit(type="python", code=NEW, function="run"))
         assert site.cloud.call("GET", f"/jobs/{job}/output") == [jobd.__version__, "get_function"]
 
         site.add_newer_kinds()
-        (before, unanswered), old = read_all(site.cloud), id_of(site.cloud)
+        (before, unanswered), old = read_at_rest(site.cloud, ids), id_of(site.cloud)
         assert not unanswered, "store something that these routes show, or add them to UNREAD"
         backup = site.recover()
         assert kinds_in(backup) == set(NOUNS) - {"uptime"}  # a node writes it after an hour
