@@ -30,6 +30,7 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.cluster import node_changes, node_disk
 from jobd.cli.cluster.attention import attention_lines
+from jobd.cli.cluster.draining import await_drain
 from jobd.cli.cluster.node_names import node_id
 from jobd.cli.cluster.sole_copies import await_transfers, note_sole_copies, note_stranded
 from jobd.cli.verbs.verbs import add_verbs
@@ -37,7 +38,6 @@ from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 
 _GIB: Final = 2**30
-_LOOK_S: Final = 0.5  # between two looks at a node that drains
 _FOLLOW_S: Final = 1.0  # between two reads of a log that is followed
 _NODES: Final[tuple[Column, ...]] = (
     ("ID", lambda item: item["id"]),
@@ -262,9 +262,7 @@ def drain(
         _show(shown, form)
         note_stranded(shown["name"], session.client.find(Ops.get_sole_copies(shown["id"])))
         return
-    while shown["drain"] is not None and shown["drain"]["running"]:
-        time.sleep(_LOOK_S)
-        shown = session.client.persist(Ops.get_node(shown["id"]))
+    shown = await_drain(session, shown)
     found = await_transfers(session, shown["id"])
     note_stranded(shown["name"], found)
     has_data = note_sole_copies(shown["name"], found)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from typing import Final
 
 import click
@@ -10,10 +9,11 @@ import click
 from actors.errors import Conflict
 from jobd.cli.base.output import is_attended, note
 from jobd.cli.base.session import Session
+from jobd.cli.cluster.draining import await_drain, is_draining
 from jobd.cli.cluster.sole_copies import note_sole_copies
 from jobd.client.endpoints import Ops
 
-_LOOKS: Final = 150  # a second apart, which outlasts the default of `node_lost.wait`
+_DRAIN_S: Final = 150.0  # outlasts the default of `node_lost.wait`
 
 
 def remove_node(session: Session, node_id: str) -> None:
@@ -27,20 +27,15 @@ def remove_node(session: Session, node_id: str) -> None:
     try:
         session.client.call(Ops.remove_member(node_id))
     except Conflict:
-        if not (is_down and _await_drain(session, node_id)):
+        if not (is_down and _has_drained(session, node_id)):
             raise
         session.client.call(Ops.remove_member(node_id))
 
 
-def _await_drain(session: Session, node_id: str) -> bool:
-    """Wait for the drain that a removal has begun, and return whether it has ended."""
-    for look in range(_LOOKS):
-        node = session.client.persist(Ops.get_node(node_id))
-        if not node["drain"] or not node["drain"]["running"]:
-            return bool(node["drain"])
-        if not look:
-            note(
-                f"node {node['name']} may still be running; waiting until its attempts are given up"
-            )
-        time.sleep(1)
-    return False
+def _has_drained(session: Session, node_id: str) -> bool:
+    """Wait for the drain that a removal has begun, and return whether it is complete."""
+    node = session.client.persist(Ops.get_node(node_id))
+    if is_draining(node):
+        note(f"node {node['name']} may still be running; waiting until its attempts are given up")
+        node = await_drain(session, node, _DRAIN_S)
+    return bool(node["drain"]) and not is_draining(node)

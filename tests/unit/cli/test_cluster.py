@@ -20,7 +20,7 @@ from actors.model.file_set import FileSet
 from actors.model.join_token import parse_join_token
 from actors.model.node import NodeRecord
 from actors.model.session import Session
-from jobd.cli.cluster import removal
+from jobd.cli.cluster import draining
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade, facade
 from tests.unit.http.jobs import submit
@@ -157,8 +157,9 @@ def test_a_removal_waits_until_the_jobs_of_a_vanished_worker_are_requeued(
         keys.session("w1"): Session("lost", 1, node.clock.time_ms, "name-w1"),
     }
     served.do(node.commit, Txn((), tuple((key, encode(each)) for key, each in records.items())))
-    requeue = SimpleNamespace(sleep=lambda _: served.do(node.commit, Txn((), ((attempt, None),))))
-    monkeypatch.setattr(removal, "time", requeue)
+    requeue = Txn((), ((attempt, None),))
+    time = SimpleNamespace(sleep=lambda _: served.do(node.commit, requeue), monotonic=lambda: 0)
+    monkeypatch.setattr(draining, "time", time)
     told = jobctl("cluster", "remove", "name-w1", code=0).err
     assert "waiting until its attempts are given up" in told and "node/name-w1 removed" in told
 
