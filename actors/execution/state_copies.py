@@ -40,6 +40,11 @@ from actors.runtime import Clock
 
 _AGAIN_S: Final = 0.2
 _LOOKS: Final = 30  # for a pool's report, between two of its copies
+_MISSED: Final = 3  # copies in a row that the next copy replaces before they are stored
+_TOO_OFTEN: Final = (
+    "its node has the latest save, but can't keep it as a copy before the next save arrives; "
+    "raise `checkpoint.copy_every`"
+)
 
 
 class LiveFolders(Protocol):
@@ -165,32 +170,35 @@ class LiveState:
 
     async def follow_pool(self, every_s: float) -> None:
         """Record each copy that a pool sends, or why it sends none, until this is cancelled."""
-        seen = None
+        seen, missed = None, 0
         while True:
             await asyncio.sleep(every_s / _LOOKS)
             if (report := await self._report()) is not None and report != seen:
-                if problem := report.problem or await self._keep_arrived(report):
-                    self.note(problem)
+                problem = report.problem or await self._keep_arrived(report)
+                missed = missed + 1 if problem is None else 0
+                if problem or missed == _MISSED:
+                    self.note(problem or _TOO_OFTEN)
                 seen = report
 
     async def _report(self) -> CopyReport | None:
         report = await self._files.threads.run(self._parts.folders.report, self._folder)
         return report if report is not None and report.attempt == self._attempt else None
 
-    async def _keep_arrived(self, report: CopyReport) -> str:
-        """Record the job folder, unless it is replaced meanwhile. Return why that failed, or ""."""
+    async def _keep_arrived(self, report: CopyReport) -> str | None:
+        """Record the job folder. Return why that failed, "", or None if it was replaced first."""
         try:
             self._draft = await self._take(report.at_ms, Cut(await self.look(), busy=report.busy))
             if await self._report() == report:
                 with self._failing(), self._files.using(self._draft.set):
                     await self._record(self._draft)
                 self._draft = None
+                return ""
         except OSError as error:
             if await self._report() == report:
                 return f"its node has the latest save, but can't keep it as a copy: {error}"
         finally:
             await self._drop_draft()
-        return ""
+        return None
 
     def _takers(self) -> list[str]:
         voters, nodes = self._parts.peers.voters(), self._parts.others.staying() - {self._node}
