@@ -111,5 +111,5 @@ def _for_what(view: View, spec: JobSpec) -> str:
     if spec.placement.pool is not None:
         return f" for pool {spec.placement.pool}"
     if spec.gpu is not None:
-        return " for a GPU"
+        return " (needs a GPU)"  # it may be waiting for a slot instead
     return f" for node {name_of(view, spec.placement.node)}" if spec.placement.node else ""

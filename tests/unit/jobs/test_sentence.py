@@ -26,7 +26,7 @@ def said(node, job_id):
     ("spec", "sentence"),
     [
         ({}, "running"),
-        ({"gpu": WHOLE}, "queued for a GPU"),
+        ({"gpu": WHOLE}, "queued (needs a GPU)"),
         ({"gpu": WHOLE, "concurrency": (KEY,)}, "queued behind the key card"),
         ({"concurrency": (RATE,)}, "queued behind the rate limit api"),
         ({"placement": Placement(node="pc")}, "queued for node pc"),
