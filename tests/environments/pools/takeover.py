@@ -42,6 +42,7 @@ class PoolCluster:
     def start(self) -> None:
         with ThreadPoolExecutor(len(self.nodes)) as threads:  # none is ready without a majority
             list(threads.map(PoolNode.start, self.nodes))
+        until(lambda: all(node.call("GET", "/pools")["items"] for node in self.nodes), _WAIT_S)
         for name, value in (self.engine.secrets() | {"word": "swordfish-42"}).items():
             self.reader.put_secret(name, value)
 
