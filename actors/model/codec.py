@@ -56,7 +56,7 @@ from actors.model.token import REVOKED_SCHEMA, RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRecord
 
-SCHEMA: Final = 9  # the newest that this node reads
+SCHEMA: Final = 10  # the newest that this node reads
 
 _SHARED_FIELDS_OF_7: Final = ("place_ms", "reservation", "displaced_by", "unsaved", "metrics")
 _TASK_FIELDS_OF_7: Final = attrgetter(*_SHARED_FIELDS_OF_7)
