@@ -97,9 +97,9 @@ class Certificates(StoreActor):
         entry = view.get(keys.AUTHORITY)
         if changed is not None or entry is None or self._node not in voters:
             return
-        if authority.can_sign(entry.noun, signer.own_key):
+        if authority.can_sign(entry.record, signer.own_key):
             yield from self._sign_due(signer, now_ms)
-        elif authority.is_lost(view, entry.noun, self._node, signer.own_key):
+        elif authority.is_lost(view, entry.record, self._node, signer.own_key):
             self._warn(
                 "no node has the key of the cluster's CA, so certificates can't be renewed; "
                 "run `jobctl cluster ca replace`"
@@ -117,7 +117,9 @@ class Certificates(StoreActor):
                 yield from self.submit(keys.certificate(node), signed)
 
     def _older_nodes(self) -> str:
-        records = (e.noun for key, e in self.view.scan(keys.NODES) if keys.last(key) != self._node)
+        records = (
+            e.record for key, e in self.view.scan(keys.NODES) if keys.last(key) != self._node
+        )
         return ", ".join(sorted(each.name for each in records if each.level < authority.LEVEL))
 
     def _warn(self, line: str) -> None:

@@ -131,12 +131,12 @@ class Detector(StoreActor):
 
     def _take(self, key: Key[Session]) -> None:
         entry, node = self.view.get(key), keys.last(key)
-        if entry is not None and entry.noun.state == "up":
+        if entry is not None and entry.record.state == "up":
             self._sessions[node] = entry.revision
         else:
             self._sessions.pop(node, None)
         if entry is not None:
-            self._stamped_ms = max(self._stamped_ms, entry.noun.since_ms)
+            self._stamped_ms = max(self._stamped_ms, entry.record.since_ms)
         else:  # it has been removed from the cluster
             self._peers.forget(node)
             self._time.forget(node)
@@ -218,8 +218,8 @@ class Detector(StoreActor):
         known = self._peers.heartbeat(message.node)
         entry = self.view.get(keys.session(message.node))
         last = known.incarnation if known is not None else 0
-        if entry is not None and entry.noun.state == "left":
-            last = max(last, entry.noun.incarnation + 1)
+        if entry is not None and entry.record.state == "left":
+            last = max(last, entry.record.incarnation + 1)
         return message.incarnation < last
 
     # -- what is believed

@@ -22,9 +22,9 @@ def _future_jobs(view: View) -> Iterator[Mapping[str, Any]]:
     of_broadcasts = (entry for prefix in prefixes for _, entry in view.scan(prefix))
     templates = (entry for _, entry in view.scan(keys.TEMPLATES))  # of schedules, triggers, hooks
     for entry in (*templates, *of_broadcasts):
-        if not entry.noun.module_digest:  # else it keeps the code that it was defined with
-            yield entry.noun.backend
-    digests = {entry.noun.definition for _, entry in view.scan(keys.PIPELINES)}
-    digests |= {entry.noun.definition for _, entry in view.scan(keys.RUNS)}
+        if not entry.record.module_digest:  # else it keeps the code that it was defined with
+            yield entry.record.backend
+    digests = {entry.record.definition for _, entry in view.scan(keys.PIPELINES)}
+    digests |= {entry.record.definition for _, entry in view.scan(keys.RUNS)}
     for plan in filter(None, (plan_of(view, digest) for digest in digests)):
         yield from (node.spec.job for node in plan.graph.nodes.values())

@@ -24,7 +24,7 @@ def set_paused(view: View, name: str, now_ms: int, *, paused: bool) -> Txn | Non
     Returns None if nothing changes. Raises NotFound.
     """
     key, entry = keys.trigger(name), find_trigger(view, name)
-    record = entry.noun
+    record = entry.record
     consumers = () if paused or record.stream is None else consumers_of(view, record.stream)
     stopped = [each for each in consumers if each.cursor.paused]
     if record.paused == paused and not stopped:

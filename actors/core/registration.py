@@ -99,7 +99,7 @@ def deregister(view: View, name: str, now_ms: int) -> Txn:
 def registered_by(view: View, name: str) -> str | None:
     """Return the job that registered a name, None if it isn't registered."""
     entry = view.get(keys.registration(name))
-    return entry.noun.job if entry is not None else None
+    return entry.record.job if entry is not None else None
 
 
 def unregistered(view: View, name: str) -> Check:
@@ -117,7 +117,7 @@ def is_finished(view: View, name: str, now_ms: int) -> bool:
     """Return whether a name is registered and will never fire again."""
     entry = view.get(keys.registration(name))
     fires = _fires(view, keys.schedule(name)) + _fires(view, keys.trigger(name))
-    return entry is not None and not entry.noun.may_fire(fires, now_ms)
+    return entry is not None and not entry.record.may_fire(fires, now_ms)
 
 
 def _fingerprint(template: JobSpec, wanted: RegistrationSpec, principal: str) -> str:
@@ -155,7 +155,7 @@ def _owned(view: View, name: str) -> Registration | None:
                 "job",
                 remedy="choose another name",
             )
-    return entry.noun if entry is not None else None
+    return entry.record if entry is not None else None
 
 
 def _as_seen(view: View, name: str) -> list[Check]:
@@ -165,7 +165,7 @@ def _as_seen(view: View, name: str) -> list[Check]:
 
 def _fires(view: View, key: Key[Schedule | TriggerRecord]) -> int:
     entry = view.get(key)
-    return entry.noun.fires if entry is not None else 0
+    return entry.record.fires if entry is not None else 0
 
 
 def _source(
@@ -206,7 +206,7 @@ def _template(view: View, name: str, wanted: RegistrationSpec) -> tuple[JobSpec,
     entry = view.get(keys.spec(wanted.job))
     if entry is None:
         raise NotFound(f"there is no job {wanted.job}")
-    parent = with_module(view, entry.noun)
+    parent = with_module(view, entry.record)
     own = JS.keys_of(parent)
     if own.code is None and not (parent.type == JS.name and parent.files):
         raise Conflict(
@@ -250,6 +250,6 @@ def _template(view: View, name: str, wanted: RegistrationSpec) -> tuple[JobSpec,
 def _unpin(view: View, name: str, keep: str = "") -> Change:
     """Return what releases the code of the current template, unless it has the digest `keep`."""
     entry = view.get(keys.template(name))
-    if entry is None or entry.noun.module_digest == keep:
+    if entry is None or entry.record.module_digest == keep:
         return Change()
-    return release(view, keys.template(name), entry.noun.module_digest, ())
+    return release(view, keys.template(name), entry.record.module_digest, ())

@@ -29,14 +29,14 @@ def creators(view: View, caller: str) -> tuple[str, ...]:
     entry = view.get(keys.token(caller))
     if entry is None:  # the node itself, or authentication is off
         return ()
-    return extended(entry.noun.creators, caller)
+    return extended(entry.record.creators, caller)
 
 
 def belongings(view: View, token_id: str) -> list[Op]:
     """Return the deletions of a token's client key and seats."""
     client_key, token = keys.client_key(token_id), view.get(keys.token(token_id))
     found: list[str] = [client_key] if view.get(client_key) is not None else []
-    if token is not None and token.noun.only:
+    if token is not None and token.record.only:
         found += seats_of(token_id)  # all of them: another node may be filling a seat
     return [(key, None) for key in found]
 
@@ -61,7 +61,7 @@ def own_invites(view: View, token_ids: Container[str]) -> list[Op]:
 
 
 def _credentials(view: View, *, with_tokens: bool) -> Iterator[tuple[str, tuple[str, ...]]]:
-    yield from ((key, entry.noun.creators) for key, entry in view.scan(keys.INVITES))
-    yield from ((key, entry.noun.creators) for key, entry in view.scan(keys.JOIN_TOKENS))
+    yield from ((key, entry.record.creators) for key, entry in view.scan(keys.INVITES))
+    yield from ((key, entry.record.creators) for key, entry in view.scan(keys.JOIN_TOKENS))
     if with_tokens:
-        yield from ((key, entry.noun.creators) for key, entry in view.scan(keys.token("")))
+        yield from ((key, entry.record.creators) for key, entry in view.scan(keys.token("")))

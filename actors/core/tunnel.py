@@ -87,22 +87,24 @@ def running_attempt(view: View, job_id: str, task: int) -> str:
     job = view.get(keys.job(job_id)) if is_id(job_id) else None
     if job is None:
         raise NotFound(f"there is no job {job_id!r}", remedy="`jobctl job list` lists the jobs.")
-    if task >= job.noun.tasks:
-        raise NotFound(f"job {job_id} has no task {task}: it has {job.noun.tasks}, numbered from 0")
+    if task >= job.record.tasks:
+        raise NotFound(
+            f"job {job_id} has no task {task}: it has {job.record.tasks}, numbered from 0"
+        )
     for key, entry in view.scan(keys.attempts_of(job_id)):
         if keys.attempt_parts(key)[1] != task:
             continue
-        if entry.noun.pool:
+        if entry.record.pool:
             raise Conflict(
-                f"job {job_id} runs in the pool {entry.noun.pool}, which tunnels can't reach",
+                f"job {job_id} runs in the pool {entry.record.pool}, which tunnels can't reach",
                 remedy="Use the pool's own tools, or run the job on a node. On Kubernetes, the "
                 f"name of its Pod starts with jobd-{job_id.lower()}.",
             )
         return key
     remedy = f"`jobctl job why {job_id}` explains why."
-    if job.noun.state in TERMINAL:
-        raise Conflict(f"job {job_id} has ended ({job.noun.state})", remedy=remedy)
-    which = f"task {task} of job {job_id}" if job.noun.tasks > 1 else f"job {job_id}"
+    if job.record.state in TERMINAL:
+        raise Conflict(f"job {job_id} has ended ({job.record.state})", remedy=remedy)
+    which = f"task {task} of job {job_id}" if job.record.tasks > 1 else f"job {job_id}"
     raise Conflict(f"{which} is not running", remedy=remedy)
 
 
@@ -112,7 +114,7 @@ def supervisor_for_shell(view: View, attempt: str) -> str:
     spec = view.get(keys.spec(job_id))
     if spec is None:
         raise Conflict(f"job {job_id} has been deleted")
-    job_type = JOB_TYPES[spec.noun.type]
+    job_type = JOB_TYPES[spec.record.type]
     if not job_type.has_shells:
         raise Conflict(
             f"a job of type {job_type.name} runs in a sandbox, where no other command can run",

@@ -273,9 +273,9 @@ class NodeAgent(StoreActor):
         for held in message.unfollowed:
             key = held.attempt
             entry = self.view.get(key) if keys.is_under(key, keys.ATTEMPTS) else None
-            if entry is not None and node_of(self.view, entry.noun) == self._node:
+            if entry is not None and node_of(self.view, entry.record) == self._node:
                 continue  # its slot is about to follow it
-            if held.exit is None and entry is not None and entry.noun.pool:
+            if held.exit is None and entry is not None and entry.record.pool:
                 continue  # the pool has just changed hands, and the link is about to let go
             if held.exit is None:
                 compared.ending.add(held.attempt)
@@ -317,12 +317,12 @@ class NodeAgent(StoreActor):
 
     def _may_use_cards(self, attempt: str) -> bool:
         spec = self.view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-        return spec is None or spec.noun.local_gpu is not None
+        return spec is None or spec.record.local_gpu is not None
 
     def _kill(self, attempt: str) -> Kill:
         """Return a kill with the job's grace, or the default grace if the job was evicted."""
         spec = self.view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-        grace_ms = spec.noun.kill_grace_ms if spec is not None else KILL_GRACE_MS
+        grace_ms = spec.record.kill_grace_ms if spec is not None else KILL_GRACE_MS
         return Kill(attempt, "superseded", grace_ms)
 
     def _discard(self, held: Held, executor: str, *, tells: bool) -> Effect:
@@ -345,7 +345,7 @@ class NodeAgent(StoreActor):
         if late is None:
             return None
         if spec is not None:
-            secrets = AttemptSecrets(self.view, held.attempt, spec.noun, self._open_secret)
+            secrets = AttemptSecrets(self.view, held.attempt, spec.record, self._open_secret)
             late = secrets.masked(late, held.exit)
         return job.superseded(self.view, held.attempt, late, node=self._node, now_ms=now_ms)
 
@@ -415,8 +415,8 @@ class NodeAgent(StoreActor):
         if entry is None:
             return
         yield Tell(addresses.SCHEDULER, LookAtSlots())
-        ahead_ms = entry.noun.drain_by_ms - self.clock.now_ms()
-        if entry.noun.drain and ahead_ms > 0:
+        ahead_ms = entry.record.drain_by_ms - self.clock.now_ms()
+        if entry.record.drain and ahead_ms > 0:
             # The wall clock may step: look again at least this often.
             yield After(min(ahead_ms / 1000, _LONGEST_TIMER_S), _DrainIsOver(), key="drain")
 

@@ -61,9 +61,9 @@ class LaunchBuilder:
         """Return the launch. Raises Unavailable while the encryption key is on its way."""
         job_id, index, n = keys.attempt_parts(attempt)
         entry = self._view.get(keys.job(job_id))
-        trace = entry.noun.trace if entry is not None else ""
+        trace = entry.record.trace if entry is not None else ""
         claim = self._view.get(attempt)
-        gpus = claim.noun.gpus if claim is not None else ()
+        gpus = claim.record.gpus if claim is not None else ()
         made = launch(
             job.whole(self._view, spec),
             self._open_if_stored if adopts else self._open_secret,
@@ -75,30 +75,30 @@ class LaunchBuilder:
             fence=fence,
             node=self._node_name,
             trace=job.attempt_span(job.job_span(job_id, trace), attempt),
-            run=entry.noun.run if entry is not None else "",
-            step=entry.noun.step if entry is not None else "",
-            nominal=nominal_time(self._view, entry.noun.cause) if entry is not None else "",
-            date=date_of(self._view, entry.noun) if entry is not None else "",
+            run=entry.record.run if entry is not None else "",
+            step=entry.record.step if entry is not None else "",
+            nominal=nominal_time(self._view, entry.record.cause) if entry is not None else "",
+            date=date_of(self._view, entry.record) if entry is not None else "",
             gpus=[grant.uuid for grant in gpus],
             gpu_indexes=cuda_indexes(gpus, self._cards()) if gpus else (),
             job_types=self._job_types,
         )
-        if entry is not None and entry.noun.timeout_ms:
-            made = replace(made, timeout_ms=entry.noun.timeout_ms)
+        if entry is not None and entry.record.timeout_ms:
+            made = replace(made, timeout_ms=entry.record.timeout_ms)
         if self._job_types[spec.type].has_token:
             made = replace(
                 made, token=job_token(self._view, attempt, is_isolated=bool(made.isolation))
             )
         if spec.server is not None and claim is not None:
-            environment = made.environment | {"JOBD_PORT": str(claim.noun.port)}
+            environment = made.environment | {"JOBD_PORT": str(claim.record.port)}
             made = replace(made, environment=environment)
         if entry is not None:
-            made = with_reuse(made, self._view, spec, entry.noun.principal, gpus)
+            made = with_reuse(made, self._view, spec, entry.record.principal, gpus)
         if entry is not None and self._workspaces is not None and is_call(spec):
             top = str(self._workspaces.store.path(attempt))
-            made = with_value_folders(made, self._view, spec, entry.noun, top)
+            made = with_value_folders(made, self._view, spec, entry.record, top)
         if spec.durable and entry is not None:
-            made = with_calls(made, self._view, job_id, spec, entry.noun.fails)
+            made = with_calls(made, self._view, job_id, spec, entry.record.fails)
         if batch is not None:
             made = batch.given_to(made)
         return made

@@ -168,20 +168,24 @@ class Gpus(LoopActor):
         """Return the attempts of this node by their marks."""
         found = {}
         for key, entry in self._view.scan(keys.ATTEMPTS):
-            if entry.noun.node == self._node and not self._has_ended(key):
+            if entry.record.node == self._node and not self._has_ended(key):
                 job_id, _, _ = keys.attempt_parts(key)
                 spec = self._view.get(keys.spec(job_id))
-                has_checkpoint = spec is not None and spec.noun.checkpoint is not None
-                found[mark_of(key)] = Running(job_id, entry.noun.gpus, has_checkpoint)
+                has_checkpoint = spec is not None and spec.record.checkpoint is not None
+                found[mark_of(key)] = Running(job_id, entry.record.gpus, has_checkpoint)
         return found
 
     def _record_unused(self, measured: Measured) -> Iterator[Effect]:
         attempts: dict[int, str] = {}
         held: dict[int, tuple[GpuGrant, ...]] = {}
         for key, entry in self._view.scan(keys.ATTEMPTS):
-            if entry.noun.node == self._node and entry.noun.gpus and not self._reuses_worker(key):
+            if (
+                entry.record.node == self._node
+                and entry.record.gpus
+                and not self._reuses_worker(key)
+            ):
                 mark = mark_of(key)
-                attempts[mark], held[mark] = key, entry.noun.gpus
+                attempts[mark], held[mark] = key, entry.record.gpus
         started = {mark for mark, key in attempts.items() if self._has_started(key)}
         for mark, idle_s in self._unused.read(measured.cards, held, started).items():
             job_id, _, _ = keys.attempt_parts(attempt := attempts[mark])
@@ -193,7 +197,7 @@ class Gpus(LoopActor):
     def _reuses_worker(self, attempt: str) -> bool:
         """Return whether an attempt may compute in a process that an earlier attempt started."""
         spec = self._view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-        return spec is not None and bool(spec.noun.backend.get("reuse"))
+        return spec is not None and bool(spec.record.backend.get("reuse"))
 
     def _changed(self) -> Iterator[Effect]:
         cards = self._with_pause(self._cards.present)

@@ -134,7 +134,7 @@ class LocalStopKeeper(LoopActor):
             if txn := record_cancel(self._view, attempt, text, self.clock.now_ms()):
                 unrecorded[attempt] = text
                 yield from self._submit(attempt, txn)
-            elif job is None or not job.noun.cancel_ms:
+            elif job is None or not job.record.cancel_ms:
                 _log.warning(
                     "%s was stopped here during an outage, but its job is not cancelled: "
                     "the cluster has recorded a result or a later attempt",

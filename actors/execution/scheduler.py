@@ -356,9 +356,9 @@ class Scheduler(RoomKeeper):
             if (spec := self.view.get(keys.spec(work_of(key)[0]))) is None:
                 continue  # the job is being created, or has been deleted
             if keys.kind(key) != "attempt":
-                yield from spec.noun.concurrency
+                yield from spec.record.concurrency
             elif (taken.gpus or taken.resources.kinds) and self.view.get(key) is None:
-                yield from (limit for limit in spec.noun.concurrency if not limit.per_ms)
+                yield from (limit for limit in spec.record.concurrency if not limit.per_ms)
         reserving = set(self._about_to_reserve if self.undecided(_PREEMPTION) else ())
         for node in (self._node, *(room.node for room in self._room.takers())):
             reserving.update(work.key for work, _ in self._waiting.reserving(node))

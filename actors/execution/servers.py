@@ -110,7 +110,7 @@ class Servers(StoreActor):
     def rescan(self) -> Iterator[Effect]:
         """Watch the servers that already run here, and continue to probe those that start."""
         for key, entry in self.view.scan(keys.ATTEMPTS):
-            if entry.noun.node == self._node:
+            if entry.record.node == self._node:
                 yield from self._watch(key)
         yield After(0, _Look(), key="look")
 
@@ -133,9 +133,11 @@ class Servers(StoreActor):
 
     def _watch(self, attempt: Key[Attempt]) -> Iterator[Effect]:
         spec = self.view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-        if spec is not None and spec.noun.server is not None and self.view.get(attempt):
+        if spec is not None and spec.record.server is not None and self.view.get(attempt):
             if attempt not in self._served:
-                self._served[attempt] = Served(self.view, attempt, spec.noun, self._monotonic_ms())
+                self._served[attempt] = Served(
+                    self.view, attempt, spec.record, self._monotonic_ms()
+                )
             yield After(_PROBE_S[0], _Probe(attempt), key=attempt)
 
     # -- readiness

@@ -202,12 +202,12 @@ class ExecutorSlot(LoopActor):
         job_id, _, _ = keys.attempt_parts(message.attempt)
         entry = self._view.get(keys.spec(job_id))
         assert entry is not None, "an attempt has its spec (I-h)"
-        self._spec = entry.noun
+        self._spec = entry.record
         self._secrets = AttemptSecrets(self._view, self.attempt, self._spec, self._open_secret)
         has_job_folder = self._spec.checkpoint is not None and self._workspaces is not None
         if has_job_folder or needs_directory(self._spec):
             self._files = self._new_files()
-        self._supervisor = addresses.supervisor(entry.noun.executor)
+        self._supervisor = addresses.supervisor(entry.record.executor)
         return [Tell(self._supervisor, Follow(message.attempt)), *(self._act() or ())]
 
     def _new_files(self) -> AttemptFiles:
@@ -302,7 +302,7 @@ class ExecutorSlot(LoopActor):
     @property
     def _gpus(self) -> tuple[GpuGrant, ...]:
         entry = self._view.get(self.attempt)
-        return entry.noun.gpus if entry is not None else ()
+        return entry.record.gpus if entry is not None else ()
 
     @property
     def _exit(self) -> ExitRecord | None:
@@ -373,7 +373,7 @@ class ExecutorSlot(LoopActor):
     def _set_timeout(self) -> Iterator[Effect]:
         """Tell the supervisor of a timeout that a user has changed."""
         entry = self._view.get(keys.job(keys.attempt_parts(self.attempt)[0]))
-        timeout_ms = entry.noun.timeout_ms if entry is not None else 0
+        timeout_ms = entry.record.timeout_ms if entry is not None else 0
         if timeout_ms not in (0, self._sent_timeout_ms) and "set_timeout" in self._can:
             self._sent_timeout_ms = timeout_ms
             yield Tell(self._supervisor, SetTimeout(self.attempt, timeout_ms))
@@ -487,7 +487,7 @@ class ExecutorSlot(LoopActor):
         if ending_ is None or self._was_refused or not is_alone(self._view):
             return addresses.REPLICA, SubmitTxn(txn)
         entry = self._view.get(keys.job(keys.attempt_parts(self.attempt)[0]))
-        run = entry.noun.run if entry is not None and not self._spec.fanned_out else ""
+        run = entry.record.run if entry is not None and not self._spec.fanned_out else ""
         frees = self.attempt if job.frees_room_early(self._spec, ending_) else ""
         to = addresses.pipeline_run(run) if run else addresses.SCHEDULER
         return to, ExtendTxn(txn, frees=frees)

@@ -101,7 +101,7 @@ class SlotKeeper(StoreActor):
         self._room.clear()
         self._waiting.fill(self._state)
         for key, entry in self.view.scan(keys.ATTEMPTS):
-            yield from self._hold(key, entry.revision, entry.noun)
+            yield from self._hold(key, entry.revision, entry.record)
         yield from self._look_at_all() or ()
 
     def changed(self, change: Change) -> Iterator[Effect]:
@@ -113,7 +113,7 @@ class SlotKeeper(StoreActor):
         elif keys.is_under(key, keys.ATTEMPTS):
             entry = self.view.get(key)
             if entry is not None:
-                yield from self._hold(key, entry.revision, entry.noun)
+                yield from self._hold(key, entry.revision, entry.record)
             elif key in self._held:
                 self._vacancies.opened(self._node, change.revision)
                 yield Tell(addresses.slot(self._held.slot_of(key)), Look())
@@ -121,7 +121,7 @@ class SlotKeeper(StoreActor):
                 self._vacancies.opened(node, change.revision)
         elif keys.is_under(key, keys.TASKS):
             self._waiting.update(key)
-            if (task := self.view.get(key)) is not None and task.noun.displaced_by:
+            if (task := self.view.get(key)) is not None and task.record.displaced_by:
                 yield from self._look_at_slots(work_of(key)[0])
         elif key.startswith("permit/"):
             self._waiting.permit_changed(key.split("/")[1], is_freed=change.deleted)
@@ -137,22 +137,22 @@ class SlotKeeper(StoreActor):
 
     # -- slots
 
-    def _hold(self, attempt: Key[Attempt], fence: int, noun: Attempt) -> Iterator[Effect]:
+    def _hold(self, attempt: Key[Attempt], fence: int, record: Attempt) -> Iterator[Effect]:
         """Give an attempt of this node to its slot, or count what it uses of another node."""
         job_id, index, _ = keys.attempt_parts(attempt)
         spec = self._waiting.wanted(job_id, index)
-        taken = taken_by(spec, noun.gpus)
-        is_mine = bool(self._epochs.get(noun.pool)) if noun.pool else noun.node == self._node
+        taken = taken_by(spec, record.gpus)
+        is_mine = bool(self._epochs.get(record.pool)) if record.pool else record.node == self._node
         if not is_mine:
             if taken.pool is None:
-                self._room.take(attempt, noun.node, taken)
-            self._turns.heard(noun.node)
+                self._room.take(attempt, record.node, taken)
+            self._turns.heard(record.node)
         elif attempt in self._held:
             self._held.reserve(attempt, taken)  # it may have freed its GPUs
         if not is_mine or attempt in self._held:
             return
         self._held.free(record_of(self.view, job_id, index))
-        slot = self._held.slot_for(noun.slot)
+        slot = self._held.slot_for(record.slot)
         self._held.take(slot, attempt, taken, job_id)
         if self._is_cut_off:  # a slot actor that was added since has not been told
             yield Tell(addresses.slot(slot), CutOff(is_cut_off=True))
@@ -211,7 +211,7 @@ class SlotKeeper(StoreActor):
         if message.epoch != self._epochs.get(message.pool):
             self._epochs[message.pool] = message.epoch
             for key, entry in attempts_in(self.view, message.pool).items():
-                yield from self._hold(key, entry.revision, entry.noun)
+                yield from self._hold(key, entry.revision, entry.record)
         yield from self.decide()
 
     @handles(StartedInPool)

@@ -55,9 +55,9 @@ class TreeKeeper(StoreActor):
         if not change.key.startswith(keys.DATASETS):
             return None
         entry = self.view.get(keys.dataset(name := keys.last(change.key)))
-        if entry is None or entry.noun.node != self._node:
+        if entry is None or entry.record.node != self._node:
             return [_task(change.key, self._trees.sweep)]
-        source = FileSource(dataset=name, set=entry.noun.set)
+        source = FileSource(dataset=name, set=entry.record.set)
         return [_task(change.key, partial(self._trees.unpack, source))]
 
     def decide(self) -> Effects:

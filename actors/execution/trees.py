@@ -179,8 +179,8 @@ class Trees:
         users = {}
         for key, attempt in self._view.scan(keys.ATTEMPTS):
             job_id = keys.attempt_parts(key)[0]
-            if attempt.noun.node == self._node and (spec := self._view.get(keys.spec(job_id))):
-                users.update({each.set: f"job {job_id}" for each in spec.noun.datasets})
+            if attempt.record.node == self._node and (spec := self._view.get(keys.spec(job_id))):
+                users.update({each.set: f"job {job_id}" for each in spec.record.datasets})
         return users
 
     async def sweep(self) -> None:

@@ -197,7 +197,7 @@ class NarrowUploads:
 
     def _is_unfinished(self, job_id: str) -> bool:
         entry = self._view.get(keys.job(job_id))
-        return entry is not None and entry.noun.state not in TERMINAL
+        return entry is not None and entry.record.state not in TERMINAL
 
 
 def _excess(size_bytes: int, files: int) -> str:

@@ -145,8 +145,8 @@ class Pushes:
         files, old = self._files, self._view.get(keys.dataset(push.name))
         files.holdings.check_recordable(_pin_of(push.name))
         size_bytes, count = push.size_bytes, push.files
-        if old is not None and files.holdings.is_held(old.noun.set):
-            size_bytes, count = size_bytes - old.noun.size_bytes, count - old.noun.files
+        if old is not None and files.holdings.is_held(old.record.set):
+            size_bytes, count = size_bytes - old.record.size_bytes, count - old.record.files
         arrived = await files.threads.run(files.store.collected, _pin_of(""))
         left_bytes = push.size_bytes - arrived.get(_pin_of(push.name), (0, 0))[0]
         chunk_bytes = max(0, min(size_bytes, left_bytes))

@@ -180,7 +180,7 @@ class History(StoreActor):
         while self._ended:
             entry = self.view.get(self._ended[0][1])
             if entry is not None:
-                return max(0, now_ms - entry.noun.since_ms) / 1000
+                return max(0, now_ms - entry.record.since_ms) / 1000
             self._ended.popleft()
         return 0.0
 
@@ -436,4 +436,4 @@ class History(StoreActor):
 
 def _is_over(entry: Entry[Job | Run]) -> bool:
     """Return whether a job or a run has finished."""
-    return entry.noun.state in TERMINAL or entry.noun.state in RUN_TERMINAL
+    return entry.record.state in TERMINAL or entry.record.state in RUN_TERMINAL

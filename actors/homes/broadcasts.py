@@ -89,7 +89,7 @@ class BroadcastHome(Home):
     def due_at(self, key: str) -> int | None:
         """Return that an open broadcast is due at once: `act` finds out what there is to do."""
         entry = self._entry(key)
-        return None if entry is None or broadcast.is_settled(self.view, entry.noun) else 0
+        return None if entry is None or broadcast.is_settled(self.view, entry.record) else 0
 
     def act(self, key: str, now_ms: int) -> Effects:
         """Submit what is next, or run the query that the broadcast waits for."""
@@ -106,8 +106,8 @@ class BroadcastHome(Home):
         )
         if txn is not None:
             return self.submit(key, txn)
-        self._turns.set(key, earliest(broadcast.next_ms(entry.noun, now_ms), now_ms + _LOOK_MS))
-        if key not in self._queries and (query := broadcast.query_of(self.view, entry.noun)):
+        self._turns.set(key, earliest(broadcast.next_ms(entry.record, now_ms), now_ms + _LOOK_MS))
+        if key not in self._queries and (query := broadcast.query_of(self.view, entry.record)):
             self._queries[key] = None
             self._query(key, query)
         return None

@@ -107,15 +107,15 @@ class Consumers(StoreActor):
                 self._due.set(key, 0)
                 _, partition, group = key.split("/")
                 if change.deleted and (grant := self.view.get(keys.partition(partition))):
-                    self._due.set(keys.consumer(grant.noun.topic, group), 0)
+                    self._due.set(keys.consumer(grant.record.topic, group), 0)
             case "partition":
                 self._partition_changed(keys.last(key))
             case "consumer":
                 _, topic, group = key.split("/")
                 self._source_changed(StreamSource(topic, group))
             case _ if keys.is_under(key, keys.TRIGGERS):
-                if (entry := self.view.get(key)) and entry.noun.stream is not None:
-                    self._source_changed(entry.noun.stream)
+                if (entry := self.view.get(key)) and entry.record.stream is not None:
+                    self._source_changed(entry.record.stream)
         return None
 
     def _partition_changed(self, partition: str) -> None:
@@ -123,7 +123,7 @@ class Consumers(StoreActor):
             self._due.set(key, 0)
         grant = self.view.get(keys.partition(partition))
         if grant is not None and partition_number(partition) == 0:
-            for claim, _ in self.view.scan(keys.consumer(grant.noun.topic, "")):
+            for claim, _ in self.view.scan(keys.consumer(grant.record.topic, "")):
                 self._due.set(claim, 0)
 
     def _source_changed(self, source: StreamSource) -> None:
@@ -181,11 +181,11 @@ class Consumers(StoreActor):
 
     def _owns(self, partition: str) -> bool:
         grant = self.view.get(keys.partition(partition))
-        return grant is not None and grant.noun.owner == self._peers.node
+        return grant is not None and grant.record.owner == self._peers.node
 
     def _make_group(self, key: str, now_ms: int) -> Iterator[Effect]:
         topic = self.view.get(keys.topic(key.split("/")[1]))
-        if topic is not None and self._owns(topic.noun.partition_id(0)):
+        if topic is not None and self._owns(topic.record.partition_id(0)):
             try:
                 yield from self.submit(key, late_group(self.view, key, now_ms))
             except Busy:  # the trigger shows that it waits
@@ -220,7 +220,7 @@ class Consumers(StoreActor):
         """Note the jobs of a cursor, and cancel those that it has dropped: it was reset, say."""
         has_topic = self.view.get(keys.partition(key.split("/")[1])) is not None
         entry = self.view.get(key) if has_topic and keys.is_under(key, keys.CURSORS) else None
-        spans = entry.noun.spans if entry is not None else ()
+        spans = entry.record.spans if entry is not None else ()
         jobs: set[str] = {keys.job(span.job) for span in spans if span.job}
         for job in self._jobs.pop(key, ()):
             del self._cursor_of[job]
@@ -274,7 +274,7 @@ class Consumers(StoreActor):
         into = self.view.get(keys.topic(source.dead_letters)) if source is not None else None
         is_there = bool(records) and records[0].offset == failure.offset
         if is_there and consumer is not None and into is not None:
-            produce = dead_letter(consumer, failure, records[0], into.noun)
+            produce = dead_letter(consumer, failure, records[0], into.record)
             yield Ask(addresses.TOPIC_ROUTER, produce, copying)
         else:
             self._copying.discard(key)

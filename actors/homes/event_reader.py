@@ -101,7 +101,7 @@ class EventReader(Home):
 
     # -- for subclasses
 
-    def watches(self, key: str, noun: Record) -> bool:
+    def watches(self, key: str, record: Record) -> bool:
         """Return whether a record waits for events."""
         raise NotImplementedError
 
@@ -129,7 +129,7 @@ class EventReader(Home):
     def rescan(self) -> Effects:
         """Derive everything from the state."""
         entries = (each for kind in self.kinds for each in self.view.scan(kind))
-        records = {key: entry.noun for key, entry in entries if self.watches(key, entry.noun)}
+        records = {key: entry.record for key, entry in entries if self.watches(key, entry.record)}
         self._watching = Watching(self.wants, records)
         self._turns.clear()
         self._marked_ms = dict.fromkeys(records, self.clock.now_ms())
@@ -144,11 +144,11 @@ class EventReader(Home):
         self._lacking_ms.pop(key, None)
         self._is_due = True
         entry = self.view.get(key)
-        if entry is None or not self.watches(key, entry.noun):
+        if entry is None or not self.watches(key, entry.record):
             self._watching.discard(key)
             self._marked_ms.pop(key, None)
             return
-        self._watching.put(key, entry.noun)
+        self._watching.put(key, entry.record)
         self._marked_ms[key] = self.clock.now_ms()
 
     # -- deciding
@@ -175,7 +175,7 @@ class EventReader(Home):
         """Return the transaction for the events that were found."""
         assert keys.is_under(key, self.kinds), "only its own records come due"
         matched, entry = self._watching.matched.get(key), self.view.get(key)
-        if not matched or entry is None or not self._watching.is_as_looked_at(key, entry.noun):
+        if not matched or entry is None or not self._watching.is_as_looked_at(key, entry.record):
             return None
         return self.respond(key, matched, self._watching.place(key), now_ms)
 
@@ -186,7 +186,7 @@ class EventReader(Home):
         self._last_mark_ms = now_ms
         for key, place in self._watching.places().items():
             entry = self.view.get(key)
-            passed = place[0] - entry.noun.after[0] if entry is not None else 0
+            passed = place[0] - entry.record.after[0] if entry is not None else 0
             is_due = passed > _MARK_REVISIONS or now_ms - self._marked_ms[key] > _MARK_MS
             is_idle = key not in self._watching.matched
             if passed and is_due and is_idle and self._turns.is_first(key):
@@ -313,7 +313,7 @@ class EventReader(Home):
     def is_missed(self, key: str) -> bool:
         """Return whether a record waits for events and is not known."""
         entry = self.view.get(key) if keys.is_under(key, self.kinds) else None
-        is_watched = entry is not None and self.watches(key, entry.noun)
+        is_watched = entry is not None and self.watches(key, entry.record)
         return is_watched and key not in self._watching
 
     def end_pass(self) -> Iterator[Effect]:

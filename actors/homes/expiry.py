@@ -53,7 +53,7 @@ class ExpiryHome(Home):
             return super().rescan()
         if keys.is_under(change.key, keys.RUNS):
             entry = self.view.get(change.key)
-            self._reuses.update(keys.last(change.key), entry.noun if entry is not None else None)
+            self._reuses.update(keys.last(change.key), entry.record if entry is not None else None)
         if keys.is_under(change.key, keys.FILE_SETS):
             prefix = keys.file_references_of(keys.last(change.key))
             for key, _ in self.view.scan(f"{prefix}{keys.ARTIFACTS}"):

@@ -82,8 +82,8 @@ class GroupLags(LoopActor):
     def _measure_all(self) -> _Pass:
         lags: dict[tuple[str, str], Lag] = {}
         for key, entry in list(self._view.scan(keys.TOPICS)):
-            if self._view.count(keys.group(entry.noun.id, "")) and self._homes.rank(key) == 0:
-                yield from self._measure(keys.last(key), entry.noun, lags)
+            if self._view.count(keys.group(entry.record.id, "")) and self._homes.rank(key) == 0:
+                yield from self._measure(keys.last(key), entry.record, lags)
         self.lags = lags
 
     def _measure(self, topic_name: str, topic: Topic, lags: dict[tuple[str, str], Lag]) -> _Pass:

@@ -33,7 +33,7 @@ class GroupHome(Home):
         if change.deleted and keys.kind(change.key) == "topic":
             name = keys.last(change.key)
             for key, entry in self.view.scan(keys.GROUPS):
-                if entry.noun.topic == name:
+                if entry.record.topic == name:
                     self.update(key)
         return super().changed(change)
 

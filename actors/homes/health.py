@@ -99,7 +99,7 @@ class HealthWatch(StoreActor):
             after = ""
             while row := next(self.view.scan(str(prefix), after), None):
                 yield (after := row[0])
-                if isinstance(run := row[1].noun, Run):
+                if isinstance(run := row[1].record, Run):
                     yield from gates_of(self.view, keys.last(after), run)
         yield from [key for key, _ in self.view.scan(keys.DEPLOYS)]
         yield from self._state.jobs.unfinished()
@@ -138,7 +138,7 @@ class HealthWatch(StoreActor):
         if self.view.get(keys.health(key)) is not None:
             return True
         step = self.view.get(key) if keys.is_under(key, keys.STEPS) else None
-        return step is not None and step.noun.needs_approval
+        return step is not None and step.record.needs_approval
 
     def decide(self) -> None:
         """Leave all decisions to the next look."""

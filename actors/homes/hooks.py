@@ -93,9 +93,9 @@ class Hooks(EventReader):
 
     # -- which events
 
-    def watches(self, key: str, noun: Record) -> bool:
+    def watches(self, key: str, record: Record) -> bool:
         """Return whether a hook sends."""
-        return isinstance(noun, HookRecord) and noun.sends is not None and not noun.disabled
+        return isinstance(record, HookRecord) and record.sends is not None and not record.disabled
 
     def wants(self, key: str, record: Record, event: Event) -> bool:
         """Return whether the hook's types and filter match an event."""
@@ -148,12 +148,12 @@ class Hooks(EventReader):
 
     def _due_at(self, key: str) -> int | None:
         entry = self.view.get(key) if keys.is_under(key, keys.DELIVERIES) else None
-        if entry is None or entry.noun.state != "pending" or key in self._sending:
+        if entry is None or entry.record.state != "pending" or key in self._sending:
             return None
         hook = self.view.get(keys.hook(keys.delivery_parts(key)[0]))
-        if hook is None or not hook.noun.delivers or hook.noun.disabled:
+        if hook is None or not hook.record.delivers or hook.record.disabled:
             return None
-        return entry.noun.due_ms
+        return entry.record.due_ms
 
     @property
     def pending(self) -> int:
@@ -183,7 +183,7 @@ class Hooks(EventReader):
         for name in self._due.pop(now_ms):
             deliveries, rank = self._deliveries[name], self._homes.rank(keys.hook(name))
             hook = self.view.get(keys.hook(name))
-            if rank is None or (rank and hook and hook.noun.alert):  # people can't drop a repeat
+            if rank is None or (rank and hook and hook.record.alert):  # people can't drop a repeat
                 self._due.set(name, now_ms + _RANK_MS)
                 continue
             room = min(limits.HOOK_SENDS_EACH - each[name], limits.HOOK_SENDS - len(self._sending))
@@ -198,15 +198,15 @@ class Hooks(EventReader):
     def _send(self, key: Key[Delivery], now_ms: int) -> Iterator[Effect]:
         entry, hook = self.view.get(key), self.view.get(keys.hook(keys.delivery_parts(key)[0]))
         assert entry is not None and hook is not None, "it is due"
-        if hook.noun.alert is not None:
-            yield from self._send_alert(key, entry.noun, hook.noun.alert, now_ms)
+        if hook.record.alert is not None:
+            yield from self._send_alert(key, entry.record, hook.record.alert, now_ms)
             return
-        assert hook.noun.sends is not None, "it delivers"
+        assert hook.record.sends is not None, "it delivers"
         try:
             request = outgoing(
                 key,
-                hook.noun.sends,
-                whole(self.view, key, entry.noun),
+                hook.record.sends,
+                whole(self.view, key, entry.record),
                 open_secret=self._open_secret,
                 source=self._source(),
                 now_s=now_ms // 1000,

@@ -105,7 +105,7 @@ class JobHome(Home):
             self._look_at_children(keys.attempt_parts(key)[0])
 
     def _note_displaced(self, key: str, entry: Entry[Job] | Entry[Task] | None) -> None:
-        if entry is not None and has_given_way(entry.noun):
+        if entry is not None and has_given_way(entry.record):
             self._displaced.add(key)
         else:
             self._displaced.discard(key)
@@ -121,24 +121,24 @@ class JobHome(Home):
     def _update_job(self, key: Key[Job]) -> None:
         job_id, entry = keys.last(key), self.view.get(key)
         self._note_displaced(key, entry)
-        self._owned.update(job_id, entry.noun if entry is not None else None)
-        if entry is None or entry.noun.cancel_ms or entry.noun.state in TERMINAL:
+        self._owned.update(job_id, entry.record if entry is not None else None)
+        if entry is None or entry.record.cancel_ms or entry.record.state in TERMINAL:
             self._look_at_children(job_id)
         if entry is None:
             self._waiters.discard(job_id)
             self._insistent.discard(job_id)
             return
-        record, spec = entry.noun, self.view.get(keys.spec(job_id))
+        record, spec = entry.record, self.view.get(keys.spec(job_id))
         assert spec is not None, "a job has its spec"
-        if spec.noun.concurrency:
-            self._line_up(job_id, record, spec.noun)
+        if spec.record.concurrency:
+            self._line_up(job_id, record, spec.record)
         if record.state in TERMINAL:
             if record.parent:
                 self._turns.set(parent := keys.job(record.parent), self.due_at(parent))
             return
         if record.tasks > 1:
             self._sets.setdefault(job_id, [])
-            if spec.noun.schedule_timeout_ms:  # a hold stops that clock
+            if spec.record.schedule_timeout_ms:  # a hold stops that clock
                 for task, _ in self.view.scan(keys.tasks_of(job_id)):
                     self._turns.set(task, self.due_at(task))
         if record.cancel_ms or record.stop:  # then nothing waits for a lost node to return
@@ -151,9 +151,9 @@ class JobHome(Home):
         Any node may be the one to adopt the attempts in a pool, so these are updated too.
         """
         sessions = self.view.scan(keys.SESSIONS)
-        nodes = {node, *(keys.last(key) for key, entry in sessions if entry.noun.state != "up")}
+        nodes = {node, *(keys.last(key) for key, entry in sessions if entry.record.state != "up")}
         for attempt, entry in self.view.scan(keys.ATTEMPTS):
-            if entry.noun.node in nodes or entry.noun.pool:
+            if entry.record.node in nodes or entry.record.pool:
                 self.update(attempt)
 
     # -- lines behind concurrency keys
@@ -190,7 +190,7 @@ class JobHome(Home):
         spec, now_ms = self.view.get(keys.spec(keys.last(key))), self.clock.now_ms()
         in_line = {
             keys.job(job_id)
-            for concurrency in (spec.noun.concurrency if spec is not None else ())
+            for concurrency in (spec.record.concurrency if spec is not None else ())
             for job_id in self._waiters.candidates(hash_of(concurrency), _LINE)
         }
         return any(
@@ -209,7 +209,7 @@ class JobHome(Home):
 
     def _is_open(self, job_id: str) -> bool:
         entry = self.view.get(keys.job(job_id))
-        return entry is not None and entry.noun.state not in TERMINAL
+        return entry is not None and entry.record.state not in TERMINAL
 
     def records_to_check(self, kind: str) -> Rows[object]:
         """Skip the finished jobs. They fill the store, and have nothing due."""
@@ -219,7 +219,7 @@ class JobHome(Home):
 
     def check(self, key: str, entry: Entry[object]) -> Effects:
         """Check a record in the reconcile pass, and advance a fan-out."""
-        if isinstance(entry.noun, Job) and entry.noun.tasks > 1:
+        if isinstance(entry.record, Job) and entry.record.tasks > 1:
             self._sets.setdefault(keys.last(key), [])  # its entity may have been given up
         return super().check(key, entry)
 

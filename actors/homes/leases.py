@@ -83,7 +83,7 @@ class Leases(StoreActor):
 
     def rescan(self) -> Iterator[Effect]:
         """Look at the members of all groups."""
-        used = [key for key, entry in self.view.scan(keys.GROUPS) if entry.noun.members]
+        used = [key for key, entry in self.view.scan(keys.GROUPS) if entry.record.members]
         for key in sorted({*self._leases, *self._waiting, *used}):
             self._watch(key)
             yield from self._tell_news(key)
@@ -106,7 +106,7 @@ class Leases(StoreActor):
 
     def _members(self, key: str) -> tuple[Member, ...]:
         entry = self.view.get(key) if keys.is_under(key, keys.GROUPS) else None
-        return entry.noun.members if entry is not None else ()
+        return entry.record.members if entry is not None else ()
 
     def _watch(self, key: str) -> None:
         before = dict(self._leases.pop(key, {}))
@@ -122,7 +122,7 @@ class Leases(StoreActor):
     def _lease_of(self, key: str, member: Member) -> _Lease | None:
         """Return the lease of a member, None when it is another node's to watch."""
         session = self.view.get(keys.session(member.node))
-        if session and session.revision == member.session and session.noun.state == "up":
+        if session and session.revision == member.session and session.record.state == "up":
             is_here = member.node == self._node
             return _Lease("expired", member.timeout_ms, member.joined) if is_here else None
         wait_ms = self._homes.wait_ms(key)

@@ -19,11 +19,11 @@ class RegistrationHome(Home):
     def due_at(self, key: str) -> int | None:
         """Return when a registration expires."""
         entry = self.view.get(key) if keys.is_under(key, keys.REGISTRATIONS) else None
-        return (entry.noun.expires_ms or None) if entry is not None else None
+        return (entry.record.expires_ms or None) if entry is not None else None
 
     def due(self, key: str, now_ms: int) -> Txn | None:
         """Return what deletes a registration that has expired."""
         entry = self.view.get(key) if keys.is_under(key, keys.REGISTRATIONS) else None
-        if entry is None or not entry.noun.has_expired(now_ms):
+        if entry is None or not entry.record.has_expired(now_ms):
             return None
         return deregister(self.view, keys.last(key), now_ms)

@@ -94,7 +94,7 @@ class RunHome(Home):
             self._definitions.pop(run_id, None)
             self._line_up(run_id, None)
             return
-        run = entry.noun
+        run = entry.record
         self._definitions[run_id] = run.definition
         self._line_up(run_id, run)
         if run.state not in RUN_TERMINAL:
@@ -105,8 +105,8 @@ class RunHome(Home):
 
     def _update_job(self, key: Key[Job]) -> None:
         entry = self.view.get(key)
-        if entry is not None and entry.noun.run and entry.noun.state in TERMINAL:
-            self._changed.setdefault(entry.noun.run, [])
+        if entry is not None and entry.record.run and entry.record.state in TERMINAL:
+            self._changed.setdefault(entry.record.run, [])
 
     def _line_up(self, run_id: str, run: Run | None) -> None:
         """Keep a run in the line of its limit while it waits for a place."""
@@ -148,7 +148,7 @@ class RunHome(Home):
 
     def _is_open(self, run_id: str) -> bool:
         entry = self.view.get(keys.run(run_id))
-        return entry is not None and entry.noun.state not in RUN_TERMINAL
+        return entry is not None and entry.record.state not in RUN_TERMINAL
 
     # -- reconcile
 
@@ -159,8 +159,8 @@ class RunHome(Home):
 
     def check(self, key: str, entry: Entry[object]) -> Effects:
         """Let the entity of an open run decide from the state alone."""
-        assert isinstance(entry.noun, Run), "the pass scans only runs"
-        if entry.noun.state in RUN_TERMINAL or self._homes.rank(key) is None:
+        assert isinstance(entry.record, Run), "the pass scans only runs"
+        if entry.record.state in RUN_TERMINAL or self._homes.rank(key) is None:
             return None
         has_news = bool(self._changed) or self._has_moved
         again = Reconsider(-1 if has_news else self._cursor)

@@ -63,7 +63,7 @@ class ScheduleHome(Home):
         """Update what is derived from a schedule, which is new, has changed or is gone."""
         super().update(key)
         entry = self.view.get(key) if keys.is_under(key, keys.SCHEDULES) else None
-        waits = waits_for(entry.noun) if entry is not None else ()
+        waits = waits_for(entry.record) if entry is not None else ()
         for started in self._waits.pop(key, ()):
             behind = self._waiting.get(started, set())
             behind.discard(key)

@@ -26,8 +26,8 @@ class TaskSet(Entity[Task]):
         A census that is late shows too many open tasks, or too few made ones, and the transaction
         conflicts or waits; never the other way round (T1, T5).
         """
-        self._census.moved(self._tasks.get(key), entry.noun)
-        self._tasks[key] = entry.noun
+        self._census.moved(self._tasks.get(key), entry.record)
+        self._tasks[key] = entry.record
 
     def next(self, now_ms: int) -> Txn | None:
         """Return the next transaction of the fan-out."""

@@ -38,14 +38,14 @@ class Triggers(EventReader):
 
     def rescan(self) -> Effects:
         """Derive everything from the state."""
-        self._overdue = {key for key, entry in self.view.scan(keys.WAITS) if entry.noun.paused}
+        self._overdue = {key for key, entry in self.view.scan(keys.WAITS) if entry.record.paused}
         return super().rescan()
 
     def update(self, key: str) -> None:
         """Update what is derived from a record, which is new, has changed or is gone."""
         super().update(key)
         self._overdue.discard(key)
-        if keys.is_under(key, keys.WAITS) and (entry := self.view.get(key)) and entry.noun.paused:
+        if keys.is_under(key, keys.WAITS) and (entry := self.view.get(key)) and entry.record.paused:
             self._overdue.add(key)
 
     def decide(self) -> Iterator[Effect]:
@@ -67,14 +67,14 @@ class Triggers(EventReader):
             return None
         return end_search(self.view, key, self._watching.place(key), now_ms)
 
-    def watches(self, key: str, noun: Record) -> bool:
+    def watches(self, key: str, record: Record) -> bool:
         """Return whether a record is an event trigger, a step's wait, or a hook with a target."""
         if key.startswith(keys.WAITS):
             return True
-        if isinstance(noun, HookRecord):
-            return noun.target is not None and not noun.disabled
-        is_live = may_fire(self.view, key, noun.fires, self.clock.now_ms())
-        return noun.events is not None and noun.target is not None and is_live
+        if isinstance(record, HookRecord):
+            return record.target is not None and not record.disabled
+        is_live = may_fire(self.view, key, record.fires, self.clock.now_ms())
+        return record.events is not None and record.target is not None and is_live
 
     def wants(self, key: str, record: Record, event: Event) -> bool:
         """Return whether the record's types and filter match an event."""

@@ -89,7 +89,7 @@ def _has_losses_of_9(record: Job | Task, start: FreshStart | None = None) -> boo
     return bool(record.last) and any(map(_LACKS_STATE, record.last))
 
 
-# Which schema a noun needs that has fields of a later one than the first, by its type.
+# Which schema a record needs that has fields of a later one than the first, by its type.
 _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     App: lambda app: (
         VERSIONS_SCHEMA
@@ -241,7 +241,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Uptime: lambda _: KEEPING_SCHEMA,
 }
 
-NOUNS: Final[dict[str, Any]] = {
+RECORD_TYPES: Final[dict[str, Any]] = {
     "app": App,
     "attempt": Attempt,
     "authority": Authority,
@@ -308,20 +308,20 @@ NOUNS: Final[dict[str, Any]] = {
     "wait": TriggerRecord,
     "webhook": str,
 }
-_DECODERS: Final = {kind: msgspec.msgpack.Decoder(noun) for kind, noun in NOUNS.items()}
+_DECODERS: Final = {kind: msgspec.msgpack.Decoder(record) for kind, record in RECORD_TYPES.items()}
 _ENCODER: Final = msgspec.msgpack.Encoder()
 _SCHEMA_BYTE: Final = tuple(bytes([schema]) for schema in range(SCHEMA + 1))
 
 
-def encode(noun: Any) -> bytes:
-    """Return the stored bytes of a noun."""
-    needs = _NEEDS.get(type(noun))
-    return _SCHEMA_BYTE[1 if needs is None else needs(noun)] + _ENCODER.encode(noun)
+def encode(record: Any) -> bytes:
+    """Return the stored bytes of a record."""
+    needs = _NEEDS.get(type(record))
+    return _SCHEMA_BYTE[1 if needs is None else needs(record)] + _ENCODER.encode(record)
 
 
-def stored_size(noun: Any) -> int:
-    """Return the length of `encode(noun)`, without the cost of finding its schema."""
-    return 1 + len(_ENCODER.encode(noun))
+def stored_size(record: Any) -> int:
+    """Return the length of `encode(record)`, without the cost of finding its schema."""
+    return 1 + len(_ENCODER.encode(record))
 
 
 def is_readable(value: bytes) -> bool:
@@ -330,7 +330,7 @@ def is_readable(value: bytes) -> bool:
 
 
 def decode(kind: str, value: bytes) -> Any:
-    """Return the noun that a key of this kind holds. Raises msgspec.DecodeError, ValueError."""
+    """Return the record that a key of this kind holds. Raises msgspec.DecodeError, ValueError."""
     if value[0] > SCHEMA:
         raise ValueError(f"schema {value[0]} of {kind} is newer than this node's {SCHEMA}")
     return _DECODERS[kind].decode(memoryview(value)[1:])

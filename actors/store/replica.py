@@ -229,11 +229,11 @@ class ConsensusReplica(LoopActor):
             return
         if contradiction := self._group.contradiction(message):
             self._ignored[sender] = message.incarnation
-            record = self._state.get(keys.node(sender))
+            entry = self._state.get(keys.node(sender))
             _log.error(
                 "node %s contradicts this node and is ignored until it restarts: %s; if a node runs"
                 " on an old copy of its data directory, replace it with a new node",
-                record.noun.name if record is not None else sender,
+                entry.record.name if entry is not None else sender,
                 contradiction,
             )
             return

@@ -131,7 +131,7 @@ class Partition(LoopActor):
         entry = local.view.get(self._key)
         had_copy = self._revision < 0 or self._grant is not None
         self._revision = entry.revision if entry is not None else 0
-        self._grant = grant = entry.noun if entry and local.id in entry.noun.nodes else None
+        self._grant = grant = entry.record if entry and local.id in entry.record.nodes else None
         if grant is None:
             yield from self._forget()
             self._afresh |= had_copy
@@ -242,7 +242,7 @@ class Partition(LoopActor):
         assert self._grant is not None, "only a copy asks"
         entry = self._local.view.get(keys.topic(self._grant.topic))
         assert entry is not None, "a topic goes with its grants"
-        return entry.noun
+        return entry.record
 
     # -- as a follower
 
@@ -348,7 +348,7 @@ class Partition(LoopActor):
 
     def _held(self, copy: Copy) -> int:
         """Return the first offset that must stay as it is: a job's, or one not acknowledged."""
-        cursors = [entry.noun for _, entry in self._local.view.scan(keys.cursor(self._id, ""))]
+        cursors = [entry.record for _, entry in self._local.view.scan(keys.cursor(self._id, ""))]
         in_jobs: list[int] = [cursor.offset for cursor in cursors if cursor.job]
         return min([copy.acknowledged, copy.durable.end, *in_jobs])
 

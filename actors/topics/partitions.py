@@ -99,7 +99,7 @@ class Partitions(StoreActor):
 
     def _grant(self, partition: str) -> Grant | None:
         entry = self.view.get(keys.partition(partition))
-        return entry.noun if entry is not None else None
+        return entry.record if entry is not None else None
 
     def _could_hand_over(self, partition: str) -> bool:
         grant = self._grant(partition)

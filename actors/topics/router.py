@@ -113,7 +113,7 @@ class TopicRouter(LoopActor):
         for partition in message.partitions:
             entry = self._view.get(keys.partition(partition))
             for call in list(self._calls.get(partition, ())):
-                if entry is None or entry.noun.epoch != call.epoch:
+                if entry is None or entry.record.epoch != call.epoch:
                     yield from self._ask(call)
 
     @handles(Answered)
@@ -146,14 +146,14 @@ class TopicRouter(LoopActor):
         if entry is None:
             return self._fail(call, NotFound("the topic has been deleted"))
         if now_s >= call.deadline_s:
-            return self._fail(call, _unanswered(call, entry.noun.topic))
+            return self._fail(call, _unanswered(call, entry.record.topic))
         if isinstance(request, Fetch) and call.tries:
             wait_ms = max(0, int((call.waits_until_s - now_s) * 1000))
             request = msgspec.structs.replace(request, wait_ms=wait_ms)
-        call.epoch, call.tries = entry.noun.epoch, call.tries + 1
+        call.epoch, call.tries = entry.record.epoch, call.tries + 1
         address = addresses.partition(request.partition)
-        if entry.noun.owner != self._node:
-            address = at_node(entry.noun.owner, address)
+        if entry.record.owner != self._node:
+            address = at_node(entry.record.owner, address)
         return [Ask(address, request, _Try(call, call.tries), call.deadline_s - now_s)]
 
     def _is_last(self, tag: _Try) -> bool:

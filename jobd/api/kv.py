@@ -46,7 +46,7 @@ async def get_value(call: Call[ReadQuery, None]) -> Reply:
     entry = call.gateway.view.get(keys.kv(namespace, key))
     if entry is None:
         raise NotFound(f"there is no key {key!r} in the namespace {namespace}")
-    return Reply(entry.noun, etag=entry.revision)
+    return Reply(entry.record, etag=entry.revision)
 
 
 async def put_value(call: Call[ChangeQuery, bytes]) -> Reply:
@@ -76,7 +76,7 @@ async def list_values(call: Call[KvListQuery, None]) -> Reply:
     namespace, _ = _place(call.path("namespace"), "-")
 
     def shown(key: str, entry: Entry[bytes]) -> KvItem:
-        return KvItem(key, entry.revision, len(entry.noun))
+        return KvItem(key, entry.revision, len(entry.record))
 
     page = page_of(call, keys.kv(namespace, call.query.prefix), shown, root=keys.kv(namespace, ""))
     return Reply(KvPage(*page))

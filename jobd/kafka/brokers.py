@@ -27,11 +27,11 @@ def brokers_of(view: View, own: str, url: str) -> dict[str, Broker]:
     They are up, and agree with this listener about TLS. An address on loopback counts only if the
     nodes also reach each other on loopback, which means that they share a machine.
     """
-    own_record = view.get(keys.node(own))
-    is_local = own_record is not None and _is_local(own_record.noun.address)
+    own_entry = view.get(keys.node(own))
+    is_local = own_entry is not None and _is_local(own_entry.record.address)
     found = {own: _broker(own, url)}
     for key, entry in view.scan(keys.NODES):
-        node, record = keys.last(key), entry.noun
+        node, record = keys.last(key), entry.record
         scheme, _, address = record.kafka.partition("://")
         if node == own or not url.startswith(f"{scheme}://"):
             continue
@@ -44,7 +44,7 @@ def brokers_of(view: View, own: str, url: str) -> dict[str, Broker]:
 def is_up(view: View, node: str) -> bool:
     """Return whether a node's session is open."""
     session = view.get(keys.session(node))
-    return session is not None and session.noun.state == "up"
+    return session is not None and session.record.state == "up"
 
 
 def chosen(name: str, nodes: Collection[str]) -> str:

@@ -115,7 +115,7 @@ def _partition(
     partition = topic.partition_id(number)
     entry = view.get(keys.partition(partition))
     assert entry is not None, "a topic goes with its grants"
-    grant = entry.noun
+    grant = entry.record
     leader = grant.owner if grant.owner in brokers else chosen(partition, brokers)
     up = [node for node in grant.copies if is_up(view, node)]
     return PartitionMetadata(

@@ -144,7 +144,7 @@ def _all_committed(view: View, groups: Mapping[str, Found]) -> list[TopicPartiti
 
 def _offset(view: View, found: Found | None, number: int) -> PartitionOffset:
     if found is not None and 0 <= number < found.topic.partitions:
-        cursor = found.cursor(view, number).noun
+        cursor = found.cursor(view, number).record
         if cursor.updated_ms:
             return PartitionOffset(partition=number, offset=cursor.offset, metadata=cursor.metadata)
     return PartitionOffset(partition=number)

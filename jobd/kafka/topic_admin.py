@@ -176,8 +176,8 @@ async def _alter(
     session.require("write", "put_topic", path)
     await session.catch_up()
     while entry := session.view.get(keys.topic(name)):
-        fields = fields_of(_altered(settings_of(entry.noun), resource))
-        _check_retention(entry.noun, fields["retention_ms"], resource)
+        fields = fields_of(_altered(settings_of(entry.record), resource))
+        _check_retention(entry.record, fields["retention_ms"], resource)
         with suppress(PreconditionFailed):  # the topic has just changed
             if not only_check:
                 with session.change("put_topic", path):

@@ -575,8 +575,8 @@ def _running(node: Node) -> set[str]:
     return {
         attempt_parts(key)[0]
         for key, entry in view.scan(keys.ATTEMPTS)
-        if node_of(view, entry.noun) == here
-        and not (entry.noun.pool and heir(view, entry.noun.pool))
+        if node_of(view, entry.record) == here
+        and not (entry.record.pool and heir(view, entry.record.pool))
     }
 
 

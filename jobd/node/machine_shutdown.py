@@ -38,7 +38,7 @@ async def requeue_at_shutdown(host: LoopHost, view: View, node: str) -> None:
 
 
 def _has_checkpointed_attempts(view: View, node: str) -> bool:
-    own = (key for key, entry in view.scan(keys.ATTEMPTS) if entry.noun.node == node)
+    own = (key for key, entry in view.scan(keys.ATTEMPTS) if entry.record.node == node)
     return any(spec_of(view, keys.attempt_parts(key)[0]).checkpoint is not None for key in own)
 
 

@@ -167,7 +167,7 @@ class Crossings:
             return [Address(f"http://{place.local}")]
         if not place.public:
             return []
-        ca = base64.b64encode(find_authority(self._view).noun.certificate).decode()
+        ca = base64.b64encode(find_authority(self._view).record.certificate).decode()
         return [
             Address(f"https://{each}", pinned_context(ca)) for each in place.public[:_ADDRESSES]
         ]
@@ -182,7 +182,7 @@ class Crossings:
     def name(self, node: str) -> str:
         """Return how an error refers to a node."""
         entry = self._view.get(keys.node(node))
-        return f"node {entry.noun.name if entry is not None else node}"
+        return f"node {entry.record.name if entry is not None else node}"
 
 
 def _new_secret() -> str:

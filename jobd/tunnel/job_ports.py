@@ -66,7 +66,7 @@ class JobPorts:
         entry = self._view.get(keys.spec(keys.attempt_parts(attempt)[0]))
         if entry is None:
             raise Conflict("the job has been deleted")
-        spec = entry.noun
+        spec = entry.record
         if spec.type != "container":
             addresses = await self._on_loopback(attempt, "", port.number)
         elif spec.backend.get("network") == "host":

@@ -13,7 +13,7 @@ from jobd.tunnel.messages import Message
 def for_narrow_token(view: View, attempt: str, end: End) -> End:
     """Return the end through which a narrow token talks to a server's attempt."""
     spec = view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-    if spec is None or not is_warm_class(spec.noun):
+    if spec is None or not is_warm_class(spec.record):
         return end
     return _Marked(end)
 

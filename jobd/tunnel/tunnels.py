@@ -55,7 +55,7 @@ class Tunnels:
         entry = self._view.get(keys.attempt(*keys.attempt_parts(attempt)))
         if entry is None:
             raise _has_ended(attempt)
-        node, fence = entry.noun.node, entry.revision
+        node, fence = entry.record.node, entry.revision
         with self._counted(holders):
             if node == self._peers.node:
                 opening = self._open_here(attempt, fence, target)

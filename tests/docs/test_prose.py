@@ -8,7 +8,7 @@ from typing import get_args
 
 from actors import addresses
 from actors.core.supervisor.supervisor_protocol import ExitReason
-from actors.model.codec import NOUNS
+from actors.model.codec import RECORD_TYPES
 from tests.docs.pages import ROOT, table
 
 DOCS = ROOT / "docs"
@@ -38,7 +38,7 @@ def test_every_kind_of_key_is_named() -> None:
     page = (DOCS / "internals" / "architecture.md").read_text("utf-8")
     listed = re.search(r"^Kinds of keys: (.*?)\. ", page, re.MULTILINE | re.DOTALL)
     assert listed
-    assert set(re.findall(r"`(\w+)`", listed[1])) == set(NOUNS)
+    assert set(re.findall(r"`(\w+)`", listed[1])) == set(RECORD_TYPES)
 
 
 def test_every_way_to_end_is_explained() -> None:

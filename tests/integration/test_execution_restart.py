@@ -47,7 +47,7 @@ async def ended(node: Node, job_id: str) -> Any:
     await node.gateway.wait_job(job_id, "terminal", 20.0)
     entry = node.state.get(keys.job(job_id))
     assert entry is not None
-    return entry.noun
+    return entry.record
 
 
 def crash_once(monkeypatch: pytest.MonkeyPatch, kind: type, handler: str) -> list[str]:

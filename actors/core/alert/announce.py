@@ -47,10 +47,10 @@ _FAILURES_EACH: Final = 16  # are listed in one delivery, which must fit into a 
 def destinations(view: View) -> dict[str, HookRecord]:
     """Return the alert of each destination, by `<alert>/<secret>`."""
     return {
-        f"{keys.last(key)}/{secret}": entry.noun
+        f"{keys.last(key)}/{secret}": entry.record
         for key, entry in view.scan(keys.HOOKS)
-        if entry.noun.alert is not None
-        for secret in entry.noun.alert.to
+        if entry.record.alert is not None
+        for secret in entry.record.alert.to
     }
 
 
@@ -109,7 +109,7 @@ def claim_message(
 ) -> Txn:
     """Return the transaction that claims a message in its due delivery (A4)."""
     entries = {each: entry for each in parts if (entry := view.get(each))}
-    due = entries[key].noun
+    due = entries[key].record
     claimed = replace(due, claimed_until_ms=now_ms + CLAIM_MS, is_unconfirmed=may_have_arrived(due))
     checks = tuple(at(each, entry.revision) for each, entry in entries.items())
     return Txn(checks, ((key, encode(claimed)),), now_ms=now_ms)
@@ -117,9 +117,9 @@ def claim_message(
 
 def _ledger(view: View, name: str, secret: str) -> dict[Key[Delivery], Delivery]:
     return {
-        key: entry.noun
+        key: entry.record
         for key, entry in view.scan(keys.deliveries_of(name))
-        if (entry.noun.event.type, entry.noun.event.subject) == (ALERT_NEWS, secret)
+        if (entry.record.event.type, entry.record.event.subject) == (ALERT_NEWS, secret)
     }
 
 
@@ -145,8 +145,8 @@ def _failure_news(
 
 def _untold(view: View, subject: str, health: HealthRecord, destination: str) -> int:
     stored = view.get(keys.health(subject))
-    is_same = stored is not None and stored.noun.created_ms == health.created_ms
-    counted = stored.noun.separate_count if stored and is_same else 0
+    is_same = stored is not None and stored.record.created_ms == health.created_ms
+    counted = stored.record.separate_count if stored and is_same else 0
     return health.untold.get(destination, 0) + health.separate_count - counted
 
 

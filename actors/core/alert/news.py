@@ -45,7 +45,7 @@ def news_for(
         return None if before else Announced("waiting", now_ms)
     if subject.startswith(_WATCHED) and health.last is not None:
         spec = view.get(keys.spec(keys.last(subject)))
-        notifies = spec.noun.notify if spec else subject.startswith(keys.RUNS)
+        notifies = spec.record.notify if spec else subject.startswith(keys.RUNS)
         is_asked = notifies and health.last.at_ms >= hook.created_ms
         is_owed = before.news != "ended" if before else is_asked
         return Announced("ended", now_ms) if is_owed else None

@@ -66,8 +66,8 @@ class PastFailures:
         """Take the failures of a health record. They needn't have a job or run in the store."""
         deliveries = self._view.scan(keys.deliveries_of(keys.last(subject)))
         for _, each in deliveries if keys.is_under(subject, keys.HOOKS) else ():
-            if each.noun.state == "delivered":
-                self._successes[subject, f"event {each.noun.event.id}"] = each.noun.last_ms
+            if each.record.state == "delivered":
+                self._successes[subject, f"event {each.record.event.id}"] = each.record.last_ms
         for i, failure in enumerate(health.separate):
             if failure.finding.at_ms > self._from_ms:
                 key = failure.finding.work or f"{subject}/{i}"
@@ -121,7 +121,7 @@ class PastFailures:
     def _has_dead_letters(self, subject: str) -> bool:
         """A trigger's dead letters stand for its failures, because only a redrive repeats them."""
         entry = self._view.get(subject) if keys.is_under(subject, keys.TRIGGERS) else None
-        stream = entry.noun.stream if entry else None
+        stream = entry.record.stream if entry else None
         return stream is not None and stream.on_failure == "dead_letter"
 
     def _note_original(self, key: str, work: Job | Run) -> None:
@@ -134,8 +134,8 @@ class PastFailures:
         """Follow retries back to their original. A retry in between may have been cancelled."""
         for _ in range(limits.CAUSE_DEPTH):
             entry = None if key in self._originals else self._view.get(key)
-            if entry and isinstance(entry.noun, Job | Run):
-                self._note_original(key, entry.noun)
+            if entry and isinstance(entry.record, Job | Run):
+                self._note_original(key, entry.record)
             if key not in self._originals:
                 break
             key = self._originals[key]

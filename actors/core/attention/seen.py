@@ -17,7 +17,7 @@ from actors.model.health import SEEN_SCHEMA, SeenJobs
 def is_seen(view: View, key: str) -> bool:
     """Return whether the job with this key has been marked."""
     entry = view.get(keys.SEEN_JOBS)
-    return entry is not None and keys.last(key) in entry.noun.ids
+    return entry is not None and keys.last(key) in entry.record.ids
 
 
 def mark_seen(view: View, job_id: str, now_ms: int) -> Txn | None:
@@ -25,6 +25,6 @@ def mark_seen(view: View, job_id: str, now_ms: int) -> Txn | None:
     if level_of(view) < SEEN_SCHEMA or is_seen(view, keys.job(job_id)):
         return None
     key, entry = keys.SEEN_JOBS, view.get(keys.SEEN_JOBS)
-    ids = (*(entry.noun.ids if entry else ()), job_id)[-limits.ATTENTION_JOBS :]
+    ids = (*(entry.record.ids if entry else ()), job_id)[-limits.ATTENTION_JOBS :]
     check = at(key, entry.revision) if entry else absent(key)
     return Txn((check,), ((key, encode(SeenJobs(ids))),), now_ms=now_ms)

@@ -36,7 +36,7 @@ def rejected_request(key: str, trigger: TriggerRecord, from_ms: int) -> Item | N
 
 def failing_delivery(view: View, key: str, hook: HookRecord, from_ms: int) -> Item | None:
     """Return a hook's latest attempt, if it has failed recently or will be retried."""
-    deliveries = (each.noun for _, each in view.scan(keys.deliveries_of(keys.last(key))))
+    deliveries = (each.record for _, each in view.scan(keys.deliveries_of(keys.last(key))))
     failed = last_failure(hook, deliveries)
     if failed is None or (failed.state != "pending" and failed.last_ms <= from_ms):
         return None

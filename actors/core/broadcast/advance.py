@@ -47,7 +47,7 @@ def advance(
 def cancel(view: View, group_id: str, reason: str, now_ms: int) -> Txn | None:
     """Return the transaction that cancels a broadcast and its jobs, None when it has ended."""
     entry = view.get(keys.broadcast(group_id))
-    if entry is None or entry.noun.state in BROADCAST_TERMINAL:
+    if entry is None or entry.record.state in BROADCAST_TERMINAL:
         return None
     draft = Draft(view, group_id, entry, now_ms)
     draft.end("cancelled", "cancelled", reason)

@@ -26,7 +26,7 @@ class Draft:
     def __init__(self, view: View, group_id: str, entry: Entry[Broadcast], now_ms: int) -> None:
         self.view = view
         self.group_id = group_id
-        self.record = entry.noun
+        self.record = entry.record
         self.now_ms = now_ms
         self._entry = entry
         self._parts: list[Txn] = []
@@ -41,7 +41,7 @@ class Draft:
         """Return one of the specs that were stored with the broadcast."""
         entry = self.view.get(keys.spec(id_))
         assert entry is not None, "a broadcast has its specs"
-        return entry.noun
+        return entry.record
 
     def change(self, **fields: Any) -> None:
         """Change fields of the record."""
@@ -89,7 +89,7 @@ class Draft:
             if self.is_full:
                 break
             self.add(cancel)
-        if not self._parts and self.record == self._entry.noun:
+        if not self._parts and self.record == self._entry.record:
             return None
         key = keys.broadcast(self.group_id)
         parts = [Txn((at(key, self._entry.revision),), (put(key, self.record),)), *self._parts]

@@ -51,7 +51,7 @@ def status(view: View, member: Member) -> Status:
     entry = view.get(keys.job(member.job))
     if entry is None:
         return Status("pending")
-    job = entry.noun
+    job = entry.record
     if job.state not in TERMINAL:
         return Status("running" if job.state == "running" else "pending")
     if job.state == "succeeded":

@@ -107,7 +107,7 @@ def evict(view: View, group_ids: Iterable[str], *, now_ms: int) -> Txn | None:
     going = [
         (key, entry.revision)
         for key in past
-        if (entry := view.get(key)) is not None and entry.noun.state in BROADCAST_TERMINAL
+        if (entry := view.get(key)) is not None and entry.record.state in BROADCAST_TERMINAL
     ]
     return delete(view, going, _parts_of, now_ms)
 
@@ -118,6 +118,6 @@ def _parts_of(view: View, group_id: str, going: Container[str]) -> Iterator[Chan
         yield from release_content(view, spec, going)
         yield Change(ops=((spec, None),))
     entry = view.get(key)
-    if entry is not None and entry.noun.result_digest:
-        yield release(view, key, entry.noun.result_digest, going)
+    if entry is not None and entry.record.result_digest:
+        yield release(view, key, entry.record.result_digest, going)
     yield Change(ops=((key, None),))

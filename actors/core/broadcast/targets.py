@@ -46,11 +46,11 @@ def nodes_of(view: View, peers: Peers, rooms: Iterable[NodeRoom], now_ms: int) -
         id_ = keys.last(key)
         heard = alive.get(id_) or peers.heartbeat(id_)
         labels = heard.capacity.labels if heard is not None else None
-        absence: str = session.noun.state
+        absence: str = session.record.state
         if absence == "up":
             absence = "cordoned" if cordoned(view, id_) else ""
-        is_new = now_ms < session.noun.since_ms + _BOOT_MS
-        name, room = session.noun.name or id_, alive.get(id_)
+        is_new = now_ms < session.record.since_ms + _BOOT_MS
+        name, room = session.record.name or id_, alive.get(id_)
         nodes.append(Node(id_, name, labels, room, absence, is_new, is_former(view, id_)))
     return nodes
 

@@ -73,7 +73,7 @@ def _idle(card: Card) -> Card:
 def recorded_room(view: View, node: str) -> NodeRoom | None:
     """Return a node's capacity while it runs nothing, or None if it has recorded no profile."""
     entry = view.get(keys.node(node))
-    if entry is None or (profile := entry.noun.profile) is None:
+    if entry is None or (profile := entry.record.profile) is None:
         return None
     has = profile.resources
     capacity = NodeCapacity(
@@ -86,8 +86,8 @@ def recorded_room(view: View, node: str) -> NodeRoom | None:
         memory_free=has.memory_bytes,
         executors=frozenset(profile.job_types),
         labels=profile.labels,
-        name=entry.noun.name,
-        cordoned=entry.noun.cordoned,
+        name=entry.record.name,
+        cordoned=entry.record.cordoned,
     )
     own_slots = {name: Slots(slots, slots) for name, slots in profile.own_slots.items()}
     return NodeRoom(
@@ -108,7 +108,7 @@ def obstacles(view: View, node: str, spec: JobSpec) -> list[Reason] | None:
 def _awaited(view: View, node: str) -> NodeRecord | None:
     """Return a node's record, unless the wait for that node was ended (A3)."""
     entry = view.get(keys.node(node))
-    record = entry.noun if entry is not None else awaited_worker(view, node)
+    record = entry.record if entry is not None else awaited_worker(view, node)
     return None if record is None or record.drain == "requeue" else record
 
 
@@ -132,10 +132,10 @@ def has_default_policy(spec: JobSpec) -> bool:
 
 def is_waited_for(view: View, node: str) -> bool:
     """Return whether any of a node's attempts may wait beyond its `node_lost.wait` (A1, A5)."""
-    attempts = (key for key, entry in view.scan(keys.ATTEMPTS) if entry.noun.node == node)
+    attempts = (key for key, entry in view.scan(keys.ATTEMPTS) if entry.record.node == node)
     specs = (view.get(keys.spec(keys.attempt_parts(key)[0])) for key in attempts)
     return patience_ms(view, node) > 0 or any(
-        spec and checkpoint_patience_ms(view, node, spec.noun) for spec in specs
+        spec and checkpoint_patience_ms(view, node, spec.record) for spec in specs
     )
 
 
@@ -145,19 +145,19 @@ def loss_wait_ms(view: View, node: str, spec: JobSpec) -> int:
     away_ms = patience_ms(view, node)
     if away_ms <= own_ms or not has_default_policy(spec):
         return own_ms
-    up = (keys.last(key) for key, entry in view.scan(keys.SESSIONS) if entry.noun.state == "up")
+    up = (keys.last(key) for key, entry in view.scan(keys.SESSIONS) if entry.record.state == "up")
     return own_ms if any(obstacles(view, other, spec) == [] for other in up) else away_ms
 
 
 def pool_wait_ms(view: View, attempt: Attempt, spec: JobSpec, *, is_stopping: bool) -> int | None:
     """Return how long an attempt waits once its pool's holder is gone; None: without end (A4)."""
-    lease = lease_of(view, attempt).noun
+    lease = lease_of(view, attempt).record
     if will_be_taken(view, attempt.pool, lease):
         return None
     if is_stopping:
         return 0
     holder = view.get(keys.node(lease.node))
-    may_return = holder is not None and holder.noun.drain != "requeue"
+    may_return = holder is not None and holder.record.drain != "requeue"
     if not may_return or standbys(view, attempt.pool):
         return spec.node_lost.wait_ms
     return None if spec.node_lost.then == "requeue" else loss_wait_ms(view, lease.node, spec)

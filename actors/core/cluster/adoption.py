@@ -61,7 +61,7 @@ ADOPTION_TYPES: Final = (AskDescent, Descent)
 def former_of(view: View, node: str) -> Former | None:
     """Return a node's membership before a restore, unless it has opened a session since."""
     session = view.get(keys.session(node))
-    return session.noun.former if session is not None else None
+    return session.record.former if session is not None else None
 
 
 def awaited_worker(view: View, node: str) -> NodeRecord | None:
@@ -84,7 +84,7 @@ def adopt(view: View, node: str, now_ms: int) -> Txn | None:
     session = view.get(key := keys.session(node))
     if session is None:
         raise NotFound(f"there is no node {node!r}", remedy="`jobctl node list` lists the nodes.")
-    former, name = session.noun.former, session.noun.name
+    former, name = session.record.former, session.record.name
     if former is None and view.get(keys.node(node)) is None:
         raise Conflict(
             f"node {name} can't be adopted, because this cluster wasn't restored from a backup of "
@@ -93,13 +93,13 @@ def adopt(view: View, node: str, now_ms: int) -> Txn | None:
         )
     if former is None or former.is_adopted:
         return None
-    taken = {entry.noun.key or None for _, entry in view.scan(keys.NODES)}
+    taken = {entry.record.key or None for _, entry in view.scan(keys.NODES)}
     if is_replaced(view, node) or former.record.key in taken:
         raise Conflict(
             f"node {name} can't be adopted, because the restored node has taken its place",
             remedy=f"Remove it with `jobctl cluster remove {node}`.",
         )
-    adopted = replace(session.noun, former=replace(former, is_adopted=True))
+    adopted = replace(session.record, former=replace(former, is_adopted=True))
     record = describe(view, node, former.record, now_ms=now_ms) or Txn((), ())
     checks = (at(key, session.revision), *record.checks)
     return Txn(checks, ((key, encode(adopted)), *record.ops), now_ms=now_ms)
@@ -108,10 +108,10 @@ def adopt(view: View, node: str, now_ms: int) -> Txn | None:
 def descent(view: View, cluster: str, node: str, asked: AskDescent) -> Descent:
     """Return a cluster's response to a node's `AskDescent`."""
     session = view.get(keys.session(node))
-    if session is None or (former := session.noun.former) is None:
+    if session is None or (former := session.record.former) is None:
         return Descent(cluster)
-    restore, known_until_ms = view.get(keys.RESTORE), session.noun.since_ms - _STAGING_MS
-    revisions = restore.noun.revisions if restore is not None else {}
+    restore, known_until_ms = view.get(keys.RESTORE), session.record.since_ms - _STAGING_MS
+    revisions = restore.record.revisions if restore is not None else {}
     is_adopted = former.is_adopted and asked.reads >= level_of(view)
     return Descent(cluster, former.clusters, is_adopted, known_until_ms, revisions)
 

@@ -20,7 +20,7 @@ UNTIL_RESUMED: Final = 2**62
 def paused_until_ms(view: View, node: str, now_ms: int) -> int:
     """Return when the pause of a node's GPUs ends, or 0 if they aren't paused."""
     entry = view.get(keys.node(node))
-    until_ms = entry.noun.gpus_paused_until_ms if entry is not None else 0
+    until_ms = entry.record.gpus_paused_until_ms if entry is not None else 0
     return until_ms if until_ms > now_ms else 0
 
 

@@ -26,17 +26,17 @@ from actors.model.restore import Restore
 def is_on_hold(view: View) -> bool:
     """Return whether the cluster must start nothing (H1)."""
     entry = view.get(keys.RESTORE)
-    if entry is None or entry.noun.awaited is None:
+    if entry is None or entry.record.awaited is None:
         return False
-    return not entry.noun.awaited or bool(awaited_workers(view))
+    return not entry.record.awaited or bool(awaited_workers(view))
 
 
 def awaited_workers(view: View) -> list[str]:
     """Return the workers that the hold still waits for (H3)."""
     entry = view.get(keys.RESTORE)
-    nodes = (entry.noun.awaited or ()) if entry is not None else ()
+    nodes = (entry.record.awaited or ()) if entry is not None else ()
     sessions = ((node, view.get(keys.session(node))) for node in nodes)
-    return [node for node, session in sessions if session and session.noun.former]
+    return [node for node, session in sessions if session and session.record.former]
 
 
 def hold_text(view: View) -> str:
@@ -68,5 +68,5 @@ def give_up(view: View, node: str, now_ms: int) -> Txn | None:
 
 def rewritten(entry: Entry[Restore], now_ms: int, **fields: object) -> Txn:
     """Return the transaction that changes some fields of the restore's record."""
-    put = (keys.RESTORE, encode(replace(entry.noun, **fields)))
+    put = (keys.RESTORE, encode(replace(entry.record, **fields)))
     return Txn((at(keys.RESTORE, entry.revision),), (put,), now_ms=now_ms)

@@ -61,7 +61,9 @@ def mint(
 ) -> Txn:
     """Return what makes a join token. Raises Busy above JOIN_TOKENS."""
     expired = [
-        (key, None) for key, entry in view.scan(keys.JOIN_TOKENS) if entry.noun.expires_ms <= now_ms
+        (key, None)
+        for key, entry in view.scan(keys.JOIN_TOKENS)
+        if entry.record.expires_ms <= now_ms
     ]
     if view.count("jointoken") - len(expired) >= limits.JOIN_TOKENS:
         raise Busy(
@@ -82,7 +84,7 @@ def admit(view: View, ask: JoinCluster, *, needs_token: bool, now_ms: int) -> Tx
     place = keys.node(ask.node)
     known = view.get(place)
     if known is not None:
-        if known.noun.key != ask.record.key:
+        if known.record.key != ask.record.key:
             raise Conflict(
                 f"node {ask.node} is registered with a different key",
                 remedy="two data directories have the same node id: empty this one and join again",
@@ -107,7 +109,7 @@ def not_let_in(why: str) -> Unauthenticated:
 def _used(view: View, ask: JoinCluster, now_ms: int) -> tuple[tuple[str, int], Op]:
     place = keys.join_token(ask.token_id)
     entry = view.get(place) if ask.token_id else None
-    if entry is None or not entry.noun.accepts(ask.secret, now_ms):
+    if entry is None or not entry.record.accepts(ask.secret, now_ms):
         raise not_let_in("its token is unknown, used or expired" if ask.token_id else NO_TOKEN)
     return at(place, entry.revision), (place, None)
 
@@ -121,7 +123,7 @@ def reachable(view: View, epoch: Epoch) -> tuple[Member, ...]:
     """Return all nodes of a cluster that can be dialled, with what their records say last."""
     found = {member.node: member for member in epoch.members if member.address}
     for key, entry in view.scan(keys.NODES):
-        if entry.noun.address:
+        if entry.record.address:
             node = keys.last(key)
-            found[node] = Member(node, entry.noun.address, entry.noun.key)
+            found[node] = Member(node, entry.record.address, entry.record.key)
     return tuple(found[node] for node in sorted(found))

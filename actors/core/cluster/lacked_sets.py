@@ -14,7 +14,7 @@ def is_member(view: View, node: str) -> bool:
     if view.get(keys.node(node)) is not None or awaited_worker(view, node):
         return True
     session = view.get(keys.session(node))
-    return session is not None and session.noun.state == "up"
+    return session is not None and session.record.state == "up"
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,5 +26,5 @@ class LackedSets:
 
     def __contains__(self, digest: object) -> bool:
         entry = self.view.get(keys.file_set(str(digest)))
-        holders = entry.noun.holders if entry is not None else ()
+        holders = entry.record.holders if entry is not None else ()
         return self.node not in holders and any(is_member(self.view, each) for each in holders)

@@ -20,7 +20,7 @@ def take_lead(view: View, node: str, now_ms: int) -> Txn | None:
     """Return the transaction that names this node the leader, None when it is named already."""
     key = keys.LEADER
     entry = view.get(key)
-    before = entry.noun.node if entry is not None else ""
+    before = entry.record.node if entry is not None else ""
     if before == node:
         return None
     data = {"node": node, "before": before}

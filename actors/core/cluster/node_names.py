@@ -19,12 +19,12 @@ def name_of(view: View, node: str) -> str:
     """Return a node's name, or its id if it has no known name."""
     entry: Entry[NodeRecord | Session] | None
     entry = view.get(keys.node(node)) or view.get(keys.session(node))
-    return (entry.noun.name if entry is not None else "") or node
+    return (entry.record.name if entry is not None else "") or node
 
 
 def is_known(view: View, node: str) -> bool:
     """Return whether the cluster has a node with this id or name."""
-    return any(node in (keys.last(key), entry.noun.name) for key, entry in view.scan(keys.NODES))
+    return any(node in (keys.last(key), entry.record.name) for key, entry in view.scan(keys.NODES))
 
 
 def with_node_names(view: View, text: str) -> str:

@@ -74,7 +74,7 @@ def end_change(view: View, node: str, ended: EndedChange) -> Txn | None:
 def starting_profile(view: View, node: str, profile: NodeProfile) -> NodeProfile:
     """Add the recorded job types and GPUs that a starting node hasn't found again yet."""
     entry = view.get(keys.node(node))
-    if entry is None or (before := entry.noun.profile) is None:
+    if entry is None or (before := entry.record.profile) is None:
         return profile
     job_types = tuple(sorted({*profile.job_types, *before.job_types}))
     return replace(profile, job_types=job_types, cards=profile.cards or before.cards)
@@ -84,7 +84,7 @@ def describe(view: View, node: str, said: NodeRecord, *, now_ms: int) -> Txn | N
     """Return the transaction by which a node says what it is now, None when that is known (N4)."""
     entry = view.get(keys.node(node))
     if entry is not None:
-        kept = entry.noun
+        kept = entry.record
         said = msgspec.structs.replace(
             said,
             cordoned=kept.cordoned,
@@ -100,7 +100,7 @@ def describe(view: View, node: str, said: NodeRecord, *, now_ms: int) -> Txn | N
 
 def is_draining(view: View, node: str) -> bool:
     """Return whether a node is being drained or has been, so that it may be about to go."""
-    return (entry := view.get(keys.node(node))) is not None and bool(entry.noun.drain)
+    return (entry := view.get(keys.node(node))) is not None and bool(entry.record.drain)
 
 
 def drain_ends(view: View, node: str, now_ms: int) -> bool:
@@ -108,14 +108,14 @@ def drain_ends(view: View, node: str, now_ms: int) -> bool:
     entry = view.get(keys.node(node))
     if entry is None:
         return False
-    record = entry.noun
+    record = entry.record
     over = 0 < record.drain_by_ms <= now_ms
     return record.drain == "requeue" or (record.drain == "finish" and over)
 
 
 def running_on(view: View, node: str) -> int:
     """Return how many attempts a node has in the store."""
-    return sum(1 for _, entry in view.scan(keys.ATTEMPTS) if node_of(view, entry.noun) == node)
+    return sum(1 for _, entry in view.scan(keys.ATTEMPTS) if node_of(view, entry.record) == node)
 
 
 def _change(view: View, node: str, now_ms: int, **changes: object) -> Txn | None:
@@ -127,16 +127,16 @@ def _record(view: View, node: str) -> NodeRecord:
     """Return a node's record; one that has not described itself is known by its session."""
     entry = view.get(keys.node(node))
     if entry is not None:
-        return entry.noun
+        return entry.record
     session = view.get(keys.session(node))
     if session is None:
         raise NotFound(f"there is no node {node!r}", remedy="`jobctl node list` lists the nodes")
-    return NodeRecord(session.noun.name)
+    return NodeRecord(session.record.name)
 
 
 def _put(view: View, node: str, record: NodeRecord, now_ms: int) -> Txn | None:
     key, entry = keys.node(node), view.get(keys.node(node))
-    if entry is not None and entry.noun == record:
+    if entry is not None and entry.record == record:
         return None
     check = absent(key) if entry is None else at(key, entry.revision)
     return Txn(checks=(check,), ops=((key, encode(record)),), now_ms=now_ms)

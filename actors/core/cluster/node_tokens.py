@@ -31,17 +31,17 @@ def adopt(view: View, text: str, node: str, node_name: str, now_ms: int) -> Txn 
     token_id, secret = parse_token(text) or ("", "")
     key = keys.token(token_id)
     entry = view.get(key)
-    if entry is None or is_alone(view) or not entry.noun.accepts(secret, now_ms):
+    if entry is None or is_alone(view) or not entry.record.accepts(secret, now_ms):
         return None
-    if entry.noun.name != ADMIN or entry.noun.node not in ("", node):
+    if entry.record.name != ADMIN or entry.record.node not in ("", node):
         return None
-    token = replace(entry.noun, name=admin_of(node_name), node=node)
+    token = replace(entry.record, name=admin_of(node_name), node=node)
     return Txn((at(key, entry.revision),), ((key, encode(token)),), now_ms=now_ms)
 
 
 def revocations(view: View, nodes: Container[str], now_ms: int) -> tuple[Op, ...]:
     """Return the operations that revoke the tokens of these nodes."""
-    tokens = [key for key, entry in view.scan(keys.token("")) if entry.noun.node in nodes]
+    tokens = [key for key, entry in view.scan(keys.token("")) if entry.record.node in nodes]
     return tuple(
         op for key in tokens for op in ((key, None), *remains(view, keys.last(key), now_ms))
     )

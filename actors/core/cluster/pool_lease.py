@@ -57,7 +57,7 @@ class Move(NamedTuple):
 
 def node_of(view: View, attempt: Attempt) -> str:
     """Return the node of an attempt: the holder of its pool (P1), or else its claimant."""
-    return (attempt.pool and lease_of(view, attempt).noun.node) or attempt.node
+    return (attempt.pool and lease_of(view, attempt).record.node) or attempt.node
 
 
 def lease_of(view: View, attempt: Attempt) -> Entry[PoolLease]:
@@ -70,18 +70,18 @@ def lease_of(view: View, attempt: Attempt) -> Entry[PoolLease]:
 def held_epoch(view: View, pool: str, node: str, place: str | None) -> int:
     """Return the epoch of a pool if this node holds it at this place, and otherwise 0."""
     lease = view.get(keys.pool(pool))
-    is_held = lease is not None and (lease.noun.node, lease.noun.place) == (node, place)
+    is_held = lease is not None and (lease.record.node, lease.record.place) == (node, place)
     return lease.revision if lease is not None and is_held else 0
 
 
 def is_adopted(view: View, attempt: Entry[Attempt]) -> bool:
     """Return whether an attempt's pool has changed hands since the attempt was claimed."""
-    return bool(attempt.noun.pool) and attempt.revision < lease_of(view, attempt.noun).revision
+    return bool(attempt.record.pool) and attempt.revision < lease_of(view, attempt.record).revision
 
 
 def attempts_in(view: View, pool: str) -> dict[Key[Attempt], Entry[Attempt]]:
     """Return the attempts that are in a pool."""
-    return {key: entry for key, entry in view.scan(keys.ATTEMPTS) if entry.noun.pool == pool}
+    return {key: entry for key, entry in view.scan(keys.ATTEMPTS) if entry.record.pool == pool}
 
 
 def standbys(view: View, pool: str) -> dict[str, str]:
@@ -92,7 +92,7 @@ def standbys(view: View, pool: str) -> dict[str, str]:
 def heir(view: View, pool: str) -> str | None:
     """Return the node to which the holder would pass a pool: never a cordoned node."""
     lease = view.get(keys.pool(pool))
-    line = _line(view, pool, lease.noun) if lease is not None else []
+    line = _line(view, pool, lease.record) if lease is not None else []
     return line[0] if line and not _is_cordoned(view, line[0]) else None
 
 
@@ -112,18 +112,18 @@ def _line(view: View, pool: str, lease: PoolLease) -> list[str]:
 
 
 def _places(view: View, pool: str) -> dict[str, str]:
-    profiles = ((keys.last(key), entry.noun.profile) for key, entry in view.scan(keys.NODES))
+    profiles = ((keys.last(key), entry.record.profile) for key, entry in view.scan(keys.NODES))
     return {node: each.pools[pool] for node, each in profiles if each and pool in each.pools}
 
 
 def _is_up(view: View, node: str) -> bool:
     session = view.get(keys.session(node))
-    return session is not None and session.noun.state == "up"
+    return session is not None and session.record.state == "up"
 
 
 def _is_cordoned(view: View, node: str) -> bool:
-    record = view.get(keys.node(node))
-    return record is not None and record.noun.cordoned
+    entry = view.get(keys.node(node))
+    return entry is not None and entry.record.cordoned
 
 
 # -- deciding
@@ -134,9 +134,9 @@ def next_move(view: View, pool: str, me: Standing, now_ms: int) -> Move | None:
     if not _is_up(view, me.node) or is_on_hold(view):
         return None
     lease = view.get(keys.pool(pool))
-    if lease is not None and lease.noun.node == me.node:
+    if lease is not None and lease.record.node == me.node:
         return _pass_on(view, pool, lease, me, now_ms)
-    if lease is not None and _is_up(view, lease.noun.node):
+    if lease is not None and _is_up(view, lease.record.node):
         return None
     if me.place is not None:
         return _take(view, pool, lease, me.node, me.place, now_ms)
@@ -151,13 +151,13 @@ def _take(
     """Take a pool that has no holder, or whose holder is lost or has left (P3)."""
     if lease is None:
         return Move(_write(view, pool, None, PoolLease(node, place, now_ms)), "new")
-    old, line = lease.noun, _line(view, pool, lease.noun)
+    old, line = lease.record, _line(view, pool, lease.record)
     if place != old.place and (old.node or line) and attempts_in(view, pool):
         return None
     reason = old.reason
     if old.node:
         session = view.get(keys.session(old.node))
-        reason = "left" if session is not None and session.noun.state == "left" else "lost"
+        reason = "left" if session is not None and session.record.state == "left" else "lost"
     rank = line.index(node) if node in line else len(line)
     new = PoolLease(node, place, now_ms, reason)
     return Move(_write(view, pool, lease, new), reason, rank * TURN_MS)
@@ -169,7 +169,7 @@ def _pass_on(
     """Give up a pool that this node holds (P5)."""
     successor = heir(view, pool)
     reason: LeaseReason
-    if me.place != lease.noun.place:
+    if me.place != lease.record.place:
         reason, after_ms = "reconfigured", 0
     elif successor is None:
         return None
@@ -177,11 +177,11 @@ def _pass_on(
         reason, after_ms = "cordoned", HAND_OVER_MS if me.is_handing_over else SETTLE_MS
     elif me.has_problem and all(is_adopted(view, e) for e in attempts_in(view, pool).values()):
         # If the pool itself is gone, only the node that started an attempt still has its log.
-        is_again = lease.noun.reason == "unreachable"
+        is_again = lease.record.reason == "unreachable"
         reason, after_ms = "unreachable", UNREACHABLE_AGAIN_MS if is_again else UNREACHABLE_MS
     else:
         return None
-    new = PoolLease(successor or "", lease.noun.place, now_ms, reason)
+    new = PoolLease(successor or "", lease.record.place, now_ms, reason)
     return Move(_write(view, pool, lease, new), reason, after_ms)
 
 
@@ -192,7 +192,7 @@ def _write(view: View, pool: str, old: Entry[PoolLease] | None, new: PoolLease) 
             "pool": pool,
             "node": new.node,
             "name": name_of(view, new.node),
-            "previous": old.noun.node or None,
+            "previous": old.record.node or None,
             "reason": new.reason,
             "attempts": len(attempts_in(view, pool)),
         }
@@ -204,7 +204,7 @@ def _as_read(view: View, pool: str, lease: Entry[PoolLease] | None) -> tuple[Che
     """Return the checks that neither a lease nor its holder's session has changed."""
     if lease is None:
         return (absent(keys.pool(pool)),)
-    key = keys.session(lease.noun.node)
+    key = keys.session(lease.record.node)
     session = view.get(key)
     as_read = absent(key) if session is None else at(key, session.revision)
     return (at(keys.pool(pool), lease.revision), as_read)

@@ -83,7 +83,7 @@ def starting_txns(
 
 def _record(view: View, cluster: str, backup: int, *, hold: bool) -> Restore:
     earlier = view.get(keys.RESTORE)
-    revisions = (earlier.noun.revisions if earlier is not None else {}) | {cluster: backup}
+    revisions = (earlier.record.revisions if earlier is not None else {}) | {cluster: backup}
     nodes = (keys.last(key) for key, _ in view.scan(keys.SESSIONS))
     awaited = (node for node in nodes if view.get(keys.node(node)) or awaited_worker(view, node))
     can_adopt = level_of(view) >= FORMER_SCHEMA
@@ -109,11 +109,11 @@ def succession(view: View, old: str, record: NodeRecord, new: str, now_ms: int) 
     cordoned = record.cordoned and not record.drain
     own = NodeRecord(record.name, cordoned=cordoned, level=record.level)
     ops: list[Op] = [(keys.node(new), encode(own))]
-    if (session := view.get(keys.session(old))) is not None and session.noun.former is not None:
-        ops.append((keys.session(old), encode(replace(session.noun, former=Former(record, ())))))
-    if (restore := view.get(keys.RESTORE)) is not None and restore.noun.awaited:
-        others = tuple(node for node in restore.noun.awaited if node != old)
-        ops.append((keys.RESTORE, encode(replace(restore.noun, awaited=others))))
+    if (session := view.get(keys.session(old))) is not None and session.record.former is not None:
+        ops.append((keys.session(old), encode(replace(session.record, former=Former(record, ())))))
+    if (restore := view.get(keys.RESTORE)) is not None and restore.record.awaited:
+        others = tuple(node for node in restore.record.awaited if node != old)
+        ops.append((keys.RESTORE, encode(replace(restore.record, awaited=others))))
     return Txn((), tuple(ops), now_ms=now_ms)
 
 
@@ -123,7 +123,7 @@ def is_former(view: View, node: str) -> bool:
     Its session remains, because the loss of its attempts counts from the end of that session.
     """
     session = view.get(keys.session(node))
-    has_ended = session is not None and session.noun.state != "up"
+    has_ended = session is not None and session.record.state != "up"
     return view.revision >= LEAP and has_ended and view.get(keys.node(node)) is None
 
 
@@ -132,13 +132,13 @@ def _formers(view: View, cluster: str, made_ms: int) -> Iterator[Op]:
     if level_of(view) < FORMER_SCHEMA:
         return
     for key, entry in view.scan(keys.SESSIONS):
-        session, record = entry.noun, view.get(keys.node(keys.last(key)))
+        session, stored = entry.record, view.get(keys.node(keys.last(key)))
         earlier = session.former
-        if record is None or (earlier is not None and not earlier.is_adopted):
+        if stored is None or (earlier is not None and not earlier.is_adopted):
             continue
         if session.state == "up":
             session = replace(session, state="lost", since_ms=made_ms)
-        former = Former(record.noun, (*(earlier.clusters if earlier else ()), cluster))
+        former = Former(stored.record, (*(earlier.clusters if earlier else ()), cluster))
         yield key, encode(replace(session, former=former))
 
 

@@ -60,7 +60,7 @@ def _as_known(view: View, key: str) -> Check:
 def session_revision(view: View, node: str, incarnation: int) -> int | None:
     """Return the number of this incarnation's session, None while it is not applied or not up."""
     entry = view.get(keys.session(node))
-    if entry is None or entry.noun.state != "up" or entry.noun.incarnation != incarnation:
+    if entry is None or entry.record.state != "up" or entry.record.incarnation != incarnation:
         return None
     return entry.revision
 
@@ -68,15 +68,15 @@ def session_revision(view: View, node: str, incarnation: int) -> int | None:
 def is_superseded(view: View, node: str, incarnation: int) -> bool:
     """Return whether another process has this node's identity: the caller must stop."""
     entry = view.get(keys.session(node))
-    return entry is not None and entry.noun.incarnation > incarnation
+    return entry is not None and entry.record.incarnation > incarnation
 
 
 def end_session(view: View, node: str, state: Literal["lost", "left"], now_ms: int) -> Txn | None:
     """Return the transaction that declares a session lost or left, None when it is not up."""
     key, entry = keys.session(node), view.get(keys.session(node))
-    if entry is None or entry.noun.state != "up":
+    if entry is None or entry.record.state != "up":
         return None
-    ended = msgspec.structs.replace(entry.noun, state=state, since_ms=now_ms)
+    ended = msgspec.structs.replace(entry.record, state=state, since_ms=now_ms)
     return Txn(
         checks=(at(key, entry.revision),),
         ops=((key, encode(ended)),),

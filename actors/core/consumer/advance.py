@@ -110,7 +110,7 @@ class _Draft:
     def is_paused(self) -> bool:
         """Whether the partition or the whole trigger is paused."""
         trigger = self._consumer.trigger
-        return bool(self._paused) or (trigger is not None and trigger.noun.paused)
+        return bool(self._paused) or (trigger is not None and trigger.record.paused)
 
     # -- jobs that have ended
 
@@ -119,7 +119,7 @@ class _Draft:
         if not span.job:
             return
         entry = self._view.get(keys.job(span.job))
-        job = entry.noun if entry is not None else None
+        job = entry.record if entry is not None else None
         state = job.state if job is not None else ""
         if state == "succeeded" or (span.offset == span.end and state != "running"):
             self._put(span)
@@ -258,7 +258,7 @@ class _Draft:
         size_bytes = sum([record.size_bytes for record in records])
         where = (consumer.topic_name, consumer.group, consumer.partition_id)
         batch = Batch(*where, span.offset, span.end, size_bytes)
-        spec = replace(template.noun, source="", batch=batch)
+        spec = replace(template.record, source="", batch=batch)
         if is_half and span.size > 1:
             spec = replace(spec, retry=replace(spec.retry, max_attempts=1))
         return accept(
@@ -266,7 +266,7 @@ class _Draft:
             spec,
             span.job,
             now_ms=self._now_ms,
-            principal=consumer.trigger.noun.principal,
+            principal=consumer.trigger.record.principal,
             body_hash="",
             cause=cause,
         )

@@ -20,7 +20,7 @@ from actors.model.topic import Batch, Cursor, Span
 def span_of(view: View, job_id: str, batch: Batch) -> tuple[Entry[Cursor], Span]:
     """Return the cursor and the span of a batch's job. Raises Conflict when it has none."""
     entry = view.get(keys.cursor(batch.partition_id, batch.group))
-    for span in entry.noun.spans if entry is not None else ():
+    for span in entry.record.spans if entry is not None else ():
         if span.job == job_id:
             assert entry is not None, "it has the span"
             return entry, span
@@ -35,7 +35,7 @@ def commit(view: View, job_id: str, n: int, offset: int | None, now_ms: int) -> 
     spec, attempt_key = view.get(keys.spec(job_id)), keys.attempt(job_id, 0, n)
     if spec is None:
         raise NotFound(f"there is no job {job_id}")
-    batch = spec.noun.batch
+    batch = spec.record.batch
     if batch is None:
         raise Conflict(f"job {job_id} has no records to commit: no stream trigger started it")
     attempt = view.get(attempt_key)
@@ -50,8 +50,8 @@ def commit(view: View, job_id: str, n: int, offset: int | None, now_ms: int) -> 
     rest = replace(span, offset=span.end if offset is None else offset + 1)
     if rest.offset <= span.offset:
         return None
-    spans = [rest if each is span else each for each in entry.noun.spans]
+    spans = [rest if each is span else each for each in entry.record.spans]
     key = keys.cursor(batch.partition_id, batch.group)
-    moved = with_spans(entry.noun, spans, entry.noun.end, now_ms)
+    moved = with_spans(entry.record, spans, entry.record.end, now_ms)
     checks = (at(attempt_key, attempt.revision), at(key, entry.revision))
     return Txn(checks, ((key, encode(moved)),), now_ms=now_ms)

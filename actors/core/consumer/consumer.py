@@ -37,7 +37,7 @@ class Consumer(NamedTuple):
     @property
     def source(self) -> StreamSource | None:
         """What its trigger reads."""
-        return self.trigger.noun.stream if self.trigger is not None else None
+        return self.trigger.record.stream if self.trigger is not None else None
 
     @property
     def is_redrive(self) -> bool:
@@ -57,25 +57,25 @@ def consumer_at(view: View, key: str) -> Consumer | None:
     grant = view.get(keys.partition(partition_id))
     if entry is None or grant is None:
         return None
-    topic_name = grant.noun.topic
+    topic_name = grant.record.topic
     topic = view.get(keys.topic(topic_name))
     assert topic is not None, "a topic goes with its partitions"
-    group = view.get(keys.group(topic.noun.id, group_name))
-    if group is None or group.noun.kind != "jobs":
+    group = view.get(keys.group(topic.record.id, group_name))
+    if group is None or group.record.kind != "jobs":
         return None
     name = trigger_of(view, topic_name, group_name)
     trigger_key = keys.trigger(name)
     trigger = view.get(trigger_key) if name else None
-    version = f"{group.noun.created_ms}.{group.noun.generation}"
-    where = (topic_name, topic.noun, partition_id, group_name, version)
-    return Consumer(key, entry.revision, entry.noun, *where, trigger_key, trigger)
+    version = f"{group.record.created_ms}.{group.record.generation}"
+    where = (topic_name, topic.record, partition_id, group_name, version)
+    return Consumer(key, entry.revision, entry.record, *where, trigger_key, trigger)
 
 
 def trigger_of(view: View, topic_name: str, group: str) -> str:
     """Return the trigger that reads a topic, or its own dead letters, as this group, or ""."""
     for name in (topic_name, topic_name.removesuffix(StreamSource("", group).dead_letters)):
         if (claim := view.get(keys.consumer(name, group))) is not None:
-            return claim.noun
+            return claim.record
     return ""
 
 
@@ -83,9 +83,9 @@ def consumers_of(view: View, source: StreamSource) -> Iterator[Consumer]:
     """Yield a source's consumers: in its topic, then in that of its dead letters."""
     for name in (source.topic, source.dead_letters):
         topic = view.get(keys.topic(name))
-        for number in range(topic.noun.partitions if topic is not None else 0):
+        for number in range(topic.record.partitions if topic is not None else 0):
             assert topic is not None, "it has partitions"
-            found = consumer_at(view, keys.cursor(topic.noun.partition_id(number), source.group))
+            found = consumer_at(view, keys.cursor(topic.record.partition_id(number), source.group))
             if found is not None:
                 yield found
 

@@ -73,17 +73,17 @@ def dead_letter(consumer: Consumer, failure: Failure, record: Record, into: Topi
 def redriven_source(view: View, topic_name: str, group: str) -> StreamSource:
     """Return the source whose dead letters a redrive reads. Raises NotFound, Conflict."""
     claim = view.get(keys.consumer(topic_name, group))
-    trigger = view.get(keys.trigger(claim.noun)) if claim is not None else None
+    trigger = view.get(keys.trigger(claim.record)) if claim is not None else None
     if trigger is None:
         raise NotFound(
             f"no trigger reads the topic {topic_name[:80]!r} as the group {group[:80]!r}",
             remedy="`jobctl trigger list` shows the topics and groups of triggers",
         )
-    source = trigger.noun.stream
+    source = trigger.record.stream
     assert source is not None, "a trigger holds a group only while it reads a topic"
     if (other := view.get(keys.consumer(source.dead_letters, group))) is not None:
         raise Conflict(
-            f"the trigger {other.noun} reads {source.dead_letters} as the group {group}",
+            f"the trigger {other.record} reads {source.dead_letters} as the group {group}",
             remedy="give that trigger another group",
         )
     return source
@@ -101,7 +101,7 @@ def redrive(
     cursors = {key: Cursor(each.start, now_ms) for key, each in by_key.items()}
     if check_group(view, name, group):
         entries = {key: entry for key in by_key if (entry := view.get(key)) is not None}
-        cursors = {key: entry.noun for key, entry in entries.items()}
+        cursors = {key: entry.record for key, entry in entries.items()}
         txn = Txn(tuple([at(key, entry.revision) for key, entry in entries.items()]), ())
     else:
         starts = {number: each.start for number, each in bounds.items()}

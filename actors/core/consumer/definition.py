@@ -32,8 +32,8 @@ class Starts(NamedTuple):
 def check_group(view: View, topic_name: str, name: str) -> bool:
     """Return whether a topic has a group of jobs. Raises Conflict for a group of clients."""
     topic = view.get(keys.topic(topic_name))
-    group = view.get(keys.group(topic.noun.id, name)) if topic is not None else None
-    if group is not None and group.noun.kind != "jobs":
+    group = view.get(keys.group(topic.record.id, name)) if topic is not None else None
+    if group is not None and group.record.kind != "jobs":
         raise Conflict(
             f"{name} is already a client group of the topic {topic_name}",
             remedy="choose another group, or delete the existing one",
@@ -59,10 +59,10 @@ def late_group(view: View, claim_key: str, now_ms: int) -> Txn | None:
     """Return what makes a trigger's group in a topic that came later (N1). Raises Busy."""
     _, topic_name, name = claim_key.split("/")
     claim, topic = view.get(claim_key), view.get(keys.topic(topic_name))
-    if claim is None or topic is None or view.get(keys.group(topic.noun.id, name)) is not None:
+    if claim is None or topic is None or view.get(keys.group(topic.record.id, name)) is not None:
         return None
-    offsets = dict.fromkeys(range(topic.noun.partitions), 0)
-    made = create_group(view, topic_name, topic.noun, name, "jobs", offsets, now_ms)
+    offsets = dict.fromkeys(range(topic.record.partitions), 0)
+    made = create_group(view, topic_name, topic.record, name, "jobs", offsets, now_ms)
     return replace(made, checks=(*made.checks, at(claim_key, claim.revision)))
 
 

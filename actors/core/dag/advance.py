@@ -65,14 +65,14 @@ def advance(
     view. `new_id` creates the ids of jobs and sub-runs.
     """
     entry = view.get(keys.run(run_id))
-    if entry is None or entry.noun.state in RUN_TERMINAL:
+    if entry is None or entry.record.state in RUN_TERMINAL:
         return None
-    plan = plan_of(view, entry.noun.definition)
+    plan = plan_of(view, entry.record.definition)
     assert plan is not None, "a run keeps its definition"
     if standing is None:
         standing = standing_of(view, run_id)
     if standing.reuse is None:
-        standing.reuse = reusable(view, entry.noun, plan.graph)
+        standing.reuse = reusable(view, entry.record, plan.graph)
     draft = Draft(view, run_id, plan, standing, now_ms=now_ms, new_id=new_id)
     if draft.run.state == "pending":
         draft.run = with_start(draft.run, plan, entry.revision)

@@ -101,7 +101,7 @@ def plan_of(view: View, digest: str) -> Plan | None:
     if head is None:
         return None
     data = content.joined(view, key)
-    spec = _DECODER.decode(zlib.decompress(data) if head.noun.is_packed else data)
+    spec = _DECODER.decode(zlib.decompress(data) if head.record.is_packed else data)
     plan = _plans[digest] = Plan(spec, graph_of(spec))
     if len(_plans) > _CACHED:
         _plans.popitem(last=False)
@@ -111,14 +111,14 @@ def plan_of(view: View, digest: str) -> Plan | None:
 def current_plan(view: View, name: str) -> Plan | None:
     """Return the current definition of a pipeline, or None if there is no such pipeline."""
     entry = view.get(keys.pipeline(name))
-    return None if entry is None else plan_of(view, entry.noun.definition)
+    return None if entry is None else plan_of(view, entry.record.definition)
 
 
 def unreferred(view: View, of_runs: Iterable[str]) -> Iterator[str]:
     """Yield the digests of unused definitions, given those of all runs in this view."""
-    referred = {*of_runs, *(entry.noun.definition for _, entry in view.scan(keys.PIPELINES))}
+    referred = {*of_runs, *(entry.record.definition for _, entry in view.scan(keys.PIPELINES))}
     for key, entry in view.scan(keys.DEFINITIONS):
-        if isinstance(entry.noun, Definition) and keys.last(key) not in referred:
+        if isinstance(entry.record, Definition) and keys.last(key) not in referred:
             yield keys.last(key)
 
 

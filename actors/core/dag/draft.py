@@ -49,7 +49,7 @@ class Draft:
         assert entry is not None, "the caller has seen the run in this view"
         self.view = view
         self.run_id = run_id
-        self.run = entry.noun
+        self.run = entry.record
         self.plan = plan
         self.now_ms = now_ms
         self.new_id = new_id
@@ -153,10 +153,10 @@ class Draft:
             raise FullError  # two steps would overwrite each other in an ancestor's `child_inputs`
         self.merge(txn)
 
-    def take(self, key: str, noun: object) -> None:
+    def take(self, key: str, record: object) -> None:
         """Write a key, with a check that it is absent."""
         self._checks[absent(key)] = None
-        self._add(key, encode(noun))
+        self._add(key, encode(record))
 
     def delete(self, key: str) -> None:
         """Delete a key."""

@@ -14,7 +14,7 @@ def run_due_at(view: View, run_id: str) -> int | None:
     entry = view.get(keys.run(run_id))
     if entry is None:
         return None
-    run = entry.noun
+    run = entry.record
     if run.state in RUN_TERMINAL or run.stop_ms or not run.started_ms:
         return None
     plan = plan_of(view, run.definition)
@@ -26,6 +26,6 @@ def run_due_at(view: View, run_id: str) -> int | None:
 def step_due_at(view: View, key: Key[Step]) -> int | None:
     """When a gate's time is over, or a step's next sub-run starts. None for any other step."""
     entry = view.get(key)
-    if entry is None or entry.noun.state in STEP_TERMINAL or not entry.noun.due_ms:
+    if entry is None or entry.record.state in STEP_TERMINAL or not entry.record.due_ms:
         return None
-    return entry.noun.due_ms
+    return entry.record.due_ms

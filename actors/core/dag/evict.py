@@ -28,8 +28,8 @@ def in_use(view: View) -> dict[str, str]:
     return {
         earlier: keys.last(key)
         for key, entry in view.scan(keys.RUNS)
-        if entry.noun.state not in RUN_TERMINAL
-        for earlier in entry.noun.reuses
+        if entry.record.state not in RUN_TERMINAL
+        for earlier in entry.record.reuses
     }
 
 
@@ -46,10 +46,10 @@ def evict_runs(
         for run_id in run_ids
         for entry in [view.get(keys.run(run_id))]
         if entry is not None
-        and entry.noun.state in RUN_TERMINAL
+        and entry.record.state in RUN_TERMINAL
         and buckets.is_over(run_id, now_ms)
         and run_id not in reused
-        and (not entry.noun.of_run or view.get(keys.run(entry.noun.of_run)) is None)
+        and (not entry.record.of_run or view.get(keys.run(entry.record.of_run)) is None)
     ]
     return delete(view, going, _parts_of, now_ms)
 
@@ -68,10 +68,10 @@ def has_lost_steps(view: View, run_id: str, run: Run) -> bool:
 def _parts_of(view: View, run_id: str, going: Container[str]) -> Iterator[Change]:
     """Yield what deletes the records of a run, its own last."""
     for key, step in view.scan(keys.steps_of(run_id)):
-        wait, held = step.noun.wait, Change()
-        if wait and wait.payload and not step.noun.reused:
+        wait, held = step.record.wait, Change()
+        if wait and wait.payload and not step.record.reused:
             held = release(view, key, wait.payload, going)
         yield Change(held.checks, (*held.ops, (key, None)))
     entry = view.get(keys.run(run_id))
     assert entry is not None, "the caller has seen the run in this view"
-    yield let_go(view, run_id, entry.noun, going)
+    yield let_go(view, run_id, entry.record, going)

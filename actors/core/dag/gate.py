@@ -27,14 +27,18 @@ def answer_gate(
     """Return the transaction that answers a gate, None when it waits for no answer (any more)."""
     key = keys.step(run_id, name)
     run, step = view.get(keys.run(run_id)), view.get(key)
-    if run is None or run.noun.state in RUN_TERMINAL:
+    if run is None or run.record.state in RUN_TERMINAL:
         return None
-    if step is None or step.noun.state != "waiting" or (step.noun.wait and step.noun.wait.payload):
+    if (
+        step is None
+        or step.record.state != "waiting"
+        or (step.record.wait and step.record.wait.payload)
+    ):
         return None
     cause, word = ("approve", "approved") if approve else ("reject", "rejected")
     target: StepState = "succeeded" if approve else "failed"
     answered = move_step(
-        step.noun,
+        step.record,
         cause,
         target,
         now_ms=now_ms,
@@ -43,13 +47,13 @@ def answer_gate(
         due_ms=0,
         by=by or "local",
     )
-    held, plan = Txn((), ()), plan_of(view, run.noun.definition)
+    held, plan = Txn((), ()), plan_of(view, run.record.definition)
     if approve and plan is not None and plan.graph.nodes[name].spec.has_work:
         approval = {"approved_by": answered.by, "comment": answered.detail}
-        approved = msgspec.structs.replace(step.noun, by=answered.by)
+        approved = msgspec.structs.replace(step.record, by=answered.by)
         answered, held = with_payload(view, key, approved, "approval", approval)
     search = [(wait, None) for wait in [keys.wait(run_id, name)] if view.get(wait) is not None]
-    told = run_event(word, run_id, run.noun, step=name, by=answered.by)
+    told = run_event(word, run_id, run.record, step=name, by=answered.by)
     event = msgspec.structs.replace(told, type=f"jobd:step:{word}")
     checks = (at(keys.run(run_id), run.revision), at(key, step.revision), *held.checks)
     return Txn(checks, ((key, encode(answered)), *held.ops, *search), (event,), now_ms)

@@ -90,10 +90,10 @@ def _shared_scope(view: View, run: Run, key: str) -> str:
     """Return the scope of a shared key: the nearest enclosing run that holds it, if any (L4)."""
     for outer in enclosing_runs(view, run):
         slot = view.get(outer.slot) if outer.slot else None
-        if slot is not None and isinstance(slot.noun, RunSlot):
-            scope, _, held = slot.noun.key.partition(" ")
+        if slot is not None and isinstance(slot.record, RunSlot):
+            scope, _, held = slot.record.key.partition(" ")
             if scope.startswith(_SHARED) and held == key:
-                return f"{_SHARED}{slot.noun.run}"
+                return f"{_SHARED}{slot.record.run}"
     return _SHARED
 
 
@@ -104,7 +104,7 @@ def _free_place(view: View, hashed: str, most: int) -> str:
 
 def _holders(view: View, hashed: str) -> Iterator[str]:
     for _, entry in view.scan(keys.run_slots_of(hashed)):
-        yield entry.noun.run
+        yield entry.record.run
 
 
 def _wait(draft: Draft, limit: RunLimit, key: str) -> None:
@@ -132,7 +132,7 @@ def _stop_oldest(draft: Draft, hashed: str) -> None:
         entry = draft.view.get(keys.run(run_id))
         if entry is None:
             continue
-        if entry.noun.stop_ms:
+        if entry.record.stop_ms:
             return
         if run_id < draft.run_id:
             older.append(run_id)

@@ -24,7 +24,7 @@ def is_within(view: View, run: Run, pipeline: str) -> bool:
 def enclosing_runs(view: View, run: Run) -> Iterator[Run]:
     """Yield the runs of which a run is a part, the nearest first."""
     while run.of_run and (entry := view.get(keys.run(run.of_run))) is not None:
-        run = entry.noun
+        run = entry.record
         yield run
 
 
@@ -39,7 +39,7 @@ def way_back(view: View, name: str, children: Iterable[str]) -> list[str]:
         each = ahead.pop()
         if each not in runs:
             entry = view.get(keys.pipeline(each))
-            plan = plan_of(view, entry.noun.definition) if entry is not None else None
+            plan = plan_of(view, entry.record.definition) if entry is not None else None
             steps = plan.spec.steps if plan is not None else ()
             runs[each] = [step.pipeline for step in steps if step.pipeline]
             ahead += runs[each]

@@ -51,7 +51,7 @@ def trigger_for(
         inputs=inputs,
         now_ms=now_ms,
         cause=cause,
-        principal=pipeline.noun.principal if pipeline is not None else "",
+        principal=pipeline.record.principal if pipeline is not None else "",
         caller=caller,
         trace=trace,
         no_cache=no_cache,
@@ -59,7 +59,7 @@ def trigger_for(
     if isinstance(begun, NotBegun):
         return begun
     seats = [(key, view.get(key)) for key in seats_of(caller)]
-    free = [(key, held) for key, held in seats if held is None or not is_open(view, held.noun)]
+    free = [(key, held) for key, held in seats if held is None or not is_open(view, held.record)]
     if not free:
         return NotBegun(
             "busy", f"this token already has {len(seats)} unfinished runs (RUNS_PER_NARROW_TOKEN)"
@@ -85,7 +85,7 @@ def _expired_seats(view: View, now_ms: int) -> Iterator[str]:
     while first := next(iter(view.scan(keys.SEATS, after)), None):
         token_id = first[0].split("/")[1]
         token, prefix = view.get(keys.token(token_id)), f"{keys.SEATS}{token_id}/"
-        if token is None or token.noun.has_expired(now_ms):
+        if token is None or token.record.has_expired(now_ms):
             yield from (key for key, _ in view.scan(prefix))
         after = f"{prefix}~"  # skips the token's other seats
 
@@ -97,7 +97,7 @@ def reached_from(view: View, names: Iterable[str]) -> dict[str, PipelineSpec | N
     for name in ahead:
         if name not in found:
             entry = view.get(keys.pipeline(name))
-            plan = plan_of(view, entry.noun.definition) if entry is not None else None
+            plan = plan_of(view, entry.record.definition) if entry is not None else None
             found[name] = plan.spec if plan is not None else None
             ahead += children_of(plan.spec) if plan is not None else ()
     return found

@@ -76,9 +76,9 @@ def repeat_of(
 ) -> Run | NotBegun:
     """Return the record of a rerun, without the facts of the request that asks for it."""
     entry = view.get(keys.run(old_id))
-    if entry is None or entry.noun.state not in RUN_TERMINAL:
+    if entry is None or entry.record.state not in RUN_TERMINAL:
         return NotBegun("rerun", f"run {old_id} has not finished")
-    old = _updated(view, entry.noun) if latest else entry.noun
+    old = _updated(view, entry.record) if latest else entry.record
     if isinstance(old, NotBegun):
         return old
     plan = plan_of(view, old.definition)
@@ -113,7 +113,7 @@ def repeat_of(
 def is_outdated(view: View, run: Run) -> bool:
     """Return whether a run's pipeline has another definition by now."""
     current = view.get(keys.pipeline(run.pipeline))
-    return current is not None and current.noun.definition != run.definition
+    return current is not None and current.record.definition != run.definition
 
 
 def _updated(view: View, old: Run) -> Run | NotBegun:
@@ -131,7 +131,7 @@ def _updated(view: View, old: Run) -> Run | NotBegun:
         return NotBegun("rerun", f"{why}; give each new input a default, or trigger a new run")
     return replace(
         old,
-        definition=current.noun.definition,
+        definition=current.record.definition,
         pipeline_revision=current.revision,
         inputs=inputs,
         inputs_digest="",

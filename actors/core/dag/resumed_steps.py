@@ -34,7 +34,7 @@ def steps_with_checkpoints(view: View, run_id: str) -> list[str]:
     names: set[str] = set()
     for earlier in _resumed_runs(view, run_id):
         for key, entry in view.scan(keys.steps_of(earlier)):
-            step = entry.noun
+            step = entry.record
             if step.state in ("failed", "cancelled") and (
                 steps_with_checkpoints(view, step.run) if step.run else saved(view, step.job)
             ):
@@ -47,18 +47,18 @@ def _has_begun(view: View, step: Step) -> bool:
     if not step.run:
         return (work := load_job(view, step.job)) is not None and has_begun(work)
     runs = map(keys.steps_of, _resumed_runs(view, step.run))
-    return any(_has_begun(view, entry.noun) for run in runs for _, entry in view.scan(run))
+    return any(_has_begun(view, entry.record) for run in runs for _, entry in view.scan(run))
 
 
 def _unsuccessful(view: View, run_id: str, name: str, index: int | None) -> Step | None:
     for earlier in _resumed_runs(view, run_id):
         entry = view.get(keys.step(earlier, name, index))
-        if entry is not None and (entry.noun.job or entry.noun.run):
-            return entry.noun if entry.noun.state != "succeeded" else None
+        if entry is not None and (entry.record.job or entry.record.run):
+            return entry.record if entry.record.state != "succeeded" else None
     return None
 
 
 def _resumed_runs(view: View, run_id: str) -> Iterator[str]:
     while run_id and (entry := view.get(keys.run(run_id))) is not None:
         yield run_id
-        run_id = entry.noun.resumes
+        run_id = entry.record.resumes

@@ -57,9 +57,9 @@ class Reuse:
         if repeated := node.waits_for.difference(self.kept):
             return f"it comes after {min(repeated)}"
         entry = self._view.get(keys.step(run.parent_run, name))
-        if entry is None or not self._is_done(node, entry.noun):
+        if entry is None or not self._is_done(node, entry.record):
             return "it did not succeed"
-        if (kept := _kept(self._view, run, run.parent_run, entry.noun)) is None:
+        if (kept := _kept(self._view, run, run.parent_run, entry.record)) is None:
             return "its result is gone"
         changes = self._changes.of(node)
         changed = f"{' and '.join(changes)} changed"
@@ -106,9 +106,9 @@ def reusable(view: View, run: Run, graph: Graph) -> dict[str, Step]:
 def repeated_for_artifacts(view: View, run_id: str) -> list[str]:
     """Return the steps that a rerun would have reused, if their artifacts weren't gone."""
     run = view.get(keys.run(run_id))
-    if run is None or (plan := plan_of(view, run.noun.definition)) is None:
+    if run is None or (plan := plan_of(view, run.record.definition)) is None:
         return []
-    return sorted(Reuse(view, run.noun, plan.graph).lost)
+    return sorted(Reuse(view, run.record, plan.graph).lost)
 
 
 def _leading_to(graph: Graph, name: str) -> set[str]:
@@ -139,7 +139,7 @@ def _continued(view: View, run: Run, node: Node, steps: Mapping[str, Step]) -> S
     entry, changes = view.get(keys.step(run.parent_run, node.spec.name)), Changes(view, run)
     if entry is None or changes.is_new(node) or changes.has_other_items(node):
         return None
-    return entry.noun
+    return entry.record
 
 
 def earlier_wait(view: View, run: Run, node: Node, steps: Mapping[str, Step]) -> Wait | None:
@@ -150,7 +150,7 @@ def earlier_wait(view: View, run: Run, node: Node, steps: Mapping[str, Step]) ->
     entry = view.get(keys.step(run.parent_run, spec.name))
     if entry is None or not all(steps[waited].reused for waited in node.waits_for):
         return None
-    return entry.noun.wait if _has_payload_still(view, entry.noun) else None
+    return entry.record.wait if _has_payload_still(view, entry.record) else None
 
 
 def _has_payload_still(view: View, step: Step) -> bool:
@@ -163,7 +163,7 @@ def earlier_sub_run(view: View, run: Run, node: Node, steps: Mapping[str, Step],
     step = _continued(view, run, node, steps)
     if step is not None and index >= 0:
         item = view.get(keys.step(step.reused or run.parent_run, node.spec.name, index))
-        step = item.noun if item is not None else None
+        step = item.record if item is not None else None
     if step is None or (step.reused or run.parent_run) not in run.reuses:
         return ""
     return (
@@ -185,11 +185,11 @@ def place_of_items(view: View, run: Run, graph: Graph, steps: Mapping[str, Step]
 def earlier_item(view: View, run: Run, place: str, name: str, index: int) -> Step | None:
     """Return the record of an item that succeeded there, None where it runs again."""
     entry = view.get(keys.step(place, name, index)) if place else None
-    if entry is None or entry.noun.state != "succeeded":
+    if entry is None or entry.record.state != "succeeded":
         return None
-    if _lacks_needed_artifacts(view, run, place, name, entry.noun):
+    if _lacks_needed_artifacts(view, run, place, name, entry.record):
         return None
-    return _kept(view, run, place, entry.noun)
+    return _kept(view, run, place, entry.record)
 
 
 def _lacks_needed_artifacts(view: View, run: Run, place: str, name: str, step: Step) -> bool:

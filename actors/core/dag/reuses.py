@@ -21,7 +21,7 @@ class Reuses:
         """Return the index of all runs in a view."""
         reuses = cls()
         for key, entry in view.scan(keys.RUNS):
-            reuses.update(keys.last(key), entry.noun)
+            reuses.update(keys.last(key), entry.record)
         return reuses
 
     def __contains__(self, run_id: object) -> bool:

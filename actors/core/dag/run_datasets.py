@@ -33,7 +33,9 @@ def keep_datasets(view: View, run_id: str, run: Run, plan: Plan) -> tuple[Run, C
     found = {name: digest for name in names if (digest := contents_of(view, name))}
     seen = [as_seen(view, name) for name in found]
     if origin := view.get(keys.run(run.of_run or ("" if run.latest else run.parent_run))):
-        found |= {name: old for name, old in origin.noun.datasets.items() if holders_of(view, old)}
+        found |= {
+            name: old for name, old in origin.record.datasets.items() if holders_of(view, old)
+        }
     checks, ops = gain(view, keys.run(run_id), found.values())
     return replace(run, datasets=found), Change((*seen, *checks), ops)
 

@@ -77,7 +77,7 @@ class Standing:
 
     def take(self, key: str, entry: Entry[Step]) -> None:
         """Apply a record's current value. A finished member is counted only once."""
-        step = entry.noun
+        step = entry.record
         if step.state in STEP_TERMINAL:
             self._revisions.pop(key, None)
         else:

@@ -65,12 +65,12 @@ def _jobs_of(
         yield step.job, item
     for index in range(step.members):
         if entry := view.get(keys.step(step.reused or run_id, name, index)):
-            yield from _jobs_of(view, run_id, name, entry.noun, (*item, index))
+            yield from _jobs_of(view, run_id, name, entry.record, (*item, index))
     run = view.get(keys.run(step.run)) if step.run else None
-    if run is not None and (plan := plan_of(view, run.noun.definition)) is not None:
+    if run is not None and (plan := plan_of(view, run.record.definition)) is not None:
         for inner in (*plan.graph.main, *plan.graph.final):
             if entry := view.get(keys.step(step.run, inner)):
-                yield from _jobs_of(view, step.run, inner, entry.noun, item)
+                yield from _jobs_of(view, step.run, inner, entry.record, item)
 
 
 def has_lost_artifacts(view: View, run_id: str, name: str, step: Step) -> bool:
@@ -80,13 +80,13 @@ def has_lost_artifacts(view: View, run_id: str, name: str, step: Step) -> bool:
 
 def _lacks_artifacts(view: View, job_id: str) -> bool:
     spec = view.get(keys.spec(job_id))
-    if spec is None or spec.noun.artifacts is None:
+    if spec is None or spec.record.artifacts is None:
         return False
-    for index in range(spec.noun.tasks):
-        key: Key[Progress] = keys.task(job_id, index) if spec.noun.tasks > 1 else keys.job(job_id)
-        work, record = view.get(key), view.get(keys.artifacts(job_id, index))
-        is_there = record is not None and holders_of(view, record.noun.set)
-        if work is not None and work.noun.state == "succeeded" and not is_there:
+    for index in range(spec.record.tasks):
+        key: Key[Progress] = keys.task(job_id, index) if spec.record.tasks > 1 else keys.job(job_id)
+        work, entry = view.get(key), view.get(keys.artifacts(job_id, index))
+        is_there = entry is not None and holders_of(view, entry.record.set)
+        if work is not None and work.record.state == "succeeded" and not is_there:
             return True
     return False
 
@@ -98,6 +98,6 @@ def _has_artifacts(view: View, job_id: str) -> bool:
 def _may_have(view: View, job_id: str, path: str) -> bool:
     """Return whether a job's `artifacts` can include a path, or anything in that folder."""
     spec, names = view.get(keys.spec(job_id)), names_of(path)
-    if not names or spec is None or spec.noun.artifacts is None:
+    if not names or spec is None or spec.record.artifacts is None:
         return True
-    return Patterns(spec.noun.artifacts.paths).may_cover_inside("/".join(names))
+    return Patterns(spec.record.artifacts.paths).may_cover_inside("/".join(names))

@@ -46,7 +46,7 @@ class Changes:
 
     def __init__(self, view: View, run: Run) -> None:
         earlier = view.get(keys.run(run.parent_run)) if run.latest else None
-        old = earlier.noun if earlier is not None else run
+        old = earlier.record if earlier is not None else run
         self._view = view
         self._earlier = run.parent_run if earlier is not None else ""
         self.old_nodes = _nodes(view, old)
@@ -132,10 +132,10 @@ def _nodes(view: View, run: Run) -> dict[str, Node]:
 
 def _sub_runs(view: View, run_id: str, spec: StepSpec) -> Iterator[tuple[str, Run]]:
     if spec.pipeline and (step := view.get(keys.step(run_id, spec.name))):
-        items = view.scan(keys.step(step.noun.reused or run_id, f"{spec.name}/"))
-        for each in (step.noun, *(item.noun for _, item in items)):
+        items = view.scan(keys.step(step.record.reused or run_id, f"{spec.name}/"))
+        for each in (step.record, *(item.record for _, item in items)):
             if child := view.get(keys.run(each.run)):
-                yield each.run, child.noun
+                yield each.run, child.record
 
 
 def _shape(node: Node) -> tuple[object, ...]:

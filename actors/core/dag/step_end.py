@@ -38,7 +38,7 @@ def _by_job(view: View, step: Step, now_ms: int) -> Step | None:
     entry = view.get(keys.job(step.job))
     if entry is None:  # deleted by hand: its result will never be known
         return _finish(step, "failed", now_ms, "gone", f"job {step.job} no longer exists")
-    job = entry.noun
+    job = entry.record
     if job.state not in TERMINAL:
         return None
     state: StepState = job.state if job.state in ("succeeded", "cancelled") else "failed"
@@ -49,7 +49,7 @@ def _by_job(view: View, step: Step, now_ms: int) -> Step | None:
 
 
 def _first_unmatched(view: View, job_id: str) -> str:
-    records = (entry.noun for _, entry in view.scan(keys.artifacts_of(job_id)))
+    records = (entry.record for _, entry in view.scan(keys.artifacts_of(job_id)))
     return next((unmatched_note(each.unmatched) for each in records if each.unmatched), "")
 
 
@@ -57,7 +57,7 @@ def _by_run(view: View, step: Step, now_ms: int) -> Step | None:
     entry = view.get(keys.run(step.run))
     if entry is None:
         return _finish(step, "failed", now_ms, "gone", f"run {step.run} no longer exists")
-    run = entry.noun
+    run = entry.record
     if run.state not in RUN_TERMINAL:
         return None
     warned = run.state == "succeeded_with_warnings"
@@ -70,7 +70,7 @@ def _warnings_in(view: View, run_id: str, run: Run) -> Iterator[str]:
     plan = plan_of(view, run.definition)
     for name in plan.graph.nodes if plan else ():
         if entry := view.get(keys.step(run_id, name)):
-            yield from (f"in its step {name}: {each}" for each in entry.noun.warnings)
+            yield from (f"in its step {name}: {each}" for each in entry.record.warnings)
 
 
 def _finish(

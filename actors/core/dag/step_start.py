@@ -389,7 +389,7 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
         head = draft.view.get(keys.definition(run.definition))
         accepted = accept(
             draft.view,
-            msgspec.structs.replace(spec, files=files, origin=head.noun.origin if head else None),
+            msgspec.structs.replace(spec, files=files, origin=head.record.origin if head else None),
             job_id,
             now_ms=now_ms,
             principal=run.principal,

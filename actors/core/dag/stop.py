@@ -43,9 +43,9 @@ def stop(
     """
     key = keys.run(run_id)
     entry = view.get(key)
-    if entry is None or (entry.noun.stop_ms and not again):
+    if entry is None or (entry.record.stop_ms and not again):
         return None
-    asked = asked_to_stop(entry.noun, reason, now_ms, storable(view, cause))
+    asked = asked_to_stop(entry.record, reason, now_ms, storable(view, cause))
     if asked is None:
         return None
     return Txn((at(key, entry.revision),), ((key, encode(asked)),), now_ms=now_ms)

@@ -23,7 +23,7 @@ def retry_delay_ms(view: View, retry: Retry, failed: Step) -> int | None:
     if cause.state == "cancelled" or cause.reason == "rejected":
         return None
     job = view.get(keys.job(cause.job)) if cause.job else None
-    exit_code = job.noun.last[-1].exit_code if job is not None and job.noun.last else None
+    exit_code = job.record.last[-1].exit_code if job is not None and job.record.last else None
     if not may_retry(retry, fails, cause.reason, exit_code):
         return None
     previous_ms = backoff_ms(retry, failed.retries) if failed.retries else 0
@@ -33,7 +33,7 @@ def retry_delay_ms(view: View, retry: Retry, failed: Step) -> int | None:
 def _first_cause(view: View, step: Step) -> Step:
     """Return the innermost step or item that made a step fail, which may be the step itself."""
     run = view.get(keys.run(step.run)) if step.run and step.reason == "step" else None
-    if run is None or (plan := plan_of(view, run.noun.definition)) is None:
+    if run is None or (plan := plan_of(view, run.record.definition)) is None:
         return step
     standing = standing_of(view, step.run)
     name = fatal_step(plan, standing.steps, plan.graph.nodes)

@@ -16,7 +16,7 @@ def summary_of(view: View, run_id: str) -> RunSummary | None:
     entry = view.get(keys.run(run_id))
     if entry is None:
         return None
-    run = entry.noun
+    run = entry.record
     plan = plan_of(view, run.definition)
     assert plan is not None, "a run keeps its definition"
     standing = standing_of(view, run_id)

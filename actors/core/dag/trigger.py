@@ -87,7 +87,7 @@ def trigger(
         state=first_run("trigger", "pending"),
         since_ms=now_ms,
         pipeline=name,
-        definition=entry.noun.definition,
+        definition=entry.record.definition,
         pipeline_revision=entry.revision,
         created_ms=now_ms,
         inputs=given,
@@ -115,7 +115,7 @@ def trigger(
 def runs_to_reuse(view: View, old_id: str) -> tuple[str, ...]:
     """Return a run and the runs that it reuses. Return none if it is gone, or they are too many."""
     old = view.get(keys.run(old_id))
-    runs = (old_id, *old.noun.reuses) if old is not None else ()
+    runs = (old_id, *old.record.reuses) if old is not None else ()
     known = tuple(run for run in runs if view.get(keys.run(run)) is not None)
     return known if len(known) <= limits.REUSED_RUNS else ()
 
@@ -151,7 +151,7 @@ def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
     key = keys.run(run_id)
     reused = {each: old for each in map(keys.run, run.reuses) if (old := view.get(each))}
     same = [at(each, old.revision) for each, old in reused.items()]
-    rewritten = [(each, encode(old.noun)) for each, old in reused.items()]
+    rewritten = [(each, encode(old.record)) for each, old in reused.items()]
     return Txn(
         checks=(absent(key), absent(fine), absent(hour), check, *held.checks, *named.checks, *same),
         ops=((key, encode(run)), op, *held.ops, *named.ops, *rewritten),
@@ -205,4 +205,4 @@ def is_closed(schema: dict[str, Any]) -> bool:
 def is_open(view: View, run_id: str) -> bool:
     """Return whether a run is in the view and has not ended."""
     entry = view.get(keys.run(run_id))
-    return entry is not None and entry.noun.state not in RUN_TERMINAL
+    return entry is not None and entry.record.state not in RUN_TERMINAL

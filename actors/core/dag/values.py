@@ -118,7 +118,7 @@ class Values:
             return [self._of_member(name, step, index) for index in range(step.members)]
         if step.run:
             child = self._view.get(keys.run(step.run))
-            return whole(self._view, child.noun).outputs if child is not None else None
+            return whole(self._view, child.record).outputs if child is not None else None
         if step.wait and step.reason == "trigger":
             return self._payload(step.wait)
         if not step.job:  # a gate; null is nobody: its time was over
@@ -135,11 +135,11 @@ class Values:
         finishes it. So the state isn't checked: work that didn't succeed has no output anyway.
         """
         entry = self._view.get(keys.step(step.reused or self._run_id, name, index))
-        return self._read(name, entry.noun) if entry is not None else None
+        return self._read(name, entry.record) if entry is not None else None
 
     def _of_job(self, name: str, job_id: str) -> Any:
         entry = self._view.get(keys.job(job_id))
-        tasks = entry.noun.tasks if entry is not None else 1
+        tasks = entry.record.tasks if entry is not None else 1
         try:
             outputs = [value_of_output(self._view, job_id, task) for task in range(tasks)]
         except TooLarge as error:
@@ -155,14 +155,14 @@ class Values:
             return False
         place = step.reused or self._run_id
         members = (self._view.get(keys.step(place, name, index)) for index in range(step.members))
-        works = (entry.noun for entry in members if entry) if step.members > 0 else (step,)
+        works = (entry.record for entry in members if entry) if step.members > 0 else (step,)
         return all(map(self._lacks_output, works))
 
     def _lacks_output(self, step: Step) -> bool:
         if step.run and (child := self._view.get(keys.run(step.run))):
-            plan = plan_of(self._view, child.noun.definition)
+            plan = plan_of(self._view, child.record.definition)
             return plan is not None and not plan.spec.outputs
         job = self._view.get(keys.job(step.job)) if step.job else None
         return job is not None and not any(
-            output_of(self._view, step.job, task) for task in range(job.noun.tasks)
+            output_of(self._view, step.job, task) for task in range(job.record.tasks)
         )

@@ -128,24 +128,26 @@ def is_over(spec: StepSpec, step: Step, now_ms: int) -> bool:
 def delays_timeout(draft: Draft, name: str, step: Step) -> bool:
     """Return whether a step's timeout must wait for its search, and set that search's end (W6)."""
     key = keys.wait(draft.run_id, name)
-    if not 0 < step.due_ms <= draft.now_ms or (record := draft.view.get(key)) is None:
+    if not 0 < step.due_ms <= draft.now_ms or (entry := draft.view.get(key)) is None:
         return False
-    if not record.noun.paused:
+    if not entry.record.paused:
         draft.rest_on(name)
-        paused = encode(replace(record.noun, paused=True))
+        paused = encode(replace(entry.record, paused=True))
         ops = ((key, paused), (keys.step(draft.run_id, name), encode(step)))
         end = replace(run_event("", draft.run_id, draft.run, step=name), type="jobd:step:overdue")
-        draft.merge(Txn((at(key, record.revision),), ops, (end,)))
+        draft.merge(Txn((at(key, entry.revision),), ops, (end,)))
     return True
 
 
 def end_search(view: View, key: str, searched: Place, now_ms: int) -> Txn | None:
     """Return the transaction that lets a step time out, if its search has reached the end (W6)."""
-    record, step_key, step = _records(view, key)
-    if not record.noun.paused or searched[0] < step.revision:
+    entry, step_key, step = _records(view, key)
+    if not entry.record.paused or searched[0] < step.revision:
         return None
-    checks = (at(key, record.revision), at(step_key, step.revision))
-    return Txn(checks, ((key, None), (step_key, encode(step.noun))), now_ms=now_ms)  # wakes the run
+    checks = (at(key, entry.revision), at(step_key, step.revision))
+    return Txn(
+        checks, ((key, None), (step_key, encode(step.record))), now_ms=now_ms
+    )  # wakes the run
 
 
 def with_payload(view: View, key: str, step: Step, name: str, value: Any) -> tuple[Step, Txn]:
@@ -159,25 +161,25 @@ def with_payload(view: View, key: str, step: Step, name: str, value: Any) -> tup
 
 def take_event(view: View, key: str, matched: list[Event], now_ms: int) -> Txn | None:
     """Return the transaction that gives a step the first event, or None without space (W3)."""
-    record, step_key, step = _records(view, key)
-    if (event := next((each for each in matched if each.place > record.noun.after), None)) is None:
+    entry, step_key, step = _records(view, key)
+    if (event := next((each for each in matched if each.place > entry.record.after), None)) is None:
         return None
-    is_webhook = step.noun.wait is not None and step.noun.wait.path
+    is_webhook = step.record.wait is not None and step.record.wait.path
     name, value = ("webhook", event.data) if is_webhook else ("event", shown_event(event))
     try:
-        taken, held = with_payload(view, step_key, step.noun, name, value)
+        taken, held = with_payload(view, step_key, step.record, name, value)
     except Busy:
         return None
     except TooLarge as error:
         return _skip(view, key, event.place, f"it skipped {event.id}: {error.message}", now_ms)
-    checks = (at(key, record.revision), at(step_key, step.revision), *held.checks)
+    checks = (at(key, entry.revision), at(step_key, step.revision), *held.checks)
     return Txn(checks, (*held.ops, (step_key, encode(taken)), (key, None)), now_ms=now_ms)
 
 
 def skip_lost_events(view: View, key: str, floor: Place, now_ms: int) -> Txn | None:
     """Return the transaction that skips the events that no node has any more (W4)."""
     entry = view.get(key) if keys.is_under(key, keys.WAITS) else None
-    if entry is None or floor <= entry.noun.after:
+    if entry is None or floor <= entry.record.after:
         return None
     warning = (
         "some events since the run's start are no longer kept, so the step may have missed its "
@@ -187,11 +189,11 @@ def skip_lost_events(view: View, key: str, floor: Place, now_ms: int) -> Txn | N
 
 
 def _skip(view: View, key: str, upto: Place, warning: str, now_ms: int) -> Txn:
-    record, step_key, step = _records(view, key)
-    warned = replace(step.noun, warnings=bounded((warning, *step.noun.warnings)))
-    moved = replace(record.noun, after=upto, paused=False)  # the step's revision was the end (W6)
+    entry, step_key, step = _records(view, key)
+    warned = replace(step.record, warnings=bounded((warning, *step.record.warnings)))
+    moved = replace(entry.record, after=upto, paused=False)  # the step's revision was the end (W6)
     ops = ((key, encode(moved)), (step_key, encode(warned)))
-    return Txn((at(key, record.revision), at(step_key, step.revision)), ops, now_ms=now_ms)
+    return Txn((at(key, entry.revision), at(step_key, step.revision)), ops, now_ms=now_ms)
 
 
 def _records(view: View, key: str) -> tuple[Entry[TriggerRecord], str, Entry[Step]]:

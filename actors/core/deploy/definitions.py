@@ -26,7 +26,7 @@ from actors.model.trigger import TriggerRecord
 def store(view: View, app: str, spec: JobSpec, principal: str, now_ms: int) -> Txn:
     """Return the transaction that stores a class or a schedule. Raises Conflict, Busy, NotFound."""
     name, spec = spec.name, replace(spec, labels=spec.labels | {APP: app})
-    if (old := view.get(keys.template(name))) and old.noun.labels.get(APP) != app:
+    if (old := view.get(keys.template(name))) and old.record.labels.get(APP) != app:
         raise Conflict(
             f"{name} exists, but doesn't belong to the app {app}",
             remedy="Delete it, or choose another name.",
@@ -53,7 +53,7 @@ def owned(view: View, app: str) -> Iterator[str]:
     for key, template in view.scan(keys.template(f"{app}-")):
         name = keys.last(key)
         is_defined = view.get(keys.schedule(name)) or find_server(view, name)
-        if is_defined and template.noun.labels.get(APP) == app:
+        if is_defined and template.record.labels.get(APP) == app:
             yield name
 
 

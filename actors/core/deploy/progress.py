@@ -47,7 +47,7 @@ def due_at(view: View, name: str, rooms: Sequence[NodeRoom]) -> int | None:
     """Return from when `advance` has a decision for an app, or None. `rooms` are the live nodes."""
     if (entry := view.get(keys.deploy(name))) is None:
         return None
-    deploy = entry.noun
+    deploy = entry.record
     if deploy.state == "checking":
         has_news = not deploy.checks or _observed(view, deploy, rooms) != deploy
         return deploy.since_ms if has_news or _next_check(view, deploy, rooms) else None
@@ -63,11 +63,11 @@ def advance(
     entry, due_ms = view.get(keys.deploy(name)), due_at(view, name, rooms)
     if entry is None or due_ms is None or due_ms > now_ms:
         return None
-    if entry.noun.state == "storing":
-        return _store(view, name, entry.noun, now_ms)
-    if entry.noun.state != "checking":
+    if entry.record.state == "storing":
+        return _store(view, name, entry.record, now_ms)
+    if entry.record.state != "checking":
         return write(view, name, None, None, now_ms)
-    app, deploy = stored_app(view, name), _observed(view, entry.noun, rooms)
+    app, deploy = stored_app(view, name), _observed(view, entry.record, rooms)
     if found := _next_check(view, deploy, rooms):
         check, node = found
         started = replace(check, job=new_id())

@@ -33,13 +33,13 @@ from actors.model.deploy import Deploy
 def stored_app(view: View, name: str) -> App | None:
     """Return the versions of an app, or None before its first version is current."""
     entry = view.get(keys.app(name))
-    return entry.noun if entry is not None else None
+    return entry.record if entry is not None else None
 
 
 def last_number(view: View, name: str) -> int:
     """Return the highest number that a version of an app has had, or 0."""
     app, latest = stored_app(view, name), view.get(keys.deploy(name))
-    deployed = latest.noun.version.version if latest else 0
+    deployed = latest.record.version.version if latest else 0
     return max(app.version, app.last_number, deployed) if app else deployed
 
 

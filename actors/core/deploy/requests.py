@@ -74,7 +74,7 @@ def begin_deploy(
     Raises like `put_app`, and Conflict if the name of a class or a schedule is taken.
     """
     latest, app = view.get(keys.deploy(name)), stored_app(view, name)
-    if latest is not None and latest.noun.state == "storing":
+    if latest is not None and latest.record.state == "storing":
         raise Busy(f"the last deploy of {name} is still storing its classes and schedules")
     _try_definitions(view, name, contents, now_ms)
     version, held = _new_version(view, name, contents, principal, now_ms)
@@ -96,7 +96,7 @@ def begin_deploy(
 
 def kept_version(view: View, name: str, number: int) -> Version:
     """Return a version that can be rolled back to. Raises NotFound."""
-    app = find_app(view, name).noun
+    app = find_app(view, name).record
     for each in app.versions:
         if number in (each.version, each.restores):  # a copy has replaced its original
             return each
@@ -111,7 +111,7 @@ def roll_back(
     view: View, name: str, number: int, contents: Contents, *, principal: str, now_ms: int
 ) -> Txn:
     """Return the transaction that deploys a kept version again. Raises NotFound, Conflict, Busy."""
-    old, kept = find_app(view, name).noun, kept_version(view, name, number)
+    old, kept = find_app(view, name).record, kept_version(view, name, number)
     if kept.digest == old.digest:
         return write(view, name, old, _discarding(view, name, old.versions[0], now_ms), now_ms)
     _try_definitions(view, name, contents, now_ms)
@@ -139,9 +139,12 @@ def roll_back(
 
 def _discarding(view: View, name: str, current: Version, now_ms: int) -> Deploy:
     latest = view.get(keys.deploy(name))
-    if latest is not None and latest.noun.state in ("storing", "done"):  # as for a repeated request
-        return latest.noun
-    discarded = latest.noun.version.version if latest else 0
+    if latest is not None and latest.record.state in (
+        "storing",
+        "done",
+    ):  # as for a repeated request
+        return latest.record
+    discarded = latest.record.version.version if latest else 0
     return Deploy(version=current, state="done", since_ms=now_ms, discarded=discarded)
 
 
@@ -152,7 +155,7 @@ def delete_app(view: View, name: str, now_ms: int) -> Txn:
     calling = [
         keys.last(key)
         for key, entry in view.scan(keys.TEMPLATES)
-        if entry.noun.app_call is not None and entry.noun.app_call.app == name
+        if entry.record.app_call is not None and entry.record.app_call.app == name
     ]
     if calling:
         raise Conflict(
@@ -176,7 +179,7 @@ def _new_version(
     digest, held = hold(view, keys.app(name), "the app", msgspec.json.encode(contents.code))
     sets = tuple(sorted({each.set for spec in contents.specs for each in spec.files if each.set}))
     latest = view.get(keys.deploy(name))
-    same = (e.version for e in (app, latest and latest.noun.version) if e and e.digest == digest)
+    same = (e.version for e in (app, latest and latest.record.version) if e and e.digest == digest)
     number = next(same, last_number(view, name) + 1)
     return Version(number, digest, sets, now_ms, principal, is_checked=False), Txn(*held)
 

@@ -42,7 +42,7 @@ def find(view: View, name: str) -> Entry[Dataset]:
 def contents_of(view: View, name: str) -> str:
     """Return the digest of a dataset's set, or an empty text if there is no such dataset."""
     entry = view.get(keys.dataset(name))
-    return "" if entry is None else entry.noun.set
+    return "" if entry is None else entry.record.set
 
 
 def as_seen(view: View, name: str) -> Check:
@@ -90,7 +90,7 @@ def name_set(view: View, name: str, dataset: Dataset) -> Txn:
     """Like `put`, but regardless of the number of datasets. Raises NotFound."""
     key = keys.dataset(name)
     old, gained = view.get(key), gain(view, key, [dataset.set])
-    dropped = () if old is None else drop(key, [old.noun.set])
+    dropped = () if old is None else drop(key, [old.record.set])
     ops = dict((*dropped, *gained.ops, (key, encode(dataset))))
     checks = (as_seen(view, name), *gained.checks)
     return Txn(checks, tuple(ops.items()), now_ms=dataset.updated_ms)
@@ -99,7 +99,7 @@ def name_set(view: View, name: str, dataset: Dataset) -> Txn:
 def delete(view: View, name: str, now_ms: int) -> Txn:
     """Return the transaction that deletes a dataset. Raises NotFound."""
     key, old = keys.dataset(name), find(view, name)
-    return Txn((at(key, old.revision),), ((key, None), *drop(key, [old.noun.set])), now_ms=now_ms)
+    return Txn((at(key, old.revision),), ((key, None), *drop(key, [old.record.set])), now_ms=now_ms)
 
 
 def dataset_of(view: View, digest: str) -> str:
@@ -113,5 +113,5 @@ def needs_only(view: View, digest: str, nodes: Container[str]) -> bool:
     if any(view.scan(keys.file_reference(digest, keys.ARTIFACTS))):
         return False
     references = view.scan(keys.file_reference(digest, keys.DATASETS))
-    named = (find(view, keys.last(key)).noun for key, _ in references)
+    named = (find(view, keys.last(key)).record for key, _ in references)
     return all(each.is_from_job and each.node in nodes for each in named)

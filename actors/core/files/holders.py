@@ -50,7 +50,7 @@ _RENEW_MS: Final = limits.FILE_PIN_S * 1000 // 2
 def record_of(view: View, digest: str) -> FileSet | None:
     """Return a set's record without its removed holders, or None if there is no such set."""
     entry = view.get(keys.file_set(digest))
-    return None if entry is None else replace(entry.noun, holders=holders_of(view, digest))
+    return None if entry is None else replace(entry.record, holders=holders_of(view, digest))
 
 
 def lacking(copies: Copies, holders: Iterable[str], voters: Sequence[str]) -> int:
@@ -161,7 +161,7 @@ def duty(view: View, digest: str, node: str, *, is_marked: bool) -> Duty | None:
     entry = view.get(keys.file_set(digest))
     if entry is None:
         return "forget" if is_marked else None
-    if is_marked == (node in entry.noun.holders):
+    if is_marked == (node in entry.record.holders):
         return None
     return "hold" if is_marked else "give up"
 

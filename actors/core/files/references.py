@@ -39,7 +39,7 @@ def no_such_set(digest: str) -> NotFound:
 def lost_set(view: View, digest: str) -> NotFound:
     """Return the error for reading a set that has no holder."""
     entry = view.get(keys.file_set(digest))
-    if entry is None or not entry.noun.holders:
+    if entry is None or not entry.record.holders:
         return no_such_set(digest)
     return NotFound(
         f"the file set {digest} is lost, because its only copy was on a node that was removed",
@@ -59,11 +59,11 @@ def gain(view: View, owner: str, digests: Iterable[str], *, sent: bool = False) 
         entry = view.get(key)
         if entry is None:
             raise no_such_set(digest)
-        if sent and (entry.noun.copies != "majority" or not holders_of(view, digest)):
+        if sent and (entry.record.copies != "majority" or not holders_of(view, digest)):
             raise no_such_set(digest)
         checks.append(at(key, entry.revision))
-        if entry.noun.idle_since_ms:
-            ops.append((key, encode(replace(entry.noun, idle_since_ms=0))))
+        if entry.record.idle_since_ms:
+            ops.append((key, encode(replace(entry.record, idle_since_ms=0))))
         ops.append((keys.file_reference(digest, owner), encode(True)))
     return Change(tuple(checks), tuple(ops))
 
@@ -79,7 +79,7 @@ def drop_for_good(view: View, owner: str, digests: Iterable[str]) -> Change:
     for key in map(keys.file_set, digests):
         if (entry := view.get(key)) is not None:
             checks.append(at(key, entry.revision))
-            ops.append((key, encode(replace(entry.noun, idle_since_ms=1))))
+            ops.append((key, encode(replace(entry.record, idle_since_ms=1))))
     return Change(tuple(checks), tuple(ops))
 
 
@@ -102,7 +102,7 @@ def is_in_use(view: View, digest: str, record: FileSet) -> bool:
 def holders_of(view: View, digest: str) -> tuple[str, ...]:
     """Return the nodes that hold a set, including those that are away but not removed ones."""
     entry = view.get(keys.file_set(digest))
-    holders = entry.noun.holders if entry is not None else ()
+    holders = entry.record.holders if entry is not None else ()
     return tuple(node for node in holders if is_member(view, node))
 
 
@@ -112,7 +112,7 @@ def holders_of(view: View, digest: str) -> tuple[str, ...]:
 def times_of(view: View, digest: str) -> bytes | None:
     """Return a set's encoded times. They are empty if it has none, and None if it can't get any."""
     if (entry := view.get(keys.file_times(digest))) is not None:
-        return entry.noun.data
+        return entry.record.data
     has_room = level_of(view) >= TIMES_SCHEMA and view.count("filetimes") < limits.FILE_TIMES
     return b"" if has_room else None
 
@@ -138,9 +138,9 @@ def surplus(view: View) -> int:
 def earliest_expiry(view: View, digest: str) -> int | None:
     """Return from when an idle set may expire early (R4), or None if the set isn't idle."""
     entry = view.get(keys.file_set(digest))
-    if entry is None or not entry.noun.idle_since_ms:
+    if entry is None or not entry.record.idle_since_ms:
         return None
-    return entry.noun.idle_since_ms + limits.FILE_PIN_S * 1000
+    return entry.record.idle_since_ms + limits.FILE_PIN_S * 1000
 
 
 def expiry_due_at(view: View, digest: str, *, is_early: bool = False) -> int | None:
@@ -148,7 +148,7 @@ def expiry_due_at(view: View, digest: str, *, is_early: bool = False) -> int | N
     entry = view.get(keys.file_set(digest))
     if entry is None:
         return None
-    idle_since_ms = entry.noun.idle_since_ms
+    idle_since_ms = entry.record.idle_since_ms
     if is_referenced(view, digest):
         return 0 if idle_since_ms else None
     keep_s = limits.FILE_PIN_S if is_early else limits.FILE_SET_KEEP_S
@@ -163,9 +163,9 @@ def expire(view: View, digest: str, now_ms: int, *, is_early: bool = False) -> T
         return None
     value: bytes | None = None
     if is_referenced(view, digest):
-        value = encode(replace(entry.noun, idle_since_ms=0))
-    elif not entry.noun.idle_since_ms:
-        value = encode(replace(entry.noun, idle_since_ms=now_ms))
+        value = encode(replace(entry.record, idle_since_ms=0))
+    elif not entry.record.idle_since_ms:
+        value = encode(replace(entry.record, idle_since_ms=now_ms))
     ops: list[Op] = [(key, value)]
     if value is None and level_of(view) >= TIMES_SCHEMA:  # this view may not show them yet
         ops.append((keys.file_times(digest), None))

@@ -25,7 +25,7 @@ def only_holder(view: View, node: str, marked: Container[str], now_ms: int) -> l
         return tuple(sorted(workers_with(view, digest) + ([node] if digest in marked else [])))
 
     ops = tuple(
-        (key, encode(replace(entry.noun, holders=holders(keys.last(key)))))
+        (key, encode(replace(entry.record, holders=holders(keys.last(key)))))
         for key, entry in view.scan(keys.FILE_SETS)
     )
     return [Txn((), ops, now_ms=now_ms)] if ops else []

@@ -25,9 +25,9 @@ def app_of(job: Job, spec: JobSpec) -> str:
 def failed_deploy(view: View, app: str) -> HealthFinding | None:
     """Return the failure of an app's latest deploy, if that had outlasted its command."""
     entry = view.get(keys.deploy(app))
-    if entry is None or not (entry.noun.problem and entry.noun.has_waited):
+    if entry is None or not (entry.record.problem and entry.record.has_waited):
         return None
-    deploy, number = entry.noun, entry.noun.version.version
+    deploy, number = entry.record, entry.record.version.version
     if deploy.state == "storing":
         return None
     outcome = "is current, but" if deploy.state == "done" else "failed its check, and isn't used:"
@@ -43,9 +43,9 @@ def result_of_call(view: View, key: str, job: Job) -> HealthFinding | None:
         return HealthFinding(job.state, job.since_ms, work=key)
     entry = view.get(keys.spec(keys.last(key)))
     assert entry is not None, "a job has its spec"
-    retries = entry.noun.retry.max_attempts > 1
+    retries = entry.record.retry.max_attempts > 1
     if is_partial:
         failed = HealthFinding("failed", job.since_ms, job.detail, key)
         return None if retries else with_log(view, failed)
     is_halved = has_several_items(job) and job.reason in CAUSED_BY_AN_ITEM
-    return None if is_halved and (retries or entry.noun.idempotent) else result_of(view, key, job)
+    return None if is_halved and (retries or entry.record.idempotent) else result_of(view, key, job)

@@ -77,11 +77,11 @@ def assess(
     defined, stored = view.get(subject), view.get(keys.health(subject))
     if defined is None:
         return None
-    is_watched = isinstance(defined.noun, Job | Run)
-    created_ms = 0 if is_watched else getattr(defined.noun, "created_ms", 0)
+    is_watched = isinstance(defined.record, Job | Run)
+    created_ms = 0 if is_watched else getattr(defined.record, "created_ms", 0)
     health = blank = HealthRecord(created_ms=created_ms)
-    if stored is not None and stored.noun.created_ms == blank.created_ms:
-        health = stored.noun
+    if stored is not None and stored.record.created_ms == blank.created_ms:
+        health = stored.record
     health, results = _new_results(view, subject, health, work, now_ms)
     after_ms, schedule = health.unstarted_ms, schedule_of(view, subject)
     unstarted = list(_last_refusals(work, after_ms)) if is_older else []
@@ -95,11 +95,13 @@ def assess(
     if is_watched or is_older:
         results = [(each, REGULAR) for each, _ in results]
     health = _counted(health, results, is_scheduled=schedule is not None)
-    if is_watched or (health.failures and _works_again(view, subject, defined.noun, health, work)):
+    if is_watched or (
+        health.failures and _works_again(view, subject, defined.record, health, work)
+    ):
         health = replace(health, failures=0)
-    unfinished = {} if isinstance(defined.noun, Run) else work.open  # its pipeline has its delays
+    unfinished = {} if isinstance(defined.record, Run) else work.open  # its pipeline has its delays
     delays = (delay_of(view, rooms, key, each, now_ms) for key, each in unfinished.items())
-    if isinstance(defined.noun, HookRecord) and (why := defined.noun.disabled):
+    if isinstance(defined.record, HookRecord) and (why := defined.record.disabled):
         disabled = health.problem or HealthFinding("disabled", now_ms, why)
         health = with_problem(health, disabled, now_ms)
     elif found := setup_problem(schedule, work.missing, now_ms):
@@ -115,7 +117,7 @@ def assess(
 
 def _assess_app(view: View, subject: str, work: SubjectWork, now_ms: int) -> HealthRecord | None:
     stored, from_ms = view.get(keys.health(subject)), now_ms - limits.HEALTH_APP_S * 1000
-    health = stored.noun if stored else HealthRecord(created_ms=from_ms + 1)
+    health = stored.record if stored else HealthRecord(created_ms=from_ms + 1)
     health, results = _new_results(view, subject, health, work, now_ms)
     failure = failed_deploy(view, keys.last(subject))
     if failure is not None and failure.at_ms > max(health.unstarted_ms, from_ms):
@@ -150,7 +152,7 @@ def _new_results(
         for key, entry in work.finished.items()
         if entry.revision > health.counted
         and key not in known
-        and entry.noun.since_ms >= (failed_from_ms if entry.noun.state in FAILURES else from_ms)
+        and entry.record.since_ms >= (failed_from_ms if entry.record.state in FAILURES else from_ms)
     }
     level = view.get(keys.LEVEL)
     is_first = subject.startswith(_NEW_SUBJECTS) and not health.separate_count
@@ -158,7 +160,7 @@ def _new_results(
     results = [
         result if entry.revision > upgraded else (result[0], result[1]._replace(is_news=False))
         for key, entry in new.items()
-        if (result := _result(view, subject, key, entry.noun))
+        if (result := _result(view, subject, key, entry.record))
     ]
     recent = (
         *health.recent,
@@ -204,7 +206,7 @@ def schedule_of(view: View, subject: str) -> Schedule | None:
     """Return the schedule that starts a subject's regular runs, if there is one."""
     key = keys.schedule(keys.last(subject))
     entry = view.get(key)
-    return entry.noun if entry is not None and subject_of(view, key) == subject else None
+    return entry.record if entry is not None and subject_of(view, key) == subject else None
 
 
 def _last_refusals(work: SubjectWork, after_ms: int) -> Iterator[HealthFinding]:
@@ -243,7 +245,7 @@ def _works_again(
     if isinstance(defined, TriggerRecord) and defined.is_ready and work.open:
         return True
     if isinstance(defined, HookRecord) and defined.sends and health.last:
-        deliveries = (each.noun for _, each in view.scan(keys.deliveries_of(keys.last(subject))))
+        deliveries = (each.record for _, each in view.scan(keys.deliveries_of(keys.last(subject))))
         failed_ms = health.last.at_ms
         return any(each.state == "delivered" and each.last_ms > failed_ms for each in deliveries)
     return subject_of(view, subject) != subject

@@ -31,7 +31,7 @@ def delay_of(
         return _overdue(key, work.created_ms, plan.spec.warn_after_ms if plan else 0, now_ms)
     entry = view.get(keys.spec(keys.last(key)))
     assert entry is not None, "a job has its spec"
-    spec = entry.noun
+    spec = entry.record
     stuck_ms = work.since_ms + limits.HEALTH_UNPLACED_S * 1000
     if work.state in ("pending", "running") and not work.is_held and now_ms >= stuck_ms:
         nodes = _nodes_for(view, rooms, keys.last(key), spec)
@@ -76,7 +76,7 @@ def _overdue(key: str, from_ms: int, limit_ms: int, now_ms: int) -> HealthFindin
 
 def _nodes_for(view: View, rooms: Sequence[NodeRoom], job_id: str, spec: JobSpec) -> set[str]:
     """Return the nodes that run a job, or else those that it waits for."""
-    if running := {entry.noun.node for _, entry in view.scan(keys.attempts_of(job_id))}:
+    if running := {entry.record.node for _, entry in view.scan(keys.attempts_of(job_id))}:
         return running
     known = (keys.last(key) for key, _ in view.scan(keys.NODES))
     return set(holders_for(view, spec).away) or {
@@ -92,4 +92,4 @@ def _lasting(spec: JobSpec, room: NodeRoom) -> list[str]:
 def _sessions_ms(view: View, nodes: set[str], *, is_up: bool) -> list[int]:
     """Return since when these nodes have been up, or since when they have been away."""
     sessions = filter(None, (view.get(keys.session(node)) for node in nodes))
-    return [each.noun.since_ms for each in sessions if (each.noun.state == "up") == is_up]
+    return [each.record.since_ms for each in sessions if (each.record.state == "up") == is_up]

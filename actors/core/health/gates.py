@@ -23,16 +23,16 @@ def assess_gate(view: View, key: str) -> HealthRecord | None:
     """Return a gate's record, which exists only while there is something to report."""
     run_id, name, _ = keys.step_parts(key)
     step, run = view.get(keys.step(run_id, name)), view.get(keys.run(run_id))
-    if step is None or run is None or not step.noun.needs_approval:
+    if step is None or run is None or not step.record.needs_approval:
         return None
     if stored := view.get(keys.health(key)):
-        return stored.noun
-    plan = plan_of(view, run.noun.definition)
+        return stored.record
+    plan = plan_of(view, run.record.definition)
     assert plan is not None, "a run keeps its definition"
     spec = plan.graph.nodes[name].spec
-    inherited = any(notifies(view, each) for each in runs_around(view, run.noun))
+    inherited = any(notifies(view, each) for each in runs_around(view, run.record))
     if not spec.job.get("notify", inherited):
         return None
     detail = (spec.gate and spec.gate.description) or spec.job.get("description", "")
-    waiting = HealthFinding("waiting", step.noun.since_ms, detail, keys.run(run_id))
+    waiting = HealthFinding("waiting", step.record.since_ms, detail, keys.run(run_id))
     return HealthRecord(last=shortened(waiting))

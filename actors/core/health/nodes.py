@@ -30,11 +30,11 @@ def node_problems(view: View, peers: Peers, own: Mapping[str, str], now_ms: int)
         conditions = dict(reported or {})
         if reported is None or NOT_READY in reported:
             for at, entry in view.scan(keys.health(f"{keys.node(node)}/")):
-                if entry.noun.problem is not None and keys.last(at) != _LOST:
-                    conditions[keys.last(at)] = entry.noun.problem.detail
-        if session.noun.state != "up" and node in peers.voters():
+                if entry.record.problem is not None and keys.last(at) != _LOST:
+                    conditions[keys.last(at)] = entry.record.problem.detail
+        if session.record.state != "up" and node in peers.voters():
             grace_ms = max(limits.HEALTH_VOTER_AWAY_S * 1000, patience_ms(view, node))
-            if now_ms >= session.noun.since_ms + grace_ms:
+            if now_ms >= session.record.since_ms + grace_ms:
                 conditions[_LOST] = "this voter is offline; see `jobctl cluster`"
         for name, message in conditions.items():
             if name not in _HARMLESS:
@@ -47,6 +47,6 @@ def assess_node(view: View, subject: str, message: str, now_ms: int) -> HealthRe
     if view.get(keys.session(subject.split("/")[1])) is None:
         return None
     stored = view.get(keys.health(subject))
-    health = stored.noun if stored is not None else HealthRecord()
+    health = stored.record if stored is not None else HealthRecord()
     problem = health.problem or HealthFinding(keys.last(subject), now_ms, message)
     return with_problem(health, problem if message else None, now_ms)

@@ -33,9 +33,9 @@ def first_cause(view: View, cause: Cause | None) -> Cause | None:
         if cause is None or cause.kind != "retry":
             break
         if job := view.get(keys.job(cause.id)):
-            cause = job.noun.cause
+            cause = job.record.cause
         elif run := view.get(keys.run(cause.id)):
-            cause = run.noun.cause
+            cause = run.record.cause
         else:
             break
     return cause
@@ -46,10 +46,10 @@ def origin_of(view: View, key: str, cause: Cause | None) -> Origin:
     match cause:
         case Cause("request", starter) if starter.startswith(keys.TRIGGERS):
             trigger = view.get(keys.trigger(keys.last(starter)))
-            return REGULAR if trigger is None or trigger.noun.serve else SEPARATE
+            return REGULAR if trigger is None or trigger.record.serve else SEPARATE
         case Cause("schedule", fire):
             schedule = view.get(keys.schedule(fire.rpartition("@")[0]))
-            fires = schedule.noun.recent if schedule else ()
+            fires = schedule.record.recent if schedule else ()
             by_hand = {each.started for each in fires if each.reason == "manual"}
             return SEPARATE if keys.last(key) in by_hand else REGULAR
     return Origin(is_separate=True, input=_input_of(view, first_cause(view, cause)))
@@ -73,5 +73,5 @@ def _local_time(view: View, fire: str) -> str:
     """Return a fire's time in its schedule's zone, in which the day may be another than in UTC."""
     name, _, nominal = fire.rpartition("@")
     schedule = view.get(keys.schedule(name))
-    zone = zone_of(schedule.noun.recurrence.timezone if schedule else "UTC")
+    zone = zone_of(schedule.record.recurrence.timezone if schedule else "UTC")
     return datetime.fromisoformat(nominal).astimezone(zone).isoformat().replace("+00:00", "Z")

@@ -18,7 +18,7 @@ def record_health(view: View, found: Mapping[str, HealthRecord | None], now_ms: 
     for subject, health in found.items():
         key = keys.health(subject)
         stored = view.get(key)
-        if health != (stored.noun if stored else None):
+        if health != (stored.record if stored else None):
             checks.append(at(key, stored.revision) if stored else absent(key))
             ops.append((key, encode(health) if health else None))
     return Txn(tuple(checks), tuple(ops), now_ms=now_ms) if ops else None

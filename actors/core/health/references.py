@@ -41,7 +41,7 @@ class Reference(NamedTuple):
 def references_of(view: View, key: str) -> Iterator[Reference]:
     """Yield the references of a stored pipeline, schedule, trigger or hook."""
     entry = view.get(key)
-    record = entry.noun if entry else None
+    record = entry.record if entry else None
     if isinstance(record, Pipeline) and (plan := plan_of(view, record.definition)):
         yield from references_of_steps(plan.spec)
     if not isinstance(record, Schedule | TriggerRecord | HookRecord):
@@ -50,7 +50,7 @@ def references_of(view: View, key: str) -> Iterator[Reference]:
     if target and target.kind == "pipeline":
         yield Reference("pipeline", target.name, "$.pipeline")
     elif target and (template := view.get(keys.template(target.name))):
-        yield from references_of_job(template.noun)
+        yield from references_of_job(template.record)
     if not isinstance(record, Schedule):
         yield from references_of_filter(record.events)
         yield from (Reference("secret", name, path) for name, path in _own_secrets(record))

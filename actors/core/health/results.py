@@ -53,12 +53,12 @@ def is_inconclusive(view: View, key: str, work: Job | Run) -> bool:
     """
     if isinstance(work, Job):
         spec = view.get(keys.spec(keys.last(key))) if work.state != "succeeded" else None
-        batch = spec.noun.batch if spec else None
+        batch = spec.record.batch if spec else None
         return batch is not None and batch.end - batch.offset > 1
     if work.rerun_from != "failed" or work.latest:
         return False
     earlier = view.get(keys.run(work.parent_run))
-    return earlier is not None and earlier.noun.state == work.state == "succeeded"
+    return earlier is not None and earlier.record.state == work.state == "succeeded"
 
 
 def with_log(view: View, finding: HealthFinding) -> HealthFinding:
@@ -67,14 +67,14 @@ def with_log(view: View, finding: HealthFinding) -> HealthFinding:
     job = view.get(keys.job(job_id))
     if job is None:
         return finding
-    progress: Progress = job.noun
+    progress: Progress = job.record
     task = 0
     for key, entry in view.scan(keys.tasks_of(job_id)):
-        if entry.noun.state == job.noun.state:
-            task, progress = int(keys.last(key)), entry.noun
+        if entry.record.state == job.record.state:
+            task, progress = int(keys.last(key)), entry.record
             break
     attempt = view.get(keys.attempt(job_id, task, progress.n))
-    node = attempt.noun.node if attempt else progress.last[-1].node if progress.last else ""
+    node = attempt.record.node if attempt else progress.last[-1].node if progress.last else ""
     return replace(finding, job=job_id, task=task, node=name_of(view, node))
 
 
@@ -83,15 +83,15 @@ def _job_of(view: View, key: str) -> str:
     run = view.get(key) if keys.is_under(key, keys.RUNS) else None
     if run is None:
         return keys.last(key)
-    if run.noun.state in RUN_SUCCEEDED:
+    if run.record.state in RUN_SUCCEEDED:
         return ""
     fatal = ""
-    if run.noun.reason == "step" and (plan := plan_of(view, run.noun.definition)):
+    if run.record.reason == "step" and (plan := plan_of(view, run.record.definition)):
         fatal = fatal_step(plan, standing_of(view, keys.last(key)).steps, plan.graph.nodes)
     steps = [
-        (keys.step_parts(at)[1] == fatal, step.state == run.noun.state, step.job, step.run)
+        (keys.step_parts(at)[1] == fatal, step.state == run.record.state, step.job, step.run)
         for at, entry in view.scan(keys.steps_of(keys.last(key)))
-        if (step := entry.noun).state != "succeeded" and (step.job or step.run)
+        if (step := entry.record).state != "succeeded" and (step.job or step.run)
     ]
     if not steps:
         return ""

@@ -22,17 +22,17 @@ DEFINED_KINDS: Final = ("schedule", "trigger", "pipeline", "hook")
 def subject_name(view: View, subject: str) -> str:
     """Return the name by which users know a subject."""
     if keys.is_under(subject, keys.JOBS) and (job := view.get(subject)):
-        return job.noun.name
+        return job.record.name
     name = subject.split("/")[1]
     if subject.startswith((keys.RUNS, keys.STEPS)) and (run := view.get(keys.run(name))):
-        return run.noun.pipeline
+        return run.record.pipeline
     return name_of(view, name) if subject.startswith(keys.NODES) else name
 
 
 def subjects_of_job(view: View, key: str, job: Job, spec: JobSpec) -> tuple[str, ...]:
     """Return a job's subjects. An ordinary one-off job has none."""
     run = view.get(keys.run(job.run)) if job.run else None
-    starter = _outermost(view, run.noun) if run else starter_of(view, job.cause)
+    starter = _outermost(view, run.record) if run else starter_of(view, job.cause)
     own = (key,) if spec.notify or (spec.warn_after_ms and not starter) else ()
     whose = starter or app_of(job, spec)
     return (whose, *own) if whose else own
@@ -54,7 +54,7 @@ def runs_around(view: View, run: Run) -> Iterator[Run]:
     """Yield a run, and then the runs of which it is a step."""
     yield run
     while run.of_run and (parent := view.get(keys.run(run.of_run))):
-        yield (run := parent.noun)
+        yield (run := parent.record)
 
 
 def _outermost(view: View, run: Run) -> str:
@@ -73,5 +73,5 @@ def starter_of(view: View, cause: Cause | None) -> str:
             return trigger
         case Cause("webhook", request):
             owner = view.get(keys.webhook(request.partition("/")[0]))
-            return keys.trigger(owner.noun) if owner else ""
+            return keys.trigger(owner.record) if owner else ""
     return ""

@@ -58,23 +58,23 @@ class WorkIndex:
     def read(self, key: str) -> tuple[str, ...]:
         """Read a new or changed job or run, and return its subjects."""
         entry = self._peek(key)
-        subjects = self._subjects.pop(key, ()) or (self._find(key, entry.noun) if entry else ())
+        subjects = self._subjects.pop(key, ()) or (self._find(key, entry.record) if entry else ())
         for subject in subjects:
             unfinished = self._open.setdefault(subject, {})
-            if entry is not None and entry.noun.state not in _ENDED:
+            if entry is not None and entry.record.state not in _ENDED:
                 self._subjects[key], unfinished[key] = subjects, None
                 continue
             unfinished.pop(key, None)
             if not unfinished:
                 del self._open[subject]
-            if entry is not None and (subject == key or not _is_step(entry.noun)):
+            if entry is not None and (subject == key or not _is_step(entry.record)):
                 self._finished.setdefault(subject, {})[key] = entry.revision
         return subjects
 
     def read_definition(self, key: str) -> str:
         """Read a new, changed or deleted definition, and return its subject."""
         entry, subject = self._state.get(key), subject_of(self._state, key)
-        record = entry.noun if entry is not None else None
+        record = entry.record if entry is not None else None
         if isinstance(record, TriggerRecord | HookRecord) and record.failed_events:
             self._failing[key] = record.failed_events.subject
         elif isinstance(record, TriggerRecord) and record.events and record.refused_ms:
@@ -99,18 +99,18 @@ class WorkIndex:
         """Return the records from which to assess a subject."""
         oldest = islice(self._open.get(subject, ()), _OLDEST)
         return SubjectWork(
-            {key: entry.noun for key in oldest if (entry := self._peek(key))},
+            {key: entry.record for key in oldest if (entry := self._peek(key))},
             {
-                key: Entry(revision, entry.noun)
+                key: Entry(revision, entry.record)
                 for revision, key in self._next_results(subject)
                 if (entry := self._peek(key))
             },
             {
-                key: held.noun
+                key: held.record
                 for key, of in self._failing.items()
                 if of == subject
                 and (held := self._state.get(key))
-                and isinstance(held.noun, TriggerRecord | HookRecord)
+                and isinstance(held.record, TriggerRecord | HookRecord)
             },
             tuple(each for of, found in self._missing.values() if of == subject for each in found),
         )

@@ -64,7 +64,7 @@ def _of_job(
     spec = state.peek(keys.spec(job_id))
     if entry is None or spec is None:  # deleted meanwhile
         return
-    job = entry.noun
+    job = entry.record
     tasks = keys.tasks_of(job_id)
     has_begun = Position(revision, job_id, 0) < after < Position(revision, job_id, WHOLE)
     recorded = keys.task(job_id, after.task - 1) if has_begun else ""
@@ -73,12 +73,12 @@ def _of_job(
         behind = Position(revision, job_id, index + 1)
         if behind > after:
             output = _output(state, job_id, index)
-            yield behind, EndedTask(job_id, index, member.noun, output)
+            yield behind, EndedTask(job_id, index, member.record, output)
     behind = Position(revision, job_id, WHOLE)
     if behind > after:
-        totals = _totals([each.noun for _, each in state.scan(tasks)]) if job.tasks > 1 else None
+        totals = _totals([each.record for _, each in state.scan(tasks)]) if job.tasks > 1 else None
         output = _output(state, job_id, 0) if job.tasks == 1 else None
-        kept = _without_secrets(spec.noun)
+        kept = _without_secrets(spec.record)
         content = joined(state, keys.content(kept.input_digest)) if kept.input_digest else b""
         code = joined(state, keys.content(kept.module_digest)) if has_shared_code(kept) else b""
         yield behind, EndedJob(job_id, entry.revision, job, kept, totals, output, content, code)
@@ -96,7 +96,7 @@ def _totals(members: list[Task]) -> TaskTotals:
 
 def _output(state: State, job_id: str, task: int) -> Output | None:
     entry = state.peek(keys.output(job_id, task))
-    return entry.noun if entry is not None else None
+    return entry.record if entry is not None else None
 
 
 def _without_secrets(spec: JobSpec) -> JobSpec:

@@ -87,8 +87,8 @@ def accept(
     caller = ""
     if spec.app_call is not None:
         app, old = view.get(keys.app(spec.app_call.app)), view.get(keys.job(retry_of or job_id))
-        caller = (old and old.noun.caller) or principal  # a site can read the retry of its call
-        principal = principal if app is None else app.noun.principal
+        caller = (old and old.record.caller) or principal  # a site can read the retry of its call
+        principal = principal if app is None else app.record.principal
         with suppress(JobdError):  # A6
             spec = spec if resumes else as_deployed(view, spec)
     if busy := rates.lack_of_permits(view, spec):
@@ -233,9 +233,9 @@ def retry_job(
     With `latest`, the new job has the current definition, and the old input or `given_input`.
     """
     old, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
-    if old is None or spec is None or old.noun.state not in TERMINAL:
+    if old is None or spec is None or old.record.state not in TERMINAL:
         return None
-    if spec.noun.batch is not None:
+    if spec.record.batch is not None:
         raise Conflict(
             f"job {job_id} processed a batch of records, so only its consumer group can run it "
             "again",
@@ -244,12 +244,15 @@ def retry_job(
                 "records; both use the current definition"
             ),
         )
-    if spec.noun.server is not None:
+    if spec.record.server is not None:
         raise Conflict(
-            f"job {job_id} belongs to the server {spec.noun.name}, which starts on demand",
-            remedy=f"send it a request, for example through `jobctl job forward {spec.noun.name}`",
+            f"job {job_id} belongs to the server {spec.record.name}, which starts on demand",
+            remedy="send it a request, for example through "
+            f"`jobctl job forward {spec.record.name}`",
         )
-    again = latest_spec(view, job_id, old.noun, spec.noun, given_input) if latest else spec.noun
+    again = (
+        latest_spec(view, job_id, old.record, spec.record, given_input) if latest else spec.record
+    )
     resumed = resumed_spec(view, job_id) if resume and not latest else None
     txn = accept(
         view,
@@ -263,7 +266,7 @@ def retry_job(
         resumes=job_id if resume else "",
         older_copy=older_copy,
         trace=trace,
-        cause=cause or retried(job_id, old.noun.cause),
+        cause=cause or retried(job_id, old.record.cause),
     )
     checks = (*txn.checks, at(keys.job(job_id), old.revision))
     return msgspec.structs.replace(txn, checks=checks)
@@ -290,7 +293,7 @@ def _idempotent(
     """Claim an idempotency key. A key in use causes a conflict, and the API replays its result."""
     name = keys.idempotency(use.owner, use.key_hash)
     held = view.get(name)
-    over = held is not None and held.noun.expires_ms <= now_ms
+    over = held is not None and held.record.expires_ms <= now_ms
     check = at(name, held.revision) if held is not None and over else absent(name)
     return check, put(name, IdempotencyKey(job_id, body_hash, now_ms + use.ttl_ms))
 
@@ -304,5 +307,5 @@ def within(view: View, job_id: str) -> Cause | None:
     entry = view.get(keys.job(job_id)) if is_id(job_id) else None
     if entry is None:
         return None
-    behind = entry.noun.cause
+    behind = entry.record.cause
     return Cause("job", job_id, behind.depth, behind.via) if behind else Cause("job", job_id)

@@ -84,16 +84,16 @@ def expires_ms(view: View, record: ArtifactRecord) -> int:
 
 def runs_of(view: View, job_id: str) -> dict[str, Entry[Run]]:
     """Return the runs whose steps can use a job's artifacts: its own, and those that enclose it."""
-    runs, run_id = {}, job.noun.run if (job := view.get(keys.job(job_id))) is not None else ""
+    runs, run_id = {}, job.record.run if (job := view.get(keys.job(job_id))) is not None else ""
     while run_id and (entry := view.get(keys.run(run_id))) is not None:
-        runs[run_id], run_id = entry, entry.noun.of_run
+        runs[run_id], run_id = entry, entry.record.of_run
     return runs
 
 
 def has_open_parent(view: View, key: Key[ArtifactRecord]) -> bool:
     """Return whether a record was left by a child of a durable function that is unfinished."""
     job = view.get(keys.job(key.split("/")[1]))
-    return job is not None and is_needed(view, job.noun)
+    return job is not None and is_needed(view, job.record)
 
 
 def delete_artifacts(view: View, records: Iterable[Key[ArtifactRecord]], now_ms: int) -> Txn | None:
@@ -108,5 +108,5 @@ def _deletion(view: View, records: Iterable[Key[ArtifactRecord]]) -> Change:
     for key in records:
         if (entry := view.get(key)) is not None:
             checks.append(at(key, entry.revision))
-            ops += (*drop(key, [entry.noun.set]), (key, None))
+            ops += (*drop(key, [entry.record.set]), (key, None))
     return Change(tuple(checks), tuple(ops))

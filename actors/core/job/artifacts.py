@@ -72,9 +72,9 @@ def has_artifacts(spec: JobSpec, exit_: ExitRecord) -> bool:
 def release_gpus(view: View, attempt_key: Key[Attempt], now_ms: int) -> Txn | None:
     """Return the transaction that frees the GPUs of an attempt that has exited (rule 2)."""
     entry = view.get(attempt_key)
-    if entry is None or not entry.noun.gpus:
+    if entry is None or not entry.record.gpus:
         return None
-    freed = put(attempt_key, replace(entry.noun, gpus=()))
+    freed = put(attempt_key, replace(entry.record, gpus=()))
     return Txn((at(attempt_key, entry.revision),), (freed,), now_ms=now_ms)
 
 
@@ -265,5 +265,5 @@ def is_uncollected(view: View, attempt: str, spec: JobSpec, exit_: ExitRecord | 
 def has_record(view: View, attempt: str) -> bool:
     """Return whether the artifacts of a task are those of this attempt."""
     job_id, index, n = keys.attempt_parts(attempt)
-    record = view.get(keys.artifacts(job_id, index))
-    return record is not None and record.noun.attempt == n
+    entry = view.get(keys.artifacts(job_id, index))
+    return entry is not None and entry.record.attempt == n

@@ -70,8 +70,8 @@ def look_up(view: View, spec: JobSpec, job: Job) -> CacheLookup:
         miss = "a job with a later start time always runs"
     elif entry is None:
         miss = _why_absent(view, spec.name, parts)
-    elif not (miss := _why_unusable(view, entry.noun, spec, job)):
-        return CacheLookup(parts, origin=entry.noun.job)
+    elif not (miss := _why_unusable(view, entry.record, spec, job)):
+        return CacheLookup(parts, origin=entry.record.job)
     return CacheLookup(parts, miss=miss)
 
 
@@ -97,12 +97,12 @@ def hit_detail(lookup: CacheLookup) -> str:
 
 def _why_absent(view: View, name: str, parts: dict[str, str]) -> str:
     pointer = view.get(keys.cache_name(name))
-    newest = view.get(keys.cached(pointer.noun)) if pointer is not None else None
+    newest = view.get(keys.cached(pointer.record)) if pointer is not None else None
     if newest is None:
         return f"the cache had no result of a job named {name} to compare with"
-    *others, last = differences(parts, newest.noun.parts)
+    *others, last = differences(parts, newest.record.parts)
     changed = f"{', '.join(others)} and {last}" if others else last
-    return f"its {changed} changed since job {newest.noun.job}"
+    return f"its {changed} changed since job {newest.record.job}"
 
 
 def _why_unusable(view: View, record: CachedResult, spec: JobSpec, job: Job) -> str:
@@ -122,7 +122,7 @@ def reuse(view: View, work: Work, lookup: CacheLookup, now_ms: int) -> tuple[Job
     key, own = key_of(lookup.parts), keys.output(work.job_id, 0)
     entry = view.get(key)
     assert entry is not None, "the lookup used the same view"
-    record = entry.noun
+    record = entry.record
     seen = {key: entry.revision, **secret_revisions(view, work.spec)}
     changes = [Change(checks=tuple(at(*each) for each in seen.items()))]
     if record.child_inputs is not None:
@@ -167,7 +167,7 @@ def store(
     if inputs and (obstacle := child_inputs.why_uncacheable(view, inputs, spec.cache)):
         return Change() if old is None else _deletion(view, key, old), obstacle
     held = keep_output(view, key, data)
-    needs_room = old is None or old.noun.output != output
+    needs_room = old is None or old.record.output != output
     if needs_room and (obstacle := _lack_of_room(view, output, is_held=bool(held.ops))):
         return Change() if old is None else _deletion(view, key, old), obstacle
     record = CachedResult(
@@ -201,7 +201,7 @@ def _make_room(view: View, key: Key[CachedResult], spared: str) -> Change:
     if view.count(keys.CACHED) < limits.CACHED_RESULTS:
         return is_free
     sample = islice(chain(view.scan(keys.CACHED, key), view.scan(keys.CACHED)), _SAMPLE)
-    oldest = min(sample, key=lambda row: row[1].noun.created_ms)
+    oldest = min(sample, key=lambda row: row[1].record.created_ms)
     return combined(is_free, _deletion(view, *oldest, spared))
 
 
@@ -211,7 +211,7 @@ def _make_room(view: View, key: Key[CachedResult], spared: str) -> Change:
 def expiry_of(view: View, key: Key[CachedResult]) -> int | None:
     """Return when a record expires, or None if it is gone."""
     entry = view.get(key)
-    return None if entry is None else entry.noun.expires_ms
+    return None if entry is None else entry.record.expires_ms
 
 
 def expire(view: View, key: Key[CachedResult], now_ms: int) -> Txn | None:
@@ -224,7 +224,7 @@ def forget(view: View, job_id: str, lookup: CacheLookup, now_ms: int) -> Txn | N
     """Return the transaction that deletes the result that a job produced, if it is still cached."""
     key = key_of(lookup.parts)
     entry = view.get(key)
-    return None if entry is None or entry.noun.job != job_id else delete(view, key, now_ms)
+    return None if entry is None or entry.record.job != job_id else delete(view, key, now_ms)
 
 
 def delete(view: View, key: Key[CachedResult], now_ms: int) -> Txn | None:
@@ -235,12 +235,12 @@ def delete(view: View, key: Key[CachedResult], now_ms: int) -> Txn | None:
 
 def _deletion(view: View, key: str, entry: Entry[CachedResult], spared: str = "") -> Change:
     """Delete a record. `spared` is a blob to which the same transaction adds a reference."""
-    record, name = entry.noun, keys.cache_name(entry.noun.name)
+    record, name = entry.record, keys.cache_name(entry.record.name)
     changes = [Change((at(key, entry.revision),), (*drop(key, _sets(record)), (key, None)))]
     if blob := _blob(record.output):
         unreferred = Change(ops=((keys.reference(blob, key), None),))
         changes.append(unreferred if blob == spared else release(view, key, blob, ()))
-    if (pointer := view.get(name)) is not None and pointer.noun == keys.last(key):
+    if (pointer := view.get(name)) is not None and pointer.record == keys.last(key):
         changes.append(Change((at(name, pointer.revision),), ((name, None),)))
     return combined(*changes)
 

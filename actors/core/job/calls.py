@@ -78,18 +78,18 @@ def record_call(
 def records_options(view: View, job_id: str) -> bool:
     """Return whether a job records the options of its calls (U7)."""
     first = view.get(keys.call(job_id, 1))
-    return level_of(view) >= CHILDREN_SCHEMA if first is None else bool(first.noun.options)
+    return level_of(view) >= CHILDREN_SCHEMA if first is None else bool(first.record.options)
 
 
 def children_of(view: View, job_id: str) -> list[str]:
     """Return the ids of a durable function's children."""
-    return [entry.noun.job for _, entry in view.scan(keys.calls_of(job_id)) if entry.noun.job]
+    return [entry.record.job for _, entry in view.scan(keys.calls_of(job_id)) if entry.record.job]
 
 
 def abandonment_warning(view: View, job_id: str) -> str:
     """Return a warning if a function's return cancels children that it still wanted, or ""."""
     children = (view.get(keys.job(child)) for child in children_of(view, job_id))
-    jobs = (entry.noun for entry in children if entry is not None)
+    jobs = (entry.record for entry in children if entry is not None)
     names = {job.name for job in jobs if job.state not in TERMINAL and not job.cancel_ms}
     if not names:
         return ""
@@ -102,7 +102,7 @@ def abandonment_warning(view: View, job_id: str) -> str:
 def may_await(view: View, job_id: str, number: int) -> bool:
     """Return whether a job may still be suspended for a call (U4)."""
     call = view.get(keys.call(job_id, number))
-    return call is not None and not call.noun.was_awaited
+    return call is not None and not call.record.was_awaited
 
 
 def suspend(
@@ -112,7 +112,7 @@ def suspend(
     key = keys.call(work.job_id, number)
     entry = view.get(key)
     assert entry is not None, "the job may await it"
-    call = entry.noun
+    call = entry.record
     record = move(
         work.record,
         "suspend",
@@ -130,13 +130,13 @@ def suspend(
 def awaited_child(view: View, work: Work) -> str:
     """Return the id of the child for which a job is suspended, or ""."""
     call = view.get(keys.call(work.job_id, work.job.awaits))
-    return call.noun.job if call is not None else ""
+    return call.record.job if call is not None else ""
 
 
 def has_finished(view: View, job_id: str) -> bool:
     """Return whether a job that was accepted has finished. It may have been evicted since."""
     entry = view.get(keys.job(job_id))
-    return entry is None or entry.noun.state in TERMINAL
+    return entry is None or entry.record.state in TERMINAL
 
 
 def has_slept(parent: Job, number: int, call: CallRecord, now_ms: int) -> bool:

@@ -34,9 +34,9 @@ def request_stop(
     """
     key = keys.job(job_id)
     entry = view.get(key)
-    if entry is None or entry.noun.state in TERMINAL or entry.noun.cancel_ms:
+    if entry is None or entry.record.state in TERMINAL or entry.record.cancel_ms:
         return None
-    job = msgspec.structs.replace(entry.noun, stop_cause=storable(view, cause))
+    job = msgspec.structs.replace(entry.record, stop_cause=storable(view, cause))
     reason = brief(reason)
     if job.state == "running":
         return flag(job_id, job, entry.revision, reason, now_ms)

@@ -87,7 +87,7 @@ def report(
     logs: Sequence[str] = (),
 ) -> list[Carryover]:
     """Return a worker's report. Its checkpoints come last, because O2 gives some an owner."""
-    running = frozenset(key for key, entry in old.scan(keys.ATTEMPTS) if entry.noun.node == node)
+    running = frozenset(key for key, entry in old.scan(keys.ATTEMPTS) if entry.record.node == node)
     used, files = [*sorted(running), *_ended(old, node)], list(_held(old, node))
     kept = [each for each in checkpoints if is_kept(old, node, *each)]
     return [
@@ -110,8 +110,8 @@ def _pages(count: int) -> list[slice]:
 
 
 def _ended(old: View, node: str) -> Iterator[str]:
-    jobs = ((keys.last(key), 0, entry.noun.last) for key, entry in old.scan(keys.JOBS))
-    tasks = ((*keys.task_parts(key), entry.noun.last) for key, entry in old.scan(keys.TASKS))
+    jobs = ((keys.last(key), 0, entry.record.last) for key, entry in old.scan(keys.JOBS))
+    tasks = ((*keys.task_parts(key), entry.record.last) for key, entry in old.scan(keys.TASKS))
     for job_id, index, last in chain(jobs, tasks):
         if numbers := [each.n for each in last if each.node == node]:
             yield keys.attempt(job_id, index, max(numbers))
@@ -119,10 +119,10 @@ def _ended(old: View, node: str) -> Iterator[str]:
 
 def _held(old: View, node: str) -> Iterator[HeldFiles]:
     for place, dataset in old.scan(keys.DATASETS):
-        if node in holders_of(old, dataset.noun.set):
-            yield HeldFiles(keys.last(place), dataset.revision, dataset.noun)
+        if node in holders_of(old, dataset.record.set):
+            yield HeldFiles(keys.last(place), dataset.revision, dataset.record)
     for key, entry in old.scan(keys.ARTIFACTS):
-        left = entry.noun
+        left = entry.record
         if left.files and node in holders_of(old, left.set):
             contents = Dataset(left.set, left.files, left.size_bytes, node, left.created_ms)
             yield HeldFiles(keys.task_parts(key)[0], 0, contents)
@@ -153,7 +153,7 @@ def _is_known(view: View, node: str, attempt: str) -> bool:
     """The restored cluster may have given the same number to an attempt on another node."""
     job_id, index, n = keys.attempt_parts(attempt)
     if (running := view.get(keys.attempt(job_id, index, n))) is not None:
-        return running.noun.node == node
+        return running.record.node == node
     work = load(view, job_id, index)
     ended = work.record.last if work is not None else ()
     recorded = (each for each in ended if cause_of(each) != "restore")
@@ -163,7 +163,7 @@ def _is_known(view: View, node: str, attempt: str) -> bool:
 def _losses(view: View, node: str, running: frozenset[str], now_ms: int) -> Iterator[Txn | None]:
     """O1. An attempt in a pool belongs to the pool's current holder."""
     for key, entry in view.scan(keys.ATTEMPTS):
-        if entry.noun.node == node and not entry.noun.pool and key not in running:
+        if entry.record.node == node and not entry.record.pool and key not in running:
             yield finish(view, key, with_cause(LOST, "restore"), now_ms=now_ms, rand=0)
 
 

@@ -39,7 +39,7 @@ def directory_of(job_id: str, job: Job) -> str:
 def custody_of(view: View, directory: str) -> Custody:
     """Return the custody of a directory, which is its creator's unless a record says otherwise."""
     entry = view.get(keys.custody(directory))
-    return entry.noun if entry is not None else Custody(directory)
+    return entry.record if entry is not None else Custody(directory)
 
 
 def same_custody(view: View, directory: str) -> Check:
@@ -82,15 +82,15 @@ def saved_on(view: View, job_id: str, job: Job, index: int, record: Job | Task) 
     if node := node_with(custody_of(view, directory_of(job_id, job)).elsewhere, index):
         return node
     if (running := view.get(keys.attempt(job_id, index, record.n))) is not None:
-        return running.noun.node
+        return running.record.node
     return record.last[-1].node if record.last else resumed_on(view, job, index)
 
 
 def lineage_of(view: View, job_id: str) -> list[str]:
     """Return a job and the jobs that it resumes, as far as their records name them."""
     jobs = [job_id]
-    while (entry := view.get(keys.job(jobs[-1]))) is not None and entry.noun.resumes:
-        jobs.append(entry.noun.retry_of or entry.noun.resumes)
+    while (entry := view.get(keys.job(jobs[-1]))) is not None and entry.record.resumes:
+        jobs.append(entry.record.retry_of or entry.record.resumes)
     return jobs
 
 
@@ -133,7 +133,7 @@ def saved(view: View, job_id: str) -> dict[str, tuple[int, ...]]:
 def awaits_resume(view: View, job_id: str) -> bool:
     """Return whether a job has a checkpoint with work that it hasn't completed."""
     job = view.get(keys.job(job_id))
-    return job is not None and job.noun.state != "succeeded" and bool(saved(view, job_id))
+    return job is not None and job.record.state != "succeeded" and bool(saved(view, job_id))
 
 
 def _may_continue(owner: Work) -> bool:

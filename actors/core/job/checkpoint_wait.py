@@ -79,7 +79,7 @@ def bound_to(
         session = view.get(keys.session(node))
         if not (session and takes_jobs(view, node) and checkpoint_patience_ms(view, node, spec)):
             return Bound(node, 0)
-        since_ms = max(since_ms, session.noun.since_ms)
+        since_ms = max(since_ms, session.record.since_ms)
     if (ran_there and record.displaced_by) or record.state == "waiting":  # its wait hasn't begun
         return Bound(node, None)
     return Bound(node, since_ms + wait_ms)

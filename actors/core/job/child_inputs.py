@@ -78,7 +78,7 @@ def _ancestors(view: View, cause: Cause | None) -> Iterator[Work]:
             cause = work.job.cause
         else:
             run = view.get(keys.run(cause.id)) if cause.kind == "run" else None
-            cause = run.noun.cause if run is not None else None
+            cause = run.record.cause if run is not None else None
 
 
 def merged(parts: Iterable[ChildInputs | None]) -> ChildInputs:
@@ -102,10 +102,10 @@ def _parts(view: View, job_id: str) -> Iterator[ChildInputs]:
         if job is None or spec is None or len(descendants) > 2 * limits.DURABLE_CALLS:
             yield ChildInputs(gap=f"JobD can't check the inputs of its descendant {each}")
             return
-        yield _own_inputs(view, spec.noun, spec.revision)
-        if job.noun.child_inputs is not None:
-            yield job.noun.child_inputs
-        elif spec.noun.durable:  # it was cancelled, or finished before an upgrade
+        yield _own_inputs(view, spec.record, spec.revision)
+        if job.record.child_inputs is not None:
+            yield job.record.child_inputs
+        elif spec.record.durable:  # it was cancelled, or finished before an upgrade
             descendants.extend(children_of(view, each))
 
 

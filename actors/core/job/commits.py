@@ -26,7 +26,7 @@ def commit_of(view: View, job_id: str, source: FileSource) -> str:
     """Return the commit that a job must get, or "" if it is undecided. Raises NotFound."""
     if not source.follows_ref:
         return source.ref
-    commits: dict[str, str] = _owner(view, job_id)[1].noun.commits or {}
+    commits: dict[str, str] = _owner(view, job_id)[1].record.commits or {}
     return commits.get(ref_name(source), "")
 
 
@@ -35,7 +35,7 @@ def with_commits(view: View, spec: JobSpec, job: Job) -> JobSpec:
     if not any(each.follows_ref for each in spec.files):
         return spec
     above = _owner_above(view, job)
-    commits: dict[str, str] = (above[1].noun if above else job).commits or {}
+    commits: dict[str, str] = (above[1].record if above else job).commits or {}
     files = (replace(e, ref=commits.get(ref_name(e), e.ref)) if e.git else e for e in spec.files)
     return replace(spec, files=tuple(files))
 
@@ -45,20 +45,20 @@ def pin_commit(view: View, job_id: str, source: FileSource, commit: str, now_ms:
     if commit_of(view, job_id, source):
         return None
     key, entry = _owner(view, job_id)
-    commits = (entry.noun.commits or {}) | {ref_name(source): commit}
+    commits = (entry.record.commits or {}) | {ref_name(source): commit}
     if len(encode(commits)) > limits.GIT_COMMITS_BYTES:
         raise TooLarge(
             f"the Git refs of a job or a run can have {limits.GIT_COMMITS_BYTES} bytes in total "
             "(GIT_COMMITS_BYTES); name commits instead, or clone in your script"
         )
-    pinned = encode(replace(entry.noun, commits=commits))
+    pinned = encode(replace(entry.record, commits=commits))
     return Txn((at(key, entry.revision),), ((key, pinned),), now_ms=now_ms)
 
 
 def commits_of_run(view: View, run: Run) -> dict[str, str]:
     """Return the commits that a run's steps get."""
     while run.of_run and (parent := view.get(keys.run(run.of_run))):
-        run = parent.noun
+        run = parent.record
     return run.commits
 
 
@@ -71,7 +71,7 @@ def _owner(view: View, job_id: str) -> tuple[str, Entry[Any]]:
     job = view.get(keys.job(job_id))
     if job is None:
         raise NotFound(f"job {job_id} has been deleted")
-    return _owner_above(view, job.noun) or (keys.job(job_id), job)
+    return _owner_above(view, job.record) or (keys.job(job_id), job)
 
 
 def _owner_above(view: View, job: Job) -> tuple[str, Entry[Any]] | None:
@@ -80,5 +80,5 @@ def _owner_above(view: View, job: Job) -> tuple[str, Entry[Any]] | None:
     owner: tuple[str, Entry[Any]] | None = None
     run_id = job.run
     while run_id and (run := view.get(keys.run(run_id))):
-        owner, run_id = (keys.run(run_id), run), run.noun.of_run
+        owner, run_id = (keys.run(run_id), run), run.record.of_run
     return owner

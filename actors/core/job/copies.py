@@ -70,7 +70,7 @@ def copy_warning(view: View, job_id: str, job: Job) -> str:
     """Return why a job's latest saves have no copy, or may never get one, or ""."""
     entry = view.get(keys.spec(job_id)) if job.type == "container" else None
     unkept = ""
-    if entry and (spec := entry.noun).placement.pool and spec.is_resumable:
+    if entry and (spec := entry.record).placement.pool and spec.is_resumable:
         unkept = unkept_start(spec.cwd, has_work=spec.starts_in_work) * (job.state != "succeeded")
     return unkept or (copies_of(view, job_id, job).problem if job.state == "running" else "")
 
@@ -138,12 +138,16 @@ def at_success(view: View, work: Work, *, has_artifacts: bool) -> Change:
 def drop_superseded(view: View, job_id: str, now_ms: int) -> Txn | None:
     """Return the transaction that deletes the copies of a job whose artifacts are safe (P4)."""
     job = view.get(keys.job(job_id))
-    if job is None or job.noun.state != "succeeded" or not copies_of(view, job_id, job.noun).kept:
+    if (
+        job is None
+        or job.record.state != "succeeded"
+        or not copies_of(view, job_id, job.record).kept
+    ):
         return None
     if (work := load(view, job_id, 0)) is None:
         return None
-    record = view.get(keys.artifacts(job_id, 0))
-    if record is not None and set(holders_of(view, record.noun.set)) <= {record.noun.node}:
+    entry = view.get(keys.artifacts(job_id, 0))
+    if entry is not None and set(holders_of(view, entry.record.set)) <= {entry.record.node}:
         return None
     return Txn(*_with_copies(view, work, Copies()), now_ms=now_ms)
 

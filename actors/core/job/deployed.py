@@ -82,7 +82,7 @@ def find_app(view: View, name: str, *, suggests: bool = True) -> Entry[App]:
 def unchecked_deploy(view: View, name: str) -> Deploy | None:
     """Return an app's deploy while its version is being checked, or waits for a check."""
     entry = view.get(keys.deploy(name))
-    return entry.noun if entry is not None and entry.noun.state == "checking" else None
+    return entry.record if entry is not None and entry.record.state == "checking" else None
 
 
 def code_of(view: View, version: Version) -> AppCode:
@@ -112,7 +112,7 @@ def read_spec(code: AppCode, function: str, index: int, *, is_stored: bool) -> J
 def find_function(view: View, call: AppCall) -> Deployed:
     """Return the function that a call names. Raises NotFound, and InvalidInput for its queue."""
     entry = find_app(view, call.app, suggests=False)  # a narrow token may not see other apps
-    return _function_in(view, entry, entry.noun, call)
+    return _function_in(view, entry, entry.record, call)
 
 
 def _function_in(view: View, app: Entry[App], version: Version, call: AppCall) -> Deployed:
@@ -262,7 +262,7 @@ def why_held(view: View, work: Work, node: str) -> str:
     if call is None or (deploy := unchecked_deploy(view, call.app)) is None:
         return ""
     app, check = view.get(keys.app(call.app)), f"the check of version {deploy.version.version}"
-    if app is not None and call.version != app.noun.version:
+    if app is not None and call.version != app.record.version:
         return f"waiting for {check}, because the current version can't run this call"
     late = (each for each in deploy.checks if each.is_late)
     is_awaited = any(node in fitting_nodes(view, deploy.version, each) for each in late)
@@ -279,7 +279,7 @@ def fitting_nodes(
     spec = stored_spec(view, version, check.function, check.index)
     if spec.placement.pool:
         lease = view.get(keys.pool(spec.placement.pool))
-        return [lease.noun.node] if lease is not None and is_up(view, lease.noun.node) else []
+        return [lease.record.node] if lease is not None and is_up(view, lease.record.node) else []
     if is_alone(view):
         return [e.node for e in rooms if not any(why.permanent for why in feasible(spec, e))]
     nodes = (keys.last(key) for key, _ in view.scan(keys.SESSIONS))

@@ -59,6 +59,6 @@ def displacer(view: View, record: Job | Task, spec: JobSpec) -> str:
 
 def takes_jobs(view: View, node: str) -> bool:
     """Return whether a node is up and not cordoned."""
-    session, record = view.get(keys.session(node)), view.get(keys.node(node))
-    is_up = session is not None and session.noun.state == "up"
-    return is_up and not (record is not None and record.noun.cordoned)
+    session, entry = view.get(keys.session(node)), view.get(keys.node(node))
+    is_up = session is not None and session.record.state == "up"
+    return is_up and not (entry is not None and entry.record.cordoned)

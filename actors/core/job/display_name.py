@@ -23,4 +23,4 @@ def named(view: View, job_id: str) -> str:
     job, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
     if job is None or spec is None:
         return f"job {job_id}"
-    return f"{'job' if spec.noun.server is None else 'the server'} {display_name(job.noun)}"
+    return f"{'job' if spec.record.server is None else 'the server'} {display_name(job.record)}"

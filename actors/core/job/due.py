@@ -46,7 +46,7 @@ def due_at(view: View, key: str) -> int | None:
     job or task has nothing due here, and its spec isn't decoded.
     """
     found = view.get(key)
-    if found is None or (isinstance(found.noun, Progress) and found.noun.state in TERMINAL):
+    if found is None or (isinstance(found.record, Progress) and found.record.state in TERMINAL):
         return None
     if keys.is_under(key, keys.JOBS):
         work = load_job(view, keys.last(key))
@@ -56,10 +56,10 @@ def due_at(view: View, key: str) -> int | None:
         return _attempt_due_at(view, work) if work is not None else None
     if keys.is_under(key, keys.ATTEMPTS):
         return loss_due_at(view, key)
-    if isinstance(found.noun, Permit):
-        return rates.due_at(found.noun)
+    if isinstance(found.record, Permit):
+        return rates.due_at(found.record)
     if keys.is_under(key, keys.IDEMPOTENCY_KEYS) and (entry := view.get(key)):
-        return entry.noun.expires_ms
+        return entry.record.expires_ms
     return buckets.due_at(key) if keys.kind(key) == "closed" else None
 
 
@@ -197,7 +197,7 @@ def _expires_at(view: View, work: Work) -> int | None:
     job, spec = work.job, work.spec
     if not spec.expires_ms or job.n or job.cancel_ms:
         return None
-    if spec.fanned_out and any(task.noun.n for _, task in view.scan(keys.tasks_of(work.job_id))):
+    if spec.fanned_out and any(task.record.n for _, task in view.scan(keys.tasks_of(work.job_id))):
         return None
     return first_due_ms(spec, job.submitted_ms) + spec.expires_ms
 
@@ -265,10 +265,10 @@ def _cancel_oldest(view: View, work: Work, full: Concurrency, now_ms: int) -> Tx
         holder = view.get(keys.job(job_id))
         if holder is None or job_id == work.job_id:
             continue
-        if holder.noun.cancel_ms:
+        if holder.record.cancel_ms:
             return None
-        if holder.noun.submitted_ms <= work.job.submitted_ms:
-            older.append((holder.noun.submitted_ms, job_id))
+        if holder.record.submitted_ms <= work.job.submitted_ms:
+            older.append((holder.record.submitted_ms, job_id))
     return cancel(view, min(older)[1], "concurrency", now_ms) if older else None
 
 

@@ -45,8 +45,8 @@ def evict(view: View, job_ids: Iterable[str], *, now_ms: int) -> Txn | None:
         for job_id in job_ids
         for entry in [view.get(keys.job(job_id))]
         if entry is not None
-        and entry.noun.state in TERMINAL
-        and not held_by(view, entry.noun)
+        and entry.record.state in TERMINAL
+        and not held_by(view, entry.record)
         and buckets.is_over(job_id, now_ms)
     ]
     return delete(view, going, _parts_of, now_ms)
@@ -80,7 +80,7 @@ def _parts_of(view: View, job_id: str, going: Container[str]) -> Iterator[Change
     for call, _ in view.scan(keys.calls_of(job_id)):
         yield Change(ops=((call, None),))
     for key, entry in view.scan(keys.outputs_of(job_id)):
-        yield let_output_go(view, key, entry.noun, going)
+        yield let_output_go(view, key, entry.record, going)
     yield from release_content(view, keys.spec(job_id), going)
     own = Change(ops=((keys.spec(job_id), None), (keys.job(job_id), None)))
     yield combined(release_custody(view, job_id, going), own)
@@ -90,7 +90,7 @@ def release_content(view: View, spec_key: Key[JobSpec], going: Container[str]) -
     """Yield the changes that drop a spec's references to its input, module and files."""
     yield Change(ops=drop_files(view, spec_key))
     if (spec := view.get(spec_key)) is not None:
-        for digest in filter(None, (spec.noun.input_digest, spec.noun.module_digest)):
+        for digest in filter(None, (spec.record.input_digest, spec.record.module_digest)):
             yield release(view, spec_key, digest, going)
 
 

@@ -73,7 +73,7 @@ def check_sent(view: View, spec: JobSpec) -> tuple[Check, ...]:
 def drop_files(view: View, owner: keys.Key[JobSpec]) -> tuple[Op, ...]:
     """Return the operations that drop the references of the spec at a key, if there is one."""
     entry = view.get(owner)
-    return drop(owner, _sets(entry.noun)) if entry is not None and entry.noun.files else ()
+    return drop(owner, _sets(entry.record)) if entry is not None and entry.record.files else ()
 
 
 def put_template(view: View, name: str, spec: JobSpec) -> Change:
@@ -84,7 +84,7 @@ def put_template(view: View, name: str, spec: JobSpec) -> Change:
     key = keys.template(name)
     spec, kept = keep_files(view, key, spec)
     entry = view.get(key)
-    if entry is not None and replace(entry.noun, origin=spec.origin) == spec:
+    if entry is not None and replace(entry.record, origin=spec.origin) == spec:
         return Change()
     ops = dict((*drop_files(view, key), *kept.ops, (key, encode(spec))))
     return Change(kept.checks, tuple(ops.items()))
@@ -139,14 +139,14 @@ def _problem(view: View, source: FileSource) -> str:
     if source.step and not source.job:
         return "only a step of a pipeline can use another step; name a job instead"
     job = view.get(keys.job(source.job))
-    if job is not None and job.noun.state not in TERMINAL:
+    if job is not None and job.record.state not in TERMINAL:
         return f"job {source.job} has not finished; wait for it, or use a pipeline"
     if next(_of_job(view, source), None) is None:
         whose = "job" if source.task is None else f"task {source.task} of job"
         gone = why_deleted(view, source.job, "artifacts")
         why = f"they were {gone}" if gone else "it left none, or they have expired"
         spec = view.get(keys.spec(source.job))
-        if spec is not None and spec.noun.artifacts is None:
+        if spec is not None and spec.record.artifacts is None:
             why = (
                 "it ran without `artifacts` or --get; if its node has kept its folder, get the "
                 f"files with `jobctl job download {source.job} --folder`, and send them"
@@ -158,14 +158,14 @@ def _problem(view: View, source: FileSource) -> str:
 def _of_job(view: View, source: FileSource) -> Iterator[FileSource]:
     if source.task is not None:
         if (one := view.get(keys.artifacts(source.job, source.task))) is not None:
-            yield replace(source, set=one.noun.set)
+            yield replace(source, set=one.record.set)
         return
     for key, entry in view.scan(keys.artifacts_of(source.job)):
-        if entry.noun.tasks == 1:
-            yield replace(source, set=entry.noun.set)
+        if entry.record.tasks == 1:
+            yield replace(source, set=entry.record.set)
         else:
             task = int(keys.last(key))
-            yield replace(source, set=entry.noun.set, task=task, target=numbered(source, task))
+            yield replace(source, set=entry.record.set, task=task, target=numbered(source, task))
 
 
 class Holders(NamedTuple):
@@ -190,7 +190,7 @@ def holders_for(view: View, spec: JobSpec) -> Holders:
         if holders and not any(is_up(view, node) for node in holders):
             return Holders(away=holders)
         for node in holders:
-            held_bytes[node] = held_bytes.get(node, 0) + entry.noun.size_bytes
+            held_bytes[node] = held_bytes.get(node, 0) + entry.record.size_bytes
     most = max(held_bytes.values(), default=0)
     if most < _WORTH_BYTES:
         return Holders()
@@ -200,10 +200,12 @@ def holders_for(view: View, spec: JobSpec) -> Holders:
 def lacking_bytes(view: View, spec: JobSpec, node: str) -> int:
     """Return the size of those of a job's sets that a node doesn't hold."""
     entries = (view.get(keys.file_set(digest)) for digest in set(_sets(spec)))
-    return sum(each.noun.size_bytes for each in entries if each and node not in each.noun.holders)
+    return sum(
+        each.record.size_bytes for each in entries if each and node not in each.record.holders
+    )
 
 
 def is_up(view: View, node: str) -> bool:
     """Return whether a holder's session is up."""
     session = view.get(keys.session(node))
-    return session is not None and session.noun.state == "up"
+    return session is not None and session.record.state == "up"

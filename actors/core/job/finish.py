@@ -152,11 +152,11 @@ def lose(view: View, attempt_key: Key[Attempt], *, now_ms: int, rand: float) -> 
         return None
     attempt = view.get(attempt_key)
     assert attempt is not None, "what is due is in the view"
-    node = _owner_of(view, attempt.noun)
+    node = _owner_of(view, attempt.record)
     session_key = keys.session(node)
     session = view.get(session_key)
     if session is None:
-        ending = with_cause(LOST, "node_lost", f"no node holds pool {attempt.noun.pool} any more")
+        ending = with_cause(LOST, "node_lost", f"no node holds pool {attempt.record.pool} any more")
         return _end(view, attempt_key, ending, (), now_ms=now_ms, rand=rand)
     ending = with_cause(LOST, "node_lost", f"node {name_of(view, node)} was lost")
     lost_still = at(session_key, session.revision)
@@ -173,12 +173,12 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
     attempt = view.get(attempt_key)
     if attempt is None:
         return None
-    node = _owner_of(view, attempt.noun)
+    node = _owner_of(view, attempt.record)
     session = view.get(keys.session(node))
-    if session is not None and session.noun.state != "up":
-        since_ms = session.noun.since_ms
-    elif session is None and attempt.noun.pool:
-        since_ms = lease_of(view, attempt.noun).noun.since_ms  # nobody holds the pool
+    if session is not None and session.record.state != "up":
+        since_ms = session.record.since_ms
+    elif session is None and attempt.record.pool:
+        since_ms = lease_of(view, attempt.record).record.since_ms  # nobody holds the pool
     else:
         return None
     job_id, index, _ = keys.attempt_parts(attempt_key)
@@ -186,8 +186,8 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
     assert work is not None, "an attempt has its job and spec (I-h)"
     if not work.stopping and node in awaited_workers(view):  # H2 in `cluster/hold.py`
         return None
-    if attempt.noun.pool:
-        wait_ms = pool_wait_ms(view, attempt.noun, work.spec, is_stopping=work.stopping)
+    if attempt.record.pool:
+        wait_ms = pool_wait_ms(view, attempt.record, work.spec, is_stopping=work.stopping)
         return None if wait_ms is None else since_ms + wait_ms
     spec = pinned(work.spec, required_node(view, work))
     if awaited_by(view, attempt_key):  # the lost node has nothing that is worth a wait
@@ -197,7 +197,7 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
 
 def _owner_of(view: View, attempt: Attempt) -> str:
     """Return the node whose session keeps an attempt alive, or "" if nobody holds its pool."""
-    return lease_of(view, attempt).noun.node if attempt.pool else attempt.node
+    return lease_of(view, attempt).record.node if attempt.pool else attempt.node
 
 
 def after_attempt(
@@ -298,7 +298,7 @@ def _end(
     assert work.record.state == "running" and work.record.n == n, "running is one attempt (I-h)"
     if ending.awaits and not calls.may_await(view, job_id, ending.awaits):
         ending = Ending("failed", REPLAY, detail=f"call {ending.awaits} can't be awaited again")
-    summary = _summary(view, n, attempt := entry.noun, ending, now_ms)
+    summary = _summary(view, n, attempt := entry.record, ending, now_ms)
     if attempt.pool:
         extra = (*extra, at(keys.pool(attempt.pool), lease_of(view, attempt).revision))
     ops: list[Op] = [(attempt_key, None), *((permit, None) for permit in attempt.permits)]

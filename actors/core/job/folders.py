@@ -26,7 +26,7 @@ def job_folder_of(view: View, attempt: str) -> str:
     """Return the name of the job folder that an attempt uses if it has a checkpoint."""
     job_id, index, _ = keys.attempt_parts(attempt)
     job = view.get(keys.job(job_id))
-    return job_folder(job_id if job is None else directory_of(job_id, job.noun), index)
+    return job_folder(job_id if job is None else directory_of(job_id, job.record), index)
 
 
 def owner_of(view: View, folder: KeptFolder) -> str:
@@ -44,7 +44,7 @@ def user_of(view: View, node: str, name: str) -> str:
     if (work := load(view, custody_of(view, job_id).owner, index)) is None:
         return ""
     running = view.get(key := keys.attempt(work.job_id, index, work.record.n))
-    return key if running is not None and running.noun.node == node else ""
+    return key if running is not None and running.record.node == node else ""
 
 
 def kept_until(view: View, node: str, folder: KeptFolder, keep_ms: int) -> int | None:

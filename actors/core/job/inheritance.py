@@ -55,4 +55,4 @@ def _lineage(view: View, job: Job, spec: JobSpec) -> Iterator[tuple[Job, JobSpec
         yield job, spec, None
         job, spec = parent.job, parent.spec
     run = view.get(keys.run(job.run)) if job.run else None
-    yield job, spec, run.noun if run else None
+    yield job, spec, run.record if run else None

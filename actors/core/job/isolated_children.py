@@ -125,6 +125,6 @@ def _foreign_source(view: View, source: FileSource, parent: Work) -> str:
         return f"the files at {source.url}"
     if source.job and all(each.job != source.job for each in own):
         other = view.get(keys.job(source.job))
-        if other is None or not is_child(other.noun, parent.job_id):
+        if other is None or not is_child(other.record, parent.job_id):
             return f"the artifacts of job {source.job}"
     return ""

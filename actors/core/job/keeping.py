@@ -38,7 +38,7 @@ _REASONS: Final[dict[Reason, str]] = {
 def kept_until_ms(view: View, job_id: str) -> int:
     """Return until when a user keeps a job (G1): a time, `FOREVER_MS`, or 0."""
     entry = view.get(keys.keep(job_id))
-    return entry.noun.until_ms if entry is not None else 0
+    return entry.record.until_ms if entry is not None else 0
 
 
 def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
@@ -49,7 +49,9 @@ def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
     key = keys.deletion(job_id, deletion.kind)
     ops: list[Op] = [put(key, deletion)]
     if view.get(key) is None and (excess := view.count("deleted") + 1 - limits.DELETIONS) > 0:
-        oldest = sorted(islice(view.scan(keys.DELETIONS), _SEARCHED), key=lambda e: e[1].noun.at_ms)
+        oldest = sorted(
+            islice(view.scan(keys.DELETIONS), _SEARCHED), key=lambda e: e[1].record.at_ms
+        )
         ops += ((each, None) for each, _ in oldest[:excess])
     data = {name: getattr(deletion, name) for name in ("kind", "reason", "node", "size_bytes")}
     if (work := load_job(view, job_id)) is not None:
@@ -64,6 +66,6 @@ def why_deleted(view: View, job_id: str, kind: ResultKind) -> str:
     """Return "deleted on DATE, because …", or "" if no such deletion is recorded."""
     if (entry := view.get(keys.deletion(job_id, kind))) is None:
         return ""
-    when = datetime.fromtimestamp(entry.noun.at_ms / 1000, UTC)
-    why = _REASONS[entry.noun.reason].format(node=name_of(view, entry.noun.node))
+    when = datetime.fromtimestamp(entry.record.at_ms / 1000, UTC)
+    why = _REASONS[entry.record.reason].format(node=name_of(view, entry.record.node))
     return f"deleted on {when:%Y-%m-%d at %H:%M} UTC, {why}"

@@ -30,26 +30,26 @@ def latest_spec(view: View, job_id: str, job: Job, spec: JobSpec, given: Any = N
             if job.run
             else "Retry the job without --latest, or submit its new spec.",
         )
-    value, own = whole(view, spec).input if given is None else given, template.noun.input
+    value, own = whole(view, spec).input if given is None else given, template.record.input
     if isinstance(value, dict) and isinstance(own, dict):
         value = own | value
-    return with_input(replace(template.noun, idempotency_key=None), value)
+    return with_input(replace(template.record, idempotency_key=None), value)
 
 
 def is_outdated(view: View, job_id: str) -> bool:
     """Return whether a job's definition has changed since the job's spec was taken from it."""
     job, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
-    if job is None or spec is None or spec.noun.batch or spec.noun.server:
+    if job is None or spec is None or spec.record.batch or spec.record.server:
         return False
-    template, essence = template_of(view, job.noun), _essence(spec.noun)
-    if template is None or _first(view, job.noun).cause is None:
+    template, essence = template_of(view, job.record), _essence(spec.record)
+    if template is None or _first(view, job.record).cause is None:
         return False
-    while job and job.noun.retry_of:  # a plain retry has only copied the spec
-        earlier = view.get(keys.spec(job.noun.retry_of))
-        if earlier is None or _essence(earlier.noun) != essence:
+    while job and job.record.retry_of:  # a plain retry has only copied the spec
+        earlier = view.get(keys.spec(job.record.retry_of))
+        if earlier is None or _essence(earlier.record) != essence:
             break
-        job, spec = view.get(keys.job(job.noun.retry_of)), earlier
-    return template.revision > spec.revision and _essence(template.noun) != essence
+        job, spec = view.get(keys.job(job.record.retry_of)), earlier
+    return template.revision > spec.revision and _essence(template.record) != essence
 
 
 def template_of(view: View, job: Job) -> Entry[JobSpec] | None:
@@ -64,7 +64,7 @@ def template_of(view: View, job: Job) -> Entry[JobSpec] | None:
 
 def _first(view: View, job: Job) -> Job:
     while job.retry_of and (earlier := view.get(keys.job(job.retry_of))):
-        job = earlier.noun
+        job = earlier.record
     return job
 
 

@@ -204,7 +204,7 @@ def has_newer_secret(view: View, attempt: str) -> bool:
     if work is None:
         return False
     secrets = (view.get(keys.secret(name)) for name in work.spec.secret_names)
-    return any(each is None or each.noun.updated_ms > work.record.since_ms for each in secrets)
+    return any(each is None or each.record.updated_ms > work.record.since_ms for each in secrets)
 
 
 def _given(**variables: str) -> dict[str, str]:

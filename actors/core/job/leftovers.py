@@ -114,7 +114,7 @@ def _was_deleted(view: View, work: Work, left: LeftFiles) -> bool:
     ended_ms = max(
         (each.ended_ms for each in work.record.last if each.n == left.attempt), default=0
     )
-    return gone.noun.node == left.node and gone.noun.at_ms >= ended_ms
+    return gone.record.node == left.node and gone.record.at_ms >= ended_ms
 
 
 def left_files(view: View, work: Work) -> Iterator[tuple[LeftFiles, int | None]]:

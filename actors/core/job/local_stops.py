@@ -41,7 +41,7 @@ class LocalStops(msgspec.Struct, frozen=True):
 def own_attempts(view: View, node: str, job_id: str) -> list[str]:
     """Return the attempts of a job that a node can stop. A pool may have a new holder by now."""
     attempts = view.scan(keys.attempts_of(job_id))
-    return [key for key, entry in attempts if entry.noun.node == node and not entry.noun.pool]
+    return [key for key, entry in attempts if entry.record.node == node and not entry.record.pool]
 
 
 def record_cancel(view: View, attempt: str, text: str, now_ms: int) -> Txn | None:
@@ -64,6 +64,6 @@ def record_pause(view: View, node: str, until_ms: int, now_ms: int) -> Txn | Non
     entry = view.get(keys.node(node))
     if entry is None or until_ms <= now_ms:
         return None
-    if entry.noun.gpus_paused_until_ms >= until_ms:
+    if entry.record.gpus_paused_until_ms >= until_ms:
         return Txn((at(keys.node(node), entry.revision),), (), now_ms=now_ms)
     return pause_gpus(view, node, until_ms=until_ms, now_ms=now_ms)

@@ -43,14 +43,14 @@ def put_module(view: View, name: str, code: dict[str, Any], now_ms: int) -> Txn:
     data = msgspec.json.encode(code)
     digest, held = hold(view, key, "the module", data)
     old = Change()
-    if entry is not None and entry.noun.digest != digest:
-        old = release(view, key, entry.noun.digest, ())
+    if entry is not None and entry.record.digest != digest:
+        old = release(view, key, entry.record.digest, ())
     file_set: str = code.get("set", "")
     files = gain(view, key, filter(None, [file_set]), sent=True)
     stored = view.get(keys.file_set(file_set)) if file_set else None
-    size_bytes = len(data) if stored is None else stored.noun.size_bytes
+    size_bytes = len(data) if stored is None else stored.record.size_bytes
     record = encode(Module(digest, size_bytes, now_ms, file_set))
-    dropped = drop(key, {entry.noun.set} - {"", file_set}) if entry is not None else ()
+    dropped = drop(key, {entry.record.set} - {"", file_set}) if entry is not None else ()
     seen = absent(key) if entry is None else at(key, entry.revision)
     return Txn(
         (seen, *held.checks, *old.checks, *files.checks),
@@ -65,8 +65,8 @@ def delete_module(view: View, name: str, now_ms: int) -> Txn:
     entry = view.get(key)
     if entry is None:
         raise NotFound(f"there is no module {name}")
-    old = release(view, key, entry.noun.digest, ())
-    ops = (*old.ops, *drop(key, filter(None, [entry.noun.set])), (key, None))
+    old = release(view, key, entry.record.digest, ())
+    ops = (*old.ops, *drop(key, filter(None, [entry.record.set])), (key, None))
     return Txn((at(key, entry.revision), *old.checks), ops, now_ms=now_ms)
 
 
@@ -75,7 +75,7 @@ def code_of(view: View, name: str) -> dict[str, Any]:
     entry = view.get(keys.module(name))
     if entry is None:
         raise NotFound(f"there is no module {name}")
-    found: dict[str, Any] = value_of(view, entry.noun.digest)
+    found: dict[str, Any] = value_of(view, entry.record.digest)
     return found
 
 
@@ -90,10 +90,10 @@ def keep_module(view: View, job_id: str, spec: JobSpec) -> tuple[JobSpec, Change
     if not digest or view.get(keys.content(digest)) is None:  # of a job that is long gone
         name = spec.backend.get("module", "")
         entry = view.get(keys.module(name))
-        if entry is not None and entry.noun.set:
-            files = (FileSource(set=entry.noun.set, source=name),)
+        if entry is not None and entry.record.set:
+            files = (FileSource(set=entry.record.set, source=name),)
             return msgspec.structs.replace(spec, module_digest="", files=files), Change()
-        digest = entry.noun.digest if entry is not None else ""
+        digest = entry.record.digest if entry is not None else ""
     kept = hold_again(view, keys.spec(job_id), digest) if digest else Change()
     return msgspec.structs.replace(spec, module_digest=digest), kept
 

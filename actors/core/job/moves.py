@@ -71,7 +71,7 @@ def keeps_copies(view: View, spec: JobSpec) -> bool:
 def can_send(view: View, node: str, spec: JobSpec) -> bool:
     """Return whether another node could fetch a job's saved state from this node now."""
     session = view.get(keys.session(node))
-    return session is not None and session.noun.state == "up" and not why_immovable(view, spec)
+    return session is not None and session.record.state == "up" and not why_immovable(view, spec)
 
 
 def at_claim(view: View, work: Work, node: str, *, is_fresh: bool) -> Change:

@@ -67,9 +67,9 @@ NEWER_STATE_TYPES: Final = (AskBackupRecords, BackupRecords, Differences, Verdic
 def backup_records(view: View, revision: int) -> BackupRecords:
     """Return what a restored state still shows of its backup."""
     unfinished = (
-        (key, display_name(job.noun))
+        (key, display_name(job.record))
         for key, job in view.scan(keys.JOBS)
-        if job.noun.state not in TERMINAL or job.revision > revision
+        if job.record.state not in TERMINAL or job.revision > revision
         if (spec := view.get(keys.spec(keys.last(key)))) and spec.revision <= revision
     )
     rows = (row for prefix in ("hook/", "trigger/", *_DEFINED) for row in view.scan(prefix))
@@ -85,15 +85,15 @@ def backup_records(view: View, revision: int) -> BackupRecords:
 
 def _unsent(view: View) -> Iterator[tuple[str, int]]:
     for key, entry in view.scan(keys.DELIVERIES):
-        if entry.noun.state == "pending":
+        if entry.record.state == "pending":
             yield key, entry.revision
 
 
 def _event_readers(view: View) -> Iterator[tuple[str, int, int]]:
     for hook, entry in view.scan(keys.HOOKS):
-        yield hook, entry.revision, entry.noun.updated_ms
+        yield hook, entry.revision, entry.record.updated_ms
     for trigger, found in view.scan(keys.TRIGGERS):
-        yield trigger, found.revision, found.noun.updated_ms
+        yield trigger, found.revision, found.record.updated_ms
 
 
 def differences(old: View, backup: BackupRecords) -> tuple[str, ...]:
@@ -101,11 +101,11 @@ def differences(old: View, backup: BackupRecords) -> tuple[str, ...]:
     if old.revision <= backup.revision:
         return ()
     jobs = old.scan(keys.JOBS)
-    newer: dict[str, Job] = {key: job.noun for key, job in jobs if job.revision > backup.revision}
+    newer: dict[str, Job] = {key: job.record for key, job in jobs if job.revision > backup.revision}
     started = {key for key, job in newer.items() if job.n or job.started_ms} | {
         keys.job(keys.task_parts(key)[0])
         for key, task in old.scan(keys.TASKS)
-        if task.revision > backup.revision and task.noun.n
+        if task.revision > backup.revision and task.record.n
     }
     repeated = [
         name for key, name in backup.unfinished.items() if old.get(key) is None or key in started
@@ -148,9 +148,9 @@ def choose(view: View, node: str, now_ms: int, *, insists: bool | None) -> Txn |
     """Return the transaction that records whether a worker follows even if it is ahead (N2)."""
     if (entry := view.get(keys.RESTORE)) is None:
         return None
-    is_careful = entry.noun.with_hold if insists is None else not insists
-    careful = {*entry.noun.careful} - {node} | ({node} if is_careful else set())
-    is_same = careful == {*entry.noun.careful}
+    is_careful = entry.record.with_hold if insists is None else not insists
+    careful = {*entry.record.careful} - {node} | ({node} if is_careful else set())
+    is_same = careful == {*entry.record.careful}
     return None if is_same else rewritten(entry, now_ms, careful=tuple(sorted(careful)))
 
 
@@ -158,6 +158,6 @@ def record(view: View, node: str, found: Differences, now_ms: int) -> Txn | Verd
     """Return the transaction that records a worker's differences, and after that the verdict."""
     if (entry := view.get(keys.RESTORE)) is None:
         return Verdict(may_follow=True)
-    if entry.noun.ahead.get(node, ()) != found.lines:
-        return rewritten(entry, now_ms, ahead=entry.noun.ahead | {node: found.lines})
-    return Verdict(may_follow=not (found.lines and node in entry.noun.careful))
+    if entry.record.ahead.get(node, ()) != found.lines:
+        return rewritten(entry, now_ms, ahead=entry.record.ahead | {node: found.lines})
+    return Verdict(may_follow=not (found.lines and node in entry.record.careful))

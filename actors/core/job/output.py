@@ -44,8 +44,8 @@ def output_of(view: View, job_id: str, task: int) -> Output | None:
     output, job = view.get(keys.output(job_id, task)), view.get(keys.job(job_id))
     if output is None or job is None:
         return None
-    record = view.get(keys.task(job_id, task)) if job.noun.tasks > 1 else job
-    return None if record is None or record.noun.state == "failed" else output.noun
+    entry = view.get(keys.task(job_id, task)) if job.record.tasks > 1 else job
+    return None if entry is None or entry.record.state == "failed" else output.record
 
 
 def text_of_output(view: View, job_id: str, task: int, output: Output) -> bytes | None:

@@ -50,7 +50,7 @@ def why_abandoned(view: View, job: Job) -> str:
     if job.parent:
         return "" if is_needed(view, job) else f"its parent, job {job.parent}, has finished"
     parent = view.get(keys.job(owner.job_id))
-    if parent is not None and parent.noun.cancel_ms:
+    if parent is not None and parent.record.cancel_ms:
         return f"job {owner.job_id}, which submitted it, was stopped"
     if owner.attempt and view.get(keys.attempt(owner.job_id, *owner.attempt)) is None:
         return f"the attempt of job {owner.job_id} that submitted it has ended"

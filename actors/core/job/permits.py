@@ -81,7 +81,7 @@ def in_use(view: View, limit: Concurrency) -> int:
 def holders(view: View, limit: Concurrency) -> Iterator[Permit]:
     """Yield the permits of a limit that are held, in their order."""
     for _, entry in view.scan(keys.permits_of(hash_of(limit))):
-        yield entry.noun
+        yield entry.record
 
 
 def _free(view: View, limit: Concurrency, taken: Container[str], first: int = 0) -> str | None:

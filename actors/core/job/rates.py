@@ -31,7 +31,7 @@ def due_at(permit: Permit) -> int | None:
 
 def due(key: str, entry: Entry[Permit], now_ms: int) -> Txn | None:
     """Return the transaction that sets a permit's expiry (W2) or deletes the permit (W3)."""
-    permit, checks = entry.noun, (at(key, entry.revision),)
+    permit, checks = entry.record, (at(key, entry.revision),)
     if not permit.per_ms or now_ms < permit.expires_ms:
         return None
     if permit.expires_ms:

@@ -45,13 +45,13 @@ def update_call(view: View, work: Work, now_ms: int) -> Txn:
         detail = f"the app {call.app} has been deleted"
         if app is not None:
             is_input = isinstance(error, InvalidInput)
-            detail = brief(misfit(call, app.noun.version, error.message, of_arguments=is_input))
+            detail = brief(misfit(call, app.record.version, error.message, of_arguments=is_input))
         failed = move(work.job, "redeploy", "failed", now_ms=now_ms, reason=OUTDATED, detail=detail)
         return Txn(checks, (put(work.key, failed),), (work.ended(failed),), now_ms)
     owner = keys.spec(work.job_id)
     unused = {work.spec.input_digest, work.spec.module_digest}
     unused -= {"", spec.input_digest, spec.module_digest}
-    job = replace(work.job, principal=app.noun.principal, reservation=None, cache_lookup=None)
+    job = replace(work.job, principal=app.record.principal, reservation=None, cache_lookup=None)
     if job.priority == work.spec.priority:  # or else a user has changed it
         job = replace(job, priority=spec.priority)
     change = combined(

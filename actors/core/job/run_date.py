@@ -29,7 +29,7 @@ def date_of(view: View, record: Job | Run) -> str:
             return record.date
         if (origin := _origin(view, record)) is None:
             break
-        record = origin.noun
+        record = origin.record
     if record.cause is not None and record.cause.kind in ("schedule", "backfill"):
         name, _, nominal = record.cause.id.rpartition("@")
         return _local_date(view, name, int(datetime.fromisoformat(nominal).timestamp()))
@@ -53,7 +53,7 @@ def date_behind(view: View, event: Event) -> str | None:
         origin = view.get(keys.job(cause.id))
     else:
         return ""
-    return date_of(view, origin.noun) if origin is not None else None
+    return date_of(view, origin.record) if origin is not None else None
 
 
 def _origin(view: View, record: Job | Run) -> Entry[Job] | Entry[Run] | None:
@@ -67,7 +67,7 @@ def _origin(view: View, record: Job | Run) -> Entry[Job] | Entry[Run] | None:
 
 def _local_date(view: View, schedule: str, time_s: int) -> str:
     if schedule and (entry := view.get(keys.schedule(schedule))):
-        time_s += stretch_at(entry.noun.recurrence.timezone, time_s).offset_s
+        time_s += stretch_at(entry.record.recurrence.timezone, time_s).offset_s
     return _date_of_day(time_s // 86_400)
 
 

@@ -49,7 +49,11 @@ def sentence_of(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
         return _running(view, job_id, job, spec)
     if job.awaits:
         call = view.get(keys.call(job_id, job.awaits))
-        return f"waiting for {named(view, call.noun.job)}" if call and call.noun.job else "sleeping"
+        return (
+            f"waiting for {named(view, call.record.job)}"
+            if call and call.record.job
+            else "sleeping"
+        )
     if job.state == "scheduled":
         return _scheduled(job, spec)
     return _interrupted(view, job) or f"queued{_for_what(view, spec)}"
@@ -78,9 +82,9 @@ def _running(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
     if spec.placement.pool is not None:
         return handed_to(spec.placement.pool)
     if job.tasks == 1 and (attempt := view.get(keys.attempt(job_id, 0, job.n))):
-        session = view.get(keys.session(attempt.noun.node))
-        if session is not None and session.noun.state != "up":
-            return f"last seen running on node {name_of(view, attempt.noun.node)}, which is away"
+        session = view.get(keys.session(attempt.record.node))
+        if session is not None and session.record.state != "up":
+            return f"last seen running on node {name_of(view, attempt.record.node)}, which is away"
     return "running"
 
 

@@ -109,15 +109,15 @@ def slot_action(
         if held is None:
             return Leave()
         return SendAck() if held.phase == "exited" else SendKill("superseded")
-    pool = entry.noun.pool
-    if pool and lease_of(view, entry.noun).revision != epoch:
+    pool = entry.record.pool
+    if pool and lease_of(view, entry.record).revision != epoch:
         return Leave()
     if local_cancel is not None:  # X4 in `local_stops.py`
         is_alive = held is not None and held.phase != "exited"
         return SendKill(CANCELLED + local_cancel) if is_alive else Leave()
     if held is not None and held.ending is not None:
         return Finish(held.ending)
-    if held is None and (entry.noun.supervisor != instance or is_adopted(view, entry)):
+    if held is None and (entry.record.supervisor != instance or is_adopted(view, entry)):
         return SendStart(adopts=True) if pool else ReportLost()
     job_id, index, _ = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
@@ -133,7 +133,7 @@ def slot_action(
         if held is None or not (gives_way or work.spec.on_isolation == "stop"):
             return Leave()
         kill = eviction(gives_way) if gives_way else ISOLATED
-    elif drain_ends(view, node_of(view, entry.noun), now_ms) and not (pool and heir(view, pool)):
+    elif drain_ends(view, node_of(view, entry.record), now_ms) and not (pool and heir(view, pool)):
         kill = DRAINED
     elif gives_way:
         kill = eviction(gives_way)

@@ -91,9 +91,9 @@ _ALLOWED: Final[dict[type[Progress], frozenset[Transition]]] = {
 _Record = TypeVar("_Record", bound=Progress)
 
 
-def first(noun: type[Progress], cause: str, state: JobState) -> JobState:
+def first(record: type[Progress], cause: str, state: JobState) -> JobState:
     """Return the state that a new record begins in. An illegal one is a bug and asserts."""
-    assert (NEW, cause, state) in _ALLOWED[noun], f"no {noun.__name__} begins {state}"
+    assert (NEW, cause, state) in _ALLOWED[record], f"no {record.__name__} begins {state}"
     return state
 
 

@@ -71,7 +71,7 @@ def hold(view: View, work: Work, now_ms: int) -> Txn | None:
         )
     # The claim of a task doesn't write the job, so the tasks that would start next are checked too.
     tasks = view.scan(keys.tasks_of(work.job_id))
-    waiting = (at(key, task.revision) for key, task in tasks if task.noun.state not in TERMINAL)
+    waiting = (at(key, task.revision) for key, task in tasks if task.record.state not in TERMINAL)
     unmade = absent(keys.task(work.job_id, view.count(keys.tasks_of(work.job_id))))
     return with_checks(txn, (*islice(waiting, limits.MEMBERS_PER_TXN), unmade))
 
@@ -145,8 +145,8 @@ def _check_timeout(view: View, work: Work, timeout_ms: int, now_ms: int) -> None
             remedy="cancel the job, and submit it with the new timeout",
         )
     for _, entry in view.scan(keys.attempts_of(work.job_id)):
-        _check_attempt(view, work, entry.noun)
-        if entry.noun.started_ms + timeout_ms <= now_ms:
+        _check_attempt(view, work, entry.record)
+        if entry.record.started_ms + timeout_ms <= now_ms:
             raise Conflict(
                 f"job {work.job_id} has already run for more than {duration_text(timeout_ms)}",
                 remedy="a timeout counts from the start of the attempt, so choose a longer timeout",
@@ -156,7 +156,7 @@ def _check_timeout(view: View, work: Work, timeout_ms: int, now_ms: int) -> None
 def _check_attempt(view: View, work: Work, attempt: Attempt) -> None:
     """H3."""
     session = view.get(keys.session(attempt.node))
-    if session is None or session.noun.state != "up":
+    if session is None or session.record.state != "up":
         raise Conflict(
             f"job {work.job_id} runs on node {name_of(view, attempt.node)}, which is away",
             remedy="try again when the node is back",

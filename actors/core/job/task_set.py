@@ -57,7 +57,7 @@ def census(view: View, job_id: str) -> Census:
     """Count the members of a fan-out in a view."""
     counted = Census()
     for _, entry in view.scan(keys.tasks_of(job_id)):
-        counted.moved(None, entry.noun)
+        counted.moved(None, entry.record)
     return counted
 
 
@@ -104,9 +104,9 @@ def _cancel_members(view: View, work: Work, now_ms: int) -> Txn | None:
     reason = "cancelled" if work.job.cancel_ms else "fail_fast"
     checks, ops, events = [], [], []
     for key, entry in view.scan(keys.tasks_of(work.job_id)):
-        if entry.noun.state not in ("pending", "scheduled"):
+        if entry.record.state not in ("pending", "scheduled"):
             continue
-        ended = move(entry.noun, "cancel", "cancelled", now_ms=now_ms, reason=reason)
+        ended = move(entry.record, "cancel", "cancelled", now_ms=now_ms, reason=reason)
         task = msgspec.structs.replace(work, record=ended, task_index=int(keys.last(key)))
         checks.append(at(key, entry.revision))
         ops.append(put(key, ended))

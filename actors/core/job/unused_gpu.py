@@ -22,12 +22,12 @@ def record_unused_gpu(view: View, attempt: str, idle_s: int, now_ms: int) -> Txn
     entry = view.get(key := keys.job(job_id))
     if entry is None or 0 < idle_s < limits.GPU_UNUSED_S or level_of(view) < UNUSED_GPU_SCHEMA:
         return None
-    old = entry.noun.unused_gpu
+    old = entry.record.unused_gpu
     new = UnusedGpu(task, n, idle_s >= limits.GPU_UNUSED_RUNNING_S) if idle_s else None
     if new == old or (old is not None and old.task != task):  # one task stands for a fan-out
         return None
     checks = at(key, entry.revision), exists(keys.attempt(job_id, task, n))
-    return Txn(checks=checks, ops=(put(key, replace(entry.noun, unused_gpu=new)),), now_ms=now_ms)
+    return Txn(checks=checks, ops=(put(key, replace(entry.record, unused_gpu=new)),), now_ms=now_ms)
 
 
 def unused_gpu_warning(view: View, job_id: str, job: Job) -> str:

@@ -95,7 +95,7 @@ def load(view: View, job_id: str, index: int) -> Work | None:
     if task is None:
         return None
     return msgspec.structs.replace(
-        work, task_index=index, key=key, revision=task.revision, record=task.noun
+        work, task_index=index, key=key, revision=task.revision, record=task.record
     )
 
 
@@ -110,11 +110,11 @@ def load_job(view: View, job_id: str) -> Work | None:
         0,
         keys.job(job_id),
         r,
-        job.noun,
-        job.noun,
+        job.record,
+        job.record,
         r,
-        spec.noun,
-        pipeline_of(view, job.noun),
+        spec.record,
+        pipeline_of(view, job.record),
     )
 
 
@@ -131,14 +131,14 @@ def open_jobs(state: State) -> Iterator[tuple[Key[Job], Job]]:
     """
     for key in state.jobs.unfinished():
         if (entry := state.peek(key)) is not None:
-            yield key, entry.noun
+            yield key, entry.record
 
 
 def peek_spec(state: State, key: Key[Job]) -> JobSpec:
     """Return the spec of a stored job, without filling the cache of decoded records."""
     entry = state.peek(keys.spec(keys.last(key)))
     assert entry is not None, "a job has its spec"
-    return entry.noun
+    return entry.record
 
 
 def is_queued(record: Job | Task) -> bool:
@@ -163,13 +163,13 @@ def part_of(job: Job) -> str:
 def pipeline_of(view: View, job: Job) -> str:
     """Return the name of the pipeline of which a job is a step, or ""."""
     run = view.get(keys.run(job.run)) if job.run else None
-    return run.noun.pipeline if run is not None else ""
+    return run.record.pipeline if run is not None else ""
 
 
 def parent_of(view: View, key: str) -> str:
     """Return `part_of` the job at a key, "" for any other key."""
     entry = view.get(key) if keys.is_under(key, keys.JOBS) else None
-    return part_of(entry.noun) if entry is not None else ""
+    return part_of(entry.record) if entry is not None else ""
 
 
 def brief(text: str) -> str:
@@ -184,9 +184,9 @@ def brief(text: str) -> str:
     return data.decode(errors="ignore")
 
 
-def put(key: str, noun: object) -> Op:
-    """The op that writes a noun."""
-    return (key, encode(noun))
+def put(key: str, record: object) -> Op:
+    """The op that writes a record."""
+    return (key, encode(record))
 
 
 def event(noun: str, word: str, job_id: str, job: Job, pipeline: str, **data: object) -> EventDraft:

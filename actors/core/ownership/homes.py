@@ -45,10 +45,10 @@ def home_key(view: View, key: str) -> str:
         return keys.run(rest.partition("/")[0])
     if keys.is_under(key, keys.JOBS):
         entry = view.get(key)
-        if entry is not None and entry.noun.state == "waiting" and not entry.noun.awaits:
+        if entry is not None and entry.record.state == "waiting" and not entry.record.awaits:
             spec = view.get(keys.spec(rest))
             assert spec is not None, "a job has its spec"
-            return keys.permits_of(key_hash(spec.noun.concurrency[0].key))
+            return keys.permits_of(key_hash(spec.record.concurrency[0].key))
     return key
 
 
@@ -94,7 +94,7 @@ def _up(view: View, voters: Sequence[str]) -> tuple[str, ...]:
     up = []
     for node in voters:
         entry = view.get(keys.session(node))
-        if entry is not None and entry.noun.state == "up":
+        if entry is not None and entry.record.state == "up":
             up.append(node)
     return tuple(up or voters)
 

@@ -161,10 +161,10 @@ def chunked(key: str, data: bytes) -> Iterator[Op]:
 
 def joined(view: View, key: str) -> bytes:
     """Return what the chunks of a head are together."""
-    return b"".join([chunk.noun for _, chunk in view.scan(keys.chunks_of(key))])
+    return b"".join([chunk.record for _, chunk in view.scan(keys.chunks_of(key))])
 
 
 def refer(view: View, key: str) -> tuple[Check, Op] | None:
     """Return what makes a new reference to a head safe (B2), None when it is not there."""
     entry = view.get(key)
-    return (exists(key), (key, encode(entry.noun))) if entry is not None else None
+    return (exists(key), (key, encode(entry.record))) if entry is not None else None

@@ -33,13 +33,13 @@ def age_set_by(policy: RetentionPolicy, age: Age) -> DatedBy:
 def policy_of(view: View) -> RetentionPolicy:
     """Return the policy that is in force."""
     entry = view.get(keys.RETENTION)
-    return default_policy() if entry is None else entry.noun
+    return default_policy() if entry is None else entry.record
 
 
 def stored_policy(state: State) -> RetentionPolicy:
     """Like `policy_of`, but safe in any thread, because it leaves the state's cache alone."""
     entry = state.peek(keys.RETENTION)
-    return default_policy() if entry is None else entry.noun
+    return default_policy() if entry is None else entry.record
 
 
 def same_policy(view: View) -> Check:

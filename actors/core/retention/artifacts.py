@@ -77,14 +77,14 @@ def result_of(
 def _users(view: View, key: Key[ArtifactRecord], reuses: Reuses) -> list[Run]:
     own = runs_of(view, keys.task_parts(key)[0])
     ids = (each for run_id in own for each in (run_id, *reuses.reruns_of(run_id)))
-    return [entry.noun for each in ids if (entry := view.get(keys.run(each))) is not None]
+    return [entry.record for each in ids if (entry := view.get(keys.run(each))) is not None]
 
 
 def expiry_of(view: View, key: Key[ArtifactRecord], reuses: Reuses) -> int | None:
     """Return when a record expires, or None if it is gone or no age ends it for now."""
     if (entry := view.get(key)) is None:
         return None
-    record, states = entry.noun, {run.state for run in _users(view, key, reuses)}
+    record, states = entry.record, {run.state for run in _users(view, key, reuses)}
     if not (record.has_own_keep or states <= RUN_SUCCEEDED):  # X2
         return None
     result = result_of(view, key, record, reuses, 0)
@@ -107,7 +107,7 @@ def trimming(view: View, reuses: Reuses, now_ms: int) -> Iterator[Txn | None]:
     """Yield the transactions of X5, and None between pages. The state may change at each yield."""
     results: list[Result] = []
     for key, entry in walk(view, keys.ARTIFACTS):
-        results.append(result_of(view, key, entry.noun, reuses, now_ms))
+        results.append(result_of(view, key, entry.record, reuses, now_ms))
         if len(results) % _READ_PER_STEP == 0:
             yield None
     needed = (each for each in results if each.is_needed and each.kept_until_ms <= now_ms)
@@ -120,7 +120,9 @@ def trimming(view: View, reuses: Reuses, now_ms: int) -> Iterator[Txn | None]:
         parts = []
         for result in going[start : start + _DELETED_PER_TXN]:
             key = keys.artifacts(*keys.task_parts(result.key))
-            if (now := view.get(key)) and result_of(view, key, now.noun, reuses, now_ms) == result:
+            if (now := view.get(key)) and result_of(
+                view, key, now.record, reuses, now_ms
+            ) == result:
                 parts.append(deletion(view, key, now_ms, "limit"))
         yield merged(now_ms, *parts) if parts else None
 
@@ -134,7 +136,7 @@ def deletion(
     """
     if (entry := view.get(key)) is None:
         return None
-    job_id, record = keys.task_parts(key)[0], entry.noun
+    job_id, record = keys.task_parts(key)[0], entry.record
     runs = (at(keys.run(id_), run.revision) for id_, run in runs_of(view, job_id).items())  # X3
     parts = [delete_artifacts(view, [key], now_ms), Txn((same_policy(view), *runs), ())]
     if name_and_cost(view, key, record)[1] or (record.has_own_keep and reason != "age"):

@@ -87,14 +87,14 @@ class Finished:
         entry = self._state.get(key)
         if entry is None:
             self._forget(key)
-        elif isinstance(record := entry.noun, Job):
+        elif isinstance(record := entry.record, Job):
             if record.resumes and record.retry_of:
                 self._kept.resumed(keys.job(record.retry_of))
             if record.state in TERMINAL:
                 spec = self._state.peek(keys.spec(keys.last(key)))
                 assert spec is not None, "a job has its spec"
                 holder = job.held_by(self._state, record)
-                self._add("job", key, job.kept_since_ms(record, spec.noun), holder)
+                self._add("job", key, job.kept_since_ms(record, spec.record), holder)
                 self._recent["job"].release(key)
         elif isinstance(record, Run):
             self._update_run(key, record)
@@ -185,7 +185,7 @@ class Finished:
     def _keep(self, key: str, now_ms: int) -> Iterator[None]:
         """Measure a record's unit, and keep it or let it go."""
         state, (kind, _, id_) = self._state, key.partition("/")
-        record = entry.noun if (entry := state.get(key)) is not None else None
+        record = entry.record if (entry := state.get(key)) is not None else None
         unit = None
         if isinstance(record, Run):
             run = Unit(key, record.pipeline, record.since_ms, record.state not in RUN_SUCCEEDED)
@@ -248,7 +248,9 @@ class Finished:
             txn = dag.evict_runs(state, ids, now_ms=now_ms, reused=self._reuses)
         else:
             records = ((id_, state.get(keys.broadcast(id_))) for id_ in ids)
-            ids = [id_ for id_, each in records if each and broadcast.is_settled(state, each.noun)]
+            ids = [
+                id_ for id_, each in records if each and broadcast.is_settled(state, each.record)
+            ]
             txn = broadcast.evict(state, ids, now_ms=now_ms)
         return txn and with_checks(txn, (self._same_policy,))
 
@@ -259,4 +261,4 @@ def _stands_alone(state: State, job_id: str, record: Job) -> bool:
         return False
     spec = state.peek(keys.spec(job_id))
     assert spec is not None, "a job has its spec"
-    return not part_of(record) and spec.noun.batch is None and spec.noun.server is None
+    return not part_of(record) and spec.record.batch is None and spec.record.server is None

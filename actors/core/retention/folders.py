@@ -76,7 +76,7 @@ def _group(
     view: View, node: str, folders: list[KeptFolder], age: FolderAge, stays: bool
 ) -> FolderGroup:
     first, job_id = folders[0], owner_of(view, folders[0])
-    job = entry.noun if (entry := view.get(keys.job(job_id))) is not None else None
+    job = entry.record if (entry := view.get(keys.job(job_id))) is not None else None
     is_uncollected = any(each.is_uncollected for each in folders)
     ended_ms = max(each.until_ms - age.lifetime_ms(each.is_uncollected) for each in folders)
     dates = [kept_until(view, node, each, age.keep_ms) for each in folders]
@@ -143,8 +143,8 @@ def with_superseded(
     """Mark the groups after whose end a costly run of their definition has come to this node."""
     costly = {each.job_id for each in groups if each.result.is_costly}
     for key, entry in view.scan(keys.ATTEMPTS):
-        work = load_job(view, keys.attempt_parts(key)[0]) if entry.noun.node == node else None
-        if work is not None and is_costly_run(work.spec, now_ms - entry.noun.started_ms):
+        work = load_job(view, keys.attempt_parts(key)[0]) if entry.record.node == node else None
+        if work is not None and is_costly_run(work.spec, now_ms - entry.record.started_ms):
             costly.add(work.job_id)
     runs = defaultdict(list)
     for work in filter(None, (load_job(view, each) for each in costly)):

@@ -48,7 +48,7 @@ def _work_of(view: View, owner: str, digest: str) -> FutureWork | None:
             return FutureWork(_template_name(view, name), "run `jobctl apply` with its file again")
         case "definition" if plan := plan_of(view, name):
             pipeline = view.get(keys.pipeline(plan.spec.name))
-            if pipeline is not None and pipeline.noun.definition == name:
+            if pipeline is not None and pipeline.record.definition == name:
                 repair = "run `jobctl apply` with its file again"
                 return FutureWork(f"pipeline {plan.spec.name}", repair)
             repair = "start new runs with `jobctl pipeline trigger`"
@@ -59,11 +59,11 @@ def _work_of(view: View, owner: str, digest: str) -> FutureWork | None:
             return FutureWork(f"module {name}", f"run `jobctl module put {name}` again")
         case "spec":
             return _unfinished_job(view, name, digest)
-        case "result" if (job := view.get(keys.job(name))) and job.noun.run:
-            run = view.get(keys.run(job.noun.run))
-            if run is not None and run.noun.state not in RUN_TERMINAL:
-                repair = f"cancel it, and run `jobctl pipeline trigger {run.noun.pipeline}`"
-                return FutureWork(f"run {job.noun.run}", repair)
+        case "result" if (job := view.get(keys.job(name))) and job.record.run:
+            run = view.get(keys.run(job.record.run))
+            if run is not None and run.record.state not in RUN_TERMINAL:
+                repair = f"cancel it, and run `jobctl pipeline trigger {run.record.pipeline}`"
+                return FutureWork(f"run {job.record.run}", repair)
     return None
 
 
@@ -74,23 +74,23 @@ def _template_name(view: View, name: str) -> str:
 
 def _unfinished_job(view: View, job_id: str, digest: str) -> FutureWork | None:
     job = view.get(keys.job(job_id))
-    spec = view.get(keys.spec(job_id)) if job and job.noun.state not in TERMINAL else None
-    if spec is None or all(each.dataset for each in spec.noun.files if each.set == digest):
+    spec = view.get(keys.spec(job_id)) if job and job.record.state not in TERMINAL else None
+    if spec is None or all(each.dataset for each in spec.record.files if each.set == digest):
         return None
-    return FutureWork(f"job {job_id} ({spec.noun.name})", "cancel it, and submit it again")
+    return FutureWork(f"job {job_id} ({spec.record.name})", "cancel it, and submit it again")
 
 
 def backup_worker(view: View, voters: Collection[str]) -> str:
     """Return the worker that keeps the copies, or "" if there is none (F2)."""
     authority = view.get(keys.AUTHORITY)
-    if authority is None or authority.noun.recovery is None:
+    if authority is None or authority.record.recovery is None:
         return ""
 
     def is_remote(node: str) -> bool:
         certificate = view.get(keys.certificate(node))
-        return certificate is None or not certificate.noun.request.local
+        return certificate is None or not certificate.record.request.local
 
-    staying = (keys.last(key) for key, entry in view.scan(keys.NODES) if not entry.noun.drain)
+    staying = (keys.last(key) for key, entry in view.scan(keys.NODES) if not entry.record.drain)
     workers = (node for node in staying if node not in voters and is_up(view, node))
     return min(workers, key=is_remote, default="")
 
@@ -108,7 +108,7 @@ def work_at_risk(
     at_risk: dict[str, set[str]] = {worker: set() for worker in workers}
     for key, entry in view.scan(keys.FILE_SETS):
         digest = keys.last(key)
-        lacking = [node for node in workers if node not in entry.noun.holders]
+        lacking = [node for node in workers if node not in entry.record.holders]
         if lacking and _depends_on(view, digest, lacking[0], voters):
             names = {work.name for work in work_needing(view, digest)}
             for worker in lacking:
@@ -119,19 +119,19 @@ def work_at_risk(
 def missed_work(view: View, worker: str) -> Iterator[str]:
     """Yield the future work that was created or changed since a worker went offline."""
     session = view.get(keys.session(worker))
-    if session is None or session.noun.state == "up":
+    if session is None or session.record.state == "up":
         return
     for kind in ("template", "pipeline", "app", "module", "secret"):
         rows = view.scan(f"{kind}/")
         for name in (keys.last(key) for key, entry in rows if entry.revision > session.revision):
             yield _template_name(view, name) if kind == "template" else f"{kind} {name}"
     for hook, found in view.scan(keys.HOOKS):
-        if found.noun.updated_ms > session.noun.since_ms:
+        if found.record.updated_ms > session.record.since_ms:
             yield f"hook {keys.last(hook)}"
     for key, job in view.scan(keys.JOBS):
-        spec = None if job.noun.state in TERMINAL else view.get(keys.spec(keys.last(key)))
+        spec = None if job.record.state in TERMINAL else view.get(keys.spec(keys.last(key)))
         if spec is not None and spec.revision > session.revision:
-            yield f"job {keys.last(key)} ({spec.noun.name})"
+            yield f"job {keys.last(key)} ({spec.record.name})"
 
 
 def essential_sets(view: View, node: str) -> set[str]:
@@ -139,8 +139,8 @@ def essential_sets(view: View, node: str) -> set[str]:
     return {
         keys.last(key)
         for key, entry in view.scan(keys.FILE_SETS)
-        if node in entry.noun.holders
-        and entry.noun.copies == "majority"
+        if node in entry.record.holders
+        and entry.record.copies == "majority"
         and _is_needed(view, keys.last(key))
     }
 
@@ -148,10 +148,10 @@ def essential_sets(view: View, node: str) -> set[str]:
 def _depends_on(view: View, digest: str, worker: str, voters: Collection[str]) -> bool:
     """Return whether a set survives a recovery from a worker only if that worker has it."""
     entry = view.get(keys.file_set(digest))
-    if entry is None or entry.noun.idle_since_ms:
+    if entry is None or entry.record.idle_since_ms:
         return False
     others = (node for node in holders_of(view, digest) if node != worker)
-    return entry.noun.copies == "majority" or all(node in voters for node in others)
+    return entry.record.copies == "majority" or all(node in voters for node in others)
 
 
 def _is_needed(view: View, digest: str) -> bool:

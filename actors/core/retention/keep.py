@@ -21,13 +21,13 @@ def keep_job(view: View, job_id: str, until_ms: int, now_ms: int) -> Txn:
     """Return the transaction that keeps a job until a time. Raises Conflict."""
     first = next(iter(view.scan(keys.artifacts_of(job_id))), None)
     if (job := view.get(keys.job(job_id))) is not None:
-        tasks, present = job.noun.tasks, as_read(view, keys.job(job_id))
+        tasks, present = job.record.tasks, as_read(view, keys.job(job_id))
     elif first is not None:
-        tasks, present = first[1].noun.tasks, as_read(view, first[0])
+        tasks, present = first[1].record.tasks, as_read(view, first[0])
     else:
         raise Conflict(f"job {job_id} has moved to the history, and has no artifacts to keep")
     tasks += sum(view.count(keys.steps_of(each)) for each in runs_of(view, job_id))
-    others = [entry.noun for key, entry in view.scan(keys.KEEPS) if key != keys.keep(job_id)]
+    others = [entry.record for key, entry in view.scan(keys.KEEPS) if key != keys.keep(job_id)]
     remedy = "Stop keeping another job with `jobctl job keep JOB --undo`, or delete that job."
     if len(others) >= limits.KEEPS:
         raise Conflict(f"the cluster already keeps {limits.KEEPS} jobs (KEEPS)", remedy=remedy)
@@ -50,7 +50,7 @@ def keep_ends_ms(view: View, job_id: str) -> int | None:
         return None
     if view.get(keys.job(job_id)) is None and not view.count(keys.artifacts_of(job_id)):
         return 0
-    return entry.noun.until_ms if entry.noun.until_ms < FOREVER_MS else None
+    return entry.record.until_ms if entry.record.until_ms < FOREVER_MS else None
 
 
 def kept_records(view: View) -> set[str]:

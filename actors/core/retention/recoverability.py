@@ -51,7 +51,7 @@ def recoverability(view: View, voters: Collection[str]) -> Recoverability | None
     datasets = tuple(
         keys.last(key)
         for key, entry in view.scan(keys.DATASETS)
-        if all(node in voters for node in holders_of(view, entry.noun.set))
+        if all(node in voters for node in holders_of(view, entry.record.set))
     )
     sealed = is_sealed(view, voters)
     return Recoverability(True, sealed, workers, has_settings, has_topics, missed, datasets)

@@ -99,7 +99,7 @@ class Room:
         elif keys.is_under(owner, keys.RUNS):
             while (run := self._view.get(key := keys.run(keys.last(owner)))) is not None:
                 yield key
-                owner = keys.run(run.noun.of_run)
+                owner = keys.run(run.record.of_run)
 
     def free(self, digest: str) -> Txn | None:
         """Return the next transaction that frees a set, or None if it is idle or must stay."""
@@ -125,7 +125,7 @@ class Room:
     def _overdue(self, digest: str) -> list[Result]:
         """Return the overdue artifacts that refer to a set, unless it has too many references."""
         owners = (e for e in self._owners(digest) if keys.is_under(e, keys.ARTIFACTS))
-        records = ((each, entry.noun) for each in owners if (entry := self._view.get(each)))
+        records = ((each, entry.record) for each in owners if (entry := self._view.get(each)))
         results = (
             self._result(key, record)
             for key, record in records
@@ -148,8 +148,8 @@ class Room:
             return self._collect(keys.last(owner))
         if keys.is_under(owner, keys.CACHED):
             return partial(cache.delete, view, owner, self._now_ms)  # F4
-        if keys.is_under(owner, keys.ARTIFACTS) and (record := view.get(owner)) is not None:
-            return self._delete_artifacts(owner, record.noun)
+        if keys.is_under(owner, keys.ARTIFACTS) and (entry := view.get(owner)) is not None:
+            return self._delete_artifacts(owner, entry.record)
         return None
 
     def _delete_artifacts(self, key: Key[ArtifactRecord], record: ArtifactRecord) -> _Step | None:
@@ -174,11 +174,11 @@ class Room:
 
     def _evict_job(self, job_id: str) -> _Step | None:
         entry = self._view.get(keys.job(job_id))
-        if entry is None or entry.noun.state not in TERMINAL or keys.job(job_id) in self._exempt:
+        if entry is None or entry.record.state not in TERMINAL or keys.job(job_id) in self._exempt:
             return None
-        if job.held_by(self._view, entry.noun):
-            return self._evict_run(entry.noun.run)
-        if not self._is_kept(entry.revision, entry.noun.since_ms) or awaits_resume(
+        if job.held_by(self._view, entry.record):
+            return self._evict_run(entry.record.run)
+        if not self._is_kept(entry.revision, entry.record.since_ms) or awaits_resume(
             self._view, job_id
         ):
             return None
@@ -187,11 +187,11 @@ class Room:
     def _evict_run(self, run_id: str) -> _Step | None:
         view = self._view
         entry = view.get(keys.run(run_id))
-        if entry is None or entry.noun.state not in RUN_TERMINAL or run_id in self._in_use:
+        if entry is None or entry.record.state not in RUN_TERMINAL or run_id in self._in_use:
             return None
-        if view.get(keys.run(entry.noun.of_run)) is not None:
-            return self._evict_run(entry.noun.of_run)
-        if not self._is_kept(entry.revision, entry.noun.since_ms):
+        if view.get(keys.run(entry.record.of_run)) is not None:
+            return self._evict_run(entry.record.of_run)
+        if not self._is_kept(entry.revision, entry.record.since_ms):
             return None
         if keys.run(run_id) in self._exempt or steps_with_checkpoints(view, run_id):
             return None
@@ -218,9 +218,9 @@ class Room:
         """The keys of the pipelines and runs, by their definitions."""
         users = defaultdict[str, list[str]](list)
         for key, pipeline in self._view.scan(keys.PIPELINES):
-            users[pipeline.noun.definition].append(key)
+            users[pipeline.record.definition].append(key)
         for run_key, run in self._view.scan(keys.RUNS):
-            users[run.noun.definition].append(run_key)
+            users[run.record.definition].append(run_key)
         return users
 
 

@@ -45,7 +45,7 @@ class Unit(msgspec.Struct, gc=False):
 def has_costly_files(view: View, job_id: str, index: int, now_ms: int) -> bool:
     """Return whether a task has artifacts or files on its node for which its job's record stays."""
     if (entry := view.get(key := keys.artifacts(job_id, index))) is not None:
-        result = result_of(view, key, entry.noun, Reuses(), now_ms)
+        result = result_of(view, key, entry.record, Reuses(), now_ms)
         if result.is_costly and worth_of(result, now_ms) != Worth.EXPIRED:
             return True
     work = load(view, job_id, index)
@@ -59,7 +59,7 @@ def costly_results(view: View, key: str, now_ms: int) -> Iterator[Result]:
     kind, _, id_ = key.partition("/")
     if kind == "run":
         for _, entry in view.scan(keys.steps_of(id_)):
-            if not (step := entry.noun).reused and (step.job or step.run):
+            if not (step := entry.record).reused and (step.job or step.run):
                 part = keys.job(step.job) if step.job else keys.run(step.run)
                 yield from costly_results(view, part, now_ms)
     elif (work := load_job(view, id_)) is not None:
@@ -86,7 +86,7 @@ def _last_promise_ms(view: View, job_id: str, index: int, now_ms: int) -> int:
         dates.append(promised_ms(view, work.record, ended_ms, "finished_ms", now_ms))
         dates += (until_ms or 0 for _, until_ms in left_files(view, work))
         if (entry := view.get(key := keys.artifacts(job_id, index))) is not None:
-            dates.append(result_of(view, key, entry.noun, Reuses(), now_ms).until_ms)
+            dates.append(result_of(view, key, entry.record, Reuses(), now_ms).until_ms)
     return max(dates)
 
 
@@ -96,21 +96,21 @@ def measure_job(state: State, job_id: str, unit: Unit, now_ms: int) -> Iterator[
     if spec is None:
         return
     unit.size_bytes += _size(state, keys.job(job_id)) + _size(state, keys.spec(job_id))
-    unit.size_bytes += len(spec.noun.files) * RECORD_BYTES  # its references
-    _add_blobs(state, unit, spec.noun.input_digest, spec.noun.module_digest)
-    if spec.noun.checkpoint is not None:
+    unit.size_bytes += len(spec.record.files) * RECORD_BYTES  # its references
+    _add_blobs(state, unit, spec.record.input_digest, spec.record.module_digest)
+    if spec.record.checkpoint is not None:
         unit.has_result |= awaits_resume(state, job_id)
         unit.size_bytes += _size(state, keys.custody(job_id))
-    for index in range(spec.noun.tasks):
+    for index in range(spec.record.tasks):
         if promised := _last_promise_ms(state, job_id, index, now_ms):
             unit.promised_ms = max(unit.promised_ms, promised)
             unit.has_result |= now_ms < promised or has_costly_files(state, job_id, index, now_ms)
         unit.size_bytes += _size(state, keys.task(job_id, index))
         if (output := state.peek(key := keys.output(job_id, index))) is not None:
             unit.size_bytes += _size(state, key)
-            _add_blobs(state, unit, output.noun.digest)
+            _add_blobs(state, unit, output.record.digest)
         yield
-    for call, _ in walk(state, keys.calls_of(job_id)) if spec.noun.durable else ():
+    for call, _ in walk(state, keys.calls_of(job_id)) if spec.record.durable else ():
         unit.size_bytes += _size(state, call)
         yield
 
@@ -122,10 +122,10 @@ def measure_run(state: State, run_id: str, unit: Unit, now_ms: int) -> Iterator[
         return
     unit.runs += 1
     unit.size_bytes += _size(state, keys.run(run_id))
-    _add_shared(state, unit, keys.definition(run.noun.definition))
-    _add_blobs(state, unit, run.noun.inputs_digest, run.noun.outputs_digest)
+    _add_shared(state, unit, keys.definition(run.record.definition))
+    _add_blobs(state, unit, run.record.inputs_digest, run.record.outputs_digest)
     for key, entry in walk(state, keys.steps_of(run_id)):
-        step = entry.noun
+        step = entry.record
         unit.steps += 1
         _add_blobs(state, unit, step.wait.payload if step.wait and not step.reused else None)
         unit.size_bytes += _size(state, key)

@@ -24,7 +24,7 @@ HOUR_MS: Final = 3_600_000
 def _up_since_ms(view: View, node: str, since_ms: int) -> int:
     """Return for how long a node has at least been up since a time, up to the longest default."""
     entry = view.get(keys.uptime(node))
-    ends = entry.noun.hours if entry is not None else ()
+    ends = entry.record.hours if entry is not None else ()
     return max(0, len(ends) - bisect_right(ends, since_ms) - 1) * HOUR_MS
 
 
@@ -48,7 +48,7 @@ def promised_ms(view: View, record: Job | Task, ended_ms: int, age: Age, now_ms:
 def add_hours(view: View, node: str, hours: int, now_ms: int) -> Txn:
     """Return the transaction that records the hours of a node that have just ended."""
     key, most = keys.uptime(node), limits.FINISHED_KEEP_S * 1000 // HOUR_MS + 1
-    earlier = entry.noun.hours if (entry := view.get(key)) is not None else ()
+    earlier = entry.record.hours if (entry := view.get(key)) is not None else ()
     new = (now_ms - back * HOUR_MS for back in range(min(hours, most)))
     ends = sorted([*(min(each, now_ms) for each in earlier), *new])  # the clock may have been ahead
     return Txn((as_read(view, key),), (put(key, Uptime(tuple(ends[-most:]))),), now_ms=now_ms)

@@ -69,7 +69,7 @@ def define_schedule(
             paused=bool(recurrence.paused),
         )
         return (absent(key),), ((key, encode(made)),), ()
-    before = entry.noun
+    before = entry.record
     if before.target != target:
         raise Conflict(
             f"the schedule {name} belongs to {before.target.kind} {before.target.name}",
@@ -94,7 +94,7 @@ def delete_schedule(view: View, name: str) -> Parts:
 def pause(view: View, name: str, now_ms: int) -> Txn | None:
     """Return the transaction that pauses a schedule, or None if it is paused. Raises NotFound."""
     entry = _entry(view, name)
-    if entry.noun.paused:
+    if entry.record.paused:
         return None
     turn = Turn(view, name, entry, now_ms)
     turn.change(paused=True)
@@ -107,7 +107,7 @@ def resume(view: View, name: str, now_ms: int) -> Txn | None:
     The runs that were due during the pause are recorded as missed. Raises NotFound.
     """
     entry = _entry(view, name)
-    schedule = entry.noun
+    schedule = entry.record
     if not schedule.paused:
         return None
     turn = Turn(view, name, entry, now_ms)
@@ -169,7 +169,7 @@ def backfill(
     TooLarge, InvalidInput for an empty range or an unfit input, and Busy at the backfill limit.
     """
     entry = _entry(view, name)
-    schedule = entry.noun
+    schedule = entry.record
     if to_ms < from_ms:
         raise InvalidInput("the range ends before it begins")
     if to_ms > now_ms:

@@ -44,9 +44,9 @@ _LOOKED_AT: Final = 64  # nominal times in one decision
 def due_at(view: View, key: str) -> int | None:
     """Return the Unix milliseconds at which a schedule next needs a decision, or None for never."""
     entry = view.get(key) if keys.is_under(key, keys.SCHEDULES) else None
-    if entry is None or entry.noun.paused:
+    if entry is None or entry.record.paused:
         return None
-    schedule = entry.noun
+    schedule = entry.record
     if schedule.queued and not _open(view, schedule, schedule.running):
         return _AT_ONCE
     if any(_may_go_on(view, schedule, each) for each in schedule.backfills):
@@ -65,9 +65,9 @@ def waits_for(schedule: Schedule) -> tuple[str, ...]:
 def due(view: View, key: str, *, now_ms: int) -> Txn | None:
     """Return the transaction that is due for a schedule now, or None."""
     entry = view.get(key) if keys.is_under(key, keys.SCHEDULES) else None
-    if entry is None or entry.noun.paused:
+    if entry is None or entry.record.paused:
         return None
-    name, schedule = keys.last(key), entry.noun
+    name, schedule = keys.last(key), entry.record
     turn = Turn(view, name, entry, now_ms)
     if schedule.queued and not turn.running:
         _start_queued(turn, name, now_ms)
@@ -88,9 +88,9 @@ def retimed(view: View, key: str, *, now_ms: int) -> Txn | None:
     according to the old or the new data is left to `due` (F6).
     """
     entry = view.get(key) if keys.is_under(key, keys.SCHEDULES) else None
-    if entry is None or entry.noun.paused or not entry.noun.recurrence.cron:
+    if entry is None or entry.record.paused or not entry.record.recurrence.cron:
         return None
-    schedule, name = entry.noun, keys.last(key)
+    schedule, name = entry.record, keys.last(key)
     ahead_ms = next_ms(schedule.recurrence, name, schedule.cursor_ms) or 0
     if ahead_ms == schedule.next_ms or min(ahead_ms, schedule.next_ms) <= now_ms:
         return None
@@ -102,10 +102,10 @@ def retimed(view: View, key: str, *, now_ms: int) -> Txn | None:
 def rewound(view: View, key: str, *, now_ms: int) -> Txn | None:
     """Return the transaction that lets an interval continue from now, if it must (F7)."""
     entry = view.get(key) if keys.is_under(key, keys.SCHEDULES) else None
-    if entry is None or not (entry.noun.recurrence.every_ms and entry.noun.is_ahead(now_ms)):
+    if entry is None or not (entry.record.recurrence.every_ms and entry.record.is_ahead(now_ms)):
         return None
-    turn, recurrence = Turn(view, keys.last(key), entry, now_ms), entry.noun.recurrence
-    if now_ms < recurrence.anchor_ms <= entry.noun.cursor_ms:
+    turn, recurrence = Turn(view, keys.last(key), entry, now_ms), entry.record.recurrence
+    if now_ms < recurrence.anchor_ms <= entry.record.cursor_ms:
         anchor_ms = now_ms - (now_ms - recurrence.anchor_ms) % recurrence.every_ms
         turn.change(recurrence=msgspec.structs.replace(recurrence, anchor_ms=anchor_ms))
     turn.move_cursor(now_ms)

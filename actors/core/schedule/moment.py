@@ -43,7 +43,7 @@ def nominal_time(view: View, cause: Cause | None) -> str:
             return cause.id.rpartition("@")[2]
         entry: Entry[Run | Job] | None
         entry = view.get(keys.run(cause.id)) or view.get(keys.job(cause.id))
-        cause = entry.noun.cause if entry is not None else None
+        cause = entry.record.cause if entry is not None else None
     return ""
 
 

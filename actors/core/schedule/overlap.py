@@ -21,10 +21,10 @@ def overlap_reason(view: View, started: Iterable[str], now_ms: int) -> str:
     away = set()
     for work in jobs:
         for _, attempt in view.scan(keys.attempts_of(work.job_id)):
-            session = view.get(keys.session(attempt.noun.node))
-            if attempt.noun.pool or session is None or session.noun.state == "up":
+            session = view.get(keys.session(attempt.record.node))
+            if attempt.record.pool or session is None or session.record.state == "up":
                 return "running"
-            away.add(attempt.noun.node)
+            away.add(attempt.record.node)
     specs = {work.job_id: work.spec for work in jobs if work.job.state in ("pending", "running")}
     away |= {node for node, job in awaited(view, specs.items(), now_ms).items() if job in specs}
     if away:
@@ -37,5 +37,5 @@ def _open_jobs(view: View, started: str) -> Iterator[Work]:
     if (work := load_job(view, started)) and work.job.state not in TERMINAL:
         yield work
     for _, step in view.scan(keys.steps_of(started)):
-        if inner := step.noun.job or step.noun.run:
+        if inner := step.record.job or step.record.run:
             yield from _open_jobs(view, inner)

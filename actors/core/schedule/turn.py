@@ -43,7 +43,7 @@ class Turn:
         self._ops: list[Op] = []
         self._events: list[EventDraft] = []
         self._missing = False  # the last event tells of missed fires, of which more may follow
-        self.schedule = entry.noun
+        self.schedule = entry.record
         self.running = tuple(
             each for each in self.schedule.running if is_open(view, self.schedule.target, each)
         )

@@ -243,7 +243,7 @@ def _files_away(view: View, spec: JobSpec) -> Iterable[dict[str, Any]]:
 def _fetching(view: View, work: Work) -> Iterable[dict[str, Any]]:
     """An attempt whose node doesn't hold all of the job's files yet."""
     for _, entry in view.scan(keys.attempts_of(work.job_id)):
-        node = entry.noun.node
+        node = entry.record.node
         if is_adopted(view, entry):
             continue  # its files are in its pool
         if size_bytes := lacking_bytes(view, work.spec, node):
@@ -307,7 +307,7 @@ def _checkpoint_wait(view: View, work: Work, bound: Bound) -> dict[str, Any]:
         then = "if the wait times out, the job starts from scratch on any node"
     name, session = name_of(view, bound.node), view.get(keys.session(bound.node))
     text = f"waiting for node {name}, which has the job's checkpoint; {then}"
-    if bound.until_ms is not None and session is not None and session.noun.state != "up":
+    if bound.until_ms is not None and session is not None and session.record.state != "up":
         text += _if_gone(name)
     due = {} if bound.until_ms is None else {"due_ms": bound.until_ms}
     return _reason("checkpoint", text, node=bound.node, **due)
@@ -397,7 +397,7 @@ def _never_fits(node: dict[str, Any]) -> bool:
 def _awaited(view: View, nodes: Sequence[dict[str, Any]], cordon: str) -> dict[str, Any]:
     """Name the absent nodes that could run a job which no other node can run."""
     sessions = [view.get(keys.session(node["node"])) for node in nodes]
-    is_up = any(session is not None and session.noun.state == "up" for session in sessions)
+    is_up = any(session is not None and session.record.state == "up" for session in sessions)
     names = " or ".join(node["name"] or node["node"] for node in nodes)
     how = "not in direct contact with this node" if is_up else "away"
     others = cordon or "no other node meets the job's requirements"
@@ -413,7 +413,7 @@ def _fan_out(view: View, work: Work, eligible: Callable[[Work], _Obstacles]) -> 
     text = f"{members.made} of {work.spec.tasks} tasks created: {', '.join(parts) or 'none'}"
     reasons = [_reason("tasks", text, tasks=states)]
     for key, entry in view.scan(keys.tasks_of(work.job_id)):
-        if entry.noun.state == "pending":
+        if entry.record.state == "pending":
             task = load(view, work.job_id, int(keys.last(key)))
             assert task is not None, "a task in the view has its job"
             more, lacking = eligible(task)
@@ -426,7 +426,7 @@ def _failures(view: View, work: Work) -> Iterable[dict[str, Any]]:
     failed: Iterable[tuple[str, Progress]] = [("", work.record)]
     if work.spec.fanned_out:
         tasks = view.scan(keys.tasks_of(work.job_id))
-        ended = ((f"task {int(keys.last(key))}, ", entry.noun) for key, entry in tasks)
+        ended = ((f"task {int(keys.last(key))}, ", entry.record) for key, entry in tasks)
         failed = islice((each for each in ended if each[1].state == "failed"), _TASKS_TOLD)
     for whose, record in failed:
         last = record.last[-1] if record.last else None
@@ -443,25 +443,27 @@ def _failures(view: View, work: Work) -> Iterable[dict[str, Any]]:
 def _lost(view: View, work: Work) -> Iterable[dict[str, Any]]:
     """An attempt of a node that the others have given up, until its loss is handled."""
     for key, entry in view.scan(keys.attempts_of(work.job_id)):
-        node = node_of(view, entry.noun)
+        node = node_of(view, entry.record)
         session = view.get(keys.session(node))
-        if session is not None and session.noun.state == "lost":
-            name = session.noun.name or node
+        if session is not None and session.record.state == "lost":
+            name = session.record.name or node
             due_ms, own = loss_due_at(view, key), work.spec.node_lost
             text = f"node {name} is lost; waiting for it to return until node_lost.wait expires"
             if due_ms is None:
                 text = (
-                    f"node {name} is lost; the attempt continues in pool {entry.noun.pool}, and "
+                    f"node {name} is lost; the attempt continues in pool {entry.record.pool}, and "
                     "waits for the next node that holds the pool"
                 )
             elif (
-                0 < due_ms - session.noun.since_ms == checkpoint_patience_ms(view, node, work.spec)
+                0
+                < due_ms - session.record.since_ms
+                == checkpoint_patience_ms(view, node, work.spec)
             ):
                 text = (
                     f"node {name} is lost, and has the job's checkpoint; waiting for it to return "
                     f"until checkpoint.wait expires{_if_gone(name)}"
                 )
-            elif due_ms > session.noun.since_ms + own.wait_ms:
+            elif due_ms > session.record.since_ms + own.wait_ms:
                 text = (
                     f"node {name} is away, and no other node can run the job; the attempt "
                     "continues if the node returns before its node.wait_when_away expires"
@@ -480,7 +482,7 @@ def _unseen(view: View, work: Work, nodes: Sequence[NodeRoom]) -> Iterable[dict[
         return
     blind = {each.node: each.capacity for each in nodes if name not in each.capacity.executors}
     for _, entry in view.scan(keys.attempts_of(work.job_id)):
-        if (node := blind.get(entry.noun.node)) is not None:
+        if (node := blind.get(entry.record.node)) is not None:
             text = f"the container engine on {node.name} is not responding"
             yield _reason("engine", f"{text}, so the container's state is unknown", node=node.node)
 
@@ -489,7 +491,7 @@ def _unheard(view: View, spec: JobSpec, nodes: Sequence[NodeRoom]) -> Iterable[d
     """The nodes that the store knows and that say nothing of themselves now."""
     heard = {node.node for node in nodes}
     for key, entry in view.scan(keys.SESSIONS):
-        node, session = keys.last(key), entry.noun
+        node, session = keys.last(key), entry.record
         found = obstacles(view, node, spec)
         if node in heard or is_former(view, node):
             continue
@@ -538,19 +540,19 @@ def _until_gpus(view: View, spec: JobSpec, node: NodeRoom) -> tuple[str, dict[st
 def gpu_holders(view: View, node: str) -> Iterator[Holder]:
     """Yield the attempts that hold cards of a node."""
     for key, entry in view.scan(keys.ATTEMPTS):
-        if entry.noun.node == node and entry.noun.gpus:
+        if entry.record.node == node and entry.record.gpus:
             job_id, _, _ = keys.attempt_parts(key)
             work = load_job(view, job_id)
             limit_ms = work.timeout_ms if work is not None else 0
-            ends_ms = entry.noun.started_ms + limit_ms if limit_ms else None
-            yield Holder(job_id, entry.noun.gpus, ends_ms)
+            ends_ms = entry.record.started_ms + limit_ms if limit_ms else None
+            yield Holder(job_id, entry.record.gpus, ends_ms)
 
 
 def _holders(view: View, node: str, what: str) -> list[str]:
     """The jobs whose attempts hold a node's slots, or a kind of its resources."""
     holders = []
     for key, entry in view.scan(keys.ATTEMPTS):
-        if entry.noun.node != node:
+        if entry.record.node != node:
             continue
         work = load_job(view, keys.attempt_parts(key)[0])
         if work is None or work.spec.placement.pool is not None:

@@ -35,8 +35,8 @@ def list_queue(
         if len(jobs) == limit:
             break
         entry = None if job_id in jobs else state.get(keys.job(job_id))
-        if entry is not None and entry.noun.state not in TERMINAL:  # the backlog may be behind
-            jobs[job_id] = "held" if entry.noun.is_held and standing != "running" else standing
+        if entry is not None and entry.record.state not in TERMINAL:  # the backlog may be behind
+            jobs[job_id] = "held" if entry.record.is_held and standing != "running" else standing
     counts = state.jobs.counts()
     return QueueListing(jobs, sum(counts[each] for each in counts.keys() - TERMINAL))
 
@@ -44,7 +44,7 @@ def list_queue(
 def _with_repeats(
     state: State, waiting: WaitingWork, first: Iterable[str], now_ms: int
 ) -> Iterator[tuple[str, Standing]]:
-    for key, _ in sorted(state.scan(keys.ATTEMPTS), key=lambda each: each[1].noun.started_ms):
+    for key, _ in sorted(state.scan(keys.ATTEMPTS), key=lambda each: each[1].record.started_ms):
         yield keys.attempt_parts(key)[0], "running"
     for job_id in first:
         yield job_id, "queued"

@@ -39,7 +39,7 @@ def pool_names(view: View, nodes: Iterable[NodeRoom]) -> list[str]:
     """Return the pools that a node holds or has in its configuration."""
     names = {keys.last(key) for key, _ in view.scan(keys.POOLS)}
     names.update(*(node.pools for node in nodes))
-    names.update(*(e.noun.profile.pools for _, e in view.scan(keys.NODES) if e.noun.profile))
+    names.update(*(e.record.profile.pools for _, e in view.scan(keys.NODES) if e.record.profile))
     return sorted(names)
 
 
@@ -93,7 +93,7 @@ def why_never(view: View, nodes: Collection[NodeRoom], spec: JobSpec) -> list[st
     assert name is not None, "the job names a pool"
     room = _report(view, nodes, name).room
     if room is None and (lease := view.get(keys.pool(name))) is not None:
-        room = PoolRoom(kind=lease.noun.place.partition(" ")[0], slots=0, ahead=0)
+        room = PoolRoom(kind=lease.record.place.partition(" ")[0], slots=0, ahead=0)
     reasons = room.never_runs(spec) if room is not None else []
     return [f"pool {name} can't run this job: {reason.message}" for reason in reasons]
 
@@ -101,11 +101,11 @@ def why_never(view: View, nodes: Collection[NodeRoom], spec: JobSpec) -> list[st
 def _report(view: View, nodes: Iterable[NodeRoom], name: str) -> PoolReport:
     rooms = {node.node: node.pools[name] for node in nodes if name in node.pools}
     lease = view.get(keys.pool(name))
-    holder = lease.noun.node if lease is not None else min(rooms, default="")
+    holder = lease.record.node if lease is not None else min(rooms, default="")
     if (room := rooms.get(holder)) is not None:
         return PoolReport(name, holder, room, room.problem, room.detail)
     session = view.get(keys.session(holder)) if holder else None
-    if session is not None and session.noun.state == "up":
+    if session is not None and session.record.state == "up":
         text = f"its holder, node {name_of(view, holder)}, is not reporting on it to this node"
         return PoolReport(name, holder, None, "connecting", text)
     cause = f"its holder, node {name_of(view, holder)}, is down" if holder else "no node holds it"
@@ -114,8 +114,8 @@ def _report(view: View, nodes: Iterable[NodeRoom], name: str) -> PoolReport:
         others = ", ".join(name_of(view, node) for node in sorted(places))
         text = (
             f"{cause}; another node is about to take it over"
-            if lease.noun.place in places.values()
+            if lease.record.place in places.values()
             else f"{cause}, and its attempts can't be adopted by {others}: the pool must be "
-            f"configured there as on the holder ({lease.noun.place})"
+            f"configured there as on the holder ({lease.record.place})"
         )
     return PoolReport(name, "", None, "no_holder", text)

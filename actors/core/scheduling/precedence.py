@@ -76,7 +76,7 @@ def lends_on(view: View, work: Work) -> str:
     if not record.displaced_by or work.stopping or work.job.is_held:
         return ""
     if attempt := view.get(keys.attempt(work.job_id, work.task_index, record.n)):
-        return attempt.noun.node
+        return attempt.record.node
     if record.state != "pending" or not record.last:
         return ""
     last = record.last[-1]
@@ -105,8 +105,8 @@ def waiters_of(view: View, job: Job) -> tuple[str, ...]:
     """Return the jobs that have called a server, or submitted a job, its run or its broadcast."""
     cause = job.cause
     while cause is not None and cause.kind == "run" and (run := view.get(keys.run(cause.id))):
-        cause = run.noun.cause
+        cause = run.record.cause
     if cause is not None and cause.kind == "broadcast":
         broadcast = view.get(keys.broadcast(cause.id))
-        cause = broadcast.noun.cause if broadcast is not None else None
+        cause = broadcast.record.cause if broadcast is not None else None
     return (cause.id,) if cause is not None and cause.kind == "job" else job.callers

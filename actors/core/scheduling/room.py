@@ -43,7 +43,7 @@ SILENT_MS: Final = 5_000
 def cordoned(view: View, node: str) -> bool:
     """Return whether a node takes no new work, by its record."""
     entry = view.get(keys.node(node))
-    return entry is not None and entry.noun.cordoned
+    return entry is not None and entry.record.cordoned
 
 
 class Taken(msgspec.Struct, frozen=True):
@@ -168,7 +168,7 @@ class Room:
 
     def _is_up(self, node: str) -> bool:
         entry = self._view.get(keys.session(node))
-        return entry is not None and entry.noun.state == "up"
+        return entry is not None and entry.record.state == "up"
 
     def attempts_on(self, node: str) -> Iterable[str]:
         """Return the attempts that hold room on another node."""

@@ -38,6 +38,6 @@ class Unfetchable:
         return [
             (job_id, index)
             for job_id, tasks in self._tasks.items()
-            if (spec := view.get(keys.spec(job_id))) and not holders_for(view, spec.noun).away
+            if (spec := view.get(keys.spec(job_id))) and not holders_for(view, spec.record).away
             for index in tasks
         ]

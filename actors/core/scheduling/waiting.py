@@ -108,11 +108,11 @@ class WaitingWork:
     def job_changed(self, key: Key[Job]) -> None:
         """Update a job, or the pending tasks of a fan-out, which a user may have steered."""
         entry = self._view.get(key)
-        if entry is None or entry.noun.tasks == 1:
+        if entry is None or entry.record.tasks == 1:
             self.update(key)
-        elif entry.noun.state == "running" and not entry.noun.cancel_ms:
+        elif entry.record.state == "running" and not entry.record.cancel_ms:
             for task, found in self._view.scan(keys.tasks_of(keys.last(key))):
-                if found.noun.state == "pending":
+                if found.record.state == "pending":
                     self.update(task)
 
     def update(self, key: Key[Job | Task]) -> None:
@@ -130,14 +130,14 @@ class WaitingWork:
         self._displaced.pop(key, None)
         self._dependents.discard(job_id, index)
         entry, job = self._view.get(key), None
-        if entry and entry.noun.displaced_by and entry.noun.state in ("pending", "running"):
+        if entry and entry.record.displaced_by and entry.record.state in ("pending", "running"):
             self._displaced[key] = None
-        if entry is not None and is_queued(entry.noun) and key not in self._claiming:
+        if entry is not None and is_queued(entry.record) and key not in self._claiming:
             job = self._view.get(keys.job(job_id))
-        if entry is None or job is None or job.noun.is_held:
+        if entry is None or job is None or job.record.is_held:
             return
-        if job.noun.tasks == 1 or keys.kind(key) == "task":
-            self._add(key, entry.noun, job.noun, spec_of(self._view, job_id))
+        if job.record.tasks == 1 or keys.kind(key) == "task":
+            self._add(key, entry.record, job.record, spec_of(self._view, job_id))
 
     def _add(self, key: Key[Job | Task], record: Job | Task, job: Job, spec: JobSpec) -> None:
         priority, tie = rank_of(record, job)
@@ -407,7 +407,7 @@ def spec_of(view: View, job_id: str) -> JobSpec:
     """Return the spec of a job that is in the view."""
     entry = view.get(keys.spec(job_id))
     assert entry is not None, "a job has its spec"
-    return entry.noun
+    return entry.record
 
 
 def record_of(view: View, job_id: str, index: int) -> Key[Job | Task]:

@@ -33,11 +33,11 @@ def wakeable(view: View) -> dict[str, int]:
     """Return the nodes that are away, each with the time from which it may be wanted (W3, W4)."""
     found = {}
     for key, session in view.scan(keys.SESSIONS):
-        record = view.get(keys.node(keys.last(key)))
-        if session.noun.state != "up" and record is not None and not record.noun.cordoned:
+        entry = view.get(keys.node(keys.last(key)))
+        if session.record.state != "up" and entry is not None and not entry.record.cordoned:
             found[keys.last(key)] = max(
-                session.noun.since_ms + limits.NODE_WANTED_AFTER_S * 1000,
-                record.noun.wanted_ms + limits.NODE_WANTED_EVERY_S * 1000,
+                session.record.since_ms + limits.NODE_WANTED_AFTER_S * 1000,
+                entry.record.wanted_ms + limits.NODE_WANTED_EVERY_S * 1000,
             )
     return found
 
@@ -45,7 +45,7 @@ def wakeable(view: View) -> dict[str, int]:
 def awaited(view: View, pending: Iterable[tuple[str, JobSpec]], now_ms: int) -> dict[str, str]:
     """Return the absent nodes for which work waits, each with the id of one such job (W1, W2)."""
     away, found = wakeable(view), dict[str, str]()
-    up = {keys.last(key) for key, entry in view.scan(keys.SESSIONS) if entry.noun.state == "up"}
+    up = {keys.last(key) for key, entry in view.scan(keys.SESSIONS) if entry.record.state == "up"}
     rooms = {node: room for node in (*away, *up) if (room := recorded_room(view, node))}
     for job_id, spec in pending:
         able = list(_able(view, rooms, spec))
@@ -56,7 +56,7 @@ def awaited(view: View, pending: Iterable[tuple[str, JobSpec]], now_ms: int) -> 
             if node in away:
                 found.setdefault(node, job_id)
     for key, entry in view.scan(keys.ATTEMPTS):
-        if (node := entry.noun.node) in away and node not in found and not entry.noun.pool:
+        if (node := entry.record.node) in away and node not in found and not entry.record.pool:
             work = load_job(view, keys.attempt_parts(key)[0])
             if work is not None and work.spec.server is None and not work.stopping:
                 found[node] = work.job_id
@@ -69,8 +69,8 @@ def _able(view: View, rooms: Mapping[str, NodeRoom], spec: JobSpec) -> Iterator[
         if spec.placement.pool is None:
             if fits(spec, room):
                 yield node
-        elif (entry := view.get(keys.node(node))) and not entry.noun.cordoned:
-            profile = entry.noun.profile
+        elif (entry := view.get(keys.node(node))) and not entry.record.cordoned:
+            profile = entry.record.profile
             if profile is not None and spec.placement.pool in profile.pools:
                 yield node
 
@@ -78,13 +78,13 @@ def _able(view: View, rooms: Mapping[str, NodeRoom], spec: JobSpec) -> Iterator[
 def want(view: View, node: str, job_id: str, now_ms: int) -> Txn | None:
     """Return the transaction that emits `jobd:node:wanted`, or None if the node isn't due."""
     key, from_ms = keys.node(node), wakeable(view).get(node)
-    record, session = view.get(key), view.get(keys.session(node))
-    if record is None or session is None or from_ms is None or now_ms < from_ms:
+    entry, session = view.get(key), view.get(keys.session(node))
+    if entry is None or session is None or from_ms is None or now_ms < from_ms:
         return None
-    data = {"node": node, "name": record.noun.name, "job": job_id}
+    data = {"node": node, "name": entry.record.name, "job": job_id}
     return Txn(
-        (at(key, record.revision), at(keys.session(node), session.revision)),
-        (put(key, replace(record.noun, wanted_ms=now_ms)),),
+        (at(key, entry.revision), at(keys.session(node), session.revision)),
+        (put(key, replace(entry.record, wanted_ms=now_ms)),),
         (EventDraft("jobd:node:wanted", key, data),),
         now_ms=now_ms,
     )

@@ -68,4 +68,4 @@ class WorkerTenants:
         if (call := last.spec.app_call) is None:
             return False
         app = self._view.get(keys.app(call.app))
-        return app is None or app.noun.version != call.version
+        return app is None or app.record.version != call.version

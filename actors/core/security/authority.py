@@ -76,7 +76,7 @@ def ask(view: View, node: str, request: CertificateRequest | None, now_ms: int) 
     """Return the transaction that stores a node's request, or withdraws it for None (A1)."""
     key = keys.certificate(node)
     entry = view.get(key)
-    if (entry.noun.request if entry is not None else None) == request:
+    if (entry.record.request if entry is not None else None) == request:
         return None
     value = encode(NodeCertificate(request)) if request is not None else None
     check = absent(key) if entry is None else at(key, entry.revision)
@@ -86,7 +86,7 @@ def ask(view: View, node: str, request: CertificateRequest | None, now_ms: int) 
 def voter_keys(view: View, voters: Iterable[str]) -> dict[str, bytes]:
     """Return the public X25519 key of each voter. It is empty until the voter has one."""
     entries = {node: view.get(keys.node(node)) for node in voters}
-    return {node: entry.noun.seal_key if entry else b"" for node, entry in entries.items()}
+    return {node: entry.record.seal_key if entry else b"" for node, entry in entries.items()}
 
 
 def can_sign(authority: Authority, key: bytes) -> bool:
@@ -96,7 +96,7 @@ def can_sign(authority: Authority, key: bytes) -> bool:
 
 def is_lost(view: View, authority: Authority, node: str, own_key: bytes) -> bool:
     """Return whether it is certain that no node of the cluster can unwrap the CA's private key."""
-    others = [e.noun.seal_key for key, e in view.scan(keys.NODES) if keys.last(key) != node]
+    others = [e.record.seal_key for key, e in view.scan(keys.NODES) if keys.last(key) != node]
     return all(key and not can_sign(authority, key) for key in (own_key, *others))
 
 
@@ -112,7 +112,7 @@ def upkeep(
             return None
         made = signer.new_authority(sorted(wanted))
         return Txn((absent(keys.AUTHORITY),), ((keys.AUTHORITY, encode(made)),), now_ms=now_ms)
-    authority = entry.noun
+    authority = entry.record
     if not can_sign(authority, signer.own_key):
         return None
     if authority.recovery is not None:
@@ -132,10 +132,10 @@ def due(view: View, now_ms: int) -> Iterator[str]:
     if authority is None:
         return
     for key, entry in view.scan(keys.CERTIFICATES):
-        issued = entry.noun.issued
+        issued = entry.record.issued
         if (
             issued is None
-            or issued.authority != authority.noun.fingerprint
+            or issued.authority != authority.record.fingerprint
             or not issued.from_ms <= now_ms < issued.until_ms - _VALID_MS // 3
             or _is_removed(view, keys.last(key))
         ):
@@ -145,7 +145,7 @@ def due(view: View, now_ms: int) -> Iterator[str]:
 def _is_removed(view: View, node: str) -> bool:
     """A worker that awaits its adoption has no record, but clients still need its listener."""
     session = view.get(keys.session(node))
-    former = session.noun.former if session is not None else None
+    former = session.record.former if session is not None else None
     return view.get(keys.node(node)) is None and not (former and former.is_awaited)
 
 
@@ -161,9 +161,9 @@ def sign(view: View, node: str, signer: Signer, now_ms: int) -> Txn:
         return Txn(
             (at(key, entry.revision), absent(keys.node(node))), ((key, None),), now_ms=now_ms
         )
-    request, from_ms, until_ms = entry.noun.request, now_ms - _BACKDATED_MS, now_ms + _VALID_MS
-    certificate = signer.sign(authority.noun, request, from_ms, until_ms)
-    issued = Issued(certificate, authority.noun.fingerprint, from_ms, until_ms)
+    request, from_ms, until_ms = entry.record.request, now_ms - _BACKDATED_MS, now_ms + _VALID_MS
+    certificate = signer.sign(authority.record, request, from_ms, until_ms)
+    issued = Issued(certificate, authority.record.fingerprint, from_ms, until_ms)
     checks = (at(key, entry.revision), at(keys.AUTHORITY, authority.revision))
     return Txn(checks, ((key, encode(NodeCertificate(request, issued))),), now_ms=now_ms)
 
@@ -171,8 +171,8 @@ def sign(view: View, node: str, signer: Signer, now_ms: int) -> Txn:
 def replace(view: View, new: Authority, now_ms: int) -> Txn:
     """Return the transaction that replaces the CA (A5). Raises NotFound."""
     old = find_authority(view)
-    new = Authority(new.certificate, new.wraps, old.noun.recovery)
-    data = {"fingerprint": new.fingerprint.hex(), "before": old.noun.fingerprint.hex()}
+    new = Authority(new.certificate, new.wraps, old.record.recovery)
+    data = {"fingerprint": new.fingerprint.hex(), "before": old.record.fingerprint.hex()}
     return Txn(
         (at(keys.AUTHORITY, old.revision),),
         ((keys.AUTHORITY, encode(new)), *withdrawals(view)),
@@ -191,9 +191,9 @@ def public_addresses(view: View, first: str) -> tuple[str, ...]:
 def public_addresses_by_node(view: View) -> dict[str, tuple[str, ...]]:
     """Return each HOST:PORT that serves a certificate of the CA, by the id of its node."""
     authority = view.get(keys.AUTHORITY)
-    signer = authority.noun.fingerprint if authority is not None else None
+    signer = authority.record.fingerprint if authority is not None else None
     return {
-        keys.last(key): entry.noun.request.addresses
+        keys.last(key): entry.record.request.addresses
         for key, entry in view.scan(keys.CERTIFICATES)
-        if entry.noun.issued and entry.noun.issued.authority == signer
+        if entry.record.issued and entry.record.issued.authority == signer
     }

@@ -15,10 +15,10 @@ def put(view: View, name: str, key: bytes, *, now_ms: int) -> Txn | None:
     """Return what lets a client in, None when it is let in so already. Raises Busy, Conflict."""
     place = keys.client_key(name)
     entry = view.get(place)
-    if entry is not None and entry.noun.key == key:
+    if entry is not None and entry.record.key == key:
         return None
     for other, found in view.scan(keys.client_key("")):
-        if found.noun.key == key:
+        if found.record.key == key:
             raise Conflict(f"client {keys.last(other)} already uses that key")
     if entry is None and view.count("clientkey") >= limits.CLIENT_KEYS:
         raise Busy(

@@ -24,19 +24,19 @@ _DEFINITIONS: Final[list[Key[_Definition]]] = [keys.APPS, keys.PIPELINES, keys.T
 def dependents(state: State) -> Iterator[tuple[str, str]]:
     """Yield the key of each such record with the id of each token that it names, or with ""."""
     for prefix in _DEFINITIONS:
-        yield from ((key, entry.noun.principal) for key, entry in state.scan(prefix))
+        yield from ((key, entry.record.principal) for key, entry in state.scan(prefix))
     for deploy_key, deploy in state.scan(keys.DEPLOYS):
-        if deploy.noun.state == "checking":
-            yield deploy_key, deploy.noun.version.principal
+        if deploy.record.state == "checking":
+            yield deploy_key, deploy.record.version.principal
     for key, schedule in state.scan(keys.SCHEDULES):
-        yield key, schedule.noun.principal
-        yield from ((key, each.principal) for each in schedule.noun.backfills)
+        yield key, schedule.record.principal
+        yield from ((key, each.principal) for each in schedule.record.backfills)
     for broadcast_key, broadcast in state.scan(keys.BROADCASTS):
-        if broadcast.noun.state not in BROADCAST_TERMINAL:
-            yield broadcast_key, broadcast.noun.principal
+        if broadcast.record.state not in BROADCAST_TERMINAL:
+            yield broadcast_key, broadcast.record.principal
     for run_key, run in state.newest(keys.RUNS):
-        if run.noun.state not in RUN_TERMINAL:
-            yield from ((run_key, run.noun.principal), (run_key, run.noun.caller))
+        if run.record.state not in RUN_TERMINAL:
+            yield from ((run_key, run.record.principal), (run_key, run.record.caller))
     yield from state.jobs.tokens()
 
 

@@ -34,14 +34,14 @@ def has_ended(view: View, principal: str, now_ms: int) -> bool:
         return token.has_expired(now_ms)
     provider = view.get(keys.provider(identity.provider))
     as_job = replace(token, scopes=JOB_SCOPES) if "admin" in token.scopes else token
-    return provider is None or not still_admits(provider.noun, as_job, identity)
+    return provider is None or not still_admits(provider.record, as_job, identity)
 
 
 def deletions(state: State, now_ms: int) -> list[Op]:
     """Return the deletions of some tokens that expired or were revoked long ago."""
     before_ms = now_ms - limits.EXPIRED_TOKEN_KEEP_S * 1000
     revoked = state.scan(keys.REVOKED_TOKENS)
-    old = {keys.last(key) for key, entry in revoked if entry.noun.revoked_ms <= before_ms}
+    old = {keys.last(key) for key, entry in revoked if entry.record.revoked_ms <= before_ms}
     unused = sorted(old.difference(_in_use(state)))[: limits.TXN_OPS // 4] if old else ()
     forgotten = ((keys.revoked_token(token_id), None) for token_id in unused)
     return [*delete(state, deletable(state, before_ms)), *forgotten]
@@ -57,7 +57,7 @@ def delete(view: View, tokens: Iterable[str]) -> list[Op]:
 def deletable(state: State, before_ms: int) -> list[str]:
     """Return the keys of the unneeded tokens that had expired by then, oldest first."""
     tokens = state.scan(keys.token(""))
-    expired = {key: entry.noun for key, entry in tokens if entry.noun.has_expired(before_ms)}
+    expired = {key: entry.record for key, entry in tokens if entry.record.has_expired(before_ms)}
     sign_ins = {keys.last(key) for key, token in expired.items() if token.identity}
     needed = sign_ins and sign_ins.intersection(_in_use(state))
     return [key for key in expired if keys.last(key) not in needed]
@@ -67,6 +67,6 @@ def _in_use(state: State) -> Iterator[str]:
     """Yield the ids of the tokens behind other credentials, definitions and unfinished work."""
     for rows in state.scan(keys.token("")), state.scan(keys.INVITES), state.scan(keys.JOIN_TOKENS):
         for _, credential in rows:
-            yield from credential.noun.creators[:1]  # `jobctl sso revoke` starts from the sign-in
-    yield from (entry.noun.successor for _, entry in state.scan(keys.REVOKED_TOKENS))
+            yield from credential.record.creators[:1]  # `jobctl sso revoke` starts from the sign-in
+    yield from (entry.record.successor for _, entry in state.scan(keys.REVOKED_TOKENS))
     yield from (principal for _, principal in dependents(state))

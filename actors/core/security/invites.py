@@ -26,7 +26,7 @@ def create(view: View, invite_id: str, invite: Invite) -> Txn:
     """Return the transaction that stores an invite, and deletes expired ones. Raises Busy."""
     now_ms = invite.created_ms
     expired: list[Op] = [
-        (key, None) for key, entry in view.scan(keys.INVITES) if entry.noun.expires_ms <= now_ms
+        (key, None) for key, entry in view.scan(keys.INVITES) if entry.record.expires_ms <= now_ms
     ]
     if view.count("invite") - len(expired) >= limits.INVITES:
         raise Busy(
@@ -40,7 +40,7 @@ def create(view: View, invite_id: str, invite: Invite) -> Txn:
 def has_unused(view: View, now_ms: int) -> bool:
     """Return whether any invite, of a person or of a node, can still be used."""
     kinds = (view.scan(keys.INVITES), view.scan(keys.JOIN_TOKENS))
-    return any(entry.noun.expires_ms > now_ms for entries in kinds for _, entry in entries)
+    return any(entry.record.expires_ms > now_ms for entries in kinds for _, entry in entries)
 
 
 def withdrawals(view: View) -> tuple[Op, ...]:
@@ -58,7 +58,7 @@ def accept(
     """
     token = view.get(keys.token(invite_id))
     if token is not None:
-        if hmac.compare_digest(token.noun.secret_hash, token_hash):
+        if hmac.compare_digest(token.record.secret_hash, token_hash):
             return None
         raise _rejected(
             "this invite has already been used",
@@ -66,9 +66,9 @@ def accept(
         )
     key = keys.invite(invite_id)
     entry = view.get(key)
-    if entry is None or not hmac.compare_digest(entry.noun.secret_hash, hash_secret(secret)):
+    if entry is None or not hmac.compare_digest(entry.record.secret_hash, hash_secret(secret)):
         raise _rejected("this invite has expired or has been withdrawn")
-    invite = entry.noun
+    invite = entry.record
     if invite.expires_ms <= now_ms:
         raise _rejected("this invite has expired")
     with_key = client_keys.put(view, invite_id, client_key, now_ms=now_ms) or Txn((), ())

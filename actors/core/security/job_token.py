@@ -58,13 +58,13 @@ def find_holder(view: View, token_id: str, secret: str, now_ms: int) -> Holder |
 def _holder(view: View, kind: str, attempt: str) -> Holder | None:
     job_id, task, n = keys.attempt_parts(attempt)
     running, job = view.get(keys.attempt(job_id, task, n)), view.get(keys.job(job_id))
-    submitter = standing(view, job.noun.principal) if job is not None else None
+    submitter = standing(view, job.record.principal) if job is not None else None
     if running is None or job is None or submitter is None:
         return None
-    about = f"{attempt} {running.revision} {running.noun.supervisor}".encode()
-    key = attempt_key(view, job.noun.principal, running.revision)
+    about = f"{attempt} {running.revision} {running.record.supervisor}".encode()
+    key = attempt_key(view, job.record.principal, running.revision)
     person, scopes = (
         (b"jobd-job-token", submitter.scopes) if kind == "job" else (b"jobd-isolated", ())
     )
     secret = hashlib.blake2b(about, key=key, digest_size=32, person=person).hexdigest()
-    return Holder(attempt, job.noun.principal, scopes, secret)
+    return Holder(attempt, job.record.principal, scopes, secret)

@@ -31,26 +31,28 @@ _DELETED_AT_ONCE: Final = 100
 def is_live(view: View, login: Login, now_ms: int) -> bool:
     """Return whether a link or a session still works (L2)."""
     parent = view.get(keys.token(login.parent))
-    return now_ms < login.expires_ms and parent is not None and not parent.noun.has_expired(now_ms)
+    return (
+        now_ms < login.expires_ms and parent is not None and not parent.record.has_expired(now_ms)
+    )
 
 
 def find_login(view: View, login_id: str, secret: str, now_ms: int) -> Entry[Login] | None:
     """Return the live link or session with this id and secret."""
     entry = view.get(keys.login(login_id))
-    if entry is None or not hmac.compare_digest(entry.noun.secret_hash, hash_secret(secret)):
+    if entry is None or not hmac.compare_digest(entry.record.secret_hash, hash_secret(secret)):
         return None
-    return entry if is_live(view, entry.noun, now_ms) else None
+    return entry if is_live(view, entry.record, now_ms) else None
 
 
 def add_link(view: View, login_id: str, link: Login, now_ms: int) -> Txn:
     """Return the transaction that adds a link (L4)."""
     dead, siblings = [], []
     for key, entry in view.scan(keys.login("")):
-        if not is_live(view, entry.noun, now_ms):
+        if not is_live(view, entry.record, now_ms):
             dead.append((key, entry))
-        elif entry.noun.parent == link.parent:
+        elif entry.record.parent == link.parent:
             siblings.append((key, entry))
-    siblings.sort(key=lambda item: item[1].noun.expires_ms, reverse=True)
+    siblings.sort(key=lambda item: item[1].record.expires_ms, reverse=True)
     deleted = [*siblings[limits.LOGINS_PER_TOKEN - 1 :], *dead][:_DELETED_AT_ONCE]
     new = keys.login(login_id)
     return Txn(
@@ -63,21 +65,21 @@ def add_link(view: View, login_id: str, link: Login, now_ms: int) -> Txn:
 def start_session(view: View, login_id: str, code: str, secret: str, now_ms: int) -> Txn:
     """Return the transaction that turns a link into a session (L1). Raises Unauthenticated."""
     entry = find_login(view, login_id, code, now_ms)
-    if entry is None or not entry.noun.is_link:
+    if entry is None or not entry.record.is_link:
         raise Unauthenticated(
             "this login link is unknown, used or expired",
             remedy="Run `jobctl ui` to get a new link.",
         )
-    session = replace(entry.noun, secret_hash=hash_secret(secret), is_link=False)
+    session = replace(entry.record, secret_hash=hash_secret(secret), is_link=False)
     return _extended(login_id, entry.revision, session, now_ms)
 
 
 def renew_session(view: View, login_id: str, now_ms: int) -> Txn | None:
     """Return the transaction that renews a session in use, None if that is not due (L3)."""
     entry = view.get(keys.login(login_id))
-    if entry is None or _idle_end_ms(now_ms) - entry.noun.expires_ms < _RENEW_MS:
+    if entry is None or _idle_end_ms(now_ms) - entry.record.expires_ms < _RENEW_MS:
         return None
-    return _extended(login_id, entry.revision, entry.noun, now_ms)
+    return _extended(login_id, entry.revision, entry.record, now_ms)
 
 
 def _extended(login_id: str, revision: int, session: Login, now_ms: int) -> Txn:

@@ -36,7 +36,7 @@ LINK_CONTEXT: Final = b"cluster port"
 def recovery_of(view: View) -> Recovery | None:
     """Return the cluster's recovery key, if it has one."""
     entry = view.get(keys.AUTHORITY)
-    return entry.noun.recovery if entry is not None else None
+    return entry.record.recovery if entry is not None else None
 
 
 def set_recovery_key(view: View, new: Recovery, *, replaces: bool, now_ms: int) -> Txn | None:
@@ -45,7 +45,7 @@ def set_recovery_key(view: View, new: Recovery, *, replaces: bool, now_ms: int) 
     Raises NotFound, Conflict.
     """
     entry = find_authority(view)
-    old = entry.noun.recovery
+    old = entry.record.recovery
     if old is not None and replace(old, link_keys={}) == new:
         return None
     if old is not None and not replaces:
@@ -55,7 +55,7 @@ def set_recovery_key(view: View, new: Recovery, *, replaces: bool, now_ms: int) 
         )
     return Txn(
         (at(keys.AUTHORITY, entry.revision),),
-        ((keys.AUTHORITY, encode(replace(entry.noun, recovery=new))),),
+        ((keys.AUTHORITY, encode(replace(entry.record, recovery=new))),),
         (EventDraft("jobd:cluster:recovery_key_set", "cluster", {"replaced": old is not None}),),
         now_ms=now_ms,
     )
@@ -73,13 +73,13 @@ def seal_link_key(view: View, voters: Collection[str], signer: Signer, now_ms: i
     if wraps == recovery.link_keys:
         return None
     entry = find_authority(view)
-    value = encode(replace(entry.noun, recovery=replace(recovery, link_keys=wraps)))
+    value = encode(replace(entry.record, recovery=replace(recovery, link_keys=wraps)))
     return Txn((at(keys.AUTHORITY, entry.revision),), ((keys.AUTHORITY, value),), now_ms=now_ms)
 
 
 def lost_voter(view: View, recovery: Recovery, host: str) -> tuple[str, SealKey | None]:
     """Return the voter with this host name, or else any voter, and its wrapped key (K4)."""
-    authority, records = find_authority(view).noun, _records(view)
+    authority, records = find_authority(view).record, _records(view)
 
     def rank(node: str) -> tuple[bool, ...]:
         record = records[node]
@@ -95,9 +95,9 @@ def is_sealed(view: View, voters: Collection[str]) -> bool:
     if (recovery := recovery_of(view)) is None:
         return False
     link_keys = {each.key for node, each in _records(view).items() if node in voters and each.key}
-    has_ca = can_sign(find_authority(view).noun, recovery.seal_key)
+    has_ca = can_sign(find_authority(view).record, recovery.seal_key)
     return has_ca and link_keys <= set(recovery.link_keys)
 
 
 def _records(view: View) -> dict[str, NodeRecord]:
-    return {keys.last(key): entry.noun for key, entry in view.scan(keys.NODES)}
+    return {keys.last(key): entry.record for key, entry in view.scan(keys.NODES)}

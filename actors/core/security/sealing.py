@@ -107,7 +107,7 @@ class Vault:
         if not self._public:
             return
         for place, entry in list(self._view.scan(keys.seal_keys())):
-            if keys.last(place) == self._node and entry.noun.recipient == self._public:
+            if keys.last(place) == self._node and entry.record.recipient == self._public:
                 generation = keys.seal_key_generation(place)
                 for node, public, seen in self._others(generation):
                     op = self._wrap_for(node, public, generation, self._unwrapped(generation))
@@ -116,14 +116,14 @@ class Vault:
     def _others(self, generation: int) -> Iterator[tuple[str, bytes, tuple[Check, ...]]]:
         """Yield nodes without a wrap for their present key, with what that was seen by."""
         for name, entry in self._view.scan(keys.NODES):
-            node, public = keys.last(name), entry.noun.seal_key
+            node, public = keys.last(name), entry.record.seal_key
             place = keys.seal_key(generation, node)
             wrapped = self._view.get(place)
             if not public or node == self._node:
                 continue
             if wrapped is None:
                 yield node, public, (at(name, entry.revision), absent(place))
-            elif wrapped.noun.recipient != public:
+            elif wrapped.record.recipient != public:
                 yield node, public, (at(name, entry.revision), at(place, wrapped.revision))
 
     def _wrap_for(self, node: str, public: bytes, generation: int, key: bytes) -> Op:
@@ -158,7 +158,7 @@ class Vault:
             raise NotFound(
                 f"there is no secret {name}", remedy=f"create it with `jobctl secret put {name}`"
             )
-        secret = entry.noun
+        secret = entry.record
         key = self._unwrapped(secret.generation)
         context = _secret_context(name, secret.generation)
         return self._box.open(key, secret.nonce, secret.ciphertext, context).decode()
@@ -213,7 +213,7 @@ class Vault:
         """Return the sealing key as it is wrapped for this node's key."""
         entry = self._view.get(keys.seal_key(generation, self._node))
         public = self._box.public_key()
-        if entry is not None and entry.noun.recipient == public:
+        if entry is not None and entry.record.recipient == public:
             return entry
         if names := ", ".join(self._holders(generation)):
             raise Unavailable(
@@ -235,14 +235,14 @@ class Vault:
         for name, entry in self._view.scan(keys.NODES):
             node = keys.last(name)
             if node != self._node and self._view.get(keys.seal_key(generation, node)) is not None:
-                yield entry.noun.name
+                yield entry.record.name
 
     def _unwrapped(self, generation: int) -> bytes:
         entry = self._wrapped(generation)
         known = self._keys.get(generation)
         if known is not None and known[0] == entry.revision:
             return known[1]
-        key = self._box.unwrap(entry.noun, _wrap_context(self._node, generation))
+        key = self._box.unwrap(entry.record, _wrap_context(self._node, generation))
         self._keys[generation] = (entry.revision, key)
         return key
 
@@ -269,9 +269,9 @@ def rewrapped(view: View, box: SealBox, old: str, new: str, new_key: bytes = b""
     """
     ops: list[Op] = []
     for place, entry in view.scan(keys.seal_keys()):
-        if keys.last(place) == old and entry.noun.recipient == box.public_key():
+        if keys.last(place) == old and entry.record.recipient == box.public_key():
             generation = keys.seal_key_generation(place)
-            key = box.unwrap(entry.noun, _wrap_context(old, generation))
+            key = box.unwrap(entry.record, _wrap_context(old, generation))
             wrapped = box.wrap(key, _wrap_context(new, generation), new_key)
             if not new_key:
                 ops.append((place, None))

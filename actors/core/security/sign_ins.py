@@ -43,7 +43,7 @@ def add(state: State, token_id: str, token: Token, client_key: bytes) -> Txn:
 
 
 def _make_room(state: State, name: str, now_ms: int) -> list[Op]:
-    everyone = {key: entry.noun for key, entry, _ in _signed_in(state)}
+    everyone = {key: entry.record for key, entry, _ in _signed_in(state)}
     same = {key: token for key, token in everyone.items() if token.name == name}
     for tokens, limit, whose in (
         (same, limits.SSO_TOKENS_PER_NAME, f"{name} (SSO_TOKENS_PER_NAME)"),
@@ -71,15 +71,15 @@ def continues(view: View, token_id: str, other_id: str) -> bool:
     if (other_id := lineage(view, other_id)[-1]) == token_id:
         return True
     own, other = view.get(keys.token(token_id)), view.get(keys.token(other_id))
-    if not (own and other and own.noun.identity and other.noun.identity):
+    if not (own and other and own.record.identity and other.record.identity):
         return False
-    is_same = replace(own.noun.identity, matched={}) == replace(other.noun.identity, matched={})
-    return is_same and set(other.noun.only) <= set(own.noun.only)
+    is_same = replace(own.record.identity, matched={}) == replace(other.record.identity, matched={})
+    return is_same and set(other.record.only) <= set(own.record.only)
 
 
 def free_keys(view: View, now_ms: int) -> Txn | None:
     """Return the deletion of the client keys of some expired sign-ins, if there are any (S3)."""
-    expired = (key for key, entry, _ in _signed_in(view) if entry.noun.has_expired(now_ms))
+    expired = (key for key, entry, _ in _signed_in(view) if entry.record.has_expired(now_ms))
     places = (keys.client_key(keys.last(key)) for key in expired)
     ops = [(place, None) for place in places if view.get(place) is not None]
     return Txn((), tuple(ops[: limits.TXN_OPS // 2]), now_ms=now_ms) if ops else None
@@ -89,8 +89,10 @@ def end_unruled(view: View, now_ms: int) -> Txn | None:
     """Return the transaction that ends some tokens that no rule admits, if there are any (S2)."""
     checks, ops = [], []
     for key, entry, identity in _signed_in(view):
-        token, provider = entry.noun, view.get(keys.provider(identity.provider))
-        if token.has_expired(now_ms) or (provider and still_admits(provider.noun, token, identity)):
+        token, provider = entry.record, view.get(keys.provider(identity.provider))
+        if token.has_expired(now_ms) or (
+            provider and still_admits(provider.record, token, identity)
+        ):
             continue
         checks.append(at(key, entry.revision))
         past_ms = min(token.created_ms, now_ms)  # also for a node whose clock is behind
@@ -105,16 +107,16 @@ def in_doubt(state: State, name: str, before: Provider, after: Provider, now_ms:
     unused = set(expired_tokens.deletable(state, now_ms))
     return sorted(
         {
-            entry.noun.name
+            entry.record.name
             for key, entry, identity in _signed_in(state)
             if identity.provider == name
             and key not in unused
-            and may_demote(before, after, entry.noun, identity)
+            and may_demote(before, after, entry.record, identity)
         }
     )
 
 
 def _signed_in(view: View) -> Iterator[tuple[str, Entry[Token], Identity]]:
     for key, entry in view.scan(keys.token("")):
-        if entry.noun.identity is not None:
-            yield key, entry, entry.noun.identity
+        if entry.record.identity is not None:
+            yield key, entry, entry.record.identity

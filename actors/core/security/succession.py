@@ -42,7 +42,7 @@ def standing(view: View, principal: str) -> Standing | None:
     """Return the token that answers for a principal's work, even if it has expired (H1)."""
     token_id = lineage(view, principal)[-1]
     entry, first = view.get(keys.token(token_id)), known(view, principal)
-    return Standing(token_id, entry.noun, first.scopes) if entry and first else None
+    return Standing(token_id, entry.record, first.scopes) if entry and first else None
 
 
 def lineage(view: View, principal: str) -> list[str]:
@@ -50,7 +50,7 @@ def lineage(view: View, principal: str) -> list[str]:
     found = {principal: None}
     while view.get(keys.token(principal)) is None:
         entry = view.get(keys.revoked_token(principal))
-        if entry is None or not (principal := entry.noun.successor) or principal in found:
+        if entry is None or not (principal := entry.record.successor) or principal in found:
             break
         found[principal] = None
     return list(found)
@@ -64,14 +64,16 @@ def key_owner(
     `record_of` gives the place of that key for a token.
     """
     token = view.get(keys.token(token_id))
-    if token is not None and token.noun.only:
+    if token is not None and token.record.only:
         revoked = view.scan(keys.REVOKED_TOKENS)
         replaced = (
-            key.removeprefix(keys.REVOKED_TOKENS) for key, entry in revoked if entry.noun.successor
+            key.removeprefix(keys.REVOKED_TOKENS)
+            for key, entry in revoked
+            if entry.record.successor
         )
         for owner in (token_id, *replaced):
             held = view.get(record_of(owner))
-            if held and held.noun.expires_ms > now_ms and lineage(view, owner)[-1] == token_id:
+            if held and held.record.expires_ms > now_ms and lineage(view, owner)[-1] == token_id:
                 return owner
     return token_id
 
@@ -79,19 +81,19 @@ def key_owner(
 def known(view: View, token_id: str) -> Token | RevokedToken | None:
     """Return the record of a token, whether or not it has been revoked."""
     if (token := view.get(keys.token(token_id))) is not None:
-        return token.noun
+        return token.record
     entry = view.get(keys.revoked_token(token_id))
-    return entry.noun if entry is not None else None
+    return entry.record if entry is not None else None
 
 
 def attempt_key(view: View, principal: str, began: int) -> bytes:
     """Return the key for the token of an attempt that began at a revision (H3)."""
     if (token := view.get(keys.token(principal))) is not None:
-        return token.noun.secret_hash
+        return token.record.secret_hash
     entry = view.get(keys.revoked_token(principal))
     assert entry is not None, "the principal has a standing"
-    is_earlier = began < (entry.noun.since or entry.revision)
-    return (is_earlier and entry.noun.earlier_key) or entry.noun.key
+    is_earlier = began < (entry.record.since or entry.revision)
+    return (is_earlier and entry.record.earlier_key) or entry.record.key
 
 
 def remains(view: View, token_id: str, now_ms: int) -> list[Op]:
@@ -111,10 +113,10 @@ def hand_over(view: View, token_id: str, successor: str, new_key: bytes, now_ms:
     key = keys.revoked_token(token_id)
     token, entry = view.get(keys.token(token_id)), view.get(key)
     if token is not None:
-        old, check = token.noun, at(keys.token(token_id), token.revision)
+        old, check = token.record, at(keys.token(token_id), token.revision)
         record = RevokedToken(old.name, old.scopes, old.only, now_ms, earlier_key=old.secret_hash)
     elif entry is not None:
-        record = replace(entry.noun, since=entry.noun.since or entry.revision)
+        record = replace(entry.record, since=entry.record.since or entry.revision)
         check = at(key, entry.revision)
     else:
         raise NotFound(
@@ -128,12 +130,12 @@ def hand_over(view: View, token_id: str, successor: str, new_key: bytes, now_ms:
 
 def _check_fit(view: View, token_id: str, old: RevokedToken, successor: str, now_ms: int) -> None:
     entry = view.get(keys.token(successor))
-    if entry is None or entry.noun.has_expired(now_ms) or successor == token_id:
+    if entry is None or entry.record.has_expired(now_ms) or successor == token_id:
         raise Conflict(
             f"the successor {successor[:80]} must be another token that is still valid",
             remedy="`jobctl token list` shows the tokens.",
         )
-    if lacking := sorted(_powers(old) - _powers(entry.noun)):
+    if lacking := sorted(_powers(old) - _powers(entry.record)):
         raise Conflict(
             f"the token {successor} lacks {', '.join(lacking)}, so it can't take over the work of "
             f"the token {token_id}",

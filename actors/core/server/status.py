@@ -77,7 +77,7 @@ def _has_successor(view: View, failed: Work) -> bool:
     later = (
         load(view, *keys.attempt_parts(key)[:2])
         for key, entry in view.scan(keys.ATTEMPTS)
-        if entry.noun.node == end.node and entry.noun.started_ms >= end.ended_ms
+        if entry.record.node == end.node and entry.record.started_ms >= end.ended_ms
     )
     return any(may_displace(failed, each) for each in later if each is not None)
 
@@ -85,14 +85,14 @@ def _has_successor(view: View, failed: Work) -> bool:
 def find_server(view: View, name: str) -> Server | None:
     """Return the server of a name, or None if no `serve` trigger has that name."""
     entry, template = view.get(keys.trigger(name)), view.get(keys.template(name))
-    if entry is None or template is None or entry.noun.serve is None:
+    if entry is None or template is None or entry.record.serve is None:
         return None
-    record = entry.noun
+    record = entry.record
     work = load_job(view, record.last) if record.last else None
     if work is not None and work.spec.server is None:
         work = None  # the trigger was of another kind when it started that job
-    definition = ServerJob(entry.noun.serve, template.revision)
-    return Server(name, entry.revision, record, template.noun, definition, work)
+    definition = ServerJob(entry.record.serve, template.revision)
+    return Server(name, entry.revision, record, template.record, definition, work)
 
 
 def server_named(view: View, name: str) -> Server:
@@ -119,7 +119,7 @@ def attempt_of(work: Work) -> str:
 def node_of(view: View, work: Work) -> str:
     """Return the node on which a server's job runs, or ""."""
     entry = view.get(keys.attempt(work.job_id, 0, work.job.n))
-    return entry.noun.node if entry is not None else ""
+    return entry.record.node if entry is not None else ""
 
 
 def state_of(view: View, server: Server) -> ServerState:
@@ -132,7 +132,7 @@ def state_of(view: View, server: Server) -> ServerState:
     if work.job.state != "running":
         return "waiting"
     session = view.get(keys.session(node_of(view, work)))
-    if session is None or session.noun.state != "up":
+    if session is None or session.record.state != "up":
         return "away"
     if work.stopping:
         return "stopping"

@@ -54,7 +54,7 @@ class Served:
         self.job_id = keys.attempt_parts(attempt)[0]
         self.spec = spec
         self.source = spec.server.source
-        self.port = held.noun.port
+        self.port = held.record.port
         self.began_ms = now_ms
         self.traffic: Traffic | None = None
         self.problem = "it has not been asked yet"  # why the last probe found it not ready
@@ -201,5 +201,5 @@ class Served:
 
     def _yielding(self, cards: Iterable[Card]) -> Iterator[Card]:
         entry = self._view.get(self.attempt)
-        held = {grant.uuid for grant in entry.noun.gpus} if entry is not None else set()
+        held = {grant.uuid for grant in entry.record.gpus} if entry is not None else set()
         return (card for card in cards if card.uuid in held and card.state == "yielding")

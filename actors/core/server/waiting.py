@@ -140,7 +140,7 @@ def _lacks_only_the_executor(view: View, node: Explanation) -> bool:
 
 def _is_up(view: View, node: str) -> bool:
     session = view.get(keys.session(node))
-    return session is not None and session.noun.state == "up"
+    return session is not None and session.record.state == "up"
 
 
 def _node_name(view: View, server: Server) -> str:

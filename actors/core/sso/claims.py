@@ -101,9 +101,9 @@ def _check_audience(provider: Provider, token: _Standard) -> None:
 
 def _is_for_people(view: View, provider: Provider, token: _Standard) -> bool:
     return any(
-        entry.noun.for_people
-        and is_same_issuer(entry.noun.issuer, provider.issuer)
-        and entry.noun.audience in (provider.audience, token.azp)
+        entry.record.for_people
+        and is_same_issuer(entry.record.issuer, provider.issuer)
+        and entry.record.audience in (provider.audience, token.azp)
         for _, entry in view.scan(keys.PROVIDERS)
     )
 

@@ -31,13 +31,13 @@ _FIRST = 1
 def level_of(view: View) -> int:
     """Return the level of the cluster."""
     entry = view.get(keys.LEVEL)
-    return entry.noun.level if entry is not None else _FIRST
+    return entry.record.level if entry is not None else _FIRST
 
 
 def raise_level(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:
     """Return the transaction that raises the level, or None if it can't be raised yet."""
     records = {key: view.get(key) for key in map(keys.node, sorted(_counted(view, voters)))}
-    level = min(entry.noun.level if entry is not None else _FIRST for entry in records.values())
+    level = min(entry.record.level if entry is not None else _FIRST for entry in records.values())
     if level <= level_of(view):
         return None
     key = keys.LEVEL
@@ -54,14 +54,14 @@ def raise_level(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:
 def holding_back(view: View, voters: Iterable[str]) -> set[str]:
     """Return the nodes that the level waits for, because another node reads a newer version."""
     entries = {node: view.get(keys.node(node)) for node in _counted(view, voters)}
-    reads = {node: entry.noun.level for node, entry in entries.items() if entry is not None}
+    reads = {node: entry.record.level for node, entry in entries.items() if entry is not None}
     newest = max(reads.values(), default=_FIRST)
     return {node for node, level in reads.items() if level < newest}
 
 
 def _counted(view: View, voters: Iterable[str]) -> set[str]:
-    up = (key for key, entry in view.scan(keys.SESSIONS) if entry.noun.state == "up")
-    awaited = (key for key, entry in view.scan(keys.NODES) if entry.noun.remote_upgrades)
+    up = (key for key, entry in view.scan(keys.SESSIONS) if entry.record.state == "up")
+    awaited = (key for key, entry in view.scan(keys.NODES) if entry.record.remote_upgrades)
     return {*voters, *map(keys.last, up), *map(keys.last, awaited)}
 
 
@@ -114,8 +114,8 @@ def _older(view: View, txn: Txn) -> list[tuple[NodeRecord, bool]]:
     """Return the nodes that keep a transaction from being written, and whether each is up."""
     needed, older = _needed(txn), []
     for key, entry in view.scan(keys.NODES):
-        node, session = entry.noun, view.get(keys.session(keys.last(key)))
-        is_up = session is not None and session.noun.state == "up"
+        node, session = entry.record, view.get(keys.session(keys.last(key)))
+        is_up = session is not None and session.record.state == "up"
         if node.level < needed and (is_up or node.remote_upgrades or not node.worker):
             older.append((node, is_up))
     return sorted(older, key=lambda each: each[0].name)

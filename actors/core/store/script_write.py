@@ -53,4 +53,4 @@ def next_write(view: View, attempt: str, fence: int, call: int) -> ScriptWrite:
 def receipt_of(view: View, attempt: str, call: int) -> Entry[Receipt] | None:
     """Return the receipt of a call, None while it has not committed (W2)."""
     last = view.get(keys.receipt(attempt))
-    return last if last is not None and last.noun.call == call else None
+    return last if last is not None and last.record.call == call else None

@@ -30,7 +30,7 @@ from actors.model.codec import decode, is_readable
 from actors.model.event import Event
 from actors.model.keys import Key
 
-_CACHED_NOUNS: Final = 65_536
+_CACHED_RECORDS: Final = 65_536
 _Record = TypeVar("_Record")
 
 
@@ -40,7 +40,7 @@ class State:
     def __init__(self) -> None:
         self._values: dict[str, tuple[int, bytes]] = {}
         # Ordered: a plain dict looks past all that it has deleted to find its first key.
-        self._nouns: OrderedDict[str, Entry[Any]] = OrderedDict()
+        self._records: OrderedDict[str, Entry[Any]] = OrderedDict()
         self._order: dict[str, SortedList] = {}
         self._sizes: Counter[str] = Counter()  # kind → bytes of its values
         self._feed: Feed | None = Feed()
@@ -64,17 +64,17 @@ class State:
         A value of a newer schema is invisible. A transaction that assumes that its key is free gets
         a conflict, so the value is never overwritten by mistake.
         """
-        entry = self._nouns.get(key)
+        entry = self._records.get(key)
         if entry is None:
             stored = self._values.get(key)
             if stored is None or not is_readable(stored[1]):
                 return None
             entry = Entry(stored[0], decode(keys.kind(key), stored[1]))
-            if type(entry.noun) is bytes:
+            if type(entry.record) is bytes:
                 return entry
-            if len(self._nouns) >= _CACHED_NOUNS:
-                self._nouns.popitem(last=False)
-            self._nouns[key] = entry
+            if len(self._records) >= _CACHED_RECORDS:
+                self._records.popitem(last=False)
+            self._records[key] = entry
         return entry
 
     def peek(self, key: Key[_Record]) -> Entry[_Record] | None:
@@ -82,7 +82,7 @@ class State:
         stored = self._values.get(key)
         if stored is None or not is_readable(stored[1]):
             return None
-        return self._nouns.get(key) or Entry(stored[0], decode(keys.kind(key), stored[1]))
+        return self._records.get(key) or Entry(stored[0], decode(keys.kind(key), stored[1]))
 
     def raw(self, key: str) -> tuple[int, bytes] | None:
         """Return (revision, stored bytes) of a key, or None."""
@@ -219,7 +219,7 @@ class State:
             order.add(key)
         self._sizes[kind] += len(value) - (len(known[1]) if known is not None else 0)
         self._values[key] = (revision, value)
-        self._nouns.pop(key, None)
+        self._records.pop(key, None)
         if keys.is_under(key, keys.JOBS):
             if known is not None:
                 self.jobs.discard(key, known[1])
@@ -230,7 +230,7 @@ class State:
         if known is not None:
             self._order[kind].remove(key)
             self._sizes[kind] -= len(known[1])
-            self._nouns.pop(key, None)
+            self._records.pop(key, None)
             if keys.is_under(key, keys.JOBS):
                 self.jobs.discard(key, known[1])
 

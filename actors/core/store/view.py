@@ -21,10 +21,10 @@ _Record_co = TypeVar("_Record_co", covariant=True)
 
 
 class Entry(msgspec.Struct, Generic[_Record_co], frozen=True, gc=False):
-    """A key's decoded record (`noun`) and the revision that wrote it."""
+    """A key's decoded record and the revision that wrote it."""
 
     revision: int
-    noun: _Record_co
+    record: _Record_co
 
 
 Rows = Iterator[tuple[Key[_Record], Entry[_Record]]]  # the result of a scan

@@ -49,7 +49,7 @@ def commit(
     checks, ops = [found.unchanged], []
     for number, offset in offsets.items():
         key, entry = found.cursor_key(number), found.cursor(view, number)
-        if offset > entry.noun.offset:
+        if offset > entry.record.offset:
             checks.append(at(key, entry.revision))
             ops.append((key, encode(Cursor(offset, now_ms))))
     return Txn(tuple(checks), tuple(ops), now_ms=now_ms) if ops else None
@@ -74,9 +74,9 @@ def move(
         key, entry = found.cursor_key(number), found.cursor(view, number)
         if reason == "skip":
             checks.append(at(key, entry.revision))
-        fresh = Cursor(offset, now_ms, until=entry.noun.until, fires=entry.noun.fires)
+        fresh = Cursor(offset, now_ms, until=entry.record.until, fires=entry.record.fires)
         ops.append((key, encode(fresh)))
-        moves.append({"partition": number, "from": entry.noun.offset, "to": offset})
+        moves.append({"partition": number, "from": entry.record.offset, "to": offset})
     told = found.event("group_reset", reason=reason, generation=group.generation, partitions=moves)
     return Txn(tuple(checks), tuple(ops), (told,), now_ms=now_ms)
 
@@ -89,7 +89,7 @@ def tell_expired(view: View, found: Found, starts: Mapping[int, int], now_ms: in
     behind, checks, ranges = dict(found.group.behind), [found.unchanged], []
     for number, start in sorted(starts.items()):
         entry = found.cursor(view, number)
-        offset = entry.noun.offset
+        offset = entry.record.offset
         if offset < start and behind.get(number) != offset:
             behind[number] = offset
             checks.append(at(found.cursor_key(number), entry.revision))

@@ -104,11 +104,11 @@ def owners_change(owner: Owner, plan: Plan, heir: str) -> Grant | None:
 def check_removal(view: View, node: str) -> None:
     """Raise Conflict when a partition needs a node that is to be removed (G4)."""
     for key, entry in view.scan(keys.partition("")):
-        copies = entry.noun.copies
+        copies = entry.record.copies
         others = [each for each in copies if each != node and _session(view, each)]
         if node in copies and len(others) < seal_quorum(len(copies)):
             raise Conflict(
-                f"partition {partition_number(key)} of the topic {entry.noun.topic} would have "
+                f"partition {partition_number(key)} of the topic {entry.record.topic} would have "
                 f"too few replicas without node {node}",
                 remedy=(
                     "start the nodes that `jobctl stream get` lists as its replicas, wait until "
@@ -146,9 +146,9 @@ def _next_copies(
 def _session(view: View, node: str) -> int:
     """Return the session of a node, 0 when it is not up."""
     entry = view.get(keys.session(node))
-    return entry.revision if entry is not None and entry.noun.state == "up" else 0
+    return entry.revision if entry is not None and entry.record.state == "up" else 0
 
 
 def _drains(view: View, node: str) -> bool:
     entry = view.get(keys.node(node))
-    return entry is not None and bool(entry.noun.drain)
+    return entry is not None and bool(entry.record.drain)

@@ -60,22 +60,22 @@ def find_group(view: View, topic_name: str, name: str) -> Found:
             f"the topic {topic_name} has no group {name[:128]!r}",
             remedy=f"`jobctl stream groups {topic_name}` shows its groups",
         )
-    return Found(topic, name, entry.noun, entry.revision)
+    return Found(topic, name, entry.record, entry.revision)
 
 
 def group_at(view: View, key: str) -> Found | None:
     """Return the group of a key; None when it is deleted, or its topic is."""
     entry = view.get(key) if keys.is_under(key, keys.GROUPS) else None
-    topic = view.get(keys.topic(entry.noun.topic)) if entry is not None else None
+    topic = view.get(keys.topic(entry.record.topic)) if entry is not None else None
     if entry is None or topic is None:
         return None
-    found = Found(topic.noun, keys.last(key), entry.noun, entry.revision)
+    found = Found(topic.record, keys.last(key), entry.record, entry.revision)
     return found if found.key == key else None
 
 
 def groups_named(view: View, name: str) -> list[Found]:
     """Return the groups of this name in all topics."""
-    groups = (group_at(view, keys.group(e.noun.id, name)) for _, e in view.scan(keys.TOPICS))
+    groups = (group_at(view, keys.group(e.record.id, name)) for _, e in view.scan(keys.TOPICS))
     return [found for found in groups if found is not None]
 
 
@@ -128,7 +128,7 @@ def delete_group(view: View, key: Key[Group], reason: str, now_ms: int) -> Txn:
         if view.get(cursor) is None:
             break
         gone.append(cursor)
-    data = {"topic": entry.noun.topic, "group": name, "reason": reason}
+    data = {"topic": entry.record.topic, "group": name, "reason": reason}
     told = EventDraft("jobd:stream:group_deleted", key, data)
     ops = tuple([(each, None) for each in gone])
     return Txn((at(key, entry.revision),), ops, (told,), now_ms=now_ms)

@@ -14,7 +14,7 @@ def cursors_of(view: View, topic: Topic, number: int, names: Iterable[str]) -> d
     """Return the cursors of groups in a partition, without those of groups that are deleted."""
     partition = topic.partition_id(number)
     entries = {name: view.get(keys.cursor(partition, name)) for name in names}
-    return {name: entry.noun for name, entry in entries.items() if entry is not None}
+    return {name: entry.record for name, entry in entries.items() if entry is not None}
 
 
 def describe(topic: Topic, number: int, cursors: Mapping[str, Cursor]) -> Describe:

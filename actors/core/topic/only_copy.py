@@ -50,7 +50,7 @@ def only_copy(view: View, node: str, logs: Logs, now_ms: int) -> OnlyCopy:
             key, log = keys.partition(partition), logs.get(partition, LogState())
             entry = view.get(key)
             assert entry is not None, "a topic is made with its grants"
-            epoch = max(entry.noun.epoch, log.promised) + 1
+            epoch = max(entry.record.epoch, log.promised) + 1
             ops.append((key, encode(Grant(name, epoch, view.revision, node, 0, (node,)))))
             end = _highest_offset(view, partition, log) + LEAP
             start = log.start if log.epochs else end
@@ -75,7 +75,7 @@ def lacking(view: View, logs: Logs) -> list[str]:
 
 
 def _topics(view: View) -> list[tuple[str, list[str]]]:
-    topics = [(key, e.noun) for key, e in view.scan(keys.TOPICS)]
+    topics = [(key, e.record) for key, e in view.scan(keys.TOPICS)]
     return [
         (keys.last(key), [topic.partition_id(number) for number in range(topic.partitions)])
         for key, topic in topics
@@ -84,7 +84,7 @@ def _topics(view: View) -> list[tuple[str, list[str]]]:
 
 def _highest_offset(view: View, partition: str, log: LogState) -> int:
     """Without a copy or a cursor, the revision still tells how often offsets have leaped."""
-    cursors = [entry.noun for _, entry in view.scan(keys.cursor(partition, ""))]
+    cursors = [entry.record for _, entry in view.scan(keys.cursor(partition, ""))]
     known = log.end if log.is_whole else max(log.end, (view.revision // LEAP - 1) * LEAP)
     offsets = [max(cursor.offset, cursor.end, cursor.until) for cursor in cursors]
     return max([known, *[offset for offset in offsets if offset < _UNREACHABLE]])

@@ -144,7 +144,7 @@ def commit(
     ops: list[Op] = []
     for number, (offset, metadata) in positions.items():
         key, entry = found.cursor_key(number), found.cursor(view, number)
-        cursor = entry.noun
+        cursor = entry.record
         new = Cursor(offset, now_ms, metadata=metadata) if offset >= 0 else Cursor(cursor.offset)
         if not cursor.updated_ms or (cursor.offset, cursor.metadata) != (offset, metadata):
             checks.append(at(key, entry.revision))

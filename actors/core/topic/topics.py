@@ -26,7 +26,7 @@ def find_topic(view: View, name: str) -> Topic:
             f"there is no topic {name[:80]!r}",
             remedy="`jobctl stream list` lists the topics, and `jobctl stream create` creates one",
         )
-    return entry.noun
+    return entry.record
 
 
 def is_awaited(view: View, name: str) -> bool:
@@ -70,7 +70,7 @@ def change_topic(
 
     Raises Conflict for another number of partitions.
     """
-    topic = entry.noun
+    topic = entry.record
     changed, key = replace(topic, **settings), keys.topic(name)
     if changed.partitions != topic.partitions:
         raise Conflict(

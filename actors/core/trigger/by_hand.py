@@ -33,7 +33,7 @@ def fire_trigger(
     `cause` is the job that made the request, or None for a person.
     """
     key, entry = keys.trigger(name), find_trigger(view, name)
-    record = entry.noun
+    record = entry.record
     if record.target is None or record.serve is not None:
         raise Conflict(
             f"the trigger {name} has no job that can run by itself", remedy="Send it a request."
@@ -43,8 +43,8 @@ def fire_trigger(
             f"the saved job {name} is paused", remedy=f"Run `jobctl trigger resume {name}` first."
         )
     template = view.get(keys.template(name)) if record.target.kind == "job" else None
-    if given_input is None and template and template.noun.input_schema is not None:
-        given_input = template.noun.input if template.noun.has_input else {}  # so it is checked
+    if given_input is None and template and template.record.input_schema is not None:
+        given_input = template.record.input if template.record.has_input else {}  # so it is checked
 
     def for_person(spec: JobSpec) -> JobSpec:
         """Only a manual job's idempotency key is meant for people, not for repeated events."""

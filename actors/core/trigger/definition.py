@@ -65,7 +65,7 @@ def define_trigger(view: View, name: str, record: TriggerRecord, *, resumes: boo
             f"the limit of {limits.TRIGGERS} triggers has been reached",
             remedy="delete the ones that you no longer need",
         )
-    before = held.noun if held is not None else None
+    before = held.record if held is not None else None
     if before is not None and _kind(before) != _kind(record):
         raise Conflict(
             f"the trigger {name} belongs to a {_kind(before)}, not a {_kind(record)}",
@@ -110,7 +110,7 @@ def remove_trigger(view: View, name: str) -> Change:
     Raises NotFound.
     """
     entry = find_trigger(view, name)
-    record = entry.noun
+    record = entry.record
     ops: list[Op] = [(keys.trigger(name), None), *released(view, name)]
     if record.target is not None and record.target.kind == "job":
         ops += remove_template(view, record.target.name)
@@ -123,9 +123,9 @@ def cancel_unstarted(view: View, name: str, now_ms: int) -> Txn | None:
     A running job is left to its node, which lets it finish its responses.
     """
     entry = view.get(keys.trigger(name))
-    if entry is None or entry.noun.serve is None:
+    if entry is None or entry.record.serve is None:
         return None
-    work = load_job(view, entry.noun.last)
+    work = load_job(view, entry.record.last)
     if work is None or work.spec.server is None or work.job.state == "running":
         return None
     return cancel(view, work.job_id, "its trigger was deleted", now_ms)
@@ -134,7 +134,7 @@ def cancel_unstarted(view: View, name: str, now_ms: int) -> Txn | None:
 def released(view: View, name: str) -> tuple[Op, ...]:
     """Return what frees the path or the group of a trigger, if it has one (T2)."""
     entry = view.get(keys.trigger(name))
-    claimed = _claimed(entry.noun) if entry is not None else ""
+    claimed = _claimed(entry.record) if entry is not None else ""
     return ((claimed, None),) if claimed else ()
 
 
@@ -148,7 +148,7 @@ def remove_hook(view: View, name: str) -> Change:
         raise NotFound(f"there is no hook {name}")
     own = (keys.deliveries_of(name), keys.payloads_of(name))
     ops: list[Op] = [(key, None) for prefix in own for key, _ in view.scan(prefix)]
-    target = entry.noun.target
+    target = entry.record.target
     if target is not None and target.kind == "job":
         ops += remove_template(view, target.name)
     return Change((at(keys.hook(name), entry.revision),), ((keys.hook(name), None), *ops))
@@ -158,7 +158,7 @@ def remove_own_secret(view: View, name: str) -> Change:
     """Return what deletes the secret with an alert's URL, unless another definition uses it."""
     hook, secret = view.get(keys.hook(name)), own_secret(name)
     entry = view.get(keys.secret(secret))
-    alert = hook.noun.alert if hook else None
+    alert = hook.record.alert if hook else None
     if entry is None or alert is None or alert.to != (secret,) or secret in _secrets(view, name):
         return Change((), ())
     return Change((at(keys.secret(secret), entry.revision),), ((keys.secret(secret), None),))
@@ -167,12 +167,12 @@ def remove_own_secret(view: View, name: str) -> Change:
 def _secrets(view: View, without_hook: str) -> Iterator[str]:
     """Yield the secrets of the hooks, and of the jobs that hooks, triggers and schedules start."""
     for key, entry in view.scan(keys.HOOKS):
-        if (alert := entry.noun.alert) and key != keys.hook(without_hook):
+        if (alert := entry.record.alert) and key != keys.hook(without_hook):
             yield from alert.to
-        if sends := entry.noun.sends:
+        if sends := entry.record.sends:
             yield from (*sends.secrets, *sends.told_secrets)
     for _, template in view.scan(keys.template("")):
-        yield from template.noun.secret_names
+        yield from template.record.secret_names
 
 
 def no_schedule(view: View, name: str) -> Check:
@@ -200,10 +200,10 @@ def _claim(view: View, name: str, key: str) -> Check:
     held = view.get(key)
     if held is None:
         return absent(key)
-    if held.noun != name:
+    if held.record != name:
         what = "path" if keys.kind(key) == "webhook" else "group"
         raise Conflict(
-            f"the {what} {keys.last(key)} belongs to the trigger {held.noun}",
+            f"the {what} {keys.last(key)} belongs to the trigger {held.record}",
             remedy=f"choose another {what}",
         )
     return at(key, held.revision)

@@ -100,7 +100,7 @@ def delivery_of(view: View, webhook: str) -> tuple[str, Delivery] | None:
         return None
     name = found[1].replace(_DOT, ".")
     entry = view.get(keys.delivery(name, int(found[2]), int(found[3])))
-    return (keys.hook(name), entry.noun) if entry is not None else None
+    return (keys.hook(name), entry.record) if entry is not None else None
 
 
 def sends_for(name: str, record: HookRecord, event: Event) -> bool:
@@ -136,9 +136,9 @@ def enqueue(
     None when there is nothing to decide, or no room.
     """
     key, entry = keys.hook(name), view.get(keys.hook(name))
-    if entry is None or entry.noun.sends is None or entry.noun.disabled:
+    if entry is None or entry.record.sends is None or entry.record.disabled:
         return None
-    record = entry.noun
+    record = entry.record
     fresh = [event for event in matched if event.place > record.after]
     taken = fresh[: min(PER_TXN, room_of(view, name))]
     if not taken:
@@ -170,7 +170,7 @@ def enqueue_own(view: View, name: str, messages: Sequence[OwnMessage], now_ms: i
     entry = view.get(keys.hook(name))
     assert entry is not None, "the caller has just seen it"
     ops = _pruned(view, name)
-    if entry.noun.alert is not None:  # its deliveries have no chunks
+    if entry.record.alert is not None:  # its deliveries have no chunks
         ops = ops[-_OWN_PRUNED:]
     for k, own in enumerate(messages, _OWN_K):
         event = Event(view.revision, k, now_ms, own.type, own.subject, own.data)
@@ -179,7 +179,7 @@ def enqueue_own(view: View, name: str, messages: Sequence[OwnMessage], now_ms: i
             event=event, state="pending", created_ms=now_ms, due_ms=own.due_ms, tries=tries
         )
         ops.append((keys.delivery(name, *event.place), encode(made)))
-    moved = msgspec.structs.replace(entry.noun, fires=entry.noun.fires + 1, last_ms=now_ms)
+    moved = msgspec.structs.replace(entry.record, fires=entry.record.fires + 1, last_ms=now_ms)
     ops.append((keys.hook(name), encode(moved)))
     return Txn((at(keys.hook(name), entry.revision),), tuple(ops), now_ms=now_ms)
 
@@ -190,17 +190,17 @@ def sent(view: View, key: Key[Delivery], result: Sent, *, now_ms: int) -> Txn | 
     None when the delivery is gone or was recorded by another.
     """
     entry = view.get(key)
-    if entry is None or entry.noun.state != "pending":
+    if entry is None or entry.record.state != "pending":
         return None
-    record = _with_recipients(entry.noun, result)
+    record = _with_recipients(entry.record, result)
     if not (result.is_counted or result.is_delivered):
         noted = Txn((at(key, entry.revision),), ((key, encode(record)),), now_ms=now_ms)
-        return noted if record != entry.noun else None
+        return noted if record != entry.record else None
     name = keys.delivery_parts(key)[0]
-    tries = entry.noun.tries + 1
+    tries = entry.record.tries + 1
     record = msgspec.structs.replace(
         record,
-        attempts=entry.noun.attempts + 1,
+        attempts=entry.record.attempts + 1,
         tries=tries,
         status=result.status,
         detail=brief(result.detail),
@@ -215,18 +215,18 @@ def sent(view: View, key: Key[Delivery], result: Sent, *, now_ms: int) -> Txn | 
         record = msgspec.structs.replace(record, state="delivered", detail="")
     elif result.status == _GONE and hook is not None:
         record = msgspec.structs.replace(record, state="failed")
-        if not hook.noun.disabled:
+        if not hook.record.disabled:
             why = "its receiver responded with 410 Gone"
             checks.append(at(keys.hook(name), hook.revision))
-            disabled = msgspec.structs.replace(hook.noun, disabled=why)
+            disabled = msgspec.structs.replace(hook.record, disabled=why)
             ops.append((keys.hook(name), encode(disabled)))
             events.append(_told("disabled", name, record, reason=why))
     elif tries > len(RETRIES_MS):
-        if hook is not None and _is_still_owed(view, name, hook.noun, record):
+        if hook is not None and _is_still_owed(view, name, hook.record, record):
             record = msgspec.structs.replace(record, due_ms=now_ms + RETRIES_MS[-1])
         else:
             record = msgspec.structs.replace(record, state="failed")
-            if hook is not None and (counted := _given_up(view, name, hook.noun, record)):
+            if hook is not None and (counted := _given_up(view, name, hook.record, record)):
                 checks.append(at(keys.hook(name), hook.revision))
                 ops.append((keys.hook(name), encode(counted)))
         events.append(_told("failed", name, record, attempts=record.attempts))
@@ -290,7 +290,7 @@ def redeliver(view: View, key: Key[Delivery], *, now_ms: int) -> Txn | None:
     entry = view.get(key)
     if entry is None:
         return None
-    again = msgspec.structs.replace(entry.noun, state="pending", due_ms=now_ms, tries=0)
+    again = msgspec.structs.replace(entry.record, state="pending", due_ms=now_ms, tries=0)
     return Txn((at(key, entry.revision),), ((key, encode(again)),), now_ms=now_ms)
 
 
@@ -345,7 +345,9 @@ class _Stored(NamedTuple):
 
 def _of(view: View, name: str) -> list[_Stored]:
     """Return the deliveries of a hook, the oldest first."""
-    found = {key: _Stored(entry.noun, [key]) for key, entry in view.scan(keys.deliveries_of(name))}
+    found = {
+        key: _Stored(entry.record, [key]) for key, entry in view.scan(keys.deliveries_of(name))
+    }
     for chunk, _ in view.scan(keys.payloads_of(name)):
         found[keys.delivery_of_chunk(chunk)].keys.append(chunk)
     return list(found.values())

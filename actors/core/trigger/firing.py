@@ -83,9 +83,9 @@ def fire(
     None when there is nothing to decide: the record is gone, disabled or past them, or waits (E6).
     """
     entry = view.get(key)
-    if entry is None or not _is_live(entry.noun):
+    if entry is None or not _is_live(entry.record):
         return None
-    record = entry.noun
+    record = entry.record
     fresh = [event for event in looked.matched if event.place > record.after]
     if not fresh:
         return None
@@ -104,7 +104,7 @@ def fire(
 def may_fire(view: View, key: str, fires: int, now_ms: int) -> bool:
     """Return whether a trigger or hook may fire again after this many fires (E7)."""
     entry = view.get(keys.registration(keys.last(key))) if keys.kind(key) == "trigger" else None
-    return entry is None or entry.noun.may_fire(fires, now_ms)
+    return entry is None or entry.record.may_fire(fires, now_ms)
 
 
 def chained(kind: CauseKind, id_: str, key: str, behind: Cause | None) -> Cause | Refused:
@@ -225,9 +225,9 @@ class _Firing:
 def mark(view: View, key: Key[Record], upto: Place, now_ms: int) -> Txn | None:
     """Return the transaction that only moves the place, over events that match nothing (E2)."""
     entry = view.get(key)
-    if entry is None or upto <= entry.noun.after:
+    if entry is None or upto <= entry.record.after:
         return None
-    moved = msgspec.structs.replace(entry.noun, after=upto)
+    moved = msgspec.structs.replace(entry.record, after=upto)
     return Txn((at(key, entry.revision),), ((key, encode(moved)),), now_ms=now_ms)
 
 
@@ -238,7 +238,7 @@ def miss(view: View, key: Key[Record], floor: Place, now_ms: int) -> Txn | None:
         return None
     entry = view.get(key)
     assert entry is not None, "it was there"
-    data = {"after": event_id(*entry.noun.after), "upto": event_id(*floor)}
+    data = {"after": event_id(*entry.record.after), "upto": event_id(*floor)}
     return msgspec.structs.replace(txn, events=(_told("gap", key, data),))
 
 
@@ -272,5 +272,5 @@ def beside(view: View, record: Record, name: str, value: Any) -> Any:
     if target is not None and target.kind == "pipeline":
         return {name: value} if takes_input(view, target.name, name) else None
     template = view.get(keys.template(target.name)) if target is not None else None
-    own = template.noun.input if template is not None and template.noun.has_input else {}
+    own = template.record.input if template is not None and template.record.has_input else {}
     return {**own, name: value} if isinstance(own, dict) else own

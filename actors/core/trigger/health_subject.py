@@ -15,8 +15,8 @@ def subject_of(view: View, key: str) -> str:
     Once the pipeline has been deleted, a trigger or a hook has its own.
     """
     entry = view.get(key)
-    if entry is not None and isinstance(entry.noun, Schedule | TriggerRecord | HookRecord):
-        target = entry.noun.target
+    if entry is not None and isinstance(entry.record, Schedule | TriggerRecord | HookRecord):
+        target = entry.record.target
         if (
             target is not None
             and target.kind == "pipeline"

@@ -47,9 +47,9 @@ def receive(
     it, if it says so.
     """
     entry = view.get(keys.trigger(name))
-    assert entry is not None and entry.noun.webhook is not None, "the caller has just seen it"
-    record = entry.noun
-    path = entry.noun.webhook.path
+    assert entry is not None and entry.record.webhook is not None, "the caller has just seen it"
+    record = entry.record
+    path = entry.record.webhook.path
     cause = _cause(view, name, f"{path}/{delivery}", sender)
     check = at(keys.trigger(name), entry.revision)
     if isinstance(cause, Refused):

@@ -84,7 +84,7 @@ def start(
     key = keys.template(target.name)
     if (template := view.get(key)) is None:
         return Refused("no_template", f"there is no {key}")
-    overridden = override(template.noun)
+    overridden = override(template.record)
     try:
         spec = with_input(overridden, given_input)
     except InvalidInput as error:
@@ -106,9 +106,9 @@ def start(
 def shortage(view: View, target: Target) -> str:
     """Return the lack of space for which a target's events may have to wait, or "" (S3)."""
     template = view.get(keys.template(target.name)) if target.kind == "job" else None
-    if template is not None and (busy := _lack_of_room(view, template.noun)):
+    if template is not None and (busy := _lack_of_room(view, template.record)):
         return f"{busy.message}; {busy.remedy}"
-    if template is not None and (busy := lack_of_permits(view, template.noun)):
+    if template is not None and (busy := lack_of_permits(view, template.record)):
         return f"{busy.message}. {busy.remedy}"
     if busy := lack_of_space(view):
         return f"{busy.message}, so a large event holds up all later events. {busy.remedy}"
@@ -130,9 +130,9 @@ def is_open(view: View, target: Target, started: str) -> bool:
     """Return whether the job or run that a target started has not ended."""
     if target.kind == "pipeline":
         run = view.get(keys.run(started))
-        return run is not None and run.noun.state not in RUN_TERMINAL
+        return run is not None and run.record.state not in RUN_TERMINAL
     entry = view.get(keys.job(started))
-    return entry is not None and entry.noun.state not in TERMINAL
+    return entry is not None and entry.record.state not in TERMINAL
 
 
 def end(view: View, target: Target, started: str, now_ms: int) -> Txn | None:
@@ -152,8 +152,8 @@ def _made_before(view: View, uses: list[KeyUse], now_ms: int) -> str:
     """Return what one of these keys has made and still stands for, "" for nothing."""
     for use in uses:
         held = view.get(keys.idempotency(use.owner, use.key_hash))
-        if held is not None and held.noun.expires_ms > now_ms:
-            return held.noun.made
+        if held is not None and held.record.expires_ms > now_ms:
+            return held.record.made
     return ""
 
 

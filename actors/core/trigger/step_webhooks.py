@@ -29,8 +29,8 @@ def pipeline_of(record: TriggerRecord) -> str:
 def receives(view: View, pipeline: str, path: str) -> bool:
     """Return whether requests to a path still reach a pipeline's steps."""
     name = view.get(keys.webhook(path))
-    entry = view.get(keys.trigger(name.noun)) if name is not None else None
-    return entry is not None and pipeline_of(entry.noun) == pipeline
+    entry = view.get(keys.trigger(name.record)) if name is not None else None
+    return entry is not None and pipeline_of(entry.record) == pipeline
 
 
 def define_step_webhooks(
@@ -41,14 +41,14 @@ def define_step_webhooks(
     Raises Conflict for a path or a name that is taken, and Busy at TRIGGERS.
     """
     triggers = view.scan(keys.trigger(_PREFIX))
-    own = {keys.last(key): e.noun for key, e in triggers if pipeline_of(e.noun) == pipeline}
+    own = {keys.last(key): e.record for key, e in triggers if pipeline_of(e.record) == pipeline}
     wanted = {f"{_PREFIX}{webhook.path}"[:_NAME_CHARS]: webhook for webhook in webhooks}
     if len(wanted) < len(webhooks):
         raise Conflict("the paths of two webhooks begin alike", remedy="choose shorter paths")
     changes = [remove_trigger(view, name) for name in own if name not in wanted]
     for name, webhook in wanted.items():
         if name not in own and (taken := view.get(keys.trigger(name))):
-            owner = f"the pipeline {other}" if (other := pipeline_of(taken.noun)) else name
+            owner = f"the pipeline {other}" if (other := pipeline_of(taken.record)) else name
             raise Conflict(
                 f"the path {webhook.path} belongs to {owner}", remedy="choose another path"
             )

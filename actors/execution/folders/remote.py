@@ -55,7 +55,7 @@ class JobFolders:
     def may_keep(self, node: str, schema: int = _SCHEMA) -> bool:
         """Return whether a node is still a member, and new enough to serve folders."""
         entry = self._view.get(keys.node(node))
-        return node == self._peers.node or (entry is not None and entry.noun.level >= schema)
+        return node == self._peers.node or (entry is not None and entry.record.level >= schema)
 
     def staying(self) -> set[str]:
         """Return the reachable nodes that aren't drained, and so may take evacuated data."""

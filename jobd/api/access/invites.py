@@ -66,15 +66,15 @@ async def list_invites(call: Call[ReadQuery, None]) -> Reply:
     items = [
         InviteView(
             id=keys.last(key),
-            name=entry.noun.name,
-            scopes=entry.noun.scopes,
-            only=entry.noun.only,
-            created_by=entry.noun.creators,
-            created_at=stamp(entry.noun.created_ms),
-            expires_at=stamp(entry.noun.expires_ms),
+            name=entry.record.name,
+            scopes=entry.record.scopes,
+            only=entry.record.only,
+            created_by=entry.record.creators,
+            created_at=stamp(entry.record.created_ms),
+            expires_at=stamp(entry.record.expires_ms),
         )
         for key, entry in call.gateway.view.scan(keys.INVITES)
-        if entry.noun.expires_ms > call.clock()
+        if entry.record.expires_ms > call.clock()
     ]
     return Reply(InvitePage(items, None))
 
@@ -111,7 +111,7 @@ async def accept_invite(call: Call[NoQuery, AcceptBody]) -> Reply:
     token = call.gateway.view.get(keys.token(body.id))
     if token is None:
         raise Unauthenticated("the token of this invite has just been revoked")
-    return Reply(logged_in(access, body.id, token.noun), revision=revision)
+    return Reply(logged_in(access, body.id, token.record), revision=revision)
 
 
 def logged_in(access: Access, token_id: str, token: Token) -> LoggedIn:

@@ -77,7 +77,7 @@ async def list_providers(call: Call[ReadQuery, None]) -> Reply:
     """List the identity providers with their rules."""
     entries = call.gateway.view.scan(keys.PROVIDERS)
     items = [
-        ProviderView(keys.last(key), _spec(entry.noun), rule_warnings(entry.noun))
+        ProviderView(keys.last(key), _spec(entry.record), rule_warnings(entry.record))
         for key, entry in entries
     ]
     return Reply(ProviderPage(items, None))

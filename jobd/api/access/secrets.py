@@ -25,7 +25,7 @@ async def list_secrets(call: Call[ListQuery, None]) -> Reply:
     exposed = exposed_generations(call.gateway.view, call.gateway.status().node)
 
     def shown(name: str, entry: Entry[Secret]) -> SecretView:
-        secret = entry.noun
+        secret = entry.record
         return SecretView(
             name=name,
             revision=entry.revision,

@@ -78,14 +78,14 @@ async def revoke_session(call: Call[ChangeQuery, None]) -> Reply:
         raise Forbidden("a job can't end sessions", remedy="Use the token that created the link.")
     login_id = call.path("id")
     entry = call.gateway.view.get(keys.login(login_id))
-    if entry is None or entry.noun.parent != call.principal.token_id:
+    if entry is None or entry.record.parent != call.principal.token_id:
         raise NotFound(f"your token has no session {login_id}")
     return Reply(revision=await call.gateway.logins.end(login_id))
 
 
 def _fields(view: View, principal: Principal) -> dict[str, Any]:
     found, needed = standing(view, principal.token_id), principal.credentials(view)
-    ends = [entry.noun.expires_ms for key in needed if (entry := view.get(key))]
+    ends = [entry.record.expires_ms for key in needed if (entry := view.get(key))]
     if principal.attempt and found is not None and found.token.identity:
         ends = []  # a job outlasts its sign-in
     return {

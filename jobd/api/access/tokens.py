@@ -46,7 +46,7 @@ async def list_tokens(call: Call[ReadQuery, None]) -> Reply:
     """List API tokens, without their secret values."""
     items = []
     for key, entry in call.gateway.view.scan(keys.token("")):
-        token = entry.noun
+        token = entry.record
         items.append(
             TokenView(
                 id=keys.last(key),

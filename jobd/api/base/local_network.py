@@ -28,8 +28,8 @@ def listeners_header(view: View) -> dict[str, str]:
         return {}
     listeners = []
     for key, entry in view.scan(keys.CERTIFICATES):
-        node, request = keys.last(key), entry.noun.request
-        if request.local and entry.noun.issued and is_member(view, node):
+        node, request = keys.last(key), entry.record.request
+        if request.local and entry.record.issued and is_member(view, node):
             digest = fingerprint_of(request.public_key).hex()
             listeners.append(LocalListener(node, name_of(view, node), digest, request.local))
     text = format_listeners(listeners[: limits.LOCAL_LISTENERS])
@@ -51,7 +51,7 @@ def nodes_with_subject(view: View, path: str, params: Mapping[str, str]) -> set[
 
 
 def _nodes_of_job(view: View, job_id: str) -> set[str]:
-    nodes = {entry.noun.node for _, entry in view.scan(keys.attempts_of(job_id))}
-    nodes |= {entry.noun.node for _, entry in view.scan(keys.artifacts_of(job_id))}
+    nodes = {entry.record.node for _, entry in view.scan(keys.attempts_of(job_id))}
+    nodes |= {entry.record.node for _, entry in view.scan(keys.artifacts_of(job_id))}
     job = view.get(keys.job(job_id))
-    return nodes | {attempt.node for attempt in (job.noun.last if job else ())}
+    return nodes | {attempt.node for attempt in (job.record.last if job else ())}

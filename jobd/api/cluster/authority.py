@@ -52,7 +52,7 @@ async def put_recovery_key(call: Call[ChangeQuery, RecoveryKeyRequest]) -> Reply
 
 
 def _shown(view: View) -> AuthorityView:
-    authority = find_authority(view).noun
+    authority = find_authority(view).record
     pem = ssl.DER_cert_to_PEM_cert(authority.certificate)
     return AuthorityView(pem, authority.fingerprint.hex())
 

@@ -29,7 +29,7 @@ async def list_client_keys(call: Call[ReadQuery, None]) -> Reply:
     """List the client keys that every node accepts."""
     items = []
     for place, entry in call.gateway.view.scan(keys.client_key("")):
-        known = entry.noun
+        known = entry.record
         items.append(
             ClientKeyView(
                 name=keys.last(place),

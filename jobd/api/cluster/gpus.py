@@ -151,13 +151,13 @@ def _shown(view: View, node: NodeRoom, room: CardRoom, until_ms: int) -> GpuView
 
 
 def _holders(view: View, node: NodeRoom, uuid: str) -> Iterator[GpuHolder]:
-    attempts = ((key, entry.noun) for key, entry in view.scan(keys.ATTEMPTS))
+    attempts = ((key, entry.record) for key, entry in view.scan(keys.ATTEMPTS))
     held = [(key, each.gpus, False) for key, each in attempts if each.node == node.node]
     for key, grants, is_idle in (*held, *((each.call, each.gpus, True) for each in node.workers)):
         for grant in (each for each in grants if each.uuid == uuid):
             job_id, task, attempt = keys.attempt_parts(key)
             job = view.get(keys.job(job_id))
-            name, shown = (job.noun.name, display_name(job.noun)) if job else ("", "")
+            name, shown = (job.record.name, display_name(job.record)) if job else ("", "")
             yield GpuHolder(
                 job_id,
                 name,

@@ -27,7 +27,7 @@ async def list_join_tokens(call: Call[ReadQuery, None]) -> Reply:
     """List unused join tokens."""
     items = []
     for key, entry in call.gateway.view.scan(keys.JOIN_TOKENS):
-        token = entry.noun
+        token = entry.record
         if token.expires_ms > call.clock():
             created, expires = stamp(token.created_ms), stamp(token.expires_ms)
             view = JoinTokenView(

@@ -92,7 +92,7 @@ async def begin_push(call: Call[ChangeQuery, PushBody]) -> Reply:
     check_dataset_size(body.files, body.size_bytes)
     await gateway.barrier()
     old = gateway.view.get(keys.dataset(name))
-    last = old.noun.node if old is not None and is_member(gateway.view, old.noun.node) else ""
+    last = old.record.node if old is not None and is_member(gateway.view, old.record.node) else ""
     node = _node(call, body.node or last)
     replaces = await gateway.datasets.begin(node, BeginPush(name, body.files, body.size_bytes))
     return Reply(PushBegun(node, name_of(gateway.view, node), replaces))

@@ -69,14 +69,14 @@ def _shown(view: View, name: str, dataset: Dataset) -> DatasetView:
 async def list_datasets(call: Call[ListQuery, None]) -> Reply:
     """List the datasets, with their sizes and the nodes that hold them."""
     view = call.gateway.view
-    page = page_of(call, keys.DATASETS, lambda name, entry: _shown(view, name, entry.noun))
+    page = page_of(call, keys.DATASETS, lambda name, entry: _shown(view, name, entry.record))
     return Reply(DatasetPage(*page))
 
 
 async def get_dataset(call: Call[ReadQuery, None]) -> Reply:
     """Get a dataset's size, and the nodes that hold it."""
     view, name = call.gateway.view, name_in_path(call)
-    return Reply(_shown(view, name, datasets.find(view, name).noun))
+    return Reply(_shown(view, name, datasets.find(view, name).record))
 
 
 async def put_dataset(call: Call[ChangeQuery, DatasetBody]) -> Reply:
@@ -101,11 +101,11 @@ async def put_dataset(call: Call[ChangeQuery, DatasetBody]) -> Reply:
 def _of_fan_out(view: View, job_id: str) -> dict[int, ArtifactRecord]:
     """Return the artifacts of each task, or nothing for a single job. Raises Conflict."""
     job = view.get(keys.job(job_id))
-    if job is not None and job.noun.tasks > 1 and job.noun.state not in TERMINAL:
+    if job is not None and job.record.tasks > 1 and job.record.state not in TERMINAL:
         remedy = "Wait for it to finish, or choose a task."
         raise Conflict(f"job {job_id} has not finished", remedy=remedy)
     records = view.scan(keys.artifacts_of(job_id))
-    return {int(keys.last(key)): entry.noun for key, entry in records if entry.noun.tasks > 1}
+    return {int(keys.last(key)): entry.record for key, entry in records if entry.record.tasks > 1}
 
 
 async def delete_dataset(call: Call[ChangeQuery, None]) -> Reply:

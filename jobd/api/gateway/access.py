@@ -79,7 +79,7 @@ class Access:
                 raise _not_signed()
             some = addresses[: limits.INVITE_ADDRESSES]
             made.append(
-                PersonInvite(invite_id, secret, stored.expires_ms, ca.noun.fingerprint, some)
+                PersonInvite(invite_id, secret, stored.expires_ms, ca.record.fingerprint, some)
             )
             txn = invites.create(self._state, invite_id, stored)
             return with_checks(txn, (at(keys.AUTHORITY, ca.revision),))
@@ -140,9 +140,9 @@ class Access:
         epoch, own = self._own.group().epoch, self._own.view()
         nodes = list(joining.reachable(self._state, epoch))
         bound = own.addresses.get("cluster", "")
-        record = self._state.get(keys.node(own.id))
-        if not nodes and record is not None and _is_local(bound):  # it has picked a free port
-            nodes.append(Member(own.id, bound, record.noun.key))
+        entry = self._state.get(keys.node(own.id))
+        if not nodes and entry is not None and _is_local(bound):  # it has picked a free port
+            nodes.append(Member(own.id, bound, entry.record.key))
         nodes = [each for each in nodes if not _is_local(each.address)] or nodes
         return sorted(nodes, key=lambda each: (each.node != own.id, each.node not in epoch.nodes))
 

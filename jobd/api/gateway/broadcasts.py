@@ -48,12 +48,12 @@ class Broadcasts:
                     "to an hour"
                 ),
             )
-        return entry.noun
+        return entry.record
 
     def newest(self, before: str = "") -> Iterator[tuple[str, Broadcast]]:
         """Yield broadcasts with ids below `before`, the newest first."""
         for key, entry in self._state.newest(keys.BROADCASTS, before and keys.broadcast(before)):
-            yield keys.last(key), entry.noun
+            yield keys.last(key), entry.record
 
     async def start(
         self, spec: BroadcastSpec, *, request: RequestKey, cause: Cause | None

@@ -93,8 +93,8 @@ class Cluster:
         )
         if (restore := self._state.get(keys.RESTORE)) is None:
             return found
-        ahead = {node: lines for node, lines in restore.noun.ahead.items() if lines}
-        refused = [node for node in restore.noun.careful if node in ahead]
+        ahead = {node: lines for node, lines in restore.record.ahead.items() if lines}
+        refused = [node for node in restore.record.careful if node in ahead]
         view = RestoreView(hold=hold.hold_text(self._state), ahead=ahead, refused=refused)
         return replace(found, restore=view)
 
@@ -186,7 +186,7 @@ class Cluster:
             raise NotFound(
                 f"there is no node {node!r}", remedy="`jobctl node list` lists the nodes"
             )
-        record = entry.noun
+        record = entry.record
         if record.worker:
             raise Conflict(
                 f"node {node} is a worker",
@@ -223,7 +223,7 @@ class Cluster:
         if node in self._voters:
             revision = await self._write(lambda: self._without(node))
             session = self._state.get(keys.session(node))
-            if session is not None and session.noun.state == "up":
+            if session is not None and session.record.state == "up":
                 return revision
         await self._write(lambda: hold.give_up(self._state, node, self._clock.now_ms()))
         await self._stop_waiting_for(node)
@@ -232,8 +232,8 @@ class Cluster:
     async def _stop_waiting_for(self, node: str) -> None:
         """Drain a node that is away, so that its attempts don't wait for it any longer."""
         view, session = self._state, self._state.get(keys.session(node))
-        is_away = session is not None and session.noun.state != "up"
-        holds_pool = any(lease.noun.node == node for _, lease in view.scan(keys.POOLS))
+        is_away = session is not None and session.record.state != "up"
+        holds_pool = any(lease.record.node == node for _, lease in view.scan(keys.POOLS))
         if (
             is_away
             and (holds_pool or is_waited_for(view, node))
@@ -259,7 +259,7 @@ class Cluster:
                 f"there is no node {node!r}", remedy="`jobctl node list` lists the nodes"
             )
         session = self._state.get(keys.session(node))
-        if session is not None and session.noun.state == "up":
+        if session is not None and session.record.state == "up":
             raise Conflict(
                 f"node {node} is a worker that is still running",
                 remedy="stop it first, or block it in your firewall and wait until it is lost",

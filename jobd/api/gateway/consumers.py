@@ -34,7 +34,7 @@ class Consumers:
         entry = self._view.get(keys.topic(source.topic))
         if entry is None:
             return None
-        return Starts(entry.noun, await self._groups.resolve(entry.noun, source.start_from))
+        return Starts(entry.record, await self._groups.resolve(entry.record, source.start_from))
 
     async def commit(self, job_id: str, attempt: int, offset: int | None) -> int:
         """Commit records of a running job. Raises NotFound, Conflict, InvalidInput."""
@@ -55,11 +55,11 @@ class Consumers:
         entry = self._view.get(keys.topic(source.dead_letters))
         if entry is None:
             return source.dead_letters, 0
-        topic = entry.noun
+        topic = entry.record
         bounds = {}
         for number in range(topic.partitions):
             cursor = self._view.get(keys.cursor(topic.partition_id(number), group))
-            offset = cursor.noun.offset if cursor is not None else 0
+            offset = cursor.record.offset if cursor is not None else 0
             bounds[number] = await self._topics.ask(Describe(topic.partition_id(number), (offset,)))
 
         def decide() -> Txn | None:

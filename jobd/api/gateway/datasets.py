@@ -119,9 +119,9 @@ class Datasets:
                 return await self._host.ask(address, FindTreeWait(job_id), timeout_s=READ_S)
 
         spec = self._state.get(keys.spec(job_id))
-        if spec is None or not spec.noun.datasets:
+        if spec is None or not spec.record.datasets:
             return {}
-        running = {entry.noun.node for _, entry in self._state.scan(keys.attempts_of(job_id))}
+        running = {entry.record.node for _, entry in self._state.scan(keys.attempts_of(job_id))}
         nodes = sorted(running & {self._peers.node, *self._peers.reachable()})
         waits = await asyncio.gather(*map(ask, nodes))
         return {node: wait for node, wait in zip(nodes, waits, strict=True) if wait is not None}

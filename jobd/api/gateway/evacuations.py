@@ -101,7 +101,7 @@ class Evacuations:
         job = named(self._view, item.name) + (f", task {item.task}" if item.task else "")
         text = _TEXTS[item.kind].format(job=job, **item._asdict())
         entry = self._view.get(keys.job(item.name)) if item.kind == "checkpoint" else None
-        if entry is not None and copies_of(self._view, item.name, entry.noun).kept:
+        if entry is not None and copies_of(self._view, item.name, entry.record).kept:
             text = f"the changes to {text} since its last copy"
         name, size_bytes = item.name or None, item.size_bytes or None
         return SoleCopyView(item.kind, name, text, size_bytes, is_copying, problem)
@@ -128,7 +128,7 @@ class Evacuations:
         after = ""
         while page := list(islice(self._view.scan(prefix, after), _PAGE)):
             for key, entry in page:
-                yield keys.last(key), entry.noun
+                yield keys.last(key), entry.record
             after = page[-1][0]
             await asyncio.sleep(0)
 

@@ -356,7 +356,7 @@ class Groups:
         )
 
     def _offsets(self, found: Found, numbers: Iterable[int]) -> dict[int, int]:
-        return {number: found.cursor(self._view, number).noun.offset for number in numbers}
+        return {number: found.cursor(self._view, number).record.offset for number in numbers}
 
     async def resolve(self, topic: Topic, start: Start) -> dict[int, int]:
         """Return the offset of a start in each partition. Raises InvalidInput, Unavailable."""

@@ -230,8 +230,8 @@ class Hooks:
             seen = absent(key)
             left: tuple[Op, ...] = ()
             if held is not None:
-                seen, record = at(key, held.revision), _again(record, held.noun)
-                if _does(held.noun) != _does(record):
+                seen, record = at(key, held.revision), _again(record, held.record)
+                if _does(held.record) != _does(record):
                     left = remove_hook(self._state, spec.name).ops
             template = self._template(target, spec.job)
             ops = dict((*left, (key, encode(record)), *template.ops))
@@ -267,7 +267,7 @@ class Hooks:
             )
             if hook is None or txn is None:
                 raise NotFound(f"hook {name} has no delivery {event_id(revision, k)}")
-            _check_enabled(name, hook.noun)
+            _check_enabled(name, hook.record)
             return with_checks(txn, (at(keys.hook(name), hook.revision),))
 
         return await self._writer.write(decide)
@@ -283,7 +283,7 @@ class Hooks:
             entry, now_ms = self._state.get(keys.hook(name)), self._clock.now_ms()
             if entry is None:
                 raise NotFound(f"there is no hook {name}")
-            hook = entry.noun
+            hook = entry.record
             _check_enabled(name, hook)
             if not hook.delivers:
                 raise Conflict(

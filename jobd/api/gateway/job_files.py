@@ -38,22 +38,22 @@ class JobFiles:
         """Return the artifact record of a job or of one of its tasks. Raises NotFound."""
         entry = self._state.get(keys.artifacts(job_id, task))
         if entry is not None:
-            return entry.noun
+            return entry.record
         whose = f"task {task} of job" if task else "job"
         if why := why_deleted(self._state, job_id, "artifacts"):
             raise NotFound(f"the artifacts of {whose} {job_id} were {why}", remedy=HOW_TO_KEEP)
         job, spec = self._state.get(keys.job(job_id)), self._state.get(keys.spec(job_id))
-        if spec is not None and spec.noun.artifacts is None:
+        if spec is not None and spec.record.artifacts is None:
             remedy = (
                 "Its spec has no `artifacts`. If its node still keeps its working directory, "
                 f"`jobctl job download {job_id} --folder` gets that."
             )
-        elif job is not None and job.noun.state not in TERMINAL:
+        elif job is not None and job.record.state not in TERMINAL:
             remedy = (
                 "Wait for the job to finish. While it runs on a node, `jobctl job download` gets "
                 "the files that it has written so far."
             )
-        elif job is not None and job.noun.reason == "artifacts":
+        elif job is not None and job.record.reason == "artifacts":
             remedy = (
                 "They could not be collected. While their node keeps them, `jobctl job download "
                 f"{job_id}` gets them, and `jobctl job files {job_id} --folder` lists them."

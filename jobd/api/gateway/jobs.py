@@ -163,8 +163,8 @@ class Jobs:
                     remedy="wait for it to finish, or cancel it first",
                 )
             if latest:
-                return latest_spec(self._state, job_id, job.noun, spec.noun, given_input), txn
-            return spec.noun, txn
+                return latest_spec(self._state, job_id, job.record, spec.record, given_input), txn
+            return spec.record, txn
 
         return await self._once(make, known_as, principal, body_hash, now_ms)
 
@@ -198,7 +198,7 @@ class Jobs:
                 child,
                 call.job,
                 now_ms=now_ms,
-                principal=self.find(parent).noun.principal,
+                principal=self.find(parent).record.principal,
                 body_hash=digest,
                 trace=CURRENT.get() or "",
                 cause=within(self._state, parent),
@@ -273,14 +273,14 @@ class Jobs:
         """
         entry = self._state.get(keys.job(known_as.job_id))
         if entry is not None:
-            check_body(known_as.key, entry.noun.body_hash, body_hash)
+            check_body(known_as.key, entry.record.body_hash, body_hash)
             return Submitted(known_as.job_id, True, known_as.key, entry.revision)
         for use in known_as.uses:
             held = self._state.get(keys.idempotency(use.owner, use.key_hash))
-            if held is not None and held.noun.expires_ms > now_ms:
+            if held is not None and held.record.expires_ms > now_ms:
                 if use.owner != "spec":
-                    check_body(known_as.key, held.noun.body_hash, body_hash)
-                return Submitted(held.noun.made, True, known_as.key, held.revision)
+                    check_body(known_as.key, held.record.body_hash, body_hash)
+                return Submitted(held.record.made, True, known_as.key, held.revision)
         return None
 
     async def cancel(self, job_id: str, reason: str, if_match: int | None) -> int:
@@ -304,7 +304,7 @@ class Jobs:
             return txn if txn is not None else entry.revision
 
         known = self._state.get(keys.job(job_id))
-        if if_match is not None and known is not None and known.noun.tasks > 1:
+        if if_match is not None and known is not None and known.record.tasks > 1:
             await self._writer.catch_up()  # it is about the tasks, too, which no check names
         return await self._writer.write(decide, frees=True)
 
@@ -327,15 +327,15 @@ class Jobs:
             if (entry := self._state.get(keys.job(job_id))) is None:
                 return None  # it was let go, or deleted by another, meanwhile
             check_match(revision_of(self._state, job_id, entry), if_match)
-            if entry.noun.state not in TERMINAL:
+            if entry.record.state not in TERMINAL:
                 raise Conflict(f"job {job_id} has not finished", remedy="cancel it first")
-            if holder := held_by(self._state, entry.noun):
-                if entry.noun.parent:
+            if holder := held_by(self._state, entry.record):
+                if entry.record.parent:
                     raise Conflict(
-                        f"job {entry.noun.parent} still needs the result of its child {job_id}",
+                        f"job {entry.record.parent} still needs the result of its child {job_id}",
                         remedy="wait for that job to finish, or cancel it first",
                     )
-                what = "a step of run" if entry.noun.run else "part of broadcast"
+                what = "a step of run" if entry.record.run else "part of broadcast"
                 raise Conflict(
                     f"job {job_id} is {what} {keys.last(holder)}",
                     remedy="the job is deleted together with its run (`jobctl runs delete`) or "

@@ -106,7 +106,7 @@ class NodeChanges:
 
     def _unrecorded(self) -> Progress | None:
         last, entry = self.status().last, self._state.get(keys.node(self._node))
-        recorded = entry.noun.last_change if entry is not None else None
+        recorded = entry.record.last_change if entry is not None else None
         return None if last is None or (recorded and recorded.id == last.id) else last
 
     async def _record_end(self) -> None:

@@ -52,7 +52,9 @@ def node_view(
 ) -> NodeView:
     """Return the view of the node with this capacity; `waits_for` is why it takes no work yet."""
     entry = view.get(keys.session(capacity.node))
-    session = entry.noun if entry is not None and entry.noun.incarnation == incarnation else None
+    session = (
+        entry.record if entry is not None and entry.record.incarnation == incarnation else None
+    )
     details = condition_details(waits_for, read_only, reported)
     return NodeView(
         **_placed(view, capacity.node, session, capacity),
@@ -95,7 +97,7 @@ def other_view(
     `free` is what it has free now; a heartbeat says what it has in all.
     """
     entry = view.get(keys.session(node))
-    session = entry.noun if entry is not None else None
+    session = entry.record if entry is not None else None
     record = _record(view, node)
     addresses = {"cluster": record.address, "http": record.http}
     if heartbeat is not None:
@@ -135,7 +137,7 @@ def _reachable(addresses: dict[str, str], record: NodeRecord) -> dict[str, str]:
 
 def _record(view: View, node: str) -> NodeRecord:
     entry = view.get(keys.node(node))
-    return entry.noun if entry is not None else NodeRecord("")
+    return entry.record if entry is not None else NodeRecord("")
 
 
 def _placed(

@@ -200,7 +200,7 @@ class PeerReader:
 
         def look() -> None:
             for _, entry in view.scan(keys.attempts_of(job_id)):
-                node = node_of(view, entry.noun)
+                node = node_of(view, entry.record)
                 if node != self._node and node not in tasks:
                     tasks[node] = self._host.beside(self._follow(node, job_id, wake))
 

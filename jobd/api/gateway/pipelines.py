@@ -94,7 +94,7 @@ class Pipelines:
                 definition=digest,
                 steps=len(spec.steps),
                 updated_ms=now_ms,
-                created_ms=now_ms if entry is None else entry.noun.created_ms,
+                created_ms=now_ms if entry is None else entry.record.created_ms,
                 principal=principal,
                 labels=spec.labels,
                 description=spec.description,
@@ -102,8 +102,8 @@ class Pipelines:
             )
             record = with_source(self._state, record, text)
             started = self._with_webhooks(started, spec.name, read.webhooks, principal)
-            is_same = entry is not None and _is_same(entry.noun, record)
-            if entry and is_same and not (timed[1] or started.ops or self._is_orphan(entry.noun)):
+            is_same = entry is not None and _is_same(entry.record, record)
+            if entry and is_same and not (timed[1] or started.ops or self._is_orphan(entry.record)):
                 return entry.revision
             seen = absent(key) if entry is None else at(key, entry.revision)
             checks, puts, events = timed
@@ -137,7 +137,7 @@ class Pipelines:
 
     def _unschedule(self, target: Target) -> schedule.Parts:
         entry = self._state.get(keys.schedule(target.name))
-        if entry is None or entry.noun.target != target:
+        if entry is None or entry.record.target != target:
             return (), (), ()
         return schedule.delete_schedule(self._state, target.name)
 
@@ -161,9 +161,9 @@ class Pipelines:
         )
         if (
             entry is not None
-            and entry.noun.target == record.target
-            and ((entry.noun.events, entry.noun.webhook) == (record.events, record.webhook))
-            and not has_ended(self._state, entry.noun.principal, now_ms)
+            and entry.record.target == record.target
+            and ((entry.record.events, entry.record.webhook) == (record.events, record.webhook))
+            and not has_ended(self._state, entry.record.principal, now_ms)
         ):
             return Change((at(keys.trigger(name), entry.revision),), ())
         return define_trigger(self._state, name, record)
@@ -178,7 +178,7 @@ class Pipelines:
 
     def _untrigger(self, name: str) -> Change:
         entry = self._state.get(keys.trigger(name))
-        if entry is None or _OWN not in entry.noun.spec:
+        if entry is None or _OWN not in entry.record.spec:
             return Change((), ())
         return remove_trigger(self._state, name)
 
@@ -307,7 +307,7 @@ class Pipelines:
 
         def decide() -> Txn | int:
             entry = self._run(run_id)
-            if is_narrow and entry.noun.of_run:
+            if is_narrow and entry.record.of_run:
                 raise Forbidden(
                     f"run {run_id} is a step of another run, so a narrow token can't cancel it",
                     remedy="Cancel the run that you started.",
@@ -324,11 +324,11 @@ class Pipelines:
         def decide() -> Txn | None:
             if (entry := self._state.get(keys.run(run_id))) is None:
                 return None
-            if entry.noun.state not in RUN_TERMINAL:
+            if entry.record.state not in RUN_TERMINAL:
                 raise Conflict(f"run {run_id} has not finished", remedy="cancel it first")
-            if self._state.get(keys.run(entry.noun.of_run)) is not None:
+            if self._state.get(keys.run(entry.record.of_run)) is not None:
                 raise Conflict(
-                    f"run {run_id} is a step of run {entry.noun.of_run}", remedy="delete that run"
+                    f"run {run_id} is a step of run {entry.record.of_run}", remedy="delete that run"
                 )
             if run_id in (reused := in_use(self._state)):
                 raise Conflict(
@@ -346,7 +346,7 @@ class Pipelines:
 
         def decide() -> Txn:
             run = self._run(run_id)
-            plan = dag.plan_of(self._state, run.noun.definition)
+            plan = dag.plan_of(self._state, run.record.definition)
             if plan is not None and step not in plan.graph.nodes:
                 raise NotFound(
                     f"run {run_id} has no step {step!r}",
@@ -363,7 +363,7 @@ class Pipelines:
                 now_ms=self._clock.now_ms(),
             )
             if txn is None:
-                state = entry.noun.state if entry is not None else "not started yet"
+                state = entry.record.state if entry is not None else "not started yet"
                 raise Conflict(
                     f"step {step} of run {run_id} is not waiting for approval: it is {state}",
                     remedy="`jobctl runs get` shows which steps are waiting",
@@ -377,7 +377,7 @@ class Pipelines:
 
         def ended() -> bool:
             entry = self._state.get(keys.run(run_id))
-            return entry is None or entry.noun.state in RUN_TERMINAL
+            return entry is None or entry.record.state in RUN_TERMINAL
 
         await self._wait(run_id, ended, timeout_s)
 

@@ -168,7 +168,7 @@ class Reads:
                 over.set_result(None)
 
         def look() -> None:
-            if (entry := self._state.get(key)) is None or entry.noun.state in states:
+            if (entry := self._state.get(key)) is None or entry.record.state in states:
                 end()
 
         look()

@@ -69,9 +69,9 @@ class Repeats:
         def decide_once() -> Txn | _Replayed:
             now_ms = self.clock.now_ms()
             held = self.state.get(name)
-            if held is not None and held.noun.expires_ms > now_ms:
-                check_body(key, held.noun.body_hash, request.body_hash)
-                return _Replayed(held.revision, held.noun.made)
+            if held is not None and held.record.expires_ms > now_ms:
+                check_body(key, held.record.body_hash, request.body_hash)
+                return _Replayed(held.revision, held.record.made)
             check_room(self.state, owner, key, now_ms)
             txn = decide()
             record = IdempotencyKey(made, request.body_hash, now_ms + ttl_s * 1000)

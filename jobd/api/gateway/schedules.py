@@ -71,7 +71,7 @@ class Schedules:
             if entry is not None and registered_by(self._state, name):
                 return deregister(self._state, name, self._clock.now_ms())
             checks, ops, events = schedule.delete_schedule(self._state, name)
-            if entry is not None and entry.noun.target.kind != "job":
+            if entry is not None and entry.record.target.kind != "job":
                 raise Conflict(
                     f"the schedule {name} belongs to the pipeline {name}",
                     remedy="update the pipeline and leave out its schedule",

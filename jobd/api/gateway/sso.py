@@ -80,7 +80,7 @@ class SingleSignOn:
         """
         state, key = self._state, keys.provider(name)
         old = state.get(key)
-        before = old.noun if old else replace(provider, rules=())
+        before = old.record if old else replace(provider, rules=())
 
         def decide() -> Txn:
             if state.get(key) is None and state.count("provider") >= limits.SSO_PROVIDERS:
@@ -108,7 +108,7 @@ class SingleSignOn:
     def names(self, *, for_people: bool) -> list[str]:
         """Return the names of the providers for people, or of those for CI systems."""
         entries = self._state.scan(keys.PROVIDERS)
-        return [keys.last(key) for key, entry in entries if entry.noun.for_people == for_people]
+        return [keys.last(key) for key, entry in entries if entry.record.for_people == for_people]
 
     def choose(self, name: str, *, for_people: bool) -> Chosen:
         """Return the named or the only provider. Raises NotFound, InvalidInput, Unavailable."""
@@ -127,7 +127,7 @@ class SingleSignOn:
             )
         if error := missing_extra():
             raise error
-        return Chosen(names[0], entry.noun, self._ports(entry.noun.issuer, entry.noun.ca))
+        return Chosen(names[0], entry.record, self._ports(entry.record.issuer, entry.record.ca))
 
     # -- sign-ins
 
@@ -210,7 +210,7 @@ class SingleSignOn:
 
         def decide() -> Txn:
             entry = state.get(keys.provider(name))
-            if entry is None or entry.noun != provider:
+            if entry is None or entry.record != provider:
                 raise Unauthenticated("the provider has just changed", remedy="Sign in again.")
             txn = sign_ins.add(state, token_id, token, key)
             return with_checks(txn, (at(keys.provider(name), entry.revision),))

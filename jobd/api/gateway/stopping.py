@@ -83,5 +83,5 @@ class Stopping:
         return sum(
             node != self._node or not self._own.has_ended_unrecorded(key)
             for key, entry in self._view.scan(keys.ATTEMPTS)
-            if entry.noun.node == node and entry.noun.gpus
+            if entry.record.node == node and entry.record.gpus
         )

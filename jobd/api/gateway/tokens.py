@@ -132,7 +132,7 @@ class Tokens:
             check_match(token.revision if token else 0, if_match)
             return replace(txn, ops=(*txn.ops, (key, None))) if token else txn
         remains = succession.remains(state, token_id, now_ms)
-        if token is None and revoked and revoked.noun.successor and if_match is None:
+        if token is None and revoked and revoked.record.successor and if_match is None:
             check = at(keys.revoked_token(token_id), revoked.revision)
             return Txn((check,), tuple(remains), now_ms=now_ms)
         stored = keys.invite(token_id) if state.get(keys.invite(token_id)) else key

@@ -67,7 +67,7 @@ class TriggerCounts:
 
     def added_to(self, name: str, entry: Entry[TriggerRecord]) -> TriggerRecord:
         """Return a trigger's record with what it doesn't have yet."""
-        record = entry.noun
+        record = entry.record
         count = self._counts.get(name)
         if count is None:
             return record

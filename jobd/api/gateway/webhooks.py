@@ -134,7 +134,7 @@ class Webhooks:
         def unchanged() -> int:
             if self._trigger_of(path) != found:
                 raise _ChangedError(f"the webhook {path} has just been changed")
-            if find_trigger(self._state, name).noun.paused:
+            if find_trigger(self._state, name).record.paused:
                 raise Unavailable(f"the webhook {path} is paused", remedy="Send it again later.")
             return self._state.revision
 
@@ -174,14 +174,14 @@ class Webhooks:
 
     def _starts_work(self, name: str) -> bool:
         entry = self._state.get(keys.trigger(name))
-        return entry is not None and bool(entry.noun.target or pipeline_of(entry.noun))
+        return entry is not None and bool(entry.record.target or pipeline_of(entry.record))
 
     def _trigger_of(self, path: str) -> tuple[str, WebhookSource, Target | None]:
         held = self._state.get(keys.webhook(path))
-        entry = self._state.get(keys.trigger(held.noun)) if held is not None else None
-        if held is None or entry is None or entry.noun.webhook is None:
+        entry = self._state.get(keys.trigger(held.record)) if held is not None else None
+        if held is None or entry is None or entry.record.webhook is None:
             raise NotFound(f"there is no webhook {path}")
-        return held.noun, entry.noun.webhook, entry.noun.target
+        return held.record, entry.record.webhook, entry.record.target
 
     async def _prove(
         self, path: str, webhook: WebhookSource, headers: Mapping[str, str], body: bytes

@@ -37,14 +37,14 @@ async def find_job(call: Call[Any, Any], job_id: str) -> Job | None:
     entry = call.gateway.view.get(keys.job(job_id))
     if entry is None and is_id(job_id) and (past := await call.gateway.past.find(job_id)):
         entry = past.get(keys.job(job_id))
-    return entry.noun if entry is not None else None
+    return entry.record if entry is not None else None
 
 
 async def own_call(call: Call[Any, Any]) -> str:
     """Like `own_job`, but a step doesn't count. Raises NotFound, Forbidden."""
     await own_job(call)
     entry = call.gateway.view.get(keys.job(call.path("id")))
-    if entry is not None and entry.noun.run:
+    if entry is not None and entry.record.run:
         raise forbidden(call.gateway.view, call.principal, "the scope run")
     return OWN
 
@@ -73,6 +73,6 @@ def _checked(call: Call[Any, Any], caller: str, shown: str) -> str:
 
 async def _caller_of(call: Call[Any, Any], run_id: str) -> str:
     if (entry := call.gateway.view.get(keys.run(run_id))) is not None:
-        return entry.noun.caller
+        return entry.record.caller
     past = await call.gateway.past.find_run(run_id) if is_id(run_id) else None
     return past.run.caller if past is not None else ""

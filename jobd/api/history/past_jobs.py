@@ -76,7 +76,7 @@ async def merged_jobs(
         if job_id in hidden:
             return None
         entry = gateway.view.get(keys.job(job_id))
-        if entry is None or (asked.states and entry.noun.state not in asked.states):
+        if entry is None or (asked.states and entry.record.state not in asked.states):
             return None  # it has changed since the scan
         return job_view(gateway.view, job_id, entry)
 
@@ -85,7 +85,7 @@ async def merged_jobs(
         start,
         asked.limit,
         in_store=lambda before: (
-            job_rank(asked.order, i, e.noun) async for i, e in present(before)
+            job_rank(asked.order, i, e.record) async for i, e in present(before)
         ),
         in_history=in_history,
         from_store=from_store,

@@ -62,7 +62,7 @@ async def merged_runs(
 
     def from_store(run_id: str) -> RunView | None:
         entry = gateway.view.get(keys.run(run_id))
-        if entry is None or (asked.states and entry.noun.state not in asked.states):
+        if entry is None or (asked.states and entry.record.state not in asked.states):
             return None  # it has changed since the scan
         return run_view(gateway.view, run_id, entry)
 
@@ -71,7 +71,7 @@ async def merged_runs(
         start,
         asked.limit,
         in_store=lambda before: (
-            run_rank(asked.order, i, e.noun) async for i, e in present(before)
+            run_rank(asked.order, i, e.record) async for i, e in present(before)
         ),
         in_history=in_history,
         from_store=from_store,

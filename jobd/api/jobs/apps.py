@@ -36,7 +36,7 @@ class AppBody(Functions, frozen=True, forbid_unknown_fields=True):
 
 
 def _view(call: Call[Any, Any], name: str, entry: Entry[App]) -> AppView:
-    view, app, now_ms = call.gateway.view, entry.noun, call.clock()
+    view, app, now_ms = call.gateway.view, entry.record, call.clock()
     functions = code_of(view, app).functions
     return AppView(
         name=name,

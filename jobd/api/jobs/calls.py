@@ -106,13 +106,13 @@ async def list_calls(call: Call[CallList, None]) -> Reply:
     await view_of(call.gateway, job_id)
     first = read_number(query) or query.first
     if query.wait is not None and (entry := view.get(keys.call(job_id, first))) is not None:
-        await call.gateway.wait_job(entry.noun.job, "terminal", wait_seconds(query.wait))
+        await call.gateway.wait_job(entry.record.job, "terminal", wait_seconds(query.wait))
     items: list[CallView] = []
     size = 0
     while (entry := view.get(keys.call(job_id, number := first + len(items)))) is not None:
         if len(items) == query.limit or size >= limits.CONTENT_BYTES:
             return Reply(CallPage(items, make_cursor(str(number), query)))
-        items.append(_view(view, job_id, number, entry.noun, call.clock(), outputs=query.outputs))
+        items.append(_view(view, job_id, number, entry.record, call.clock(), outputs=query.outputs))
         size += len(items[-1].output_json or "")
     return Reply(CallPage(items, None))
 
@@ -120,7 +120,7 @@ async def list_calls(call: Call[CallList, None]) -> Reply:
 def _find(view: View, job_id: str, number: int) -> CallRecord:
     if (entry := view.get(keys.call(job_id, number))) is None:
         raise NotFound(f"job {job_id} has been deleted")
-    return entry.noun
+    return entry.record
 
 
 def _view(
@@ -141,7 +141,7 @@ def _view(
             output_json=call.outcome if outputs else None,
         )
     if not call.job:
-        parent = find_job(view, job_id).noun
+        parent = find_job(view, job_id).record
         if parent.state in TERMINAL:
             state = "cancelled" if parent.awaits == number else "succeeded"
         else:
@@ -149,10 +149,10 @@ def _view(
         return replace(shown, state=state, wake_at=stamp(call.wake_ms))
     if (child := view.get(keys.job(call.job))) is None:
         return shown
-    if child.noun.tasks == 1 and (output := output_of(view, call.job, 0)) is not None:
+    if child.record.tasks == 1 and (output := output_of(view, call.job, 0)) is not None:
         text = text_of_output(view, call.job, 0, output) if outputs else None
         shown = replace(shown, output_bytes=output.size_bytes, output_json=text and text.decode())
-    return replace(shown, state=child.noun.state)
+    return replace(shown, state=child.record.state)
 
 
 ROUTES: Final = (

@@ -22,7 +22,7 @@ _IMPORTS_ALL: Final = re.compile(r"\b(?:export|import) ?\*")
 async def code_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
     """Return the warnings for a spec that is about to be saved, if its code is new."""
     stored, own = gateway.view.get(keys.template(spec.name)), spec.backend
-    if spec.type not in ("js", "python") or (stored and stored.noun.backend == own):
+    if spec.type not in ("js", "python") or (stored and stored.record.backend == own):
         return []
     code, name, wrong = own.get("code"), own.get("module") or f"{spec.name}.js", ""
     if code is None and spec.type == "python":

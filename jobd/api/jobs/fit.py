@@ -62,7 +62,7 @@ def _lock_warnings(view: View, spec: JobSpec) -> list[Problem]:
     if not spec.environment.get(PYLOCK):
         return []
     nodes = view.scan(keys.NODES)
-    older = sorted(entry.noun.name for _, entry in nodes if entry.noun.level < _PYLOCK_SCHEMA)
+    older = sorted(entry.record.name for _, entry in nodes if entry.record.level < _PYLOCK_SCHEMA)
     text = (
         "these nodes may install other builds or more packages than uv.lock names, until you "
         f"upgrade them: {', '.join(older)}"

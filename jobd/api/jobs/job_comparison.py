@@ -123,11 +123,11 @@ async def _with_metrics(
 
 def _is_only_item(view: View, row: ComparedJob) -> bool:
     entry = view.get(keys.job(row.id))
-    return entry is not None and entry.noun.labels.get(RANGE) == f"{row.item}-{row.item}"
+    return entry is not None and entry.record.labels.get(RANGE) == f"{row.item}-{row.item}"
 
 
 def _rows(view: View, job_id: str, warnings: set[str]) -> Iterator[ComparedJob]:
-    job, spec = find_job(view, job_id).noun, with_shared_code(view, spec_of(view, job_id))
+    job, spec = find_job(view, job_id).record, with_shared_code(view, spec_of(view, job_id))
     labels = {k: v for k, v in spec.labels.items() if k not in (RANGE, REPEATS, TOTAL)}
     written = written_job(replace(spec, labels=labels)) | origin_values(spec.origin)
     parameters = parameters_of(written)

@@ -43,7 +43,7 @@ async def _erase_from_store(gateway: Gateway, job_id: str, if_match: int | None)
             raise
         await files.delete(job_id)  # they have outlived the job's history
         return
-    lookup = lookup_of(spec_of(view, job_id), find_job(view, job_id).noun)
+    lookup = lookup_of(spec_of(view, job_id), find_job(view, job_id).record)
     if view is gateway.view:
         await gateway.jobs.delete(job_id, if_match)
     elif if_match not in (None, EXISTS, view.revision):

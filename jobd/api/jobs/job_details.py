@@ -64,7 +64,7 @@ async def list_attempts(call: Call[ListQuery, None]) -> Reply:
     entry = find_job(view, job_id)
     limit, after = call.query.limit, read_number(call.query)
     items: list[AttemptView] = []
-    for attempt in attempts_of(view, job_id, entry.noun, after):
+    for attempt in attempts_of(view, job_id, entry.record, after):
         if len(items) >= limit and attempt.task != items[-1].task:
             return Reply(AttemptPage(items, make_cursor(str(attempt.task), call.query)))
         items.append(attempt)
@@ -116,7 +116,7 @@ async def _waiting_for_state(gateway: Gateway, job_id: str) -> list[dict[str, An
     """The nodes that are fetching the job's saved state."""
     view, reasons = gateway.view, []
     attempts = view.scan(keys.attempts_of(job_id))
-    for node in sorted({entry.noun.node for key, entry in attempts if awaited_by(view, key)}):
+    for node in sorted({entry.record.node for key, entry in attempts if awaited_by(view, key)}):
         text = f"node {name_of(view, node)} is fetching the job's saved state"
         with suppress(JobdError):
             got = await gateway.job_folders.ask(node, FindMoves(job_id), addresses.MOVES)

@@ -83,7 +83,7 @@ async def list_results(call: Call[ListQuery, None]) -> Reply:
 def _record_view(
     view: View, job_id: str, now_ms: int, task: str, entry: Entry[ArtifactRecord]
 ) -> ResultView:
-    record = entry.noun
+    record = entry.record
     result = result_of(view, keys.artifacts(job_id, int(task)), record, Reuses(), now_ms)
     kept_ms = min(result.kept_until_ms, now_ms + limits.DURATION_MS)
     return ResultView(

@@ -77,8 +77,8 @@ async def matching_jobs(
         for before, entry in chunk:
             if before < oldest:
                 return
-            is_recent = entry.revision >= finished_from or entry.noun.state not in TERMINAL
-            if is_recent and wanted(before, entry.noun):
+            is_recent = entry.revision >= finished_from or entry.record.state not in TERMINAL
+            if is_recent and wanted(before, entry.record):
                 yield before, entry
         if len(chunk) < SCAN_CHUNK:
             return

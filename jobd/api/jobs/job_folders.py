@@ -190,7 +190,7 @@ async def _folder(call: Call[Any, Any], view: View, is_open: bool) -> Source:
     job_id, query, n = call.path("id"), call.query, call.query.attempt
     node = node_of_attempt(view, job_id, query.task, n) if is_open else None
     is_running = view.get(keys.attempt(job_id, query.task, n)) is not None
-    custody = custody_of(view, directory_of(job_id, find_job(view, job_id).noun))
+    custody = custody_of(view, directory_of(job_id, find_job(view, job_id).record))
     may_have_moved = custody.elsewhere or node not in call.gateway.job_folders.staying()
     if node is None or is_running or may_have_moved:
         found, away = await _find(call, view, query.task)
@@ -226,7 +226,7 @@ def _checkpoint(call: Call[Any, Any], recorded: View) -> Source:
     if query.attempt not in (0, n):
         raise NotFound(f"the checkpoint is that of attempt {n}", remedy="Repeat the download.")
     attempt = keys.attempt(job_id, query.task, n)
-    directory = directory_of(job_id, find_job(recorded, job_id).noun)
+    directory = directory_of(job_id, find_job(recorded, job_id).record)
     return Source(node, Selection(attempt, query.path or (".",), checkpoint=directory))
 
 
@@ -256,7 +256,7 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
                 "A job in a pool leaves its folder only if it is resumable (--resumable), or "
                 "after an unmatched pattern."
             )
-    elif find_job(view, job_id).noun.state not in TERMINAL:
+    elif find_job(view, job_id).record.state not in TERMINAL:
         remedy = (
             "Wait for the job to end, or read a running task with "
             "`jobctl job download --folder --task N`."

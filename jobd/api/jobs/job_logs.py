@@ -332,7 +332,7 @@ class LogTail:
     def _is_final(self) -> bool:
         """A task that was never made is over when its job is, or when the job is gone."""
         entry = self._view.get(keys.job(self._job_id))
-        return entry is None or entry.noun.state in TERMINAL
+        return entry is None or entry.record.state in TERMINAL
 
 
 def _packed(records: list[LogRecord]) -> Iterator[LogRecord]:

@@ -150,7 +150,7 @@ async def with_progress(gateway: Gateway, jobs: Sequence[_Job]) -> list[_Job]:
     changed = {job.id: job for job in singles}
     for job in (job for job in running if job.tasks > 1):
         tasks = gateway.view.scan(keys.tasks_of(job.id))
-        if done := sum(task.noun.state in TERMINAL for _, task in tasks):
+        if done := sum(task.record.state in TERMINAL for _, task in tasks):
             changed[job.id] = replace(job, progress=JobProgress(done, job.tasks, None, "tasks"))
         await asyncio.sleep(0)  # many large fan-outs would hold the loop
     return [changed.get(job.id, job) for job in jobs]

@@ -95,7 +95,7 @@ async def _count_store(
     tally, by, view = Tally(), call.query.by, call.gateway.view
     unrecorded = matching_jobs(call.gateway, filters, call.clock(), finished_from=reached)
     async for job_id, entry in unrecorded:
-        job = entry.noun
+        job = entry.record
         key = (node_of_job(view, job_id, job) or "") if by == "node" else getattr(job, by)
         tally.add(key, job.submitted_ms // step_ms * step_ms, job_id, job)
     return tally

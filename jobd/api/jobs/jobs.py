@@ -168,10 +168,10 @@ async def _stated_cause(call: Call[SubmitQuery, bytes]) -> Cause | None:
     if name and old_id:
         raise Conflict("a job can't have both `trigger` and `retry_of`", remedy="leave one out")
     if old_id:
-        return retried(old_id, find_job(await view_of(call.gateway, old_id), old_id).noun.cause)
+        return retried(old_id, find_job(await view_of(call.gateway, old_id), old_id).record.cause)
     if not name:
         return None
-    record = find_trigger(call.gateway.view, name).noun
+    record = find_trigger(call.gateway.view, name).record
     if record.serve or record.target != Target("job", name) or (record.is_manual and record.paused):
         raise Conflict(f"the trigger {name} has no job that can run by itself")
     return Cause("request", keys.trigger(name))
@@ -267,8 +267,8 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
     if call.query.output and detail.tasks == 1 and (output := output_of(view, job_id, 0)):
         with suppress(UnicodeDecodeError):  # the output's own route returns any bytes
             detail = replace(detail, output_json=output.json.decode() if output.json else None)
-    if (spec := view.get(keys.spec(job_id))) and spec.noun.app_call:
-        has_bytes = b'"contentEncoding":"base64"' in msgspec.json.encode(spec.noun.output_schema)
+    if (spec := view.get(keys.spec(job_id))) and spec.record.app_call:
+        has_bytes = b'"contentEncoding":"base64"' in msgspec.json.encode(spec.record.output_schema)
         retry = call.gateway.job_index.retried_by(job_id)
         detail = replace(detail, retried_by=retry, output_has_bytes=has_bytes)
     if not call.query.output and is_outdated(view, job_id):

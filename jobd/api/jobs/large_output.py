@@ -32,8 +32,8 @@ async def large_output(
     Pieces begin at the `offset`, whereas a path has the whole file.
     """
     output = view.get(keys.output(job_id, task))
-    lookup = lookup_of(spec_of(view, job_id), find_job(view, job_id).noun)
-    digest = output.noun.digest if output is not None else None
+    lookup = lookup_of(spec_of(view, job_id), find_job(view, job_id).record)
+    digest = output.record.digest if output is not None else None
     if lookup is None or not lookup.origin:
         progress = progress_of(view, job_id, task)
         node = node_of_attempt(view, job_id, task, progress.n) if progress is not None else None

@@ -17,8 +17,8 @@ from jobd.api.view_builders.jobs import node_of_attempt
 def notices_during(view: View, job_id: str, task: int, attempt: int) -> Iterator[str]:
     """Yield the notices about a running attempt."""
     entry = view.get(keys.job(job_id))
-    if entry is not None and entry.noun.unused_gpu == UnusedGpu(task, attempt, is_long=True):
-        yield f"warning: {unused_gpu_warning(view, job_id, entry.noun)}"
+    if entry is not None and entry.record.unused_gpu == UnusedGpu(task, attempt, is_long=True):
+        yield f"warning: {unused_gpu_warning(view, job_id, entry.record)}"
 
 
 def notices_after(view: View, job_id: str, task: int, attempt: int) -> Iterator[str]:

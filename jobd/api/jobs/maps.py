@@ -59,9 +59,9 @@ async def _jobs_of(gateway: Gateway, map_id: str, now_ms: int) -> list[BriefJob]
     # The store comes first, so that a job which moves to the history meanwhile is found there.
     labeled = with_label(JobList(), MAP, [map_id])
     jobs = {
-        job_id: _brief(job_id, entry.noun)
+        job_id: _brief(job_id, entry.record)
         async for job_id, entry in matching_jobs(gateway, labeled, now_ms)
-        if map_of(entry.noun) == map_id
+        if map_of(entry.record) == map_id
     }
     after, count = "", 0
     while count <= limits.MAP_VIEW_JOBS:
@@ -114,7 +114,7 @@ class Folding:
         """Yield the list's jobs in the store below an id, the newest first."""
         matching = matching_jobs(self._gateway, self._query, self._now_ms, before)
         async for batch in _growing_batches(matching):
-            maps = _maps_of((job_id, entry.noun) for job_id, entry in batch)
+            maps = _maps_of((job_id, entry.record) for job_id, entry in batch)
             later = await self._later_in_store(maps)
             later |= await self._later_in_history({i: m for i, m in maps.items() if i not in later})
             for job_id, entry in batch:
@@ -130,7 +130,7 @@ class Folding:
             return set()
         query = with_label(self._query, MAP, set(maps.values()))
         jobs = matching_jobs(self._gateway, query, self._now_ms)
-        return _later(maps, {map_of(entry.noun): job_id async for job_id, entry in jobs})
+        return _later(maps, {map_of(entry.record): job_id async for job_id, entry in jobs})
 
     async def _later_in_history(self, maps: dict[str, str]) -> set[str]:
         if maps and self._asks_history and self._gateway.cluster.evicted_below():

@@ -36,7 +36,7 @@ async def list_modules(call: Call[ListQuery, None]) -> Reply:
     """List stored JavaScript modules."""
 
     def shown(name: str, entry: Entry[Module]) -> ModuleView:
-        module = entry.noun
+        module = entry.record
         return ModuleView(
             name=name,
             revision=entry.revision,

@@ -63,7 +63,7 @@ async def get_outcome(call: Call[OutcomeQuery, None]) -> Reply | Pieces:
 async def outcome_of(gateway: Gateway, job_id: str) -> Reply | Pieces:
     """Return the outcome of a job. Raises NotFound."""
     view = await view_of(gateway, job_id)
-    job = find_job(view, job_id).noun
+    job = find_job(view, job_id).record
     known = CallOutcome(job_id, job.state, gateway.job_index.retried_by(job_id))
     if job.state not in TERMINAL:
         return Reply(known, status=202)

@@ -75,7 +75,7 @@ async def get_queue(call: Call[QueueQuery, None]) -> Reply:
 
 def _awaits_turn(view: View, job_id: str, standing: Standing) -> bool:
     if standing == "waiting":
-        return is_queued(find_job(view, job_id).noun)
+        return is_queued(find_job(view, job_id).record)
     return standing == "queued"
 
 

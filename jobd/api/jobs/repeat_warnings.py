@@ -80,14 +80,14 @@ def _latest_warnings(view: View, old: Work, new_id: str) -> Iterator[Place]:
     new, template = view.get(keys.spec(new_id)), template_of(view, old.job)
     if new is None or template is None:
         return
-    own, given = template.noun.input, whole(view, new.noun).input
+    own, given = template.record.input, whole(view, new.record).input
     for key, value in own.items() if isinstance(own, dict) and isinstance(given, dict) else ():
         if given.get(key) != value:
             text = (
                 f"the input {key} is {shown(given.get(key))}, not the definition's {shown(value)}"
             )
             yield Place("$.input", 0, 0, text)
-    before, after = written_job(old.spec), written_job(new.noun)
+    before, after = written_job(old.spec), written_job(new.record)
     if others := [key for key in _OF_ONE_RUN if before.get(key) != after.get(key)]:
         text = f"the new job has the definition's {' and '.join(others)}, not the old job's"
         yield Place("$", 0, 0, text)

@@ -20,7 +20,7 @@ def replacement_warnings(view: View, spec: JobSpec, noun: str) -> list[Place]:
     """Return the warnings for a spec that is about to define a schedule or a trigger."""
     if (stored := view.get(keys.template(spec.name))) is None:
         return []
-    before, now = _work(stored.noun), _work(spec)
+    before, now = _work(stored.record), _work(spec)
     texts = []
     if changed := " and ".join(part for part in now if now[part] != before[part]):
         texts.append(
@@ -28,8 +28,8 @@ def replacement_warnings(view: View, spec: JobSpec, noun: str) -> list[Place]:
             "only once, leave out its trigger"
         )
     schedule = view.get(keys.schedule(spec.name))
-    trigger = Trigger(recurrence=schedule.noun.recurrence if schedule else None)
-    if dropped := _settings(replace(stored.noun, trigger=trigger)) - _settings(spec):
+    trigger = Trigger(recurrence=schedule.record.recurrence if schedule else None)
+    if dropped := _settings(replace(stored.record, trigger=trigger)) - _settings(spec):
         texts.append(f"and removed its {', '.join(sorted(dropped))}; to keep a setting, repeat it")
     head = f"this spec replaced the {noun} {spec.name}"
     return [Place("$.name", 0, 0, f"{head}, {text}") for text in texts]

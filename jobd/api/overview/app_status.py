@@ -53,14 +53,14 @@ async def _open_calls(call: Call[Any, None]) -> AsyncIterator[tuple[str, str, En
         if number % SCAN_CHUNK == 0:
             await asyncio.sleep(0)
         job_id, entry = keys.last(key), view.get(key)
-        if entry is None or not (job := entry.noun).caller:
+        if entry is None or not (job := entry.record).caller:
             continue
         is_settled = (
             job.state not in _FAILED or job.parent or part_of(job) or index.retried_by(job_id)
         )
         if job.state in TERMINAL and is_settled:
             continue
-        called = (spec := view.get(keys.spec(job_id))) and spec.noun.app_call
+        called = (spec := view.get(keys.spec(job_id))) and spec.record.app_call
         if called and called.app == call.path("name"):
             function = called.function
             if call.query.function in (None, function):
@@ -70,7 +70,7 @@ async def _open_calls(call: Call[Any, None]) -> AsyncIterator[tuple[str, str, En
 def _functions(call: Call[Any, None], *, has_calls: bool) -> list[str]:
     """Return the current functions that a request is about. Raises NotFound."""
     view, app, wanted = call.gateway.view, call.path("name"), call.query.function
-    functions = code_of(view, find_app(view, app).noun).functions
+    functions = code_of(view, find_app(view, app).record).functions
     if wanted is None:
         return [name for name, each in functions.items() if not each.private]
     if wanted not in functions and not has_calls:
@@ -91,9 +91,9 @@ async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
     failed: dict[str, str] = {}
     for name, job_id, entry in calls:
         status = functions.setdefault(name, FunctionStatus(name=name))
-        if entry.noun.state in _FAILED:
+        if entry.record.state in _FAILED:
             status.failed, failed[name] = status.failed + 1, job_id
-        elif entry.noun.state == "running":
+        elif entry.record.state == "running":
             status.running += 1
         else:
             status.waiting += 1
@@ -106,7 +106,7 @@ async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
     for name, status in functions.items():
         status.first_waiting, status.last_failed = shown(waiting.get(name)), shown(failed.get(name))
     names = list(owned(view, app))
-    deployers = {each.principal for each in find_app(view, app).noun.versions}
+    deployers = {each.principal for each in find_app(view, app).record.versions}
     return Reply(
         AppStatus(
             functions=[functions[name] for name in sorted(functions)],
@@ -116,7 +116,7 @@ async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
                 view_of(view, n, stored) for n in names if (stored := view.get(keys.schedule(n)))
             ],
             deployers={
-                id_: token.noun.name for id_ in deployers if (token := view.get(keys.token(id_)))
+                id_: token.record.name for id_ in deployers if (token := view.get(keys.token(id_)))
             },
         )
     )
@@ -125,7 +125,7 @@ async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
 async def retry_app_calls(call: Call[RetryCallsQuery, None]) -> Reply:
     """Retry all failed calls of an app that haven't been retried, on its current version."""
     await catch_up_of_request().by(call.gateway.barrier)  # another node may have retried some
-    failed = [id_ async for _, id_, entry in _open_calls(call) if entry.noun.state in _FAILED]
+    failed = [id_ async for _, id_, entry in _open_calls(call) if entry.record.state in _FAILED]
     _functions(call, has_calls=bool(failed))
     retries, errors = list[str](), list[JobdError]()
 

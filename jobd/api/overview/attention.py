@@ -88,28 +88,28 @@ async def _read_jobs(gateway: Gateway, failures: PastFailures, now_ms: int, from
     failed = await live.newest_jobs(gateway, _FAILED, now_ms)
     async for key, job in _paced(failed):
         if spec := view.get(keys.spec(keys.last(key))):
-            failures.add_failure(key, job, spec.noun)
+            failures.add_failure(key, job, spec.record)
     repairs = gateway.job_index.repairs()[-limits.ATTENTION_JOBS :]
     succeeded: list[tuple[str, Job]] = [
-        (key, entry.noun) for key in repairs if (entry := view.get(key))
+        (key, entry.record) for key in repairs if (entry := view.get(key))
     ]
     if failures.job_names:
         namesakes = JobList(state=["succeeded"], name=list(failures.job_names))
         succeeded += await live.newest_jobs(gateway, namesakes, now_ms)
     async for key, job in _paced(succeeded):
         if spec := view.get(keys.spec(keys.last(key))):
-            failures.add_success(key, job, spec.noun)
+            failures.add_success(key, job, spec.record)
     return len(failed) < limits.ATTENTION_JOBS or failed[-1][1].since_ms <= from_ms
 
 
 async def _read_runs(gateway: Gateway, failures: PastFailures) -> AsyncIterator[Item]:
     """Read the finished runs, and yield those that need approval."""
     async for key, entry in _paced(walk(gateway.view, keys.RUNS)):
-        if entry.noun.state == "failed":
-            failures.add_failure(key, entry.noun)
-        elif entry.noun.state in RUN_SUCCEEDED:
-            failures.add_success(key, entry.noun)
-        elif entry.noun.state == "running" and (item := live.of_run(gateway.view, key, entry)):
+        if entry.record.state == "failed":
+            failures.add_failure(key, entry.record)
+        elif entry.record.state in RUN_SUCCEEDED:
+            failures.add_success(key, entry.record)
+        elif entry.record.state == "running" and (item := live.of_run(gateway.view, key, entry)):
             yield item
 
 
@@ -117,8 +117,8 @@ async def _read_health(gateway: Gateway, failures: PastFailures) -> AsyncIterato
     """Read the recorded failures, and yield the problems that last."""
     async for key, entry in _paced(walk(gateway.view, keys.HEALTH)):
         subject = key.removeprefix(keys.HEALTH)
-        failures.add_recorded(subject, entry.noun)
-        if item := standing_problem(gateway.view, subject, entry.noun):
+        failures.add_recorded(subject, entry.record)
+        if item := standing_problem(gateway.view, subject, entry.record):
             yield item
 
 
@@ -144,7 +144,7 @@ async def _read_history(gateway: Gateway, failures: PastFailures, from_ms: int) 
 
 async def _of_hooks(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
     for key, entry in walk(gateway.view, keys.HOOKS):
-        if item := failing_delivery(gateway.view, key, entry.noun, from_ms):
+        if item := failing_delivery(gateway.view, key, entry.record, from_ms):
             yield item
         await asyncio.sleep(0)  # a hook may have many deliveries
 

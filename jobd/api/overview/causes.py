@@ -67,7 +67,7 @@ async def _look(gateway: Gateway, key: str) -> _Found:
         )
     entry = (await view_of(gateway, id_)).get(keys.job(id_))
     assert entry is not None, "the view has it"
-    job = entry.noun
+    job = entry.record
     link = _link("job", id_, job, job.name, job.submitted_ms)
     return await _behind(gateway, link, (job.run, job.step), job.cause, job.principal)
 

@@ -38,7 +38,7 @@ async def newest_jobs(gateway: Gateway, query: JobList, now_ms: int) -> list[tup
     found: list[tuple[str, Job]] = []
     async with aclosing(matching_jobs(gateway, query, now_ms)) as jobs:
         async for job_id, entry in jobs:
-            found.append((keys.job(job_id), entry.noun))
+            found.append((keys.job(job_id), entry.record))
             if len(found) == limits.ATTENTION_JOBS:
                 break
     return found
@@ -50,7 +50,7 @@ def of_nodes(gateway: Gateway) -> Iterator[Item]:
         key, session = keys.node(member.id), gateway.view.get(keys.session(member.id))
         if member.state == "lost" and session:
             yield Item(
-                key, member.name, "lost", f"this {member.role} is offline", session.noun.since_ms
+                key, member.name, "lost", f"this {member.role} is offline", session.record.since_ms
             )
         elif member.state == "up" and not member.alive:
             yield Item(key, member.name, "silent", level="warning")
@@ -72,7 +72,9 @@ def of_run(view: View, key: str, entry: Entry[Run]) -> Item | None:
         return None
     gates = (f"{e.step}: {e.description}" if e.description else e.step for e in run.gates)
     detail = "; ".join(filter(None, (*gates, run.inputs_summary)))
-    return Item(key, run.pipeline, "needs approval", detail, entry.noun.created_ms, "approval", key)
+    return Item(
+        key, run.pipeline, "needs approval", detail, entry.record.created_ms, "approval", key
+    )
 
 
 async def of_topics(gateway: Gateway) -> AsyncIterator[Item]:
@@ -88,7 +90,7 @@ async def of_topics(gateway: Gateway) -> AsyncIterator[Item]:
                 keys.topic(name), name, ", ".join(facts), level="error" if is_bad else "warning"
             )
     for key, entry in walk(gateway.view, keys.TRIGGERS) if topics else ():
-        if source := entry.noun.stream:
+        if source := entry.record.stream:
             paused = [
                 e.cursor.paused for e in consumers_of(gateway.view, source) if e.cursor.paused
             ]
@@ -109,7 +111,7 @@ async def _dead_letters(gateway: Gateway, source: StreamSource, letters: TopicVi
     topic = gateway.view.get(keys.topic(source.dead_letters))
     if letters is None or topic is None or not letters.records:
         return 0
-    standings = await gateway.groups.standings(topic.noun, [source.group])
+    standings = await gateway.groups.standings(topic.record, [source.group])
     lags = [each[source.group].lag if source.group in each else None for each in standings]
     return sum(lag.records for lag in lags if lag) if all(lags) else letters.records
 

@@ -56,7 +56,7 @@ async def get_job_source(call: Call[JobSourceQuery, None]) -> Reply:
     entry = view.get(keys.spec(call.path("id")))
     assert entry is not None, "a job has its spec"
     resumed = resumed_spec(view, call.path("id")) if call.query.resume else None
-    spec = with_shared_code(view, resumed or entry.noun)
+    spec = with_shared_code(view, resumed or entry.record)
     if spec.source:
         return Reply(Source(spec.source, entry.revision))
     spec = whole(view, replace(spec, module_digest=""))
@@ -72,11 +72,11 @@ async def get_schedule_source(call: Call[ReadQuery, None]) -> Reply:
     """Return the spec of a schedule's jobs, with its trigger, as text."""
     view, name = call.gateway.view, call.path("name")
     entry, template = entry_of(view, name), view.get(keys.template(name))
-    if template is None or entry.noun.target.kind != "job":
+    if template is None or entry.record.target.kind != "job":
         raise NotFound(
             f"the schedule {name} is part of a pipeline", remedy=f"Read /pipelines/{name}/source."
         )
-    spec = replace(template.noun, trigger=Trigger(recurrence=entry.noun.recurrence))
+    spec = replace(template.record, trigger=Trigger(recurrence=entry.record.recurrence))
     return Reply(Source(spec.source or await _yaml(written_job(spec)), entry.revision))
 
 
@@ -86,9 +86,9 @@ async def get_trigger_source(call: Call[TriggerSourceQuery, None]) -> Reply:
     entry, template = view.get(keys.trigger(name)), view.get(keys.template(name))
     if entry is None or template is None:
         raise NotFound(f"there is no trigger {name} that starts jobs")
-    spec = replace(template.noun, source="")
+    spec = replace(template.record, source="")
     if call.query.with_trigger:
-        spec = replace(template.noun, trigger=Trigger.of(entry.noun))
+        spec = replace(template.record, trigger=Trigger.of(entry.record))
     return Reply(Source(spec.source or await _yaml(written_job(spec)), entry.revision))
 
 
@@ -96,7 +96,7 @@ async def get_pipeline_source(call: Call[ReadQuery, None]) -> Reply:
     """Return the spec of a pipeline as text."""
     view, name = call.gateway.view, call.path("name")
     entry = find_pipeline(view, name)
-    source = entry.noun.source or await _yaml(pipeline_detail(view, name, entry).spec)
+    source = entry.record.source or await _yaml(pipeline_detail(view, name, entry).spec)
     return Reply(Source(source, entry.revision))
 
 

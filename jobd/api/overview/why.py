@@ -40,7 +40,7 @@ async def why_job(call: Call[ReadQuery, None]) -> Reply:
     """Return the chain of causes that led to a job, and the outcome of its attempts."""
     job_id, gateway = call.path("id"), call.gateway
     view = await view_of(gateway, job_id)
-    job = find_job(view, job_id).noun
+    job = find_job(view, job_id).record
     shown = _attempts(view, job_id, job)
     lines = await asyncio.gather(*(_last_line(gateway, job_id, each) for each in shown))
     story = JobStory(
@@ -79,7 +79,7 @@ def _attempts(view: View, job_id: str, job: Job) -> list[AttemptView]:
     if job.tasks == 1:
         return list(attempts_of(view, job_id, job, 0))
     tasks = view.scan(keys.tasks_of(job_id))
-    found = nsmallest(SHOWN, ((e.noun.state in _GOOD, int(keys.last(key))) for key, e in tasks))
+    found = nsmallest(SHOWN, ((e.record.state in _GOOD, int(keys.last(key))) for key, e in tasks))
     last = [last_attempt_of(view, job_id, index) for _, index in found]
     return [attempt for attempt in last if attempt is not None]
 
@@ -99,7 +99,7 @@ async def _last_line_of_job(gateway: Gateway, job_id: str) -> _Line:
         view: View = await view_of(gateway, job_id)
     except JobdError as error:
         return _Line(unread=error.message)
-    job = find_job(view, job_id).noun
+    job = find_job(view, job_id).record
     attempts = _attempts(view, job_id, job)
     last = attempts[:1] if job.tasks > 1 else attempts[-1:]
     return await _last_line(gateway, job_id, last[0]) if last else _NOTHING

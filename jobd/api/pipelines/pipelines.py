@@ -212,7 +212,7 @@ async def _unshared_key(view: View, spec: PipelineSpec) -> list[Place]:
     """Return a warning about the first pipeline with which a concurrency key only looks shared."""
     has_key = spec.concurrency is not None and spec.concurrency.key
     for _, entry in list(view.scan(keys.PIPELINES)) if has_key else ():
-        other = dag.plan_of(view, entry.noun.definition)
+        other = dag.plan_of(view, entry.record.definition)
         if other is not None and (message := sharing_warning(spec, other.spec)):
             return [Place("$.concurrency.key", 0, 0, message)]
         await asyncio.sleep(0)  # decoding all definitions at once would block the node
@@ -221,9 +221,9 @@ async def _unshared_key(view: View, spec: PipelineSpec) -> list[Place]:
 
 def _risks(view: View, read: ReadPipeline) -> list[Place]:
     """Return warnings about risky templates, if a narrow token can start the pipeline."""
-    grants = [grant for _, entry in view.scan(keys.token("")) for grant in entry.noun.only]
+    grants = [grant for _, entry in view.scan(keys.token("")) for grant in entry.record.only]
     for _, provider in view.scan(keys.PROVIDERS):
-        grants += [grant for rule in provider.noun.rules for grant in rule.only]
+        grants += [grant for rule in provider.record.rules for grant in rule.only]
     if read.spec.name not in narrow.reached_from(view, granted(grants, "pipeline")):
         return []
     risks = list(risky_templates(read.spec))

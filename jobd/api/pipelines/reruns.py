@@ -74,7 +74,7 @@ async def rerun(call: Call[ChangeQuery, RerunBody]) -> Reply:
     lost = repeated_for_artifacts(view, new_id)
     unused = [] if call.body.resume else steps_with_checkpoints(view, run_id)
     new = view.get(keys.run(new_id))
-    outdated = new is not None and is_outdated(view, new.noun)
+    outdated = new is not None and is_outdated(view, new.record)
     return once(written, RunBegun(new_id, written.key, lost, unused, outdated), headers=location)
 
 
@@ -102,7 +102,7 @@ async def plan_rerun(call: Call[RerunQuery, None]) -> Reply:
 async def _current_commits(gateway: Gateway, run_id: str) -> dict[str, str]:
     """Resolve the Git refs that a run has fetched again, so that unchanged steps can be kept."""
     run = gateway.view.get(keys.run(run_id))
-    refs = commits_of_run(gateway.view, run.noun) if run else {}
+    refs = commits_of_run(gateway.view, run.record) if run else {}
     return await gateway.resolve_refs(refs) if refs and gateway.resolve_refs else {}
 
 

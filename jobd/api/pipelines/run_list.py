@@ -71,7 +71,7 @@ async def _matching(
     while True:
         chunk = list(islice(gateway.pipelines.newest_runs(before), SCAN_CHUNK))
         for before, entry in chunk:
-            if _is_wanted(query, asked, before, entry.noun):
+            if _is_wanted(query, asked, before, entry.record):
                 yield before, entry
         if len(chunk) < SCAN_CHUNK:
             return

@@ -45,7 +45,7 @@ async def any_app(call: Call[Any, Any]) -> str:
 def grants_of(view: View, principal: Principal) -> tuple[str, ...]:
     """Return the grants of a principal's token."""
     entry = view.get(keys.token(principal.token_id))
-    return entry.noun.only if entry is not None else ()
+    return entry.record.only if entry is not None else ()
 
 
 async def check_grant(subject: Subject, call: Call[Any, Any]) -> None:

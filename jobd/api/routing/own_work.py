@@ -34,7 +34,7 @@ async def _own_job(call: Call[Any, Any]) -> str:
     entry = call.gateway.view.get(keys.job(job_id))
     if entry is None and is_id(job_id) and (past := await call.gateway.past.find(job_id)):
         entry = past.get(keys.job(job_id))
-    if entry is None or not (job_id == caller or is_child(entry.noun, caller)):
+    if entry is None or not (job_id == caller or is_child(entry.record, caller)):
         raise NotFound(
             f"there is no job {job_id!r}", remedy="An isolated job sees only its own children."
         )

@@ -101,16 +101,18 @@ def authenticate(view: View, authorization: str | None, now_ms: int) -> Principa
         if holder := find_holder(view, token_id, secret, now_ms):
             return Principal(holder.token_id, holder.scopes).as_job(holder.attempt)
         return _of_session(view, token_id, secret, now_ms)
-    return Principal(token_id, entry.noun.scopes) if entry.noun.accepts(secret, now_ms) else None
+    return (
+        Principal(token_id, entry.record.scopes) if entry.record.accepts(secret, now_ms) else None
+    )
 
 
 def _of_session(view: View, login_id: str, secret: str, now_ms: int) -> Principal | None:
     entry = find_login(view, login_id, secret, now_ms)
-    if entry is None or entry.noun.is_link:
+    if entry is None or entry.record.is_link:
         return None
-    parent = view.get(keys.token(entry.noun.parent))
+    parent = view.get(keys.token(entry.record.parent))
     assert parent is not None, "a live session has its token"
-    return Principal(entry.noun.parent, parent.noun.scopes, login_id)
+    return Principal(entry.record.parent, parent.record.scopes, login_id)
 
 
 async def authenticated(
@@ -134,10 +136,10 @@ def ended_sign_in(view: View, authorization: str | None) -> Unauthenticated | No
     """Return the error for a rejected token, if it is the genuine token of a sign-in."""
     token_id, secret = _token_of(authorization) or ("", "")
     entry = view.get(keys.token(token_id))
-    if entry is None or entry.noun.identity is None or not entry.noun.accepts(secret, now_ms=0):
+    if entry is None or entry.record.identity is None or not entry.record.accepts(secret, now_ms=0):
         return None
     return Unauthenticated(
-        f"the sign-in of {entry.noun.name} has expired, or its rule was removed",
+        f"the sign-in of {entry.record.name} has expired, or its rule was removed",
         remedy="Run `jobctl login --sso` to sign in again.",
     )
 
@@ -148,7 +150,7 @@ def may_be_new(view: View, authorization: str | None) -> bool:
     if shown is None or view.get(keys.token(shown[0])) is not None:
         return False
     login = view.get(keys.login(shown[0]))
-    return login is None or login.noun.is_link
+    return login is None or login.record.is_link
 
 
 def _token_of(authorization: str | None) -> tuple[str, str] | None:
@@ -164,8 +166,8 @@ def is_valid(view: View, principal: Principal, now_ms: int) -> bool:
         return False
     if principal.session:
         login = view.get(keys.login(principal.session))
-        return login is not None and is_live(view, login.noun, now_ms)
+        return login is not None and is_live(view, login.record, now_ms)
     if principal.attempt and standing(view, principal.token_id):
         return not has_ended(view, principal.token_id, now_ms)
     entry = view.get(keys.token(principal.token_id))
-    return entry is not None and not entry.noun.has_expired(now_ms)
+    return entry is not None and not entry.record.has_expired(now_ms)

@@ -63,5 +63,5 @@ async def submitter_of(call: Call[Any, Any]) -> Cause | None:
         cause = within(call.gateway.view, job_id)
     entry = call.gateway.view.get(keys.job(job_id)) if cause is not None else None
     if entry is not None and "traceparent" not in call.headers:
-        CURRENT.set(job_span(job_id, entry.noun.trace).traceparent)
+        CURRENT.set(job_span(job_id, entry.record.trace).traceparent)
     return cause

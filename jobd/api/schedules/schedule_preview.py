@@ -60,9 +60,9 @@ async def list_upcoming(call: Call[UpcomingQuery, None]) -> Reply:
     until_ms = _moment_or_ahead("until", query.until, now_ms)
     since_ms = _moment_or_ahead("since", query.since, now_ms) or 0
     schedules: dict[str, Schedule] = {
-        keys.last(key): entry.noun
+        keys.last(key): entry.record
         for key, entry in call.gateway.view.scan(keys.SCHEDULES)
-        if entry.noun.next_ms and not entry.noun.paused
+        if entry.record.next_ms and not entry.record.paused
     }
     # A schedule's fires are only worked out once its next time is at the top.
     heads: list[tuple[int, str, Fires | None]] = [
@@ -103,7 +103,7 @@ def _moment_or_ahead(name: str, text: str | None, now_ms: int) -> int | None:
 async def preview_schedule(call: Call[PreviewQuery, None]) -> Reply:
     """Return the times at which a schedule will run next."""
     name, query = call.path("name"), call.query
-    schedule = entry_of(call.gateway.view, name).noun
+    schedule = entry_of(call.gateway.view, name).record
     after_ms = max(0, moment_or_ago("after", query.after, call.clock()) or call.clock())
     if query.around_dst:
         found = around_changes(schedule.recurrence, name, after_ms, query.count)

@@ -24,12 +24,12 @@ def view_of(view: View, name: str, entry: Entry[Schedule]) -> ScheduleView:
 
 def detail_of(view: View, name: str, entry: Entry[Schedule], now_ms: int) -> ScheduleDetail:
     """Return a schedule by itself."""
-    schedule = entry.noun
+    schedule = entry.record
     template = view.get(keys.template(name)) if schedule.target.kind == "job" else None
     return ScheduleDetail(
         **_fields(view, name, entry),
         recurrence=normal_form(schedule.recurrence),
-        spec=normal_form(template.noun) if template is not None else None,
+        spec=normal_form(template.record) if template is not None else None,
         recent=[_fire(view, name, fire) for fire in reversed(schedule.recent)],
         backfills=[
             BackfillView(
@@ -48,7 +48,7 @@ def detail_of(view: View, name: str, entry: Entry[Schedule], now_ms: int) -> Sch
 
 
 def _fields(view: View, name: str, entry: Entry[Schedule]) -> dict[str, Any]:
-    schedule = entry.noun
+    schedule = entry.record
     recurrence, next_ms = schedule.recurrence, 0 if schedule.paused else schedule.next_ms
     state = "paused" if schedule.paused else "active" if next_ms else "finished"
     misses_ms = [fire.at_ms for fire in schedule.recent if fire.outcome != "fired"]

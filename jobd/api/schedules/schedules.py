@@ -117,7 +117,7 @@ async def resume_schedule(call: Call[ChangeQuery, None]) -> Reply:
 
 async def fire_schedule(call: Call[ChangeQuery, FireBody]) -> Reply:
     """Run a schedule's job now, regardless of its scheduled times."""
-    call.body.check_target(entry_of(call.gateway.view, call.path("name")).noun.target)
+    call.body.check_target(entry_of(call.gateway.view, call.path("name")).record.target)
     written, made = await call.gateway.schedules.fire(
         call.path("name"),
         call.body.input,
@@ -130,7 +130,7 @@ async def fire_schedule(call: Call[ChangeQuery, FireBody]) -> Reply:
 
 async def backfill_schedule(call: Call[ChangeQuery, BackfillBody]) -> Reply:
     """Run a schedule once for each of its scheduled times in a past range."""
-    zone = entry_of(call.gateway.view, call.path("name")).noun.recurrence.timezone
+    zone = entry_of(call.gateway.view, call.path("name")).record.recurrence.timezone
     first, _ = _span("from", call.body.from_, zone)
     begins, ends = _span("to", call.body.to, zone)
     last = max(begins, min(ends, call.clock()))  # today counts as far as it has passed
@@ -149,7 +149,7 @@ async def backfill_schedule(call: Call[ChangeQuery, BackfillBody]) -> Reply:
 async def _check_range(call: Call[Any, Any], first_ms: int, last_ms: int) -> None:
     """Refuse a range with too many times; counting them takes a while. Raises InvalidInput."""
     name = call.path("name")
-    recurrence = entry_of(call.gateway.view, name).noun.recurrence
+    recurrence = entry_of(call.gateway.view, name).record.recurrence
     for found, nominal_ms in enumerate(nominal_times(recurrence, name, first_ms - 1), 1):
         if nominal_ms > last_ms:
             return

@@ -36,7 +36,7 @@ def group_view(view: View, name: str, group: Group, standings: Sequence[Standing
         name=name,
         topic=group.topic,
         kind=group.kind,
-        state="paused" if entry is not None and entry.noun.paused else _state(group, standings),
+        state="paused" if entry is not None and entry.record.paused else _state(group, standings),
         generation=group.generation,
         member_count=len(group.members),
         lag_records=lag.records if lag else None,

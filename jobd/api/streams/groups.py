@@ -87,7 +87,7 @@ class Commit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 async def list_groups(call: Call[ListQuery, None]) -> Reply:
     """List a topic's consumer groups and their lag."""
     topic = find_topic(call.gateway.view, call.path("topic"))
-    page, cursor = page_of(call, keys.group(topic.id, ""), lambda name, entry: (name, entry.noun))
+    page, cursor = page_of(call, keys.group(topic.id, ""), lambda name, entry: (name, entry.record))
     standings = await call.gateway.groups.standings(topic, [name for name, _ in page])
     items = [
         group_view(call.gateway.view, name, group, [each[name] for each in standings])
@@ -172,7 +172,7 @@ def _assignment(call: Call[Any, Any]) -> Reply:
     found = find_group(view, *_names(call))
     member = find_member(found, _member_id(call))
     shares = [
-        Share(number, found.cursor(view, number).noun.offset, since)
+        Share(number, found.cursor(view, number).record.offset, since)
         for number, since in member.reads.items()
     ]
     return Reply(Assignment(member.generation, shares, member.gives_up, found.topic.id))

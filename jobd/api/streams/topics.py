@@ -167,7 +167,7 @@ def _questions(topic: Topic) -> list[Describe]:
 
 
 def _grants(view: View, topic: Topic) -> list[Grant]:
-    return [entry.noun for _, entry in view.scan(keys.partition(topic.id))]
+    return [entry.record for _, entry in view.scan(keys.partition(topic.id))]
 
 
 def _settings_of(view: View, name: str) -> TopicSettings:
@@ -178,7 +178,7 @@ def _settings_of(view: View, name: str) -> TopicSettings:
 
 
 def _settings(name: str, entry: Entry[Topic]) -> TopicSettings:
-    topic = entry.noun
+    topic = entry.record
     return TopicSettings(
         name=name,
         id=topic.id,

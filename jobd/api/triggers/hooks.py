@@ -56,7 +56,7 @@ async def get_hook(call: Call[ReadQuery, None]) -> Reply:
     """Return a hook and its spec."""
     view, name = call.gateway.view, name_of(call.path("name"))
     entry = _hook(view, name)
-    hook = entry.noun
+    hook = entry.record
     found = placed_warnings(hook_warnings(hook.spec))
     warnings = await with_pipeline_warnings(view, found, hook.target, hook.events)
     detail = HookDetail(**_fields(view, name, entry), spec=hook.spec, warnings=warnings)
@@ -109,7 +109,7 @@ async def list_deliveries(call: Call[ListQuery, None]) -> Reply:
     view, name = call.gateway.view, name_of(call.path("name"))
     _hook(view, name)
     page = page_of(
-        call, keys.deliveries_of(name), lambda key, entry: _delivery(key, entry.noun), root=""
+        call, keys.deliveries_of(name), lambda key, entry: _delivery(key, entry.record), root=""
     )
     return Reply(DeliveryPage(*page))
 
@@ -140,9 +140,9 @@ def _hook(view: View, name: str) -> Entry[HookRecord]:
 
 
 def _fields(view: View, name: str, entry: Entry[HookRecord]) -> dict[str, Any]:
-    record = entry.noun
+    record = entry.record
     sends, target = record.sends, record.target
-    deliveries = [each.noun for _, each in view.scan(keys.deliveries_of(name))]
+    deliveries = [each.record for _, each in view.scan(keys.deliveries_of(name))]
     return {
         "name": name,
         "event": shown(record.events),

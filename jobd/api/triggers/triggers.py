@@ -70,13 +70,15 @@ async def get_trigger(call: Call[ReadQuery, None]) -> Reply:
     """Return a trigger."""
     view, name = call.gateway.view, name_of(call.path("name"))
     entry = find_trigger(view, name)
-    found = source_warnings(entry.noun.events or entry.noun.webhook)
+    found = source_warnings(entry.record.events or entry.record.webhook)
     detail = TriggerDetail(
         **_fields(call.gateway, name, entry),
-        spec=_spec(view, entry.noun),
+        spec=_spec(view, entry.record),
         registered_by=registered_by(view, name),
         finished=is_finished(view, name, call.clock()),
-        warnings=await with_pipeline_warnings(view, found, entry.noun.target, entry.noun.events),
+        warnings=await with_pipeline_warnings(
+            view, found, entry.record.target, entry.record.events
+        ),
     )
     return Reply(detail, etag=entry.revision)
 
@@ -135,7 +137,7 @@ async def resume_trigger(call: Call[ChangeQuery, None]) -> Reply:
 async def fire_trigger(call: Call[ChangeQuery, FireBody]) -> Reply:
     """Start a saved job, or the job or pipeline of another trigger, now and with your token."""
     name = name_of(call.path("name"))
-    record = find_trigger(call.gateway.view, name).noun
+    record = find_trigger(call.gateway.view, name).record
     call.body.check_target(record.target)
     written, made = await call.gateway.hooks.fire(
         name,
@@ -241,7 +243,7 @@ def _spec(view: View, record: TriggerRecord) -> dict[str, Any] | None:
         template = view.get(keys.template(record.target.name))
         if template is None:
             return None
-        return normal_form(msgspec.structs.replace(template.noun, trigger=Trigger.of(record)))
+        return normal_form(msgspec.structs.replace(template.record, trigger=Trigger.of(record)))
     return record.spec if record.spec.keys() & {"event", "webhook"} else None
 
 

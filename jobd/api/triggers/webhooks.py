@@ -118,12 +118,12 @@ async def _ended(gateway: Gateway, done: Taken, wait_s: float) -> dict[str, Any]
     except NotFound:
         return {}
     entry = view.get(keys.job(done.made))
-    if entry is None or entry.noun.state not in _TERMINAL:
+    if entry is None or entry.record.state not in _TERMINAL:
         return {}
     output = output_of(view, done.made, 0)
     value = await _json(gateway, view, done.made, output) if output is not None else None
-    job, spec = entry.noun, view.get(keys.spec(done.made))
-    return _outcome(job, value, sentence_of(view, done.made, job, spec.noun) if spec else "")
+    job, spec = entry.record, view.get(keys.spec(done.made))
+    return _outcome(job, value, sentence_of(view, done.made, job, spec.record) if spec else "")
 
 
 async def _json(gateway: Gateway, view: View, job_id: str, output: Output) -> msgspec.Raw | None:
@@ -142,9 +142,9 @@ async def _run_ended(gateway: Gateway, done: Taken, wait_s: float) -> dict[str, 
     """Wait for the end of a run; {} while it has not come."""
     await gateway.pipelines.wait(done.made, wait_s)
     entry = gateway.view.get(keys.run(done.made))
-    if entry is None or entry.noun.state not in RUN_TERMINAL:
+    if entry is None or entry.record.state not in RUN_TERMINAL:
         return {}
-    run = whole_run(gateway.view, entry.noun)
+    run = whole_run(gateway.view, entry.record)
     return _outcome(run, run.outputs, run.detail or run.reason)
 
 

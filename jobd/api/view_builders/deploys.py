@@ -37,7 +37,7 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
     """Return an app's latest deploy, or None if it has none. `rooms` are the live nodes."""
     if (entry := view.get(keys.deploy(app))) is None:
         return None
-    deploy = entry.noun
+    deploy = entry.record
     version = version_view(deploy.version)
     if deploy.state not in ("storing", "done"):
         version = replace(version, checked=False)
@@ -60,6 +60,6 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
 def _is_waiting(view: View, deploy: Deploy) -> bool:
     """Return whether only late checks are left, and none of them runs."""
     jobs = (view.get(keys.job(each.job)) for each in deploy.checks if each.job)
-    is_running = any(job and job.noun.state != "pending" for job in jobs)
+    is_running = any(job and job.record.state != "pending" for job in jobs)
     is_late = deploy.may_wait and {each.is_late for each in deploy.checks} == {True}
     return is_late and not is_running

@@ -39,7 +39,7 @@ def _item_view(item: DiskItem, view: View | None) -> DiskItemView:
     used_at, user = stamp_or_none(item.used_ms), item.kept_for or None
     is_of_job = item.kind in ("artifacts", "checkpoint", "folder")
     job = view.get(keys.job(item.name)) if view is not None and is_of_job else None
-    job_name = display_name(job.noun) if job else None
+    job_name = display_name(job.record) if job else None
     return DiskItemView(
         item.kind, item.name, item.size_bytes, used_at, item.is_spare, user, job_name
     )

@@ -14,7 +14,7 @@ def health_view(view: View, key: str) -> WorkHealth | None:
     entry = view.get(keys.health(subject_of(view, key)))
     if entry is None:
         return None
-    health, problem, last = entry.noun, entry.noun.problem, entry.noun.last
+    health, problem, last = entry.record, entry.record.problem, entry.record.last
     return WorkHealth(
         state=problem.state if problem else "healthy",
         problem=problem.detail if problem else None,
@@ -39,9 +39,9 @@ def health_view(view: View, key: str) -> WorkHealth | None:
 def state_of_started(view: View, key: str, started: str) -> str | None:
     """Return the state of a job or run that a schedule started, even after its eviction."""
     if job := view.get(keys.job(started)):
-        return job.noun.state
+        return job.record.state
     if run := view.get(keys.run(started)):
-        return run.noun.state
+        return run.record.state
     health = view.get(keys.health(subject_of(view, key)))
-    recent = health.noun.recent if health else ()
+    recent = health.record.recent if health else ()
     return next((each.state for each in recent if keys.last(each.work) == started), None)

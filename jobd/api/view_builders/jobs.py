@@ -66,12 +66,12 @@ def job_view(view: View, job_id: str, entry: Entry[Job]) -> JobView:
 
 def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = True) -> JobDetail:
     """Return a job with its details."""
-    job = entry.noun
+    job = entry.record
     spec = view.get(keys.spec(job_id))
     members = view.scan(keys.tasks_of(job_id)) if job.tasks > 1 else ()
-    states = [task.noun.state for _, task in members]
+    states = [task.record.state for _, task in members]
     shown = _fields(view, job_id, entry) | {"revision": revision_of(view, job_id, entry)}
-    ports = spec.noun.backend.get("ports", ()) if spec is not None else ()
+    ports = spec.record.backend.get("ports", ()) if spec is not None else ()
     node = view.get(keys.node(shown["node"])) if ports and job.state == "running" else None
     kept = {} if isinstance(view, PastJob) else saved(view, job_id)
     if not isinstance(view, PastJob) and (earlier := where_earlier(view, job_id, job)):
@@ -79,7 +79,7 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
     with_files = _with_leftovers(view, job_id, job)
     return JobDetail(
         **shown,
-        spec=_shown_spec(whole(view, spec.noun)) if spec is not None and has_spec else {},
+        spec=_shown_spec(whole(view, spec.record)) if spec is not None and has_spec else {},
         checkpoints=[CheckpointView(where, list(tasks)) for where, tasks in kept.items()],
         resumed_by=resumed_by(view, job_id, job) or None,
         left_files=[
@@ -87,10 +87,10 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
         ],
         file_warnings=[text for work in with_files for text in _file_warnings(work)],
         commits=job.commits or {},
-        **(_copies(view, job_id, job, spec.noun) if spec and spec.noun.checkpoint else {}),
+        **(_copies(view, job_id, job, spec.record) if spec and spec.record.checkpoint else {}),
         task_states=dict(Counter(states)) if states else {},
         failed_task=_failed_task(states) if job.state in ("failed", "expired") else None,
-        addresses=addresses_of(ports, node.noun) if node is not None else [],
+        addresses=addresses_of(ports, node.record) if node is not None else [],
     )
 
 
@@ -150,7 +150,7 @@ def _failed_task(states: list[JobState]) -> int | None:
 
 def revision_of(view: View, job_id: str, entry: Entry[Job]) -> int:
     """Return the revision of a job as it is shown: of its record and, of a fan-out, its tasks."""
-    members = view.scan(keys.tasks_of(job_id)) if entry.noun.tasks > 1 else ()
+    members = view.scan(keys.tasks_of(job_id)) if entry.record.tasks > 1 else ()
     return max([entry.revision, *(task.revision for _, task in members)])
 
 
@@ -160,17 +160,17 @@ def progress_of(view: View, job_id: str, task: int) -> Job | Task | None:
     None while there is none: the job is gone, or it has no such task, or has not made it yet.
     """
     entry = view.get(keys.job(job_id))
-    if entry is not None and (entry.noun.tasks > 1 or task != 0):
+    if entry is not None and (entry.record.tasks > 1 or task != 0):
         member = view.get(keys.task(job_id, task))
-        return member.noun if member is not None else None
-    return entry.noun if entry is not None else None
+        return member.record if member is not None else None
+    return entry.record if entry is not None else None
 
 
 def node_of_attempt(view: View, job_id: str, task: int, n: int) -> str | None:
     """Return the node where an attempt ran or runs, None when that is not known any more."""
     entry = view.get(keys.attempt(job_id, task, n))
     if entry is not None:
-        return node_of(view, entry.noun)
+        return node_of(view, entry.record)
     progress = progress_of(view, job_id, task)
     ended = progress.last if progress is not None else ()
     return next((summary.node for summary in ended if summary.n == n), None)
@@ -210,7 +210,7 @@ def find_job(view: View, job_id: str) -> Entry[Job]:
 
 def job_with_task(view: View, job_id: str, task: int) -> Job:
     """Return a job that has this task. Raises NotFound."""
-    job = find_job(view, job_id).noun
+    job = find_job(view, job_id).record
     if task >= job.tasks:
         raise NotFound(f"job {job_id} has no task {task}: it has {job.tasks}, numbered from 0")
     return job
@@ -220,7 +220,7 @@ def output_files_of(view: View, job_id: str) -> list[ArtifactView]:
     """Return a job's outputs that are stored as files, because they were large or rejected."""
     found = []
     for key, entry in view.scan(keys.outputs_of(job_id)):
-        output = entry.noun
+        output = entry.record
         if output.digest is not None:
             found.append(
                 ArtifactView(
@@ -239,12 +239,12 @@ def _progresses(view: View, job_id: str, job: Job, after: int) -> Iterator[tuple
         return
     before = keys.task(job_id, after - 1) if after else ""
     for key, entry in view.scan(keys.tasks_of(job_id), before):
-        task = entry.noun
+        task = entry.record
         yield int(keys.last(key)), task
 
 
 def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
-    job = entry.noun
+    job = entry.record
     last = job.last[-1] if job.last else None
     ended, spec = job.state in TERMINAL, view.get(keys.spec(job_id))
     warnings = (
@@ -256,7 +256,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
         "id": job_id,
         "name": job.name,
         "display_name": display_name(job),
-        "sentence": sentence_of(view, job_id, job, spec.noun) if spec is not None else job.state,
+        "sentence": sentence_of(view, job_id, job, spec.record) if spec is not None else job.state,
         "type": job.type,
         "state": job.state,
         "reason": job.reason,
@@ -284,11 +284,11 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
         "run": job.run or None,
         "step": job.step or None,
         "broadcast": job.cause.id if job.cause and job.cause.kind == "broadcast" else None,
-        "batch": _batch_view(spec.noun.batch) if spec is not None and spec.noun.batch else None,
+        "batch": _batch_view(spec.record.batch) if spec is not None and spec.record.batch else None,
         "revision": entry.revision,
-        "command": _command(spec.noun) if spec is not None else "",
-        "pool": spec.noun.placement.pool if spec is not None else None,
-        "origin": origin_view(spec.noun.origin) if spec is not None else None,
+        "command": _command(spec.record) if spec is not None else "",
+        "pool": spec.record.placement.pool if spec is not None else None,
+        "origin": origin_view(spec.record.origin) if spec is not None else None,
     }
 
 
@@ -337,7 +337,7 @@ def node_of_job(view: View, job_id: str, job: Job) -> str | None:
     if job.state == "running":
         entry = view.get(keys.attempt(job_id, 0, job.n))
         if entry is not None:
-            return node_of(view, entry.noun)
+            return node_of(view, entry.record)
     return job.last[-1].node if job.last else None
 
 
@@ -360,7 +360,7 @@ def _ended(task: int, summary: Summary) -> AttemptView:
 
 
 def _open(view: View, task: int, n: int, entry: Entry[Attempt]) -> AttemptView:
-    attempt = entry.noun
+    attempt = entry.record
     return AttemptView(
         task=task,
         attempt=n,
@@ -382,7 +382,7 @@ _fields_of = cache(msgspec.structs.fields)  # which evaluates every annotation
 
 
 def normal_form(struct: msgspec.Struct) -> dict[str, Any]:
-    """Return a noun as an object of the fields that were set; it is stored as an array."""
+    """Return a record as an object of the fields that were set; it is stored as an array."""
     shown = {}
     for field in _fields_of(type(struct)):
         value = getattr(struct, field.name)

@@ -30,7 +30,7 @@ _Kept = tuple[KeptKind, Iterable[str], int, bool]  # nodes, the date, and whethe
 
 def with_kept(view: View, job: JobDetail, now_ms: int) -> JobDetail:
     """Add the dates and deletions to a job that has had files or is kept. `view` is the store's."""
-    if deletions := [entry.noun for _, entry in view.scan(keys.deletion(job.id))]:
+    if deletions := [entry.record for _, entry in view.scan(keys.deletion(job.id))]:
         gone = [
             DeletedView(e.kind, stamp(e.at_ms), e.reason, why_deleted(view, job.id, e.kind))
             for e in deletions
@@ -58,9 +58,9 @@ def _date(until_ms: int) -> str | None:
 
 def _artifacts(view: View, job_id: str, now_ms: int) -> Iterator[_Kept]:
     if records := list(islice(view.scan(keys.artifacts_of(job_id)), _TASKS)):
-        results = (result_of(view, key, entry.noun, Reuses(), now_ms) for key, entry in records)
+        results = (result_of(view, key, entry.record, Reuses(), now_ms) for key, entry in records)
         first = min(results, key=lambda each: each.until_ms)
-        nodes = [node for _, entry in records for node in holders_of(view, entry.noun.set)]
+        nodes = [node for _, entry in records for node in holders_of(view, entry.record.set)]
         yield "artifacts", nodes, first.until_ms, first.is_costly and first.dated_by == "default"
 
 

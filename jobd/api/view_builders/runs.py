@@ -57,13 +57,13 @@ def pipeline_view(view: View, name: str, entry: Entry[Pipeline]) -> PipelineView
 
 def pipeline_detail(view: View, name: str, entry: Entry[Pipeline]) -> PipelineDetail:
     """Return a pipeline with its spec."""
-    plan = dag.plan_of(view, entry.noun.definition)
+    plan = dag.plan_of(view, entry.record.definition)
     assert plan is not None, "a pipeline keeps its definition"
     return PipelineDetail(**_pipeline(view, name, entry), spec=written_form(plan.spec))
 
 
 def _pipeline(view: View, name: str, entry: Entry[Pipeline]) -> dict[str, Any]:
-    record = entry.noun
+    record = entry.record
     return {
         "name": name,
         "revision": entry.revision,
@@ -81,9 +81,9 @@ def _pipeline(view: View, name: str, entry: Entry[Pipeline]) -> dict[str, Any]:
 
 def run_view(view: View, run_id: str, entry: Entry[Run]) -> RunView:
     """Return a run as it is listed."""
-    steps = _states(view, run_id, entry.noun)
-    gates = _waiting_gates(view, run_id, entry.noun) if "waiting" in steps else []
-    return RunView(**_run(view, run_id, entry.noun, entry.revision, steps), gates=gates)
+    steps = _states(view, run_id, entry.record)
+    gates = _waiting_gates(view, run_id, entry.record) if "waiting" in steps else []
+    return RunView(**_run(view, run_id, entry.record, entry.revision, steps), gates=gates)
 
 
 def ended_run_view(view: View, summary: RunSummary) -> RunView:
@@ -115,7 +115,7 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
 
 def _waiting_gates(view: View, run_id: str, run: Run) -> list[WaitingGate]:
     steps = view.scan(keys.steps_of(run_id))
-    names = (keys.step_parts(key)[1] for key, entry in steps if entry.noun.needs_approval)
+    names = (keys.step_parts(key)[1] for key, entry in steps if entry.record.needs_approval)
     return [
         WaitingGate(name, _shortened(_description(view, run, name), _TEXT_CHARS))
         for name in islice(names, _LISTED_GATES)
@@ -162,7 +162,7 @@ def _with_texts(view: View, run: Run, step: StepView) -> StepView:
     return msgspec.structs.replace(
         step,
         description=_description(view, run, step.name),
-        answered_by_name=token.noun.name if token is not None else "",
+        answered_by_name=token.record.name if token is not None else "",
     )
 
 
@@ -192,7 +192,7 @@ def _states(view: View, run_id: str, run: Run) -> dict[str, int]:
     states: Counter[str] = Counter()
     for key, entry in view.scan(keys.steps_of(run_id)):
         if keys.step_parts(key)[2] is None:
-            states[entry.noun.state] += 1
+            states[entry.record.state] += 1
     plan = dag.plan_of(view, run.definition)
     left = len(plan.graph.nodes) - states.total() if plan is not None else 0
     if left:

@@ -70,7 +70,7 @@ class Identities:
         """
         directory = self._directory
         session = self._view.get(keys.session(directory.node_id))
-        has_opened = session and session.noun.incarnation >= directory.starts[-1].incarnation
+        has_opened = session and session.record.incarnation >= directory.starts[-1].incarnation
         if isinstance(error, DataDirectory) and node in self._group.epoch.nodes and not has_opened:
             reason = f"node {self._name(node)} rejected this node: {error.message}"
             try:
@@ -112,8 +112,8 @@ class Identities:
         return seen and Seen(seen.start, max(seen.logged, self._group.logged_by(node)))
 
     def _name(self, node: str) -> str:
-        record = self._view.get(keys.node(node))
-        return record.noun.name if record is not None else node
+        entry = self._view.get(keys.node(node))
+        return entry.record.name if entry is not None else node
 
     # -- the file
 

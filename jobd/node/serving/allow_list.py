@@ -63,12 +63,12 @@ class AllowList:
         if self._view is not None:
             now_ms = self._clock.now_ms()
             for _, entry in self._view.scan(keys.JOIN_TOKENS):
-                if entry.noun.key and now_ms < entry.noun.expires_ms:
-                    roles[entry.noun.key] = "joiner"
+                if entry.record.key and now_ms < entry.record.expires_ms:
+                    roles[entry.record.key] = "joiner"
             for _, client in self._view.scan(keys.client_key("")):
-                roles[client.noun.key] = "client"
+                roles[client.record.key] = "client"
             for _, node in self._view.scan(keys.NODES):
-                roles[node.noun.key] = "node"
+                roles[node.record.key] = "node"
         if self._epoch is not None:
             roles.update((member.key, "node") for member in self._epoch().members)
         try:

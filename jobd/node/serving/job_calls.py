@@ -140,7 +140,7 @@ class JobCalls(LoopActor):
         job_id, _, _ = keys.attempt_parts(call.attempt)
         job = self._view.get(keys.job(job_id))
         assert job is not None, "an attempt has its job"
-        caller = self._principal(job.noun.principal, call.attempt)
+        caller = self._principal(job.record.principal, call.attempt)
         if call.operation not in _OPERATIONS:
             yield self._fail(
                 which, "NotFound", f"JavaScript jobs can't use the operation {call.operation}"
@@ -191,7 +191,7 @@ class JobCalls(LoopActor):
         jobs = self._jobs.get(token_id, set())
         if len(jobs) >= limits.SCRIPT_JOBS:
             entries = {job_id: self._view.get(keys.job(job_id)) for job_id in jobs}
-            jobs &= {id_ for id_, at in entries.items() if at and at.noun.state not in TERMINAL}
+            jobs &= {id_ for id_, at in entries.items() if at and at.record.state not in TERMINAL}
         return len(jobs) < limits.SCRIPT_JOBS
 
     # -- answers
@@ -233,7 +233,7 @@ class JobCalls(LoopActor):
         if receipt is None:
             return None
         is_event = self._open[which].operation == "emit_event"
-        made = _Made(event_id(receipt.revision, 0) if is_event else receipt.noun.made)
+        made = _Made(event_id(receipt.revision, 0) if is_event else receipt.record.made)
         return self._pass_on(which, ApiReply(200, {}, msgspec.json.encode(made)))
 
     def _pass_on(self, which: _Which, reply: ApiReply) -> Effect:
@@ -243,7 +243,7 @@ class JobCalls(LoopActor):
             job_id, _, _ = keys.attempt_parts(call.attempt)
             job = self._view.get(keys.job(job_id))
             if made.id and job is not None:
-                self._jobs.setdefault(job.noun.principal, set()).add(made.id)
+                self._jobs.setdefault(job.record.principal, set()).add(made.id)
         value = msgspec.json.encode({"etag": reply.headers.get("ETag"), "value": _json_of(reply)})
         if len(value) > ANSWER_BYTES:
             return self._fail(

@@ -45,13 +45,13 @@ class JobTraces:
         entry = self._state.get(key) if keys.is_under(key, keys.JOBS) else None
         if entry is None:
             return  # evicted since
-        job = entry.noun
+        job = entry.record
         job_id, index = keys.last(key), int(event.data.get("task", 0))
         context = job_span(job_id, job.trace)
         is_task = event.type.startswith("jobd:task:")
         task = self._state.get(keys.task(job_id, index)) if is_task else entry
         if task is not None:
-            yield from _attempts(event, context, job_id, index, task.noun)
+            yield from _attempts(event, context, job_id, index, task.record)
         if not is_task and job.state in TERMINAL:
             yield _job(job_id, job, context)
 

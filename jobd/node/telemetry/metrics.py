@@ -86,10 +86,10 @@ class NodeMetrics:
             return
         key = event.subject
         entry = self._state.get(key) if keys.is_under(key, keys.JOBS) else None
-        kind = entry.noun.type if entry is not None else "unknown"
+        kind = entry.record.type if entry is not None else "unknown"
         self._of_type(counter, kind).inc()
-        if counter is not self._scheduled and entry is not None and entry.noun.started_ms:
-            took_ms = entry.noun.since_ms - entry.noun.started_ms
+        if counter is not self._scheduled and entry is not None and entry.record.started_ms:
+            took_ms = entry.record.since_ms - entry.record.started_ms
             self._of_type(self._duration, kind).observe(took_ms)
             self._of_type(self._seconds, kind).observe(took_ms / 1000)
 

@@ -121,7 +121,7 @@ class AlertSender:
             if not page.records:
                 return []
             spec = view.get(keys.spec(of.job))
-            secrets = spec.noun.secret_names if spec else ()
+            secrets = spec.record.secret_names if spec else ()
             if any(self._gateway.view.get(keys.secret(name)) is None for name in secrets):
                 return ["(The log is left out, because a deleted secret can't be masked.)"]
             masker = Masker(list(map(self._vault.open, secrets)))

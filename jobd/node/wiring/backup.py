@@ -212,8 +212,8 @@ def _begin_anew(
         predecessor, inherited = state.get(keys.node(old)), []
         rows = _start(state, origin, sealing, now_ms, hold)
         if predecessor is not None:
-            rows += _applied(state, [succession(state, old, predecessor.noun, node, now_ms)])
-            inherited = hand_over(predecessor.noun, data)
+            rows += _applied(state, [succession(state, old, predecessor.record, node, now_ms)])
+            inherited = hand_over(predecessor.record, data)
         with closing(open_topic_log(data)) as log:
             logs = logs_of(log)
             topics = only_copy(state, node, logs, now_ms)

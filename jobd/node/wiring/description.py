@@ -67,7 +67,7 @@ class NodeDescription:
     def _advertised(self, bound: str) -> str:
         """Return where other nodes dial this node. A node that only dials out stays so."""
         settings, known = self.config.cluster, self.view.get(keys.node(self.node))
-        if known is not None and not known.noun.address:
+        if known is not None and not known.record.address:
             others = [each.address for each in reachable(self.view, self.epoch())]
             if is_out_of_reach(settings, bound, others):
                 return ""

@@ -207,6 +207,6 @@ class DiskSpace:
 
 def _running_jobs(view: View, node: str) -> dict[str, JobSpec]:
     attempts = view.scan(keys.ATTEMPTS)
-    own = (key for key, entry in attempts if entry.noun.node == node and not entry.noun.pool)
+    own = (key for key, entry in attempts if entry.record.node == node and not entry.record.pool)
     jobs = (load_job(view, keys.attempt_parts(key)[0]) for key in own)
     return {job.job_id: job.spec for job in jobs if job is not None}

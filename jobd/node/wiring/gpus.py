@@ -53,7 +53,7 @@ def start_gpus(
     def has_started(attempt: str) -> bool:
         spec = view.get(keys.spec(keys.attempt_parts(attempt)[0]))
         assert spec is not None, "an attempt has its spec (I-h)"
-        held = actors.get(addresses.supervisor(spec.noun.executor), SupervisorLink).held(attempt)
+        held = actors.get(addresses.supervisor(spec.record.executor), SupervisorLink).held(attempt)
         return held is not None and held.state == "running"
 
     return Live(

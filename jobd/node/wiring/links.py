@@ -164,7 +164,7 @@ class NodeLinks:
     def _known(self, invited: Contacts) -> Contacts:
         """Return the nodes of an invite whose keys belong to this cluster."""
         own = {member.key for member in self._epoch().members}
-        own |= {entry.noun.key for _, entry in self._view.scan(keys.NODES)}
+        own |= {entry.record.key for _, entry in self._view.scan(keys.NODES)}
         if any(own):  # an invite without keys must not turn encryption off
             own.discard(b"")
         known = [(address, key) for address, key in invited if key in own]
@@ -232,7 +232,7 @@ class NodeLinks:
         found = {m.node: m.key for m in self._epoch().members}
         entry = self._view.get(keys.node(hello.node))
         if entry is not None:
-            found[hello.node] = entry.noun.key or found.get(hello.node, b"")
+            found[hello.node] = entry.record.key or found.get(hello.node, b"")
         if hello.node not in found:
             raise Forbidden(
                 f"node {hello.node[:64]} {NOT_OF_IT}",

@@ -60,9 +60,9 @@ def local_stops(actors: PinnedActors) -> LocalStops:
 def has_ended_unrecorded(actors: PinnedActors, view: View, attempt: str) -> bool:
     """Return whether an attempt has ended while the node can't record that."""
     spec = view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-    if spec is None or spec.noun.placement.pool or _is_ready(actors):
+    if spec is None or spec.record.placement.pool or _is_ready(actors):
         return False
-    return actors.get(addresses.supervisor(spec.noun.executor), SupervisorLink).has_ended(attempt)
+    return actors.get(addresses.supervisor(spec.record.executor), SupervisorLink).has_ended(attempt)
 
 
 def _is_ready(actors: PinnedActors) -> bool:

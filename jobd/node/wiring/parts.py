@@ -155,7 +155,7 @@ class NodeParts:
     def _warn_of_settings(self, name: str) -> None:
         _warn_of_late_peers(self.config, self.group.epoch)
         if (session := self.state.get(keys.session(self.directory.node_id))) is not None:
-            _warn_of_new_host_name(self.config, session.noun.name or name, name)
+            _warn_of_new_host_name(self.config, session.record.name or name, name)
 
     def _recovered_group(self) -> Chain:
         recovered = self.disk.recovered

@@ -46,10 +46,10 @@ def restore_keys(view: View, data: Path, old: str, new: str, public: str) -> Res
     if public:
         _check_name(view, public)
     box, entry = KeyFileBox(data / "keys"), view.get(keys.AUTHORITY)
-    if entry is None or can_sign(entry.noun, box.public_key() or b""):
+    if entry is None or can_sign(entry.record, box.public_key() or b""):
         return RestoredKeys(old, rewrapped(view, box, old, new))
-    recovery = entry.noun.recovery
-    is_sealed = recovery is not None and can_sign(entry.noun, recovery.seal_key)
+    recovery = entry.record.recovery
+    is_sealed = recovery is not None and can_sign(entry.record, recovery.seal_key)
     key = ask_for_recovery_key() if is_sealed else None
     if recovery is not None and key is not None:
         voter, link_key = lost_voter(view, recovery, public)
@@ -75,14 +75,14 @@ def _become_voter(
     shutil.rmtree(data / "keys", ignore_errors=True)
     if link_key is not None:
         LinkKeys(data).make(opener.unwrap(link_key, LINK_CONTEXT))
-    own_key, authority = KeyFileBox(data / "keys").make_key(), find_authority(view).noun
+    own_key, authority = KeyFileBox(data / "keys").make_key(), find_authority(view).record
     wraps = (*authority.wraps, X509Signer(opener).wrap(authority, own_key))
     return own_key, (keys.AUTHORITY, encode(replace(authority, wraps=wraps)))
 
 
 def ports_at(view: View, host: str) -> set[str]:
     """Return the ports at which logins and workers expect the cluster on a host."""
-    of_nodes = (entry.noun.address for _, entry in view.scan(keys.NODES))
+    of_nodes = (entry.record.address for _, entry in view.scan(keys.NODES))
     places = (address.rpartition(":") for address in (*public_addresses(view, ""), *of_nodes))
     return {port for name, _, port in places if name == host and port}
 

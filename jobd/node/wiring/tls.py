@@ -102,15 +102,15 @@ class NodeTls:
         """Copy a new certificate from the store. Until there is one, the file's copy is served."""
         entry = self._view.get(keys.certificate(self._directory.node_id))
         authority = self._view.get(keys.AUTHORITY)
-        issued = entry.noun.issued if entry is not None else None
+        issued = entry.record.issued if entry is not None else None
         if entry is None or authority is None or issued is None:
             return
-        is_current = entry.noun.request == self.request
+        is_current = entry.record.request == self.request
         if not is_current or issued.certificate == self._written:
             return
-        if issued.authority != authority.noun.fingerprint:
+        if issued.authority != authority.record.fingerprint:
             return
-        certificates = (issued.certificate, authority.noun.certificate)
+        certificates = (issued.certificate, authority.record.certificate)
         try:
             chain = "".join(map(ssl.DER_cert_to_PEM_cert, certificates))
             write_atomically(self._files.chain, chain.encode())

@@ -62,7 +62,7 @@ def membership_of(host: LoopHost, view: View, directory: NodeDirectory) -> Membe
 
     def has_session() -> bool:
         session = view.get(keys.session(directory.node_id))
-        return session is not None and session.noun.incarnation == directory.incarnation
+        return session is not None and session.record.incarnation == directory.incarnation
 
     return Membership(
         directory.node_id,

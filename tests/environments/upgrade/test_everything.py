@@ -15,7 +15,7 @@ import pytest
 
 import jobd
 from actors.model import keys
-from actors.model.codec import NOUNS, SCHEMA
+from actors.model.codec import RECORD_TYPES, SCHEMA
 from jobd.node.wiring.stores import open_store
 from tests.docs.pages import ROOT
 from tests.environments.upgrade.api_state import read_all, unexplained
@@ -297,7 +297,7 @@ def test_nothing_changes_in_an_upgrade_or_a_recovery(tmp_path):
         (before, unanswered), old = read_at_rest(site.cloud, ids), id_of(site.cloud)
         assert not unanswered, "store something that these routes show, or add them to UNREAD"
         backup = site.recover()
-        assert kinds_in(backup) == set(NOUNS) - {"uptime"}  # a node writes it after an hour
+        assert kinds_in(backup) == set(RECORD_TYPES) - {"uptime"}  # a node writes it after an hour
         before = with_new_voter(before, old, id_of(site.cloud))
         check_unchanged(site.cloud, before, AFTER_A_RECOVERY, ids)
 

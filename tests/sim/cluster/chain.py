@@ -38,16 +38,16 @@ class ChainRun(_Cluster):
 
     def state_of(self, name: str) -> str:
         entry = self.monitor.truth.get(keys.step(self.run_id, name))
-        return entry.noun.state if entry is not None else ""
+        return entry.record.state if entry is not None else ""
 
     @property
     def run(self) -> Any:
         entry = self.monitor.truth.get(keys.run(self.run_id))
-        return entry.noun if entry is not None else None
+        return entry.record if entry is not None else None
 
     def require_end(self) -> None:
         self.wait(lambda: self.run.state in RUN_TERMINAL, 90)
         assert self.run.state == "succeeded", self.run.detail
-        jobs = Counter(e.noun.step for _, e in self.monitor.truth.scan("job/"))
+        jobs = Counter(e.record.step for _, e in self.monitor.truth.scan("job/"))
         assert jobs == Counter([*_STEPS, "z"])
         self.monitor.derived()

@@ -122,7 +122,9 @@ class EventCluster(Simulation):
 
         @cache
         def is_stored(_revision: int) -> bool:
-            sent = {entry.noun.event.id for _, entry in truth.scan("delivery/") if _is_sent(entry)}
+            sent = {
+                entry.record.event.id for _, entry in truth.scan("delivery/") if _is_sent(entry)
+            }
             return sent >= events and not self._missing(events)
 
         done = self.run_until(lambda: is_stored(truth.revision) and not self.monitor.leftover(), 90)
@@ -143,7 +145,8 @@ class EventCluster(Simulation):
     def _missing(self, events: set[str]) -> set[tuple[str, str]]:
         """What was not started for an event; what was started twice is a violation."""
         started = Counter(
-            (entry.noun.name, entry.noun.cause.id) for _, entry in self.monitor.truth.scan("job/")
+            (entry.record.name, entry.record.cause.id)
+            for _, entry in self.monitor.truth.scan("job/")
         )
         twice = [each for each, count in started.items() if count > 1]
         need(not twice, "E-b", f"started twice: {twice}")
@@ -151,7 +154,7 @@ class EventCluster(Simulation):
 
 
 def _is_sent(entry: Any) -> bool:
-    return bool(entry.noun.state == "delivered")
+    return bool(entry.record.state == "delivered")
 
 
 # -- faults, at a node or at all

@@ -34,4 +34,4 @@ class Home(_Cluster):
         else:
             self.isolate(PC)
             self.host.call_later(away_s, self.host.heal)
-        self.wait(lambda: self.monitor.truth.get(keys.session(PC)).noun.state == "lost", 10)
+        self.wait(lambda: self.monitor.truth.get(keys.session(PC)).record.state == "lost", 10)

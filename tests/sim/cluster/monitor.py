@@ -133,7 +133,7 @@ class Monitor:
         truth = self.truth
         before = {key: truth.get(key) for key, _ in txn.ops}
         ended = [k for k, v in txn.ops if v is None and k.startswith("attempt/")]
-        of_lost = [k for k in ended if (e := before[k]) and not self._is_up(e.noun.node)]
+        of_lost = [k for k in ended if (e := before[k]) and not self._is_up(e.record.node)]
         revision = truth.revision
         result = truth.apply(txn)
         events = truth.take_events()
@@ -153,7 +153,7 @@ class Monitor:
                 self._rates(key)
         for key in ended:
             entry = before[key]
-            own = entry is not None and entry.noun.node == node
+            own = entry is not None and entry.record.node == node
             need(own or key in of_lost, "C-l", f"{node} ends {key} of a node that is up")
             self.coverage["ended by another node"] += not own
         self._slots()
@@ -177,7 +177,7 @@ class Monitor:
 
     def _is_up(self, node: str) -> bool:
         entry = self.truth.get(keys.session(node))
-        return entry is not None and entry.noun.state == "up"
+        return entry is not None and entry.record.state == "up"
 
     def _record(self, key: str, gone: bool) -> None:
         known = self._ended.get(key)
@@ -192,9 +192,9 @@ class Monitor:
         entry = self.truth.get(key)
         assert entry is not None
         need(known is None, "C-e", f"{key} was {known}, is written again")
-        if entry.noun.state in TERMINAL:
-            self._ended[key] = entry.noun.state
-            self.coverage[f"{keys.kind(key)} {entry.noun.state} ({entry.noun.reason})"] += 1
+        if entry.record.state in TERMINAL:
+            self._ended[key] = entry.record.state
+            self.coverage[f"{keys.kind(key)} {entry.record.state} ({entry.record.reason})"] += 1
 
     def _claim(self, node: str, key: str, now_ms: int) -> None:
         entry = self.truth.get(key)
@@ -206,7 +206,7 @@ class Monitor:
         assert work is not None
         wanted = work.spec.placement
         allowed = wanted.node in (None, node) and wanted.labels.get("node", node) == node
-        need(allowed and entry.noun.node == node, "C-i", f"{key} claimed by {node}: {wanted}")
+        need(allowed and entry.record.node == node, "C-i", f"{key} claimed by {node}: {wanted}")
         seen_ms = self._cordoned_ms.get(node, now_ms)
         need(now_ms - seen_ms < _CLOCKS_MS, "C-p", f"{key} claimed by {node}, which is cordoned")
         need(self._is_up(node), "C-i", f"{key} claimed by {node}, which has no session")
@@ -219,14 +219,14 @@ class Monitor:
         if job is None:
             need(not held, "C-c", f"job {job_id} is gone, attempts {held} are not")
             return
-        records = {0: job.noun}
-        if job.noun.tasks > 1:
+        records = {0: job.record}
+        if job.record.tasks > 1:
             tasks = truth.scan(keys.tasks_of(job_id))
-            records = {int(keys.last(key)): entry.noun for key, entry in tasks}
+            records = {int(keys.last(key)): entry.record for key, entry in tasks}
             spec = truth.get(keys.spec(job_id))
             assert spec is not None
             live = sum(record.state not in TERMINAL for record in records.values())
-            most = spec.noun.parallelism or spec.noun.tasks
+            most = spec.record.parallelism or spec.record.tasks
             need(live <= most, "C-h", f"{live} open tasks of {job_id}")
         wanted = sorted((i, r.n) for i, r in records.items() if r.state == "running")
         need(held == wanted, "C-c", f"{job_id} runs {wanted}, attempts {held}")
@@ -234,7 +234,7 @@ class Monitor:
     def _slots(self) -> None:
         taken: dict[str, list[int]] = {}
         for _, entry in self.truth.scan("attempt/"):
-            taken.setdefault(entry.noun.node, []).append(entry.noun.slot)
+            taken.setdefault(entry.record.node, []).append(entry.record.slot)
         for node, slots in taken.items():
             ok = len(slots) <= SLOTS and len(set(slots)) == len(slots)
             need(ok, "C-d", f"slots {slots} of {node}")
@@ -243,7 +243,7 @@ class Monitor:
         spec = self.truth.get(keys.spec(keys.attempt_parts(attempt)[0]))
         assert spec is not None
         now_ms = self._order.host.true_ms
-        for limit in (each for each in spec.noun.concurrency if each.per_ms):
+        for limit in (each for each in spec.record.concurrency if each.per_ms):
             starts = self.starts_ms.setdefault(hash_of(limit), [])
             starts.append(now_ms)
             recent = sum(now_ms - each < limit.per_ms - _CLOCKS_MS for each in starts)
@@ -252,14 +252,14 @@ class Monitor:
     def _permits(self) -> None:
         truth = self.truth
         for key, entry in truth.scan("permit/"):
-            if entry.noun.per_ms:
+            if entry.record.per_ms:
                 continue
-            attempt = truth.get(entry.noun.attempt)
-            named = attempt is not None and key in attempt.noun.permits
-            need(named, "C-g", f"{key} is held by {entry.noun.attempt}, which is gone")
-            spec = truth.get(keys.spec(keys.attempt_parts(entry.noun.attempt)[0]))
+            attempt = truth.get(entry.record.attempt)
+            named = attempt is not None and key in attempt.record.permits
+            need(named, "C-g", f"{key} is held by {entry.record.attempt}, which is gone")
+            spec = truth.get(keys.spec(keys.attempt_parts(entry.record.attempt)[0]))
             assert spec is not None
-            most = {hash_of(each): each.max for each in spec.noun.concurrency}
+            most = {hash_of(each): each.max for each in spec.record.concurrency}
             _, hashed, number = key.split("/")
             need(int(number) < most[hashed], "C-g", f"{key} is above {most[hashed]}")
 
@@ -292,8 +292,8 @@ class Monitor:
         state, wanted = process.state, set()
         for kind in ("job/", "task/"):
             for key, entry in state.scan(kind):
-                work = is_queued(entry.noun) and load(state, *_work_of(key))
-                fanned = kind == "job/" and entry.noun.tasks > 1
+                work = is_queued(entry.record) and load(state, *_work_of(key))
+                fanned = kind == "job/" and entry.record.tasks > 1
                 if not fanned and work and not work.stopping:
                     wanted.add(_work_of(key))
         queued = set(scheduler._waiting.backlog) | set(scheduler._waiting.blocked)
@@ -321,7 +321,7 @@ class Monitor:
         truth = self.truth
         if open_run := self.runs.leftover():
             return open_run
-        live = [key for key, e in truth.scan("job/") if e.noun.state not in TERMINAL]
+        live = [key for key, e in truth.scan("job/") if e.record.state not in TERMINAL]
         if live:
             return f"open jobs {[(k, truth.get(k)) for k in live[:2]]}"
         for kind in ("attempt/", "permit/"):

@@ -109,7 +109,7 @@ async def _pipeline(client: _Client) -> None:
     run, pipeline = truth.get(keys.run(run_id)), truth.get(keys.pipeline(name))
     assert run is not None
     assert pipeline is not None
-    is_present = run.noun.definition == pipeline.noun.definition
+    is_present = run.record.definition == pipeline.record.definition
     need(is_present, "C-u", f"a run of {name} began with what the pipeline was before")
     await client.change("cancel_run", {}, id=run_id)
     await client.change("delete_pipeline", name=name)

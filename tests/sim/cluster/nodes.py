@@ -105,7 +105,7 @@ class Node:
     def session(self) -> str:
         """The state of this node's session in its own view, "" while it has none."""
         entry = self.state.get(keys.session(self.name))
-        return entry.noun.state if entry is not None else ""
+        return entry.record.state if entry is not None else ""
 
 
 class Cluster:

@@ -74,7 +74,7 @@ class Outage(Home):
 
     @property
     def paused_until_ms(self):
-        return self.monitor.truth.get(keys.node(PC)).noun.gpus_paused_until_ms
+        return self.monitor.truth.get(keys.node(PC)).record.gpus_paused_until_ms
 
 
 def game(restarts):

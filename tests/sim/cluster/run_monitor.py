@@ -35,21 +35,21 @@ class RunMonitor:
         if entry is None or kind not in ("run", "step", "job"):
             return
         if kind == "job":
-            self._job(key, entry.noun)
+            self._job(key, entry.record)
             return
-        known = self._ended.get(key, entry.noun)
-        if known != entry.noun:
-            raise ViolationError("C-t", f"{key} had ended: {known}, now {entry.noun}")
+        known = self._ended.get(key, entry.record)
+        if known != entry.record:
+            raise ViolationError("C-t", f"{key} had ended: {known}, now {entry.record}")
         if kind == "run" and known.state not in RUN_TERMINAL:
             self._open.add(key)
-        if entry.noun.state in (RUN_TERMINAL if kind == "run" else STEP_TERMINAL):
+        if entry.record.state in (RUN_TERMINAL if kind == "run" else STEP_TERMINAL):
             self._open.discard(key)
             if key not in self._ended:
-                self._coverage[f"{kind} {entry.noun.state} ({entry.noun.reason})"] += 1
-            self._ended[key] = entry.noun
+                self._coverage[f"{kind} {entry.record.state} ({entry.record.reason})"] += 1
+            self._ended[key] = entry.record
         if kind == "step":
-            self._step(key, entry.noun)
-        elif entry.noun.state in RUN_TERMINAL:
+            self._step(key, entry.record)
+        elif entry.record.state in RUN_TERMINAL:
             self._all_ended(keys.last(key))
 
     def _job(self, key: str, job: Any) -> None:
@@ -67,9 +67,9 @@ class RunMonitor:
     def _all_ended(self, run_id: str) -> None:
         truth = self._truth
         for key, entry in truth.scan(keys.steps_of(run_id)):
-            need(entry.noun.state in STEP_TERMINAL, "C-s", f"run {run_id} ended before {key}")
-            job = truth.get(keys.job(entry.noun.job)) if entry.noun.job else None
-            ended = job is None or job.noun.state in TERMINAL
+            need(entry.record.state in STEP_TERMINAL, "C-s", f"run {run_id} ended before {key}")
+            job = truth.get(keys.job(entry.record.job)) if entry.record.job else None
+            ended = job is None or job.record.state in TERMINAL
             need(ended, "C-s", f"run {run_id} ended before the job of {key}")
 
     def leftover(self) -> str:
@@ -77,5 +77,5 @@ class RunMonitor:
         if not self._open:
             return ""
         key, truth = min(self._open), self._truth
-        steps = {k: e.noun.state for k, e in truth.scan(keys.steps_of(keys.last(key)))}
+        steps = {k: e.record.state for k, e in truth.scan(keys.steps_of(keys.last(key)))}
         return f"open {key}: {truth.get(key)}, steps {steps}"

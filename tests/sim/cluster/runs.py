@@ -93,7 +93,7 @@ class RunCampaign(Campaign):
     def _answer(self) -> None:
         """Answer a gate that waits anywhere; two do it at once."""
         truth = self.sim.monitor.truth
-        waiting = [key for key, entry in truth.scan("step/") if entry.noun.state == "waiting"]
+        waiting = [key for key, entry in truth.scan("step/") if entry.record.state == "waiting"]
         if not waiting:
             return
         run_id, name, _ = keys.step_parts(self.rng.choice(waiting))

@@ -61,12 +61,12 @@ class _Cluster(Simulation):
     def job(self, job_id: str) -> Any:
         entry = self.monitor.truth.get(keys.job(job_id))
         assert entry is not None
-        return entry.noun
+        return entry.record
 
     def place(self, job_id: str) -> str:
         """The node on which a job runs, "" when it does not."""
         attempts = self.monitor.truth.scan(keys.attempts_of(job_id))
-        return next((entry.noun.node for _, entry in attempts), "")
+        return next((entry.record.node for _, entry in attempts), "")
 
     def running(self, **changes: Any) -> str:
         """Submit a job and wait until it is spawned."""
@@ -84,7 +84,7 @@ class _Cluster(Simulation):
 
     def drains(self, node: str) -> bool:
         entry = self.monitor.truth.get(keys.node(node))
-        return entry is not None and bool(entry.noun.drain)
+        return entry is not None and bool(entry.record.drain)
 
     @property
     def now_s(self) -> float:
@@ -364,7 +364,7 @@ class _Gpus(_Cluster):
         """No card has more granted than there is."""
         granted: Counter[str] = Counter()
         for _, entry in self.monitor.truth.scan("attempt/"):
-            granted.update({grant.uuid: grant.memory_bytes for grant in entry.noun.gpus})
+            granted.update({grant.uuid: grant.memory_bytes for grant in entry.record.gpus})
         assert all(held <= 10 * _GIB for held in granted.values()), granted
 
 

@@ -102,7 +102,7 @@ class ServerCluster(Simulation):
 
     def _is_server(self, attempt: str) -> bool:
         spec = self.monitor.truth.get(keys.spec(keys.attempt_parts(attempt)[0]))
-        return spec is not None and spec.noun.server is not None
+        return spec is not None and spec.record.server is not None
 
     def _listens(self, machine: Machine, attempt: str) -> bool:
         is_running = attempt in machine.supervisor._processes
@@ -167,7 +167,7 @@ class ServerCluster(Simulation):
         entry = near.state.get(keys.attempt(*keys.attempt_parts(attempt)))
         if entry is None:
             raise Conflict("the attempt has ended")
-        machine = self.machines[entry.noun.node]
+        machine = self.machines[entry.record.node]
         far, host = machine.process, self.host
         is_linked = host.reaches(near.name, machine.name) and host.reaches(machine.name, near.name)
         if far is None or not is_linked or host.is_paused(machine.name):
@@ -214,7 +214,7 @@ class ServerCluster(Simulation):
 
     def id_of(self, name: str) -> str:
         jobs = self.monitor.truth.scan(keys.JOBS)
-        return next(keys.last(key) for key, entry in jobs if entry.noun.name == name)
+        return next(keys.last(key) for key, entry in jobs if entry.record.name == name)
 
     def why(self, name: str) -> str:
         """Return a job's reasons, as another node than the PC gives them."""
@@ -233,10 +233,10 @@ class ServerCluster(Simulation):
     def job(self, job_id: str) -> Job:
         entry = self.monitor.truth.get(keys.job(job_id))
         assert entry is not None
-        return entry.noun
+        return entry.record
 
     def jobs(self, name: str) -> list[Job]:
-        return [e.noun for _, e in self.monitor.truth.scan(keys.JOBS) if e.noun.name == name]
+        return [e.record for _, e in self.monitor.truth.scan(keys.JOBS) if e.record.name == name]
 
     def state(self, name: str) -> str:
         return state_of(self.monitor.truth, server_named(self.monitor.truth, name))
@@ -252,9 +252,9 @@ class ServerCluster(Simulation):
 
         need(self.run_until(have_ended, 300), "V-c", "a request never ends")
         unfinished = Counter(
-            entry.noun.name
+            entry.record.name
             for _, entry in self.monitor.truth.scan(keys.JOBS)
-            if entry.noun.state not in TERMINAL and entry.noun.cause is not None
+            if entry.record.state not in TERMINAL and entry.record.cause is not None
         )
         need(all(count == 1 for count in unfinished.values()), "V-a", f"jobs: {unfinished}")
         return [request.result for request in requests or self.requests]

@@ -179,7 +179,7 @@ class Campaign:
 
         def left() -> list[str]:
             records = {name: truth.get(keys.node(name)) for name in sim.names}
-            drain = [name for name, entry in records.items() if entry and entry.noun.drain]
+            drain = [name for name, entry in records.items() if entry and entry.record.drain]
             return [name for name in drain if running_on(truth, name)]
 
         def answered() -> bool:  # nor will a node that stands still begin a drain later

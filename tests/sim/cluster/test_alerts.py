@@ -48,7 +48,7 @@ class Alerting(Simulation):
         assert self.run_until(lambda: bool(self.receiver.titles), 120)
 
     def ledger(self) -> list[str]:
-        return [entry.noun.state for _, entry in self.monitor.truth.scan(keys.DELIVERIES)]
+        return [entry.record.state for _, entry in self.monitor.truth.scan(keys.DELIVERIES)]
 
 
 @pytest.fixture

@@ -53,9 +53,9 @@ def test_it_ends_elsewhere_when_its_home_is_gone(fault: str, jobs_before: int) -
         sim.machines[home].crash(power=False)
     else:
         sim.isolate(home)
-    sim.wait(lambda: next(truth.scan("broadcast/"))[1].noun.state == "succeeded", 60)
+    sim.wait(lambda: next(truth.scan("broadcast/"))[1].record.state == "succeeded", 60)
     ((_, entry),) = truth.scan("broadcast/")
-    states = {member.node: status(truth, member)[:2] for member in entry.noun.members}
+    states = {member.node: status(truth, member)[:2] for member in entry.record.members}
     assert states == dict.fromkeys(sim.names, ("ok", "")) | {home: ("missing", "lost")}
     sim.rest()
     assert truth.count("job") == 3 and truth.get(keys.broadcast(begun[0])) == entry
@@ -91,9 +91,9 @@ class Broadcasts(Campaign):
 
     def _look(self) -> None:
         truth = self.sim.monitor.truth
-        jobs = Counter(entry.noun.cause.id for _, entry in truth.scan("job/"))
+        jobs = Counter(entry.record.cause.id for _, entry in truth.scan("job/"))
         for key, entry in truth.scan("broadcast/"):
-            record = entry.noun
+            record = entry.record
             assert jobs[keys.last(key)] == sum(bool(member.job) for member in record.members)
             if record.state in BROADCAST_TERMINAL:
                 self._ended.add(keys.last(key))

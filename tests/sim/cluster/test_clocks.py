@@ -33,7 +33,7 @@ def check(cluster: Cluster, wrong: str) -> None:
             assert node.peers.conditions(other) == ((CLOCK_SKEW,) if other == wrong else ())
         session = node.state.get(keys.session(name))
         assert session is not None
-        assert session.noun.since_ms == pytest.approx(true_ms, abs=120_000)
+        assert session.record.since_ms == pytest.approx(true_ms, abs=120_000)
     assert all(abs(event.time_ms - true_ms) < 120_000 for event in cluster.events)
 
 

@@ -45,7 +45,7 @@ def test_a_cluster_forms_at_once_and_says_once_who_leads() -> None:
         assert set(node.peers.capacities()) == {"a", "b", "c", "w"} - {name}
         record = cluster.nodes["b"].state.get(keys.node(name))
         assert record is not None
-        assert record.noun.address == f"{name}:7800"
+        assert record.record.address == f"{name}:7800"
 
 
 @pytest.mark.slow

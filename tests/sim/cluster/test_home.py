@@ -31,11 +31,11 @@ class Reminders(Home):
 
     def due_at(self, key: str) -> int | None:
         entry = self.view.get(key)
-        return int(entry.noun) if entry is not None else None
+        return int(entry.record) if entry is not None else None
 
     def due(self, key: str, now_ms: int) -> Txn | None:
         entry = self.view.get(key)
-        if entry is None or int(entry.noun) > now_ms:
+        if entry is None or int(entry.record) > now_ms:
             return None
         event = EventDraft("reminder", key, {"node": self._peers.node})
         return Txn((at(key, entry.revision),), ((key, None),), (event,), now_ms)

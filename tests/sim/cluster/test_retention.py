@@ -31,4 +31,4 @@ def test_a_rerun_at_each_node_repeats_only_the_failed_step() -> None:
             )
         )
         sim.rest()
-    assert Counter(entry.noun.step for _, entry in truth.scan(keys.JOBS)) == {"a": 1, "b": 4}
+    assert Counter(entry.record.step for _, entry in truth.scan(keys.JOBS)) == {"a": 1, "b": 4}

@@ -62,7 +62,7 @@ class Cluster(Simulation):
 
     def record(self, name: str) -> Schedule | None:
         entry = self.monitor.truth.get(keys.schedule(name))
-        return entry.noun if entry is not None else None
+        return entry.record if entry is not None else None
 
     def home(self, name: str) -> str:
         return ranks(self.monitor.truth, NAMES, keys.schedule(name))[0]
@@ -74,7 +74,9 @@ class Cluster(Simulation):
         self.run_for(4)
         assert self.run_until(lambda: not self.monitor.leftover(), 120), self.monitor.leftover()
         causes = Counter(
-            entry.noun.cause.id for _, entry in self.monitor.truth.scan("job/") if entry.noun.cause
+            entry.record.cause.id
+            for _, entry in self.monitor.truth.scan("job/")
+            if entry.record.cause
         )
         for name in names:
             record = self.record(name)

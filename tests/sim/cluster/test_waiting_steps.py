@@ -64,11 +64,11 @@ def test_each_run_continues_exactly_once(back_s: int) -> None:
     wait(lambda: truth.count("wait") <= _RUNS * 2 // 3, 30)
     assert truth.count("wait")
     sim.crash("b", back_s=back_s, power=True)
-    wait(lambda: all(run.noun.state == "succeeded" for _, run in truth.scan(keys.RUNS)), 120)
+    wait(lambda: all(run.record.state == "succeeded" for _, run in truth.scan(keys.RUNS)), 120)
     shipped = Counter(
         (
-            truth.get(keys.run(job.noun.run)).noun.inputs["order"],
-            truth.get(keys.spec(keys.last(key))).noun.input["event"]["data"]["order"],
+            truth.get(keys.run(job.record.run)).record.inputs["order"],
+            truth.get(keys.spec(keys.last(key))).record.input["event"]["data"]["order"],
         )
         for key, job in truth.scan(keys.JOBS)
     )

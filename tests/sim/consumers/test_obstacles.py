@@ -27,7 +27,7 @@ def with_job() -> tuple[World, BatchInput]:
         world.deliver()
     spec = world.state.get(keys.spec(world.cursor.job))
     assert spec is not None
-    return world, BatchInput(world.state, world.cursor.job, 1, spec.noun.batch)
+    return world, BatchInput(world.state, world.cursor.job, 1, spec.record.batch)
 
 
 def test_an_obstacle_pauses_the_partition_and_passes_nothing() -> None:

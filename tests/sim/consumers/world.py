@@ -105,7 +105,7 @@ class World:
     @property
     def cursor(self) -> Cursor:
         entry = self.state.get(KEY)
-        return entry.noun if entry is not None else Cursor(0)
+        return entry.record if entry is not None else Cursor(0)
 
     def later(self, step: Callable[[], object]) -> None:
         if not self.is_faulty or self.rng.random() > 0.03:
@@ -207,7 +207,7 @@ class World:
     # -- jobs
 
     def jobs(self, *states: str) -> list[str]:
-        return [keys.last(key) for key, at in self.state.scan("job/") if at.noun.state in states]
+        return [keys.last(key) for key, at in self.state.scan("job/") if at.record.state in states]
 
     def work(self) -> None:
         if not (open_ := self.jobs("scheduled", "pending", "running")):
@@ -227,7 +227,7 @@ class World:
         job_id, _, n = keys.attempt_parts(attempt)
         spec = self.state.get(keys.spec(job_id))
         assert spec is not None
-        reader = BatchInput(self.state, job_id, n, spec.noun.batch)
+        reader = BatchInput(self.state, job_id, n, spec.record.batch)
         while not reader.is_complete and (fetch := reader.request()):
             reader.take(self.fetch(fetch.offset))
         launch = reader.given_to(Launch(argv=("true",)))
@@ -275,10 +275,12 @@ class World:
     def note_failure(self, job_id: str) -> None:
         record, spec = self.state.get(keys.job(job_id)), self.state.get(keys.spec(job_id))
         assert record is not None and spec is not None
-        taken = spec.noun.batch
-        if record.noun.state in ("failed", "cancelled") and taken.end == taken.offset + 1:
+        taken = spec.record.batch
+        if record.record.state in ("failed", "cancelled") and taken.end == taken.offset + 1:
             self.failed_alone.add(taken.offset)
-        need(record.noun.reason != "node_lost" or record.noun.state != "failed", "alone", job_id)
+        need(
+            record.record.reason != "node_lost" or record.record.state != "failed", "alone", job_id
+        )
 
     # -- faults
 

@@ -32,7 +32,7 @@ from actors.core.job.checkpoint_wait import bound_to
 from actors.core.job.work import load
 from actors.core.store.state import State
 from actors.model import keys
-from actors.model.codec import NOUNS, SCHEMA
+from actors.model.codec import RECORD_TYPES, SCHEMA
 from actors.model.dataset import Dataset
 from actors.model.epoch import Epoch, Member
 from actors.model.node import NodeRecord
@@ -61,7 +61,7 @@ class Cluster(Given):
         new, old = Cluster(name), self.state
         new.ancestors, new.state = {*self.ancestors, self.name}, State()
         new.claimed = set(self.claimed)
-        rows = [(key, *old.raw(key)) for kind in NOUNS for key, _ in old.scan(f"{kind}/")]
+        rows = [(key, *old.raw(key)) for kind in RECORD_TYPES for key, _ in old.scan(f"{kind}/")]
         new.state.restore(restore.leaped(old.revision), rows, b"")
         times = {"made_ms": self.now, "now_ms": self.now}
         for txn in restore.starting_txns(
@@ -71,7 +71,7 @@ class Cluster(Given):
         for txn in only_holder(new.state, "cloud", (), self.now):
             new.commit(txn)
         for key, entry in new.state.scan(keys.DATASETS):
-            need(entry.noun.set in LackedSets(new.state, "cloud"), "waits", key)
+            need(entry.record.set in LackedSets(new.state, "cloud"), "waits", key)
         return new
 
     def pending(self) -> Iterator[tuple[str, int]]:
@@ -79,7 +79,7 @@ class Cluster(Given):
         for key, entry in list(self.state.scan(keys.JOBS)):
             while txn := task_set.advance(self.state, job_id := keys.last(key), self.now):
                 self.commit(txn)
-            for index in range(entry.noun.tasks):
+            for index in range(entry.record.tasks):
                 if (work := load(self.state, job_id, index)) and work.record.state == "pending":
                     yield job_id, index
 
@@ -199,7 +199,7 @@ class Worker:
             self._start(attempt)
         self.running &= new.attempts()
         for key, entry in old.state.scan(keys.DATASETS):
-            need(bool(datasets.dataset_of(new.state, entry.noun.set)), "data", key)
+            need(bool(datasets.dataset_of(new.state, entry.record.set)), "data", key)
         for each in self.checkpoints:
             need(is_kept(new.state, NODE, *each), "data", str(each))
             work = load(new.state, *each)

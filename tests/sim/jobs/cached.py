@@ -50,24 +50,24 @@ class _World(World):
             if (new := truth.get(key)) is None:
                 continue
             if key.startswith(keys.CACHED):
-                self._stored(new.noun.job, old)
-            elif key.startswith(keys.JOBS) and new.noun.reason == CACHED:
-                lookup = truth.get(keys.spec(keys.last(key))).noun.cache_lookup
+                self._stored(new.record.job, old)
+            elif key.startswith(keys.JOBS) and new.record.reason == CACHED:
+                lookup = truth.get(keys.spec(keys.last(key))).record.cache_lookup
                 record = truth.get(key_of(lookup.parts))
-                is_current = record is not None and record.noun.job == lookup.origin
+                is_current = record is not None and record.record.job == lookup.origin
                 need(is_current, "I-x", f"{key} got a result that had left the cache")
                 same = self.spec_of[keys.last(key)].argv == self.spec_of[lookup.origin].argv
-                need(same and not new.noun.n, "I-x", f"{key} ran, or got another job's result")
+                need(same and not new.record.n, "I-x", f"{key} ran, or got another job's result")
         for key, pointer in truth.of["cachename"].items():
-            need(keys.cached(pointer.noun) in truth.entries, "I-x", f"{key} points to nothing")
+            need(keys.cached(pointer.record) in truth.entries, "I-x", f"{key} points to nothing")
 
     def _stored(self, job_id: str, old: Entry | None) -> None:
         truth = self.store.truth
-        spec, job = truth.get(keys.spec(job_id)), truth.get(keys.job(job_id)).noun
+        spec, job = truth.get(keys.spec(job_id)), truth.get(keys.job(job_id)).record
         need(job.state == "succeeded", "I-x", f"{job_id} was cached as {job.state}")
         if old is not None:
             self.cover("cached result replaced")
-            may_replace = spec.noun.cache.refresh or old.revision < spec.revision
+            may_replace = spec.record.cache.refresh or old.revision < spec.revision
             need(may_replace, "I-x", f"{job_id} replaced a newer result")
 
 

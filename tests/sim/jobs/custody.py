@@ -94,12 +94,12 @@ class Contest(Given):
         need(not (self.was_announced and self.is_on_disk), "tidy", "a crash has left it behind")
 
     def _check(self) -> None:
-        states = {keys.last(key): entry.noun.state for key, entry in self.state.scan(keys.JOBS)}
+        states = {keys.last(key): entry.record.state for key, entry in self.state.scan(keys.JOBS)}
         users = [job_id for job_id, state in states.items() if state not in TERMINAL]
         need(len(users) <= 1, "one", f"{users} share it")
         need(self.is_on_disk or not users, "there", f"{users} lost it")
         for attempt, entry in self.state.scan(keys.ATTEMPTS):
-            has_it = entry.noun.node == NODE or awaited_by(self.state, attempt) is not None
+            has_it = entry.record.node == NODE or awaited_by(self.state, attempt) is not None
             need(has_it, "there", f"{attempt} runs elsewhere")
         may_go = self.was_announced or states.get(self.jobs[-1]) in (None, "succeeded")
         need(self.is_on_disk or may_go, "kept", "it was deleted silently")

@@ -75,7 +75,9 @@ class _Host(Host):
     def _disturb(self, job_id: str, z: int) -> bool:
         """Now and then, delay a call while its job is cancelled or its process exits (True)."""
         world = self.world
-        is_cancelled = z % 10 > 6 and world.nodes[self.me].view.get(keys.job(job_id)).noun.requeues
+        is_cancelled = (
+            z % 10 > 6 and world.nodes[self.me].view.get(keys.job(job_id)).record.requeues
+        )
         if is_cancelled:
             world.nodes[self.me].cancels.add(job_id)
         if (is_cancelled or z % 10 == 6) and world.net:
@@ -101,18 +103,18 @@ class _Node(Node):
 
     def is_over(self, job_id: str, number: int) -> bool:
         """Judge a call. Node 0 reads a clock that is behind."""
-        call = self.view.get(keys.call(job_id, number)).noun
+        call = self.view.get(keys.call(job_id, number)).record
         if call.job:
             return calls.has_finished(self.view, call.job)
         if "sleep_by_clock" in self.world.flags:
             call = replace(call, was_awaited=False)
         now_ms = self.world.now - (0 if self.me else 100 * TICK_MS)
-        return calls.has_slept(self.view.get(keys.job(job_id)).noun, number, call, now_ms)
+        return calls.has_slept(self.view.get(keys.job(job_id)).record, number, call, now_ms)
 
     def _home_of_job(self, key: str) -> None:
-        job, flags = self.view.entries[key].noun, self.world.flags
+        job, flags = self.view.entries[key].record, self.world.flags
         if "wake_by_event" in flags and job.state == "waiting" and job.awaits:
-            child = self.view.get(keys.call(keys.last(key), job.awaits)).noun.job
+            child = self.view.get(keys.call(keys.last(key), job.awaits)).record.job
             ended = self.view.get(keys.job(child))
             if ended.revision < self.view.entries[key].revision:
                 return
@@ -150,8 +152,8 @@ class _World(World):
             is_new = all(old is None for key, old in before.items() if keys.kind(key) == "call")
             need(is_new, "I-y", f"a call of {msg.about} was made twice")
         for key, entry in truth.of["call"].items():
-            parent = truth.get(keys.job(key.split("/")[1])).noun
-            is_kept = not entry.noun.job or keys.job(entry.noun.job) in truth.entries
+            parent = truth.get(keys.job(key.split("/")[1])).record
+            is_kept = not entry.record.job or keys.job(entry.record.job) in truth.entries
             need(is_kept or parent.state in TERMINAL, "I-y", f"the child of {key} was evicted")
         for key, old in before.items():
             if keys.kind(key) == "job" and old is not None and key in truth.entries:
@@ -160,18 +162,18 @@ class _World(World):
 
     def _job_changed(self, key: str, old: Entry) -> None:
         truth = self.store.truth
-        job = truth.get(key).noun
+        job = truth.get(key).record
         need(job.reason != REPLAY, "I-z", f"{key} awaited a call twice")
         self.cover("orphan cancelled", "parent" in job.cancel_reason)
-        if old.noun.awaits and job.state == "pending":
-            self.cover(f"woken from {old.noun.state}")
-            call = truth.get(keys.call(keys.last(key), old.noun.awaits)).noun
-            is_over = not call.job or truth.get(keys.job(call.job)).noun.state in TERMINAL
+        if old.record.awaits and job.state == "pending":
+            self.cover(f"woken from {old.record.state}")
+            call = truth.get(keys.call(keys.last(key), old.record.awaits)).record
+            is_over = not call.job or truth.get(keys.job(call.job)).record.state in TERMINAL
             need(is_over and self.now >= call.wake_ms, "I-z", f"{key} woke up early")
 
     def _nothing_left(self) -> None:
         for key, entry in self.store.truth.of["job"].items():
-            is_suspended = entry.noun.awaits and entry.noun.state not in TERMINAL
+            is_suspended = entry.record.awaits and entry.record.state not in TERMINAL
             need(not is_suspended, "I-z", f"{key} never woke up")
         super()._nothing_left()
 

@@ -77,11 +77,11 @@ def _ended(world: World, msg: Msg, before: dict[str, Entry | None]) -> None:
     held = before.get(key)
     need(held is not None and held.revision == fence, "I-b", f"{key} ended under fence r{fence}")
     assert held is not None
-    host = world.hosts[int(held.noun.node[1:])]
+    host = world.hosts[int(held.record.node[1:])]
     if msg.kind == "finish":
         world.finished.add(key)
         world.cover("finish of an attempt claimed in an earlier session", fence < msg.session)
-        late = outcome != "lost" and held.noun.supervisor != world.hosts[msg.node].instance
+        late = outcome != "lost" and held.record.supervisor != world.hosts[msg.node].instance
         world.cover("finish from an exit record whose supervisor died", late)
         world.cover("attempt reported lost by its own node", outcome == "lost")
         world.cover("attempt ended by a drain", outcome == "preempted")
@@ -90,38 +90,40 @@ def _ended(world: World, msg: Msg, before: dict[str, Entry | None]) -> None:
         return
     world.cover("attempt of a lost node ended by another")
     world.cover("ditto, its process runs on", host.regs.get(key) == "run")
-    session = world.store.truth.entries[keys.session(held.noun.node)]
-    need(session.noun.state == "lost", "I-l", f"{key} taken from a node whose session is up")
+    session = world.store.truth.entries[keys.session(held.record.node)]
+    need(session.record.state == "lost", "I-l", f"{key} taken from a node whose session is up")
 
 
 def _change(world: World, msg: Msg, key: str, old: Entry | None, new: Entry | None) -> None:
     kind = keys.kind(key)
     if kind == "session":
-        if new is not None and new.noun.state == "lost":
-            same = old is not None and old.noun.incarnation == new.noun.incarnation
-            up = old is not None and old.noun.state == "up"
+        if new is not None and new.record.state == "lost":
+            same = old is not None and old.record.incarnation == new.record.incarnation
+            up = old is not None and old.record.state == "up"
             need(same and up, "I-l", f"a loss replaced another session at {key}")
     elif kind in ("job", "task"):
         _record_change(world, msg, key, old, new)
 
 
 def _record_change(world: World, msg: Msg, key: str, old: Entry | None, new: Entry | None) -> None:
-    if old is not None and old.noun.state in TERMINAL:
+    if old is not None and old.record.state in TERMINAL:
         need(new is None and msg.kind == "evict", "I-f", f"terminal {key} changed by {msg.kind}")
     if new is None:
-        need(old is not None and old.noun.state in TERMINAL, "I-g", f"open {key} evicted")
+        need(old is not None and old.record.state in TERMINAL, "I-g", f"open {key} evicted")
         return
-    record = new.noun
+    record = new.record
     if msg.kind == "late":
-        told = old is not None and msgspec.structs.replace(record, last=old.noun.last) == old.noun
+        told = (
+            old is not None and msgspec.structs.replace(record, last=old.record.last) == old.record
+        )
         need(told, "I-w", f"a late result changed {key}")
         world.cover("late result of an open record")
-    source = old.noun.state if old is not None else "new"
+    source = old.record.state if old is not None else "new"
     step = (source, record.state)
     need(step in _STEPS[type(record)] or source == record.state, "I-u", f"{key}: {step}")
     if isinstance(record, Job):
-        if old is not None and (old.noun.cancel_ms or old.noun.stop):
-            kept = record.cancel_ms >= old.noun.cancel_ms and record.stop >= old.noun.stop
+        if old is not None and (old.record.cancel_ms or old.record.stop):
+            kept = record.cancel_ms >= old.record.cancel_ms and record.stop >= old.record.stop
             need(kept, "I-f", f"the stop of {key} was overwritten by {msg.kind}")
         if record.cancel_ms or record.stop:
             world.stopped.add(keys.last(key))
@@ -156,28 +158,28 @@ def _state(world: World) -> None:
     for key, entry in of["attempt"].items():
         job_id, index, n = keys.attempt_parts(key)
         attempts[job_id, index].append(n)
-        on_node[entry.noun.node] += 1
-        for permit in entry.noun.permits:
+        on_node[entry.record.node] += 1
+        for permit in entry.record.permits:
             holder = truth.get(permit)
-            held = holder is not None and holder.noun.attempt == key
+            held = holder is not None and holder.record.attempt == key
             need(held, "I-d", f"{key} runs without {permit}")
     for key, entry in of["permit"].items():
-        holder = truth.get(entry.noun.attempt)
-        held = entry.noun.per_ms or (holder is not None and key in holder.noun.permits)
-        need(held, "I-d", f"{key} held by {entry.noun.attempt}, which does not hold it")
+        holder = truth.get(entry.record.attempt)
+        held = entry.record.per_ms or (holder is not None and key in holder.record.permits)
+        need(held, "I-d", f"{key} held by {entry.record.attempt}, which does not hold it")
         need(int(keys.last(key)) < world.key_max, "I-d", f"{key} above its maximum")
     for node, held_slots in on_node.items():
         need(held_slots <= SLOTS, "I-k", f"{held_slots} attempts on {node}")
     tasks: dict[str, list[Any]] = defaultdict(list)
     for key, entry in of["task"].items():
         _, job_id, number = key.split("/")
-        tasks[job_id].append(entry.noun)
-        _running(key, entry.noun, attempts.pop((job_id, int(number)), []))
+        tasks[job_id].append(entry.record)
+        _running(key, entry.record, attempts.pop((job_id, int(number)), []))
     for key, entry in of["job"].items():
-        if entry.noun.tasks > 1:
-            _fan_out(world, key, entry.noun, tasks.get(keys.last(key), []))
+        if entry.record.tasks > 1:
+            _fan_out(world, key, entry.record, tasks.get(keys.last(key), []))
         else:
-            _running(key, entry.noun, attempts.pop((keys.last(key), 0), []))
+            _running(key, entry.record, attempts.pop((keys.last(key), 0), []))
     need(not attempts, "I-h", f"attempts without record: {dict(attempts)}")
 
 

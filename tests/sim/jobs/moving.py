@@ -51,7 +51,7 @@ class Journey(Given):
 
     def _running(self) -> tuple[str, str]:
         attempts = self.state.scan(keys.ATTEMPTS)
-        return next(((key, entry.noun.node) for key, entry in attempts), ("", ""))
+        return next(((key, entry.record.node) for key, entry in attempts), ("", ""))
 
     def _any_of(self, items):
         return items.pop(self.random.randrange(len(items)))

@@ -115,7 +115,7 @@ class Node:
             self.tell("ack", msg.about[0])
         if msg.kind == "session-lost" and "loss_one_shot" in self.world.flags:
             for key, entry in list(self.view.scan("attempt/")):
-                if entry.noun.node == msg.about:
+                if entry.record.node == msg.about:
                     self._end_unasked(key)
 
     def _refused(self, msg: Msg) -> None:
@@ -182,7 +182,7 @@ class Node:
                 return
         if not host.alive or self.hello != (host.number, self.incarnation):
             return
-        mine = [k for k, e in sorted(view.of["attempt"].items()) if e.noun.node == self.name]
+        mine = [k for k, e in sorted(view.of["attempt"].items()) if e.record.node == self.name]
         for key in [*mine, *(k for k in list(host.regs) if view.get(k) is None)]:
             held = host.held(key)
             action = self.world.bugs.action(
@@ -268,8 +268,8 @@ class Node:
 
     def schedule(self, y: int) -> None:
         view, host, of = self.view, self.host, self.view.of
-        ready = [k for k, e in of["task"].items() if e.noun.state == "pending"]
-        ready += [k for k, e in of["job"].items() if is_queued(e.noun) and e.noun.tasks == 1]
+        ready = [k for k, e in of["task"].items() if e.record.state == "pending"]
+        ready += [k for k, e in of["job"].items() if is_queued(e.record) and e.record.tasks == 1]
         if not ready or self.number <= 0 or not host.alive or cordoned(view, self.name):
             return
         used = self._used()
@@ -290,10 +290,10 @@ class Node:
                 now_ms=self.world.now,
             )
             if isinstance(txn, Txn):
-                n = view.entries[key].noun.n + 1
+                n = view.entries[key].record.n + 1
                 self.followed |= behind
                 self.world.cover(
-                    "claim of a waiting job", view.entries[key].noun.state == "waiting"
+                    "claim of a waiting job", view.entries[key].record.state == "waiting"
                 )
                 self.world.cover("claim for the room of a finish under way", len(used) >= SLOTS)
                 self.submit("claim", keys.attempt(job_id, index, n), txn, f"{job_id}/{index}")
@@ -301,7 +301,7 @@ class Node:
     def _used(self) -> set[str]:
         """What takes a slot: attempts on me, undecided claims, whatever the supervisor holds."""
         attempts = self.view.of["attempt"]
-        used = {key for key, entry in attempts.items() if entry.noun.node == self.name}
+        used = {key for key, entry in attempts.items() if entry.record.node == self.name}
         used.update(self.host.regs)
         claims = [flight.msg for flight in self.flight.values() if flight.msg.kind == "claim"]
         if "reserve_dropped_behind" in self.world.flags:
@@ -344,7 +344,7 @@ class Node:
             return
         of = self.view.of
         ks = [*of["attempt"], *of["job"], *of["task"], *of["closed"]]
-        ks += [key for key, entry in of["permit"].items() if entry.noun.per_ms]
+        ks += [key for key, entry in of["permit"].items() if entry.record.per_ms]
         for key in ks if y is None else [sorted(ks)[y % len(ks)]] if ks else ():
             self._home(key)
         for job_id in sorted(self.cancels):
@@ -357,7 +357,7 @@ class Node:
                 jobs.cancel(self.view, job_id, "user", self.world.now),
                 f"{job_id}/0",
             )
-            if entry.noun.cancel_ms or entry.noun.state in TERMINAL:
+            if entry.record.cancel_ms or entry.record.state in TERMINAL:
                 self.cancels.discard(job_id)
 
     def _home(self, key: str) -> None:
@@ -377,7 +377,7 @@ class Node:
 
     def _home_of_job(self, key: str) -> None:
         view, now, job_id = self.view, self.world.now, keys.last(key)
-        job, busy = view.entries[key].noun, f"{job_id}/0"
+        job, busy = view.entries[key].record, f"{job_id}/0"
         if job.state in TERMINAL:
             if now >= job.since_ms + KEEP_MS:
                 self.submit("evict", job_id, jobs.evict(view, [job_id], now_ms=now), busy)
@@ -394,7 +394,7 @@ class Node:
         flags = self.world.flags
         if "loss_one_shot" in flags:
             return
-        node = int(self.view.entries[key].noun.node[1:])
+        node = int(self.view.entries[key].record.node[1:])
         if "loss_hearsay" in flags and self.world.nodes[node].cut:
             self._end_unasked(key)
             return

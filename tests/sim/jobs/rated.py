@@ -40,7 +40,7 @@ class _World(World):
             need(recent <= self._rate.max, "I-d", f"{msg.about} is start {recent} in its window")
             self.cover("start of a later attempt", keys.attempt_parts(msg.about)[2] > 1)
         elif msg.kind == "window" and (permit := before[msg.about]):
-            job = self.store.truth.get(keys.job(keys.attempt_parts(permit.noun.attempt)[0]))
+            job = self.store.truth.get(keys.job(keys.attempt_parts(permit.record.attempt)[0]))
             self.cover("permit of an evicted job", job is None)
 
 

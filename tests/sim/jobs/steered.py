@@ -106,7 +106,7 @@ class _Node(Node):
         answers = plan(askers_on(node, waiting, with_queue=False), node, ())
         found = next_reservation(node, [each for each in answers if isinstance(each, Plan)], now_ms)
         if found is not None:
-            seen = {key: view.entries[key].noun for key in found.booked}
+            seen = {key: view.entries[key].record for key in found.booked}
             self.submit("reserve", seen, found.txn, "preemption")
 
     def _room_without(self, attempts: Collection[str]) -> NodeRoom:
@@ -162,10 +162,10 @@ class _World(World):
                 need(not is_new and work.spec.checkpoint is not None, "Q-a", f"{key} is held")
         for key, seen in msg.about.items() if msg.kind == "reserve" else ():
             old = before[key]
-            need(old is not None and old.noun.reservation == seen.reservation, "Q-d", key)
+            need(old is not None and old.record.reservation == seen.reservation, "Q-d", key)
         for key, old in before.items():
             if keys.kind(key) in ("job", "task") and old and (new := truth.get(key)):
-                self._judge_record(key, old.noun, new.noun)
+                self._judge_record(key, old.record, new.record)
 
     def _judge_record(self, key: str, old: Any, new: Any) -> None:
         if (old.state, new.state) == ("running", "pending"):
@@ -174,7 +174,7 @@ class _World(World):
             self.cover(f"displaced {keys.kind(key)}")
             jobs = self.store.truth.entries
             holder, asker = (
-                jobs[keys.job(each)].noun for each in (key.split("/")[1], new.displaced_by)
+                jobs[keys.job(each)].record for each in (key.split("/")[1], new.displaced_by)
             )
             is_weaker = old.state == "running" and holder.priority < asker.priority
             need(is_weaker, "Q-c", f"{key} was displaced by {new.displaced_by}")

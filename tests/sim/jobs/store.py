@@ -9,9 +9,9 @@ from actors.core.store.state import State
 from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import Change, Entry
 from actors.model import keys
-from actors.model.codec import NOUNS, decode
+from actors.model.codec import RECORD_TYPES, decode
 
-_NOUNS: dict[tuple[str, bytes], Any] = {}  # nouns are frozen: one decoding serves every view
+_RECORDS: dict[tuple[str, bytes], Any] = {}  # records are frozen: one decoding serves every view
 
 
 class Msg(NamedTuple):
@@ -33,7 +33,7 @@ class AppliedView:
 
     def __init__(self) -> None:
         self.entries: dict[str, Entry] = {}
-        self.of: dict[str, dict[str, Entry]] = {kind: {} for kind in NOUNS}
+        self.of: dict[str, dict[str, Entry]] = {kind: {} for kind in RECORD_TYPES}
         self.revision = 0
         self.get = self.entries.get
 
@@ -87,9 +87,9 @@ def _entry(key: str, revision: int, value: bytes | None) -> Entry | None:
     if value is None:
         return None
     kind = keys.kind(key)
-    noun = _NOUNS.get((kind, value))
-    if noun is None:
-        if len(_NOUNS) > 50_000:
-            _NOUNS.clear()
-        noun = _NOUNS[kind, value] = decode(kind, value)
-    return Entry(revision, noun)
+    record = _RECORDS.get((kind, value))
+    if record is None:
+        if len(_RECORDS) > 50_000:
+            _RECORDS.clear()
+        record = _RECORDS[kind, value] = decode(kind, value)
+    return Entry(revision, record)

@@ -20,7 +20,7 @@ def _no_check(*_):
 
 
 def _only_while_unfinished(view, node, directory, index):
-    return any(entry.noun.state not in TERMINAL for _, entry in view.scan(keys.JOBS))
+    return any(entry.record.state not in TERMINAL for _, entry in view.scan(keys.JOBS))
 
 
 def _only_with_its_creator(view, node, directory, index):
@@ -28,7 +28,7 @@ def _only_with_its_creator(view, node, directory, index):
 
 
 def _with_its_owner(view, job_id, going):
-    owned = (key for key, entry in view.scan("custody/") if entry.noun.owner == job_id)
+    owned = (key for key, entry in view.scan("custody/") if entry.record.owner == job_id)
     return Change(ops=tuple((key, None) for key in owned))
 
 

@@ -20,7 +20,7 @@ SEEDS = range(200)
 
 
 def _until_it_runs_elsewhere(view, node, *_):
-    return 0 if any(each.noun.node != node for _, each in view.scan(keys.ATTEMPTS)) else None
+    return 0 if any(each.record.node != node for _, each in view.scan(keys.ATTEMPTS)) else None
 
 
 BUGS = {

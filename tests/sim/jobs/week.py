@@ -113,7 +113,10 @@ class Week:
     def _obey_kills(self) -> None:
         node, given = self.node, self.node.given
         for key, entry in list(given.state.scan(keys.ATTEMPTS)):
-            held, why = job.HeldAttempt("running"), gives_way(entry.noun.gpus, node.cards.values())
+            held, why = (
+                job.HeldAttempt("running"),
+                gives_way(entry.record.gpus, node.cards.values()),
+            )
             action = job.slot_action(given.state, key, held, "s1", now_ms=given.now, gives_way=why)
             if isinstance(action, job.SendKill):
                 node.settle(_EXIT_S)

@@ -222,8 +222,8 @@ class World:
     def _nothing_left(self) -> None:
         entries = self.store.truth.entries
         for key, entry in entries.items():
-            if keys.kind(key) in ("job", "task") and entry.noun.state not in TERMINAL:
-                raise ViolationError("I-c", f"{key} is {entry.noun.state} forever")
+            if keys.kind(key) in ("job", "task") and entry.record.state not in TERMINAL:
+                raise ViolationError("I-c", f"{key} is {entry.record.state} forever")
         rest = [key for key in entries if keys.kind(key) not in self.lasting]
         if any(keys.kind(key) == "permit" for key in rest):
             raise ViolationError("I-d", f"leaked: {rest}")

@@ -61,7 +61,7 @@ def live(
     (job_id,) = sim.monitor.accepted
     entry = sim.node.state.get(keys.job(job_id))
     assert entry is not None, "accepted jobs are there"
-    job: Job = entry.noun
+    job: Job = entry.record
     need(job.state == scenario.ends, "N-n", f"it ended {job.state} ({job.reason})")
     lost = sum(summary.outcome == "lost" for summary in job.last)
     need(job.n - lost <= scenario.attempts, "N-n", f"{job.n} attempts, {lost} lost")

@@ -43,7 +43,7 @@ def submit(sim: Simulation, spec: JobSpec = COMMAND) -> Any:
 def state_of(sim: Simulation, key: str) -> str:
     entry = sim.node.state.get(key)
     assert entry is not None, f"{key} is not there"
-    return str(entry.noun.state)
+    return str(entry.record.state)
 
 
 def events(sim: Simulation) -> list[Event]:

@@ -142,7 +142,7 @@ class Monitor:
                 kept = self._machine.history.has["job", keys.last(key)]
                 need(kept == 1, "N-o", f"{key} is evicted, {kept} times in the history")
             return
-        record, known = entry.noun, self._ended.get(key)
+        record, known = entry.record, self._ended.get(key)
         need(known in (None, record.state), "N-e", f"{key} was {known}, is {record.state}")
         if record.state in TERMINAL and known is None:
             self._ended[key] = record.state
@@ -160,7 +160,7 @@ class Monitor:
             for attempt, _ in node.state.scan(keys.attempts_of(job_id))
             if keys.attempt_parts(attempt)[1] == index
         ]
-        wanted = [entry.noun.n] if entry is not None and entry.noun.state == "running" else []
+        wanted = [entry.record.n] if entry is not None and entry.record.state == "running" else []
         if held != wanted:
             raise ViolationError("N-c", f"{key} is {entry}, attempts {held}")
         if keys.kind(key) == "task":
@@ -168,17 +168,17 @@ class Monitor:
 
     def _fan_out(self, node: NodeSim, job_id: str) -> None:
         spec = node.state.get(keys.spec(job_id))
-        if spec is None or not spec.noun.parallelism:
+        if spec is None or not spec.record.parallelism:
             return
         tasks = node.state.scan(keys.tasks_of(job_id))
-        live = sum(task.noun.state not in TERMINAL for _, task in tasks)
-        need(live <= spec.noun.parallelism, "N-h", f"{live} open tasks of {job_id}")
+        live = sum(task.record.state not in TERMINAL for _, task in tasks)
+        need(live <= spec.record.parallelism, "N-h", f"{live} open tasks of {job_id}")
 
     def _attempt(self, node: NodeSim, key: str, entry: Entry | None) -> None:
         job_id, index, _ = keys.attempt_parts(key)
         spec = node.state.get(keys.spec(job_id))
         if spec is not None:
-            fanned = spec.noun.fanned_out
+            fanned = spec.record.fanned_out
             self._running(node, keys.task(job_id, index) if fanned else keys.job(job_id))
         if entry is None or key in self._claimed:
             return
@@ -188,24 +188,24 @@ class Monitor:
         need(not late, "N-f", f"{key} claimed at r{entry.revision}, cancelled at r{asked}")
 
     def _slots(self, node: NodeSim) -> None:
-        slots = [entry.noun.slot for _, entry in node.state.scan("attempt/")]
+        slots = [entry.record.slot for _, entry in node.state.scan("attempt/")]
         need(len(slots) <= SLOTS and len(set(slots)) == len(slots), "N-d", f"slots {slots}")
 
     def _permits(self, node: NodeSim) -> None:
         state = node.state
         held: dict[str, str] = {}
         for key, entry in state.scan("permit/"):
-            held[key] = entry.noun.attempt
-            attempt = state.get(entry.noun.attempt)
-            named = attempt is not None and key in attempt.noun.permits
-            need(named, "N-g", f"{key} is held by {entry.noun.attempt}, which is gone")
-            spec = state.get(keys.spec(keys.attempt_parts(entry.noun.attempt)[0]))
+            held[key] = entry.record.attempt
+            attempt = state.get(entry.record.attempt)
+            named = attempt is not None and key in attempt.record.permits
+            need(named, "N-g", f"{key} is held by {entry.record.attempt}, which is gone")
+            spec = state.get(keys.spec(keys.attempt_parts(entry.record.attempt)[0]))
             assert spec is not None, "an attempt has its spec"
-            most = {key_hash(each.key): each.max for each in spec.noun.concurrency}
+            most = {key_hash(each.key): each.max for each in spec.record.concurrency}
             _, hashed, number = key.split("/")
             need(int(number) < most[hashed], "N-g", f"{key} is above {most[hashed]}")
         for key, entry in state.scan("attempt/"):
-            kept = all(held.get(permit) == key for permit in entry.noun.permits)
+            kept = all(held.get(permit) == key for permit in entry.record.permits)
             need(kept, "N-g", f"{key} runs without its permits")
 
     def recorded(self, events: list[Event]) -> None:
@@ -300,7 +300,7 @@ class Monitor:
 
 @lru_cache(1)
 def _leftover_in_store(state: State, _revision: int) -> str:
-    if live := [key for key, entry in state.scan("job/") if entry.noun.state not in TERMINAL]:
+    if live := [key for key, entry in state.scan("job/") if entry.record.state not in TERMINAL]:
         return f"open jobs {live}"
     for kind in ("attempt/", "permit/"):
         if state.count(kind[:-1]):
@@ -313,7 +313,7 @@ def _startable(state: State, _revision: int) -> set[tuple[str, int]]:
     found = set()
     for kind in ("job/", "task/"):
         for key, entry in state.scan(kind):
-            if is_queued(entry.noun) and not (kind == "job/" and entry.noun.tasks > 1):
+            if is_queued(entry.record) and not (kind == "job/" and entry.record.tasks > 1):
                 work = load(state, *_work_of(key))
                 if work and not (work.stopping or work.job.is_held):
                     found.add(_work_of(key))
@@ -322,7 +322,7 @@ def _startable(state: State, _revision: int) -> set[tuple[str, int]]:
 
 @lru_cache(1)
 def _check_job_counts(state: State, _revision: int) -> None:
-    counted = Counter(entry.noun.state for _, entry in state.scan("job/"))
+    counted = Counter(entry.record.state for _, entry in state.scan("job/"))
     if (indexed := state.jobs.counts()) != counted:
         raise ViolationError("N-j", f"{indexed}, not {counted}")
 

@@ -84,7 +84,7 @@ class Life:
         self.sim.machine.host.call_later(_WATCH_S, self._watch_gate)
         node = self.sim.machine.node
         gate = node.state.get(keys.step(self.run_id, "g")) if node is not None else None
-        if gate is None or gate.noun.state != "waiting" or self.sim.clients.waiting:
+        if gate is None or gate.record.state != "waiting" or self.sim.clients.waiting:
             return
         answer = {"approve": True, "comment": "", "principal": "me"}
         send = lambda gateway: gateway.pipelines.answer(self.run_id, "g", **answer)  # noqa: E731
@@ -94,7 +94,7 @@ class Life:
     def run(self) -> Run | None:
         node = self.sim.machine.node
         entry = node.state.get(keys.run(self.run_id)) if node is not None else None
-        return entry.noun if entry is not None else None
+        return entry.record if entry is not None else None
 
     @property
     def is_over(self) -> bool:
@@ -104,8 +104,10 @@ class Life:
         run, state = self.run, self.sim.node.state
         assert run is not None, "it is over"
         need(run.state == "succeeded_with_warnings", "N-n", f"it ended {run.state}: {run.detail}")
-        jobs = {e.noun.step: e.noun for _, e in state.scan("job/") if e.noun.run == self.run_id}
-        there = Counter(e.noun.step for _, e in state.scan("job/"))
+        jobs = {
+            e.record.step: e.record for _, e in state.scan("job/") if e.record.run == self.run_id
+        }
+        there = Counter(e.record.step for _, e in state.scan("job/"))
         need(there == Counter(_JOBS), "N-n", f"jobs of steps: {dict(there)}")
         lost = sum(each.outcome == "lost" for each in jobs["d"].last)
         need(jobs["d"].n - lost <= 2, "N-n", f"{jobs['d'].n} attempts, {lost} lost")

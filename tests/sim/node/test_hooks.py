@@ -67,13 +67,13 @@ def live(
         if len(set(emitted)) < EVENTS or sim.machine.node is None:
             return False
         state = sim.node.state
-        there = {entry.noun.event.id: entry.noun for _, entry in state.scan("delivery/")}
+        there = {entry.record.event.id: entry.record for _, entry in state.scan("delivery/")}
         sent = all(id_ in there and there[id_].state == "delivered" for id_ in emitted)
         return sent and state.count("job") >= EVENTS
 
     need(sim.run_until(done, 600.0), "N-n", "not all was sent and started")
     sim.rest()
-    jobs = [entry.noun for _, entry in sim.node.state.scan("job/")]
+    jobs = [entry.record for _, entry in sim.node.state.scan("job/")]
     causes = sorted(job.cause.id for job in jobs)
     need(causes == sorted(set(emitted)), "N-p", f"{causes} started for {emitted}")
     for key, _ in sim.node.state.scan("delivery/"):
@@ -117,7 +117,7 @@ def test_a_full_hook_goes_on_as_soon_as_a_delivery_has_ended(
         sim.clients.emit("order:made", {"n": number}, emitted.append)
 
     def is_sent() -> bool:
-        ended = [entry.noun.state == "delivered" for _, entry in sim.node.state.scan("delivery/")]
+        ended = [entry.record.state == "delivered" for _, entry in sim.node.state.scan("delivery/")]
         return len(ended) == 20 and all(ended)
 
     assert sim.run_until(is_sent, 10.0), "a second for each were twice that"
@@ -131,7 +131,7 @@ def test_a_delivery_is_sent_as_soon_as_the_node_is_in_contact() -> None:
     sim.clients.emit("order:made", {}, emitted.append)
 
     def is_sent() -> bool:
-        there = [entry.noun.state for _, entry in sim.node.state.scan("delivery/")]
+        there = [entry.record.state for _, entry in sim.node.state.scan("delivery/")]
         return there == ["delivered"]
 
     assert not sim.run_until(is_sent, 3.0)
@@ -160,7 +160,7 @@ def test_a_receiver_that_hangs_holds_up_no_other() -> None:
     sim.clients.emit("order:made", {}, emitted.append)
 
     def is_sent() -> bool:
-        there = [entry.noun.state for _, entry in sim.node.state.scan("delivery/h/")]
+        there = [entry.record.state for _, entry in sim.node.state.scan("delivery/h/")]
         return there == ["delivered"]
 
     assert sim.run_until(is_sent, 10.0)
@@ -180,4 +180,4 @@ def test_an_event_of_the_past_is_found_by_a_node_that_was_away() -> None:
     need(sim.run_until(lambda: sim.node.state.count("job") == 1, 30.0), "N-p", "no job")
     entry = sim.node.state.get(keys.trigger("t"))
     assert entry is not None
-    assert entry.noun.fires == 1
+    assert entry.record.fires == 1

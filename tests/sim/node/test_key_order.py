@@ -47,7 +47,7 @@ def _sweep(sim, first_ms=3000):
 
 def _as_started(sim, jobs):
     def start_ms(job_id):
-        return sim.node.state.get(keys.job(job_id)).noun.started_ms
+        return sim.node.state.get(keys.job(job_id)).record.started_ms
 
     assert sim.run_until(lambda: all(map(start_ms, jobs)), 60.0)
     return sorted(jobs, key=start_ms)

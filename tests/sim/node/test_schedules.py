@@ -49,8 +49,8 @@ def started(spec: JobSpec) -> Simulation:
 def record(sim: Simulation) -> Schedule:
     entry = sim.node.state.get(keys.schedule("s"))
     assert entry is not None
-    noun: Schedule = entry.noun
-    return noun
+    record: Schedule = entry.record
+    return record
 
 
 def fires_so_far(sim: Simulation) -> int:
@@ -65,7 +65,7 @@ def check(sim: Simulation) -> None:
     """Each nominal time up to the cursor is one job."""
     assert sim.run_until(lambda: not sim.monitor.leftover(), 60.0), sim.monitor.leftover()
     had = Counter(
-        entry.noun.cause.id for _, entry in sim.node.state.scan("job/") if entry.noun.cause
+        entry.record.cause.id for _, entry in sim.node.state.scan("job/") if entry.record.cause
     )
     schedule = record(sim)
     wanted = []

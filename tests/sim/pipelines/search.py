@@ -62,8 +62,8 @@ def main() -> None:
             counts["violations"] += 1
             continue
         counts += world.counts
-        counts.update(entry.noun.state for _, entry in world.store.scan("step/"))
-        counts.update(f"run {entry.noun.state}" for _, entry in world.store.scan("run/"))
+        counts.update(entry.record.state for _, entry in world.store.scan("step/"))
+        counts.update(f"run {entry.record.state}" for _, entry in world.store.scan("run/"))
     print(dict(counts))
 
 

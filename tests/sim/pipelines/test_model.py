@@ -47,7 +47,7 @@ def test_no_schedule_breaks_an_invariant() -> None:
         world = run_seed(seed)
         seen += world.counts
         for kind in ("step", "run"):
-            seen.update(f"{kind} {e.noun.state}" for _, e in world.store.scan(f"{kind}/"))
+            seen.update(f"{kind} {e.record.state}" for _, e in world.store.scan(f"{kind}/"))
     assert not [what for what in SEEN if not seen[what]]
 
 

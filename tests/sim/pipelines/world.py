@@ -123,20 +123,20 @@ class World:
         if len(txn.ops) > limits.TXN_OPS:
             raise Violation(f"I9: {len(txn.ops)} ops")
         for key, value in txn.ops:
-            noun = None if value is None else decode(keys.kind(key), value)
+            record = None if value is None else decode(keys.kind(key), value)
             match keys.kind(key):
                 case "step":
-                    self._look_at_step(key, noun)
+                    self._look_at_step(key, record)
                 case "run":
-                    self._look_at_run(key, noun)
-                case "job" if noun is not None:
-                    if self.ended.get(key, noun) != noun:
+                    self._look_at_run(key, record)
+                case "job" if record is not None:
+                    if self.ended.get(key, record) != record:
                         raise Violation(f"I4: {key} changed after its end")
-                    if noun.state in TERMINAL:
-                        self.ended[key] = noun
-                case "spec" if noun is not None:
-                    self.counts["content"] += bool(noun.input_digest)
-                    self._look_at_input(key, noun)
+                    if record.state in TERMINAL:
+                        self.ended[key] = record
+                case "spec" if record is not None:
+                    self.counts["content"] += bool(record.input_digest)
+                    self._look_at_input(key, record)
                 case "runslot":
                     if self.store.count("runslot") > self.plan.limit:
                         raise Violation("I8: more runs go than the limit lets")
@@ -151,7 +151,7 @@ class World:
             del self.ended[key]
         self._look_at_map(key, step, run_id, name, index)
         work = step.job or step.run
-        drawn = self.plan.steps.get(name) if run.noun.pipeline == "drawn" else None
+        drawn = self.plan.steps.get(name) if run.record.pipeline == "drawn" else None
         is_retry = bool(work) and self.work_of.setdefault(key, work) != work
         if is_retry:
             self._look_at_retry(key, step, drawn)
@@ -159,28 +159,28 @@ class World:
             self.sub_runs.setdefault(step.run, (key, 0))
         is_first = step.since_ms == step.started_ms and not (step.run and step.due_ms)
         if step.state in ("running", "waiting") and (is_first or is_retry):
-            self._look_at_start(run_id, run.noun, name, drawn, index)
+            self._look_at_start(run_id, run.record, name, drawn, index)
 
     def _look_at_retry(self, key: str, step: Any, drawn: Any) -> None:
         last = self.store.get(keys.run(self.work_of[key]))
-        if last is None or last.noun.state != "failed":
+        if last is None or last.record.state != "failed":
             raise Violation(f"I1: {key} has two jobs or sub-runs")
         number = self.sub_runs[self.work_of[key]][1] + 1
-        if number >= drawn.attempts or step.since_ms < last.noun.since_ms + DELAY_MS:
+        if number >= drawn.attempts or step.since_ms < last.record.since_ms + DELAY_MS:
             raise Violation(f"I1: {key} is retried too often or too early")
         self.work_of[key], self.sub_runs[step.run] = step.run, (key, number)
         self.counts["retried"] += 1
-        self.counts["timed out"] += last.noun.reason == "timeout"
+        self.counts["timed out"] += last.record.reason == "timeout"
 
     def _look_at_map(self, key: str, step: Any, run_id: str, name: str, index: Any) -> None:
         """A map ends with the last of its members, and has none afterwards."""
         if index is not None and step.state not in STEP_TERMINAL:
             whole = self.store.get(keys.step(run_id, name))
-            if whole is None or whole.noun.state in STEP_TERMINAL:
+            if whole is None or whole.record.state in STEP_TERMINAL:
                 raise Violation(f"I6: {key} is open, and its map is not")
         if index is None and step.members > 0 and not step.reused and step.state in STEP_TERMINAL:
             for member, entry in self.store.scan(f"{key}/"):
-                if entry.noun.state not in STEP_TERMINAL:
+                if entry.record.state not in STEP_TERMINAL:
                     raise Violation(f"I6: {key} ended before {member}")
 
     def _look_at_start(self, run_id: str, run: Any, name: str, drawn: Any, index: Any) -> None:
@@ -188,7 +188,7 @@ class World:
             return
         for waited in drawn.waits_for if index is None else ():
             other = self.store.get(keys.step(run_id, waited))
-            if other is None or other.noun.state not in STEP_TERMINAL:
+            if other is None or other.record.state not in STEP_TERMINAL:
                 raise Violation(f"I2: {name} began before the end of {waited}")
         if (run.stop_ms and not drawn.spec.is_final) or run.stop_finally:
             raise Violation(f"I5: {name} began after a stop")
@@ -196,7 +196,7 @@ class World:
             for other_name, main in self.plan.steps.items():
                 entry = self.store.get(keys.step(run_id, other_name))
                 if not main.spec.is_final and (
-                    entry is None or entry.noun.state not in STEP_TERMINAL
+                    entry is None or entry.record.state not in STEP_TERMINAL
                 ):
                     raise Violation(f"I2: {name} began before the end of {other_name}")
 
@@ -208,17 +208,17 @@ class World:
         source = self.plan.steps[drawn.takes]
         job = self.store.get(keys.job(keys.last(key)))
         assert job is not None
-        came = self.store.get(keys.step(job.noun.run, drawn.takes))
+        came = self.store.get(keys.step(job.record.run, drawn.takes))
         assert came is not None
         wanted: Any = None
-        if came.noun.state == "succeeded" and source.spec.map is not None:
-            place = came.noun.reused or job.noun.run
+        if came.record.state == "succeeded" and source.spec.map is not None:
+            place = came.record.reused or job.record.run
             ends = [self.store.get(keys.step(place, drawn.takes, i)) for i in range(99)]
             wanted = [
                 f"{drawn.takes}/{i}" if good and ends[i] is not None else None
                 for i, good in enumerate(source.outcomes)
             ]
-        elif came.noun.state == "succeeded" and came.noun.job:
+        elif came.record.state == "succeeded" and came.record.job:
             wanted = drawn.takes
         given = whole(self.store, spec).input
         if source.spec.gate is None and not source.spec.pipeline and given != wanted:
@@ -228,7 +228,7 @@ class World:
         going = [
             key
             for key, entry in self.store.scan("run/")
-            if entry.noun.state == "running" and entry.noun.pipeline == "drawn"
+            if entry.record.state == "running" and entry.record.pipeline == "drawn"
         ]
         if self.plan.limit and len(going) > self.plan.limit:
             raise Violation(f"I8: {len(going)} runs go, the limit is {self.plan.limit}")
@@ -241,12 +241,12 @@ class World:
             self._look_at_limit()
             return
         for step_key, entry in self.store.scan(keys.steps_of(keys.last(key))):
-            if entry.noun.state not in STEP_TERMINAL:
+            if entry.record.state not in STEP_TERMINAL:
                 raise Violation(f"I6: {key} ended before {step_key}")
-            if is_open(self.store, entry.noun.run):
+            if is_open(self.store, entry.record.run):
                 raise Violation(f"I6: {key} ended before the sub-run of {step_key}")
-            job = self.store.get(keys.job(entry.noun.job)) if entry.noun.job else None
-            if job is not None and job.noun.state not in TERMINAL:
+            job = self.store.get(keys.job(entry.record.job)) if entry.record.job else None
+            if job is not None and job.record.state not in TERMINAL:
                 raise Violation(f"I6: {key} ended before a job of {step_key}")
 
     # -- what happens
@@ -323,12 +323,12 @@ class World:
 
     def _next_of_a_job(self, view: View) -> tuple[str, Txn] | None:
         """Return the start or the end of any open job, with its run."""
-        jobs = [(key, e) for key, e in view.scan("job/") if e.noun.state not in TERMINAL]
-        jobs = [(key, e) for key, e in jobs if not self._hangs(e.noun)]
+        jobs = [(key, e) for key, e in view.scan("job/") if e.record.state not in TERMINAL]
+        jobs = [(key, e) for key, e in jobs if not self._hangs(e.record)]
         if not jobs:
             return None
         key, entry = self.rng.choice(jobs)
-        job = entry.noun
+        job = entry.record
         if job.state == "pending":
             after = move(job, "claim", "running", now_ms=self.now_ms, n=1)
         elif job.cancel_ms:
@@ -359,7 +359,7 @@ class World:
     def _succeeds(self, job: Any) -> bool:
         run = self.store.get(keys.run(job.run))
         assert run is not None
-        if run.noun.pipeline == "child":
+        if run.record.pipeline == "child":
             return self.plan.child_outcome[job.step] and not self._bad_step(job.run)
         name, _, index = job.step.partition("/")
         return self.plan.steps[name].outcomes[int(index or 0)]
@@ -368,7 +368,7 @@ class World:
         for key, entry in list(self.store.scan("step/")):
             run_id, name, _ = keys.step_parts(key)
             drawn = self.plan.steps.get(name)
-            if entry.noun.state != "waiting" or drawn is None or drawn.answer == "timeout":
+            if entry.record.state != "waiting" or drawn is None or drawn.answer == "timeout":
                 continue
             if forced or self.rng.random() < 0.5:
                 approve = drawn.answer == "approve"
@@ -397,7 +397,7 @@ class World:
         for old_id in before:
             run = self.store.get(keys.run(old_id))
             assert run is not None
-            if not run.noun.started_ms:
+            if not run.record.started_ms:
                 continue
             since = self.rng.choice(("failed", "start", *self.plan.steps))
             new_id = self.new_id()
@@ -416,7 +416,7 @@ class World:
             self._catch_up(decider, len(self.log))
             moved = False
             for key, entry in list(decider.state.scan("run/")):
-                if entry.noun.state in RUN_TERMINAL:
+                if entry.record.state in RUN_TERMINAL:
                     continue
                 txn = dag.advance(
                     decider.state, keys.last(key), now_ms=self.now_ms, new_id=self.new_id
@@ -443,30 +443,30 @@ class World:
         self.now_ms = min(ahead)
 
     def _all_ended(self) -> bool:
-        return all(entry.noun.state in RUN_TERMINAL for _, entry in self.store.scan("run/"))
+        return all(entry.record.state in RUN_TERMINAL for _, entry in self.store.scan("run/"))
 
     def check_oracle(self) -> None:
         """Hold what became of each run that nobody stopped against the oracle (I3)."""
         wanted, state = expected(self.plan)
         for key, entry in self.store.scan("step/"):
-            self.counts["taken over"] += bool(entry.noun.reused)
-            self.counts["items taken over"] += key.count("/") == 3 and bool(entry.noun.reused)
-            if entry.noun.reused and keys.step_parts(key)[1].startswith("f"):
+            self.counts["taken over"] += bool(entry.record.reused)
+            self.counts["items taken over"] += key.count("/") == 3 and bool(entry.record.reused)
+            if entry.record.reused and keys.step_parts(key)[1].startswith("f"):
                 raise Violation(f"I3: {key} of finally was taken over")
         for run_id in self.runs:
             run = self.store.get(keys.run(run_id))
             assert run is not None
-            if run_id in self.stopped or run.noun.stop_ms:
+            if run_id in self.stopped or run.record.stop_ms:
                 continue
             found = {
-                name: entry.noun.state
+                name: entry.record.state
                 for name in wanted
                 for entry in [self.store.get(keys.step(run_id, name))]
                 if entry is not None
             }
             if found != wanted:
                 raise Violation(f"I3: {found}, expected {wanted}")
-            if run.noun.state != state:
-                raise Violation(f"I3: the run {run.noun.state}, expected {state}")
+            if run.record.state != state:
+                raise Violation(f"I3: the run {run.record.state}, expected {state}")
         if self.store.count("runslot"):
             raise Violation("I8: a place is never given back")

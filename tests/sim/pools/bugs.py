@@ -14,7 +14,7 @@ def _starts_adopted(view, key, held, action):
 def _kills_unadopted(view, key, held, action):
     if action == jobs.SendStart(adopts=True) and held is None:
         job = view.get(keys.job(keys.attempt_parts(key)[0]))
-        return jobs.SendKill("stop") if job.noun.cancel_ms else action
+        return jobs.SendKill("stop") if job.record.cancel_ms else action
     return action
 
 

@@ -127,9 +127,9 @@ class PoolNode(Node):
         claims = [flight for flight in self.flight.values() if flight.msg.kind == "claim"]
         records = {
             **view.of["task"],
-            **{k: e for k, e in view.of["job"].items() if e.noun.tasks == 1},
+            **{k: e for k, e in view.of["job"].items() if e.record.tasks == 1},
         }
-        ready = sorted(key for key, entry in records.items() if entry.noun.state == "pending")
+        ready = sorted(key for key, entry in records.items() if entry.record.state == "pending")
         if not ready or len(view.of["attempt"]) + len(claims) >= SLOTS:
             return
         key = ready[y % len(ready)]
@@ -148,7 +148,7 @@ class PoolNode(Node):
             now_ms=self.world.now,
         )
         if isinstance(txn, Txn):
-            attempt = keys.attempt(job_id, index, records[key].noun.n + 1)
+            attempt = keys.attempt(job_id, index, records[key].record.n + 1)
             self.submit("claim", attempt, txn, f"{job_id}/{index}")
 
     def submit_job(self, j: int, z: int) -> None:

@@ -170,9 +170,9 @@ class PoolWorld(World):
     def judge(self, msg: Msg, before: dict[str, Entry | None]) -> None:
         truth, sender = self.store.truth, f"n{msg.node}"
         lease = before.get(_LEASE) or truth.get(_LEASE)
-        holder = lease.noun.node if lease is not None else ""
+        holder = lease.record.node if lease is not None else ""
         session = truth.get(keys.session(holder))
-        is_held = session is not None and session.noun.state == "up"
+        is_held = session is not None and session.record.state == "up"
         if msg.kind in ("claim", "end"):
             need(holder == sender, "P-b", f"{msg.kind} by {sender} while {holder} holds the pool")
             need(len(truth.of["attempt"]) <= SLOTS, "P-b", "more attempts than slots")
@@ -184,7 +184,7 @@ class PoolWorld(World):
         elif msg.kind == "lease" and before[_LEASE] is not None:
             need(holder == sender or not is_held, "P-d", f"{sender} took the pool from {holder}")
             self.cover(f"lease moved with attempts: {msg.about}", bool(truth.of["attempt"]))
-            if (now := truth.get(_LEASE)) is not None and not now.noun.node:
+            if (now := truth.get(_LEASE)) is not None and not now.record.node:
                 self.stranded.update(truth.of["attempt"])
         super().judge(msg, before)
 

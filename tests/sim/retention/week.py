@@ -93,8 +93,8 @@ def _rerun(world: World, failed: str, node: Node) -> None:
         world.end_job(name)
     world.go_on()
     assert [name for name in _STEPS if not world.step(name).reused] == ["train", "report"]
-    assert world.state.get(keys.spec(world.step("train").job)).noun.files[0].set == A
-    assert world.state.get(keys.run(world.run_id)).noun.state == "succeeded"
+    assert world.state.get(keys.spec(world.step("train").job)).record.files[0].set == A
+    assert world.state.get(keys.run(world.run_id)).record.state == "succeeded"
 
 
 if __name__ == "__main__":

@@ -314,7 +314,7 @@ class Year(Given):
 
     def trim_artifacts(self) -> None:
         for key, entry in list(self.state.scan(keys.ARTIFACTS)):
-            record = entry.noun
+            record = entry.record
             if record.has_own_keep or not record.is_costly or self.rng.random() < 0.1:
                 txn = artifacts.expire(self.state, key, _REUSES, self.state.revision, self.now)
                 self.commit_artifacts([txn], "age")

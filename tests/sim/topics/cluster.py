@@ -118,7 +118,7 @@ class Cluster:
 
     def grant(self, partition: str) -> Grant | None:
         entry = self.store.get(keys.partition(partition))
-        return entry.noun if entry is not None else None
+        return entry.record if entry is not None else None
 
     def commit(self, txn: Txn) -> Result:
         self.order.append(txn)

@@ -52,7 +52,7 @@ class Cluster:
 
     @property
     def ca(self):
-        return self.state.get(keys.AUTHORITY).noun
+        return self.state.get(keys.AUTHORITY).record
 
     def holders(self):
         return [
@@ -60,7 +60,7 @@ class Cluster:
         ]
 
     def verify(self, name, now_ms=NOW_MS):
-        issued = self.state.get(keys.certificate("worker")).noun.issued
+        issued = self.state.get(keys.certificate("worker")).record.issued
         store = Store([x509.load_der_x509_certificate(self.ca.certificate)])
         policy = PolicyBuilder().store(store).time(datetime.fromtimestamp(now_ms / 1000, UTC))
         leaf = x509.load_der_x509_certificate(issued.certificate)

@@ -34,7 +34,7 @@ class Cluster(LoneNode):
         await self.ask("put_provider", body, name="ci")
 
     def sign_in(self, subject="dev"):
-        provider, token_id = self.state.get(keys.provider("ci")).noun, self.new_id()
+        provider, token_id = self.state.get(keys.provider("ci")).record, self.new_id()
         token = rules.admit("ci", provider, {"sub": subject}, hash_secret("s"), self.clock.time_ms)
         self.commit(sign_ins.add(self.state, token_id, token, b""))
         return self.principal(format_token(token_id, "s"))

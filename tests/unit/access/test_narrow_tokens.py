@@ -36,7 +36,7 @@ def id_of(token: str) -> str:
 
 
 def stored(shop: Shop, key: str):
-    return shop.do(shop.node.state.get, key).noun
+    return shop.do(shop.node.state.get, key).record
 
 
 def test_a_narrow_token_has_grants_and_no_scopes(shop):
@@ -200,7 +200,7 @@ def test_the_seats_of_an_expired_token_are_deleted(shop):
     kept, old = shop.stored("seat"), shop.mint("pipeline/embed")
     shop.trigger(old)
     key = keys.token(id_of(old))
-    expired = replace(shop.node.state.get(key).noun, expires_ms=1)
+    expired = replace(shop.node.state.get(key).record, expires_ms=1)
     shop.do(shop.node.commit, Txn((), ((key, encode(expired)),)))
     shop.pass_time(31)
     assert shop.stored("seat") == kept

@@ -136,16 +136,16 @@ def test_a_rule_for_a_public_ci_service_must_name_the_project():
 
 def test_the_records_of_0_3_open_and_a_rule_that_is_too_wide_gets_a_warning():
     def opened(kind, *fields):
-        noun = decode(kind, b"\6" + msgspec.msgpack.encode(fields))
-        assert encode(noun)[0] == 6
-        return noun
+        record = decode(kind, b"\6" + msgspec.msgpack.encode(fields))
+        assert encode(record)[0] == 6
+        return record
 
     rules = [[{"user_access_level": ["owner"]}, ["read"], []]]
     old = opened("provider", GITLAB, "ci", False, rules, 1_000, "", "")
 
     @play
     async def _(node, _, idp):
-        token = node.state.get(keys.token((await sign_in(node, idp)).token_id)).noun
+        token = node.state.get(keys.token((await sign_in(node, idp)).token_id)).record
         identity = ["team", idp.issuer, "dev", {"groups": "developers"}]
         fields = msgspec.structs.asdict(token) | {"identity": identity}
         assert opened("token", *fields.values()) == token
@@ -160,7 +160,7 @@ def test_the_settings_need_schema_7_and_a_provider_that_uses_them():
         settings = {"request_scopes": [], "name_claim": "a", "trust_email": True}
         for key, value in settings.items():
             assert getattr((await team(node, idp, **{key: value})).spec, key) == value
-            assert encode(node.state.get(keys.provider("team")).noun)[0] == 7
+            assert encode(node.state.get(keys.provider("team")).record)[0] == 7
         for key, value in {"request_scopes": ["a"], "client_auth": "post"}.items():
             with pytest.raises(InvalidInput, match=f"`{key}` needs"):
                 await put(node, idp, **{key: value})

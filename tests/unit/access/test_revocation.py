@@ -43,7 +43,7 @@ async def revoke(node: Node, target: Principal, by: Principal = LOCAL, **query: 
 
 
 def names(node: Node, kind: str = "token/") -> set[str]:
-    return {entry.noun.name for _, entry in node.state.scan(kind)}
+    return {entry.record.name for _, entry in node.state.scan(kind)}
 
 
 @pytest.mark.parametrize("by_itself", [False, True])
@@ -123,7 +123,7 @@ def test_no_chain_is_long_enough_to_hide_a_token(stolen: int) -> None:
         serves_tls(a)
         root = await token(a, "root")
         others, chain = await chain_of(a, "other", 5, root), await chain_of(a, "t", 7, root)
-        assert len(a.state.get(keys.token(chain[-1].token_id)).noun.creators) == 3
+        assert len(a.state.get(keys.token(chain[-1].token_id)).record.creators) == 3
         spare = await token(a, "spare", chain[-1])
         new = await token(a, "new", spare)
         await invite(a, "unused", chain[-1])
@@ -230,7 +230,7 @@ def test_narrow_tokens_are_revoked_with_their_seats(jobctl) -> None:  # noqa: F8
 def test_a_new_login_takes_over_unchanged_definitions(served, path, spec, key) -> None:  # noqa: F811
     def owner_after_put(text: str) -> str:
         assert served.api("PUT", path, spec | {"name": "n"}, token=text).status in (200, 201)
-        return served.do(served.node.state.get, key).noun.principal
+        return served.do(served.node.state.get, key).record.principal
 
     lost, new = served.do(served.node.mint), served.do(served.node.mint)
     assert owner_after_put(lost) == owner_after_put(new)

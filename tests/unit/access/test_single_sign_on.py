@@ -291,4 +291,4 @@ def test_old_tokens_open_and_the_new_records_wait_for_older_nodes():
     @play
     async def _(node, _, idp):
         stored = (keys.provider("ci"), keys.token((await exchange(node, idp)).token_id))
-        assert [encode(node.state.get(key).noun)[0] for key in stored] == [6, 6]
+        assert [encode(node.state.get(key).record)[0] for key in stored] == [6, 6]

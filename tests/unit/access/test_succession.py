@@ -13,7 +13,7 @@ from actors.core.security.job_token import job_token
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, Forbidden, NotFound, Unauthenticated
 from actors.model import keys
-from actors.model.codec import NOUNS, SCHEMA, encode
+from actors.model.codec import RECORD_TYPES, SCHEMA, encode
 from actors.model.level import Level
 from actors.model.token import REVOKED_SCHEMA, hash_secret
 from jobd.api.routing.principal import Principal, authenticate, is_valid
@@ -110,7 +110,7 @@ def test_the_old_secret_does_not_lead_to_the_tokens_of_later_attempts():
 
         def is_derived(attempt):
             entry = node.state.get(attempt)
-            about = f"{attempt} {entry.revision} {entry.noun.supervisor}".encode()
+            about = f"{attempt} {entry.revision} {entry.record.supervisor}".encode()
             secret = hashlib.blake2b(about, key=key, digest_size=32, person=b"jobd-job-token")
             return job_token(node.state, attempt).endswith(secret.hexdigest())
 
@@ -255,7 +255,11 @@ def test_every_kind_of_record_that_names_a_token_is_listed_and_keeps_the_handove
         unfinished, finished = await node.submit_as(old), await node.submit_as(old)
         node.run(finished)
         found = await node.dependents(old)
-        kinds = {k for k, noun in NOUNS.items() if _names_token(msgspec.inspect.type_info(noun))}
+        kinds = {
+            k
+            for k, record in RECORD_TYPES.items()
+            if _names_token(msgspec.inspect.type_info(record))
+        }
         kinds.remove("wait")  # a step's record for an event, which acts as nobody
         assert set(found) == kinds, "add the new kind to `dependents`, and create one here"
         assert unfinished in found["job"] and finished not in found["job"]

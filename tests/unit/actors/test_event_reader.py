@@ -136,7 +136,7 @@ class World:
 
     def started(self) -> list[str]:
         """The events that jobs were started for, in their order; each id is a random one."""
-        ids = [entry.noun.cause.id for _, entry in self.state.scan("job/")]
+        ids = [entry.record.cause.id for _, entry in self.state.scan("job/")]
         return sorted(ids, key=parse_event_id)
 
     def told(self, type_: str) -> list[Event]:
@@ -257,7 +257,7 @@ def test_a_trigger_that_lacks_events_holds_up_no_other(world: World) -> None:
     keep(world, 10)
     entry = world.state.get(keys.trigger("t"))
     assert entry is not None
-    later = msgspec.structs.replace(entry.noun, after=world.events[-1].place)
+    later = msgspec.structs.replace(entry.record, after=world.events[-1].place)
     world.commit(Txn((), ((keys.trigger("later"), encode(later)),)))
     world.others_there = False
     world.emit()
@@ -270,7 +270,7 @@ def test_a_trigger_gets_what_there_is_though_another_waits_for_more(world: World
     keep(world, 5)
     entry = world.state.get(keys.trigger("t"))
     assert entry is not None
-    later = msgspec.structs.replace(entry.noun, after=world.events[24].place)
+    later = msgspec.structs.replace(entry.record, after=world.events[24].place)
     away = encode(Session("lost", 1, 1, "n3"))
     world.commit(Txn((), ((keys.trigger("later"), encode(later)), (keys.session("n3"), away))))
     world.others_floor = world.events[19].place
@@ -284,7 +284,7 @@ def test_a_trigger_is_not_decided_by_what_was_found_for_what_it_was(world: World
     world.emit("y")
     entry = world.state.get(keys.trigger("t"))
     assert entry is not None
-    changed = msgspec.structs.replace(entry.noun, events=EventSource(("y",)))
+    changed = msgspec.structs.replace(entry.record, events=EventSource(("y",)))
     world.emit("x")
     world.commit(Txn((), ((keys.trigger("t"), encode(changed)),)))
     world.host.tell(addresses.TRIGGERS, EventsCame())  # the feed tells of the change later
@@ -300,7 +300,7 @@ def test_a_trigger_that_changes_is_looked_at_anew(world: World) -> None:
     assert world.started() == []
     entry = world.state.get(keys.trigger("t"))
     assert entry is not None
-    changed = msgspec.structs.replace(entry.noun, events=EventSource(("[xy]",)))
+    changed = msgspec.structs.replace(entry.record, events=EventSource(("[xy]",)))
     world.commit(Txn((), ((keys.trigger("t"), encode(changed)),)))
     world.host.tell(addresses.TRIGGERS, Nudge())
     world.host.run_for(2.0)
@@ -316,7 +316,7 @@ def test_a_place_moves_ahead_of_retention_though_nothing_matched(world: World) -
         world.host.run_for(10.0)
     entry = world.state.get(keys.trigger("t"))
     assert entry is not None
-    assert entry.noun.after[0] > 10_000
+    assert entry.record.after[0] > 10_000
 
 
 def test_what_can_not_be_done_yet_is_tried_again_each_second(
@@ -325,7 +325,7 @@ def test_what_can_not_be_done_yet_is_tried_again_each_second(
     entry = world.state.get(keys.trigger("t"))
     assert entry is not None
     for i in range(Triggers.per_turn):
-        world.commit(Txn((), ((keys.trigger(f"t{i}"), encode(entry.noun)),)))
+        world.commit(Txn((), ((keys.trigger(f"t{i}"), encode(entry.record)),)))
     tries: Counter[str] = Counter()
 
     def respond(self: Triggers, key: str, *_: object) -> None:

@@ -34,7 +34,7 @@ def _state(*commits: Ops) -> State:
 
 
 def _contents(view: View) -> list[tuple[str, bytes]]:
-    return [(key, entry.noun) for kind in ("kv/", "payload/") for key, entry in view.scan(kind)]
+    return [(key, entry.record) for kind in ("kv/", "payload/") for key, entry in view.scan(kind)]
 
 
 @pytest.mark.slow

@@ -58,6 +58,6 @@ def test_a_lost_session_is_replaced() -> None:
     before = view.get(keys.session(NODE))
     lost = session.end_session(view, NODE, "lost", sim.machine.host.clock.now_ms())
     ask(sim, sim.node.gateway._writer.write(lambda: lost))
-    assert sim.run_until(lambda: view.get(keys.session(NODE)).noun.state == "up", 5.0)  # type: ignore[union-attr]
+    assert sim.run_until(lambda: view.get(keys.session(NODE)).record.state == "up", 5.0)  # type: ignore[union-attr]
     assert view.get(keys.session(NODE)) != before
     assert sim.run_until(lambda: not sim.node.actor(addresses.AGENT).waits_for, 5.0)

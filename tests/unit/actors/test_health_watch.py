@@ -25,5 +25,5 @@ def test_a_job_that_was_seen_running_counts_when_it_fails():
     host.run_for(3)
     world.finish(attempt, "failed", exit_code=7)
     host.run_for(3)
-    health = world.state.get(keys.health(KEY)).noun
+    health = world.state.get(keys.health(KEY)).record
     assert (health.failures, health.problem.detail) == (1, "exit code 7")

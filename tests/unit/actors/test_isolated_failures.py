@@ -33,7 +33,7 @@ class Numbers(Home):
         return 0 if self.view.get(key) is not None else None
 
     def due(self, key, now_ms):
-        int(self.view.get(key).noun)
+        int(self.view.get(key).record)
         return Txn((), ((key, None),))
 
 

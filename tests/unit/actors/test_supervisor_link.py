@@ -31,7 +31,7 @@ def break_link(sim: Simulation) -> None:
 def job_of(sim: Simulation, job_id: str) -> Any:
     entry = sim.node.state.get(keys.job(job_id))
     assert entry is not None
-    return entry.noun
+    return entry.record
 
 
 @pytest.mark.parametrize("seed", range(5))

@@ -51,7 +51,7 @@ def test_it_starts_once_the_key_is_there(monkeypatch: pytest.MonkeyPatch, is_lat
     assert sim.run_until(lambda: sim.node.state.count("attempt") == 1, 10.0)
     sim.run_until(lambda: not sim.node.state.count("attempt"), 2 * limits.SECRETS_WAIT_S)
     if is_late:
-        job = sim.node.state.get(keys.job(job_id)).noun
+        job = sim.node.state.get(keys.job(job_id)).record
         assert (job.state, job.reason) == ("failed", "spawn")
         assert states("SECRETS_WAIT_S", job.detail) and "start b" in job.detail
         sim.run_until(lambda: clock.monotonic_s() >= there_s, 60.0)

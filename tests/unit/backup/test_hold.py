@@ -18,7 +18,7 @@ from actors.homes import consumers
 from actors.model import keys
 from actors.model.certificate import Authority, CertificateRequest, Issued, NodeCertificate
 from actors.model.client_key import ClientKey
-from actors.model.codec import NOUNS, SCHEMA, encode
+from actors.model.codec import RECORD_TYPES, SCHEMA, encode
 from actors.model.event import Event
 from actors.model.hook import Delivery
 from actors.model.level import Level
@@ -52,7 +52,7 @@ class Restored(Home):
         self.write("kv/n/k", b"1")
         before(self)
         old, self.backup = self.state, self.state.revision
-        rows = [(key, *old.raw(key)) for kind in NOUNS for key, _ in old.scan(f"{kind}/")]
+        rows = [(key, *old.raw(key)) for kind in RECORD_TYPES for key, _ in old.scan(f"{kind}/")]
         meanwhile(self)
         self.old, self.state = old, State()
         self.state.restore(restore.leaped(self.backup), rows, b"")
@@ -150,7 +150,7 @@ def test_a_restore_without_a_hold_ends_the_hold_of_its_backup():
     ):
         new.commit(txn)
     assert not hold.is_on_hold(new.state)
-    assert new.state.get(keys.RESTORE).noun.revisions == {"c": new.backup, "d": 7}
+    assert new.state.get(keys.RESTORE).record.revisions == {"c": new.backup, "d": 7}
 
 
 @pytest.mark.parametrize(

@@ -47,8 +47,8 @@ def test_who_was_up_is_lost_as_of_the_backup() -> None:
     state = restored_state()
     a, b = state.get(keys.session("a")), state.get(keys.session("b"))
     assert a is not None and b is not None
-    assert (a.noun.state, a.noun.since_ms, a.noun.incarnation) == ("lost", 500, 4)
-    assert (b.noun.state, b.revision) == ("left", 5)
+    assert (a.record.state, a.record.since_ms, a.record.incarnation) == ("lost", 500, 4)
+    assert (b.record.state, b.revision) == ("left", 5)
     events = state.take_events()
     assert [event.type for event in events] == ["jobd:node:lost", "jobd:cluster:restored"]
     assert events[0].revision == 9 + LEAP + 1

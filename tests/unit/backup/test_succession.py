@@ -133,7 +133,7 @@ def test_the_cordon_stays_but_a_drain_ends(drain, is_cordoned):
     """A node that was about to be removed must be usable after a restore (k3s#8659)."""
     state = restored(stored(cordoned=True, drain=drain))
     state.apply(describe(state, "new", NodeRecord("cloud", "a:1"), now_ms=10))
-    record = state.get(keys.node("new")).noun
+    record = state.get(keys.node("new")).record
     assert (record.cordoned, record.drain) == (is_cordoned, "")
 
 

@@ -87,11 +87,11 @@ class World(Given):
 
     @property
     def jobs(self) -> dict[str, str]:
-        return {m.name: m.job for m in self.entry(keys.broadcast(self.id)).noun.members if m.job}
+        return {m.name: m.job for m in self.entry(keys.broadcast(self.id)).record.members if m.job}
 
     @property
     def shown(self) -> Any:
-        detail = broadcast_detail(self.state, self.id, self.entry(keys.broadcast(self.id)).noun)
+        detail = broadcast_detail(self.state, self.id, self.entry(keys.broadcast(self.id)).record)
         return json.loads(msgspec.json.encode(detail))
 
     @property
@@ -127,7 +127,7 @@ def w() -> World:
 
 def test_each_node_gets_a_pinned_job_and_outputs_come_in_the_order_of_names(w: World) -> None:
     w.begin()
-    assert [w.entry(keys.spec(id_)).noun.placement.node for id_ in w.jobs.values()] == list("abc")
+    assert [w.entry(keys.spec(id_)).record.placement.node for id_ in w.jobs.values()] == list("abc")
     w.succeed("c", 3)
     w.succeed("a", 1)
     assert (w.shown["result"], w.shown["partial_result"]) == (None, [1, 3])
@@ -326,7 +326,7 @@ def test_the_largest_broadcast_starts_and_is_cancelled_within_the_bounds_of_the_
     w.begin({"labels": {f"k{i}": "x" * 200 for i in range(40)}})
     assert len(w.jobs) == limits.BROADCAST_NODES
     w.commit(broadcast.cancel(w.state, w.id, "enough", w.now))
-    assert not broadcast.is_settled(w.state, w.entry(keys.broadcast(w.id)).noun)
+    assert not broadcast.is_settled(w.state, w.entry(keys.broadcast(w.id)).record)
     w.advance()
     assert {w.job(id_).state for id_ in w.jobs.values()} == {"cancelled"}
     w.join("more")
@@ -385,7 +385,7 @@ def test_it_keeps_its_module_and_jobs_and_its_eviction_leaves_nothing(w: World) 
     for name in "abc":
         w.succeed(name, name * 100_000)
     *_, last, reducer = jobs = [*w.jobs.values(), w.shown["reducer_job"]]
-    specs = [job.whole(w.state, w.entry(keys.spec(id_)).noun) for id_ in (last, reducer)]
+    specs = [job.whole(w.state, w.entry(keys.spec(id_)).record) for id_ in (last, reducer)]
     assert [spec.backend["code"] for spec in specs] == ["old", "old"]
     assert specs[1].input["results"][1] == {"node": "b", "name": "b", "output": "b" * 100_000}
     w.now += 20_000

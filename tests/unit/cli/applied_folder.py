@@ -12,7 +12,7 @@ from actors.model.level import Level
 AT, LATER = {"at": "2029-01-01T00:00:00Z"}, {"at": "2030-01-01T00:00:00Z"}  # by the node's clock
 CRON = {"cron": "@daily"}
 EVENT = {"event": "order:made"}
-NOUNS = ("schedule", "trigger", "pipeline", "hook")
+RECORD_TYPES = ("schedule", "trigger", "pipeline", "hook")
 
 
 def webhook(path):
@@ -56,7 +56,7 @@ class Folder:
     def there(self):
         return {
             f"{noun}/{item['name']}"
-            for noun in NOUNS
+            for noun in RECORD_TYPES
             for item in self.served.api("GET", f"/{noun}s").json["items"]
         }
 

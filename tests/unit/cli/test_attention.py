@@ -116,7 +116,7 @@ def test_too_many_failures_make_the_list_partial(site, jobctl, monkeypatch):
     monkeypatch.setattr(limits, "ATTENTION_JOBS", 2)
     for name in "abc":
         site.call("POST", f"/jobs/{site.run(1, name=name)}/seen")
-    assert len(site.node.state.get(keys.SEEN_JOBS).noun.ids) == 2
+    assert len(site.node.state.get(keys.SEEN_JOBS).record.ids) == 2
     assert jobctl("status", code=0).text.startswith("Some failures may be missing")
 
 

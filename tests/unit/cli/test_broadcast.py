@@ -21,7 +21,7 @@ def start(jobctl: InProcess, *args: str) -> str:
 def stored(served: Facade, key: str) -> Any:
     entry = served.node.state.get(key)
     assert entry is not None
-    return entry.noun
+    return entry.record
 
 
 def test_flags_become_the_spec(jobctl: InProcess, served: Facade) -> None:

@@ -152,7 +152,7 @@ def test_a_removal_waits_until_the_jobs_of_a_vanished_worker_are_requeued(
     job_id, node = submit(served, checkpoint={"wait": "12h"}), served.node
     attempt = served.do(node.start, job_id)
     records = {
-        attempt: replace(node.state.get(attempt).noun, node="w1"),
+        attempt: replace(node.state.get(attempt).record, node="w1"),
         keys.node("w1"): NodeRecord("name-w1"),
         keys.session("w1"): Session("lost", 1, node.clock.time_ms, "name-w1"),
     }

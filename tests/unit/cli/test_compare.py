@@ -267,7 +267,7 @@ def test_an_interrupted_run_has_its_whole_duration_and_a_warning(served, jobctl)
         finish(served, job_id, {"train_loss": 0, "train_runtime": 1})
         ran = jobctl("job", "compare", job_id, "-o", "json")
         assert ("train_loss" in ran.err) == (job_id == resumed)
-    first, last = served.node.state.get(keys.job(resumed)).noun.last
+    first, last = served.node.state.get(keys.job(resumed)).record.last
     running_ms = last.ended_ms - first.started_ms - (last.started_ms - first.ended_ms)
     assert json.loads(ran.out)["items"][0]["duration_ms"] == running_ms
     assert "attempt 2; add `--attempt 1`" in jobctl("logs", resumed).err

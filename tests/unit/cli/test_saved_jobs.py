@@ -59,7 +59,7 @@ def test_apply_saves_a_manual_job_without_running_it(jobctl, served, tmp_path):
     assert jobs(served) == []
     assert served.api("GET", "/triggers/ship").json["manual"]
     assert "manual" in jobctl("trigger", "list", code=0).text
-    assert encode(served.node.state.get(keys.trigger("ship")).noun)[0] == 9
+    assert encode(served.node.state.get(keys.trigger("ship")).record)[0] == 9
 
 
 def test_a_pipeline_with_a_manual_trigger_has_no_trigger(served):
@@ -133,7 +133,7 @@ def test_latest_keeps_the_date_of_a_backfilled_day(jobctl, served):
     failed(served, old)
     save(served, trigger=TRIGGERS["schedule"], args=["new"])
     new = started(jobctl, "retry", "schedule/ship", "--latest")
-    assert date_of(state, state.get(keys.job(new)).noun) == "2024-01-01"
+    assert date_of(state, state.get(keys.job(new)).record) == "2024-01-01"
     assert spec_of(served, new)["argv"] == ["echo", "new"]
 
 
@@ -241,7 +241,7 @@ def test_a_run_by_hand_needs_only_the_scope_run_and_acts_as_its_caller(jobctl, s
     monkeypatch.setenv("JOBD_TOKEN", runner)
     made = [started(jobctl, "trigger", "run", name) for name in ("ship", "timed")]
     made.append(served.api("POST", f"/jobs/{old}/retry?latest=true", token=runner).json["id"])
-    (caller,) = {served.node.state.get(keys.job(each)).noun.principal for each in made}
+    (caller,) = {served.node.state.get(keys.job(each)).record.principal for each in made}
     assert caller in runner
 
 
@@ -268,7 +268,7 @@ def test_a_pause_skips_exactly_the_events_that_happen_during_it(jobctl, served):
     save(served, trigger={"event": "x"})
     emit()
     assert "skipped and counted" in jobctl("trigger", "pause", "ship", code=0).err
-    assert encode(node.state.get(keys.trigger("ship")).noun)[0] == 9
+    assert encode(node.state.get(keys.trigger("ship")).record)[0] == 9
     emit()
     save(served, trigger={"event": "x"}, args=["new"])
     emit()
@@ -285,7 +285,7 @@ def test_a_pause_skips_exactly_the_events_that_happen_during_it(jobctl, served):
 
 def test_a_trigger_of_0_5_0_opens_as_never_paused(served):
     save(served, trigger={"event": "x"})
-    record = served.node.state.get(keys.trigger("ship")).noun
+    record = served.node.state.get(keys.trigger("ship")).record
     stored = encode(record)
     older = msgspec.msgpack.decode(stored[1:])[: record.__struct_fields__.index("paused_after")]
     assert stored[0] == 1

@@ -70,7 +70,7 @@ def test_secrets_of_a_job_by_flag(served: Facade, jobctl: InProcess, tmp_path: P
     made = jobctl("job", "create", "x", "--secret", "T=db", "--env", "A=1", "--", "true", code=0)
     entry = served.node.state.get(keys.spec(made.text.strip()))
     assert entry is not None
-    assert (entry.noun.environment, entry.noun.secrets) == ({"A": "1"}, {"T": "db"})
+    assert (entry.record.environment, entry.record.secrets) == ({"A": "1"}, {"T": "db"})
     for wrong in (("--secret", "T"), ("--secret", "A=db", "--env", "A=1")):
         jobctl("job", "create", "x", *wrong, "--", "true", code=64)
 

@@ -94,7 +94,7 @@ def test_a_revoked_token_changes_nothing_at_any_node() -> None:
             await b.ask("put_value", b"2", principal=principal, namespace="n", key="k")
         entry = b.state.get(keys.kv("n", "k"))
         assert entry is not None
-        assert entry.noun == b"1"
+        assert entry.record == b"1"
 
     run(scenario)
 

@@ -75,7 +75,7 @@ def seen(node: Node, key: str) -> Any:
     """Return what a key holds once all is applied, None without one."""
     node.replica.catch_up()
     entry = node.state.get(key)
-    return entry.noun if entry is not None else None
+    return entry.record if entry is not None else None
 
 
 async def submitted(node: Node, **more: Any) -> str:
@@ -200,7 +200,7 @@ async def mark_job_seen(a: Node, b: Node) -> None:
     a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
     await b.ask("mark_job_seen", id=(job_id := await submitted(a)))
     b.replica.catch_up()
-    assert b.state.get(keys.SEEN_JOBS).noun.ids == (job_id,)
+    assert b.state.get(keys.SEEN_JOBS).record.ids == (job_id,)
 
 
 @case

@@ -52,12 +52,12 @@ def test_what_a_node_says_of_itself_is_put_beside_its_session() -> None:
     assert record is not None
     assert opened is not None
     assert record.revision == opened.revision
-    cordoned = msgspec.structs.replace(record.noun, cordoned=True)
+    cordoned = msgspec.structs.replace(record.record, cordoned=True)
     commit(state, Txn((), ((keys.node("a"), encode(cordoned)),), now_ms=NOW))
     again = open_session(state, "a", 2, "a", NOW, record=NodeRecord("a", "here:7800"))
     commit(state, again)
     record = state.get(keys.node("a"))
     assert record is not None
-    assert (record.noun.cordoned, record.noun.address) == (True, "here:7800")
+    assert (record.record.cordoned, record.record.address) == (True, "here:7800")
     same = open_session(state, "a", 3, "a", NOW, record=NodeRecord("a", "here:7800"))
     assert [key for key, _ in same.ops] == [keys.session("a")]

@@ -77,7 +77,7 @@ def test_a_node_adopts_only_an_admin_token_that_no_node_has(three):
     before = token_of(three, "n1")
     for text in (before, three.token, "no token"):
         three.wait(three.node.gateway.tokens.adopt(text, "n3", "name-n3"))
-    assert [entry.noun.node for _, entry in three.node.state.scan(keys.token(""))] == ["", "n1"]
+    assert [entry.record.node for _, entry in three.node.state.scan(keys.token(""))] == ["", "n1"]
 
 
 def test_a_token_of_an_earlier_release_belongs_to_no_node():

@@ -42,7 +42,7 @@ def start(state, incarnation=1, cards=()):
         host.run_for(delay_s)
         host.tell(addresses.AGENT, message)
         host.run_for(0.1)
-        return state.get(keys.node("pc")).noun.profile
+        return state.get(keys.node("pc")).record.profile
 
     return stored_after
 

@@ -70,7 +70,7 @@ class Shop(Alerted):
 
     def get(self, key):
         entry = self.state.get(key)
-        return entry and entry.noun
+        return entry and entry.record
 
     @property
     def app(self):

@@ -353,7 +353,7 @@ async def test_limits(world):
 
 def test_a_pipeline_with_a_dataset_needs_schema_6():
     given = Pipeline({"a": {"type": "command", "cmd": "true", "files": [{"dataset": "photos"}]}})
-    assert encode(given.state.get(keys.definition(given.run.definition)).noun)[0] == 6
+    assert encode(given.state.get(keys.definition(given.run.definition)).record)[0] == 6
 
 
 def test_records_from_before_datasets_have_none():

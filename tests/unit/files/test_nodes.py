@@ -270,7 +270,7 @@ async def test_a_result_is_copied_to_one_voter_once_it_has_a_reference(make, tmp
         worker.files._copied_bytes = MIB
         make(1)
         large = await worker.files.take(lambda s: pack(walk(tmp_path / "folder1"), store=s), "one")
-        assert worker.state.get(keys.file_set(large.summary.digest)).noun.copies == "none"
+        assert worker.state.get(keys.file_set(large.summary.digest)).record.copies == "none"
 
 
 @on_loop
@@ -425,7 +425,7 @@ async def test_a_set_outlives_its_last_reference_by_a_day_and_then_leaves_nothin
         node.refer(digest)
         pass_time([node], 2 * limits.FILE_SET_KEEP_S)
         node.commit(Txn((), references.drop(keys.job("j"), [digest])))
-        await eventually(lambda: node.state.get(key).noun.idle_since_ms)
+        await eventually(lambda: node.state.get(key).record.idle_since_ms)
         await upkeep(node)
         assert packed.summary.size_bytes < node.used_bytes() < packed.summary.size_bytes + 10_000
         pass_time([node], limits.FILE_SET_KEEP_S)

@@ -40,11 +40,11 @@ def test_both_write_and_read_the_same_bytes(value: Any, golden: str) -> None:
     assert msgpack.unpackb(raw) == value
 
 
-def test_a_noun_is_an_array_that_msgpack_reads() -> None:
-    class Noun(msgspec.Struct, frozen=True, array_like=True):
+def test_a_record_is_an_array_that_msgpack_reads() -> None:
+    class Record(msgspec.Struct, frozen=True, array_like=True):
         name: str
         at_ms: int = 0
 
-    raw = msgspec.msgpack.encode(Noun("a", 7))
+    raw = msgspec.msgpack.encode(Record("a", 7))
     assert raw == msgpack.packb(["a", 7])
-    assert msgspec.msgpack.decode(msgpack.packb(["a"]), type=Noun) == Noun("a", 0)
+    assert msgspec.msgpack.decode(msgpack.packb(["a"]), type=Record) == Record("a", 0)

@@ -119,7 +119,7 @@ def test_a_run_that_the_next_run_has_cancelled_has_failed() -> None:
     world.commit(stop(world.state, world.run_id, "mimsy", world.now, cause="next_run"))
     world.go_on()
     key = keys.run(world.run_id)
-    assert result_of(world.state, key, world.state.get(key).noun).state == "failed"
+    assert result_of(world.state, key, world.state.get(key).record).state == "failed"
 
 
 def test_a_failed_run_shows_the_log_of_its_fatal_step_whatever_its_detail() -> None:
@@ -130,7 +130,7 @@ def test_a_failed_run_shows_the_log_of_its_fatal_step_whatever_its_detail() -> N
         world.end_job(step, "failed")
     world.go_on()
     key = keys.run(world.run_id)
-    run = replace(world.state.get(key).noun, detail="mimsy")
+    run = replace(world.state.get(key).record, detail="mimsy")
     world.commit(Txn((), (put(key, run),)))
     assert result_of(world.state, key, run).job == world.step("b").job
 

@@ -136,7 +136,7 @@ def test_a_refusal_is_stored_as_before_while_there_are_older_nodes() -> None:
     emit(world, key, 7)
     [line] = news(world, key)
     assert line.startswith(f"Pipeline p missed a run: {REFUSED} (inputs: ")
-    assert [encode(entry.noun)[0] for _, entry in world.state.scan(keys.TRIGGERS)] == [1]
+    assert [encode(entry.record)[0] for _, entry in world.state.scan(keys.TRIGGERS)] == [1]
 
 
 def test_records_of_an_earlier_release_have_no_failed_events() -> None:

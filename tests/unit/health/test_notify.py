@@ -37,7 +37,7 @@ class Notified(World, WithAlert):
         for subject in subjects:
             found[subject] = assess(self.state, [], subject, index.work_of(subject), self.now)
         for key, entry in self.state.scan(keys.RUNS):
-            for gate in gates_of(self.state, keys.last(key), entry.noun):
+            for gate in gates_of(self.state, keys.last(key), entry.record):
                 found[gate] = assess_gate(self.state, gate)
         if txn := announce(self.state, found, self.now):
             self.commit(txn)

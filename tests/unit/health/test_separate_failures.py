@@ -183,7 +183,7 @@ def test_a_new_alert_does_not_hear_of_earlier_failures() -> None:
     assert alert is not None
     world.commit(Txn((), ((key, None),)))
     world.orders(1, 0)
-    world.commit(Txn((), ((key, encode(replace(alert.noun, created_ms=world.now))),)))
+    world.commit(Txn((), ((key, encode(replace(alert.record, created_ms=world.now))),)))
     world.orders(0)
     assert not world.deliver()
 
@@ -227,7 +227,7 @@ def test_a_failed_run_by_hand_hides_no_scheduled_failure() -> None:
     world = Orders()
     run_by_hand(world, 1)
     assert world.text()
-    assert standing_problem(world.state, KEY, world.state.get(keys.health(KEY)).noun) is None
+    assert standing_problem(world.state, KEY, world.state.get(keys.health(KEY)).record) is None
     assert world.titles(2, 2, 0) == ["Schedule nightly failed", "Schedule nightly has recovered"]
 
 

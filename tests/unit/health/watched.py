@@ -84,15 +84,15 @@ class WithAlert(Given):
     def deliver(self, after_ms: int = 300_000) -> list[AlertMessage]:
         self.now += after_ms
         for key, entry in self.state.scan(keys.DELIVERIES):
-            if entry.noun.state == "pending" and entry.noun.due_ms <= self.now:
-                parts = sent_together(self.state, key, entry.noun)
+            if entry.record.state == "pending" and entry.record.due_ms <= self.now:
+                parts = sent_together(self.state, key, entry.record)
                 for part in parts:
                     self.commit(sent(self.state, part, Sent(200, "", 1), now_ms=self.now))
                 return [message_of(parts.values())]
         return []
 
     def ledger(self) -> list[Delivery]:
-        return [entry.noun for _, entry in self.state.scan(keys.DELIVERIES)]
+        return [entry.record for _, entry in self.state.scan(keys.DELIVERIES)]
 
     def fail_delivery(self, **result: Any) -> None:
         key, _ = next(self.state.scan(keys.DELIVERIES))

@@ -69,13 +69,13 @@ class World(Given):
     def delivery(self, key: str) -> Delivery:
         entry = self.state.get(key)
         assert entry is not None
-        delivery: Delivery = entry.noun
+        delivery: Delivery = entry.record
         return delivery
 
     def hook(self) -> HookRecord:
         entry = self.state.get(HOOK)
         assert entry is not None
-        record: HookRecord = entry.noun
+        record: HookRecord = entry.record
         return record
 
     def sent(self, key: str, result: Sent) -> list[str]:

@@ -54,7 +54,7 @@ class World(Given):
     def record(self) -> TriggerRecord:  # type: ignore[override]
         entry = self.state.get(KEY)
         assert entry is not None
-        record: TriggerRecord = entry.noun
+        record: TriggerRecord = entry.record
         return record
 
     def emit(self, type_: str = "order:made", **more: Any) -> Event:
@@ -69,7 +69,7 @@ class World(Given):
         return fire(self.state, KEY, looked, new_id=new_id, now_ms=self.now)
 
     def jobs(self) -> list[Any]:
-        return [entry.noun for _, entry in self.state.scan("job/")]
+        return [entry.record for _, entry in self.state.scan("job/")]
 
 
 @pytest.fixture
@@ -92,8 +92,8 @@ def test_the_job_gets_the_event_beside_its_own_input(world: World) -> None:
     world.template(input={"a": 1}, has_input=True)
     world.commit(world.fire(world.emit(data={"n": 2})))
     ((_, spec),) = world.state.scan("spec/")
-    assert spec.noun.input["a"] == 1
-    assert spec.noun.input["event"]["data"] == {"n": 2}
+    assert spec.record.input["a"] == 1
+    assert spec.record.input["event"]["data"] == {"n": 2}
 
 
 @pytest.mark.slow
@@ -106,7 +106,7 @@ def test_the_data_of_a_large_event_is_whole(world: World) -> None:
         world.commit(txn)
         fires += 1
     assert 1 < fires < len(events)
-    inputs = [whole(world.state, spec.noun).input for _, spec in world.state.scan("spec/")]
+    inputs = [whole(world.state, spec.record).input for _, spec in world.state.scan("spec/")]
     assert [each["event"]["data"] for each in inputs] == [event.data for event in events]
 
 

@@ -44,13 +44,13 @@ class World(Given):
         )
         spec = JobSpec(name="w", type="command", argv=("true",))
         puts = {keys.hook("h_1.x"): hook, keys.trigger("w"): trigger, keys.template("w"): spec}
-        self.commit(Txn((), tuple((key, encode(noun)) for key, noun in puts.items())))
+        self.commit(Txn((), tuple((key, encode(record)) for key, record in puts.items())))
 
     def send(self, event: Event) -> str:
         """Put the delivery of an event; return the id that it is sent with."""
         entry = self.state.get(keys.hook("h_1.x"))
         assert entry is not None
-        assert sends_for("h_1.x", entry.noun, event)
+        assert sends_for("h_1.x", entry.record, event)
         self.commit(enqueue(self.state, "h_1.x", [event], event.place, now_ms=self.now))
         return webhook_id(keys.delivery("h_1.x", event.revision, event.k))
 

@@ -34,6 +34,6 @@ def forget(served: Facade, job_id: str, *, kept: bool) -> None:
     job, spec = state.get(keys.job(job_id)), state.get(keys.spec(job_id))
     assert job is not None and spec is not None
     if kept:
-        ended = EndedJob(job_id, job.revision, job.noun, spec.noun, None, None)
+        ended = EndedJob(job_id, job.revision, job.record, spec.record, None, None)
         served.node.past.jobs[job_id] = ended
     evict_keys(served, job_id, [keys.job(job_id), keys.spec(job_id)])

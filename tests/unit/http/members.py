@@ -72,8 +72,8 @@ def moved(node: LoneNode, job_id: str, to: str) -> None:
     """Have a job's last attempt have run at another node."""
     job = node.state.get(keys.job(job_id))
     assert job is not None
-    last = tuple(replace(summary, node=to) for summary in job.noun.last)
-    node.commit(Txn((), ((keys.job(job_id), encode(replace(job.noun, last=last))),)))
+    last = tuple(replace(summary, node=to) for summary in job.record.last)
+    node.commit(Txn((), ((keys.job(job_id), encode(replace(job.record, last=last))),)))
     node.logs.delete(job_id)
 
 

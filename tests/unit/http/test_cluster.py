@@ -241,7 +241,7 @@ def test_a_node_that_is_up_or_runs_something_is_not_forgotten(three: Facade) -> 
         attempt = node.start(job_id)
         entry = node.state.get(attempt)
         assert entry is not None
-        moved = replace(entry.noun, node="w1")
+        moved = replace(entry.record, node="w1")
         node.commit(Txn((), ((attempt, encode(moved)),)))
         session = Session("lost", 1, node.clock.time_ms, "name-w1")
         node.commit(Txn((), ((keys.session("w1"), encode(session)),)))
@@ -260,7 +260,7 @@ def test_removing_a_node_that_is_away_ends_the_wait_of_its_attempts(three, wait_
         attempt = node.start(job_id)
         profile = NodeProfile(1, Resources(), ("command",), wait_ms=wait_ms)
         records = {
-            attempt: replace(node.state.get(attempt).noun, node="w1"),
+            attempt: replace(node.state.get(attempt).record, node="w1"),
             keys.node("w1"): NodeRecord("name-w1", profile=profile),
             keys.session("w1"): Session("lost", 1, node.clock.time_ms - 600_000, "name-w1"),
         }
@@ -299,7 +299,7 @@ def test_a_join_token_is_made_once_shown_once_and_revoked(served: Facade) -> Non
     assert (listed["id"], listed["expires_at"]) == (text.id, "2027-01-15T08:10:00.000Z")
     stored = served.node.state.get(keys.join_token(text.id))
     assert stored is not None
-    assert stored.noun.accepts(text.secret, served.node.clock.time_ms)
+    assert stored.record.accepts(text.secret, served.node.clock.time_ms)
     served.node.clock.time_ms += 600_000
     assert served.api("GET", "/cluster/join-tokens").json["items"] == []
     assert served.api("DELETE", f"/cluster/join-tokens/{text.id}").status == 204
@@ -318,7 +318,7 @@ def test_a_client_is_let_in_by_its_key_and_no_more(served: Facade) -> None:
     assert served.api("PUT", "/cluster/keys/laptop", {"key": other}).status == 200
     stored = served.node.state.get(keys.client_key("laptop"))
     assert stored is not None
-    assert stored.noun.key == bytes.fromhex(other)
+    assert stored.record.key == bytes.fromhex(other)
     for name, key in (("laptop", "abc"), ("a%20b", one), ("laptop", 5)):
         assert served.api("PUT", f"/cluster/keys/{name}", {"key": key}).status == 400
     assert served.api("DELETE", "/cluster/keys/laptop").status == 204

@@ -195,7 +195,7 @@ def test_who_changes_the_job_of_a_schedule_answers_for_it(served: Facade) -> Non
     assert served.api("PUT", "/schedules/nightly", changed, token=token).status == 200
     entry = served.do(served.node.state.get, keys.schedule("nightly"))
     assert entry is not None
-    assert entry.noun.principal in token
+    assert entry.record.principal in token
 
 
 @pytest.mark.slow

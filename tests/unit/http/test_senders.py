@@ -275,7 +275,7 @@ def test_a_refusal_counts_once_though_it_is_decided_twice(
 def _record(served: Facade) -> TriggerRecord:
     entry = served.node.state.get(keys.trigger("deploy"))
     assert entry is not None
-    record: TriggerRecord = entry.noun
+    record: TriggerRecord = entry.record
     return record
 
 

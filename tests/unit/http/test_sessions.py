@@ -71,7 +71,7 @@ def test_what_a_session_creates_belongs_to_its_token(served: Facade) -> None:
     job_id = served.api("POST", "/jobs", JOB, token=log_in(served)).json["id"]
     job = served.do(served.node.state.get, keys.job(job_id))
     assert job is not None
-    assert job.noun.principal == served.token.split("_")[1]
+    assert job.record.principal == served.token.split("_")[1]
 
 
 @pytest.mark.limits("SESSION_IDLE_S")

@@ -152,13 +152,13 @@ def test_a_pipeline_keeps_its_comments(served: Facade) -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "noun"),
+    ("kind", "record"),
     [
         ("spec", JobSpec(name="j", type="js")),
         ("pipeline", Pipeline(definition="d", steps=1, updated_ms=1)),
     ],
 )
-def test_records_from_before_the_source_open(kind: str, noun: Any) -> None:
-    old = msgspec.structs.astuple(noun)[: noun.__struct_fields__.index("source")]
-    assert decode(kind, b"\x01" + msgspec.msgpack.encode(old)) == noun
-    assert (encode(noun)[0], encode(msgspec.structs.replace(noun, source="#"))[0]) == (1, 3)
+def test_records_from_before_the_source_open(kind: str, record: Any) -> None:
+    old = msgspec.structs.astuple(record)[: record.__struct_fields__.index("source")]
+    assert decode(kind, b"\x01" + msgspec.msgpack.encode(old)) == record
+    assert (encode(record)[0], encode(msgspec.structs.replace(record, source="#"))[0]) == (1, 3)

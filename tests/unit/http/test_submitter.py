@@ -47,14 +47,14 @@ def test_whatever_a_job_starts_names_it_and_is_of_its_trace(served: Facade, what
     path, body, name = asked(served, what)
     second = served.api("POST", path, body, headers={"JobD-Job": first}).json[name]
     record = next(
-        entry.noun
+        entry.record
         for key in (keys.job(second), keys.run(second))
         if (entry := served.node.state.get(key)) is not None
     )
     assert (record.cause.kind, record.cause.id, record.cause.depth) == ("job", first, 0)
     of_first = served.node.state.get(keys.job(first))
     assert of_first is not None
-    trace_id = job_span(first, of_first.noun.trace).trace_id
+    trace_id = job_span(first, of_first.record.trace).trace_id
     assert SpanContext.parse(record.trace)[0] == trace_id  # type: ignore[index]
 
 
@@ -65,7 +65,7 @@ def test_a_batch_and_an_event_name_it_too(served: Facade) -> None:
     for item in made:
         entry = served.node.state.get(keys.job(item["id"]))
         assert entry is not None
-        assert (entry.noun.cause.id, entry.noun.trace[3:35]) == (first, TRACE)
+        assert (entry.record.cause.id, entry.record.trace[3:35]) == (first, TRACE)
     assert served.api("POST", "/events", {"type": "x"}, headers=within).status == 201
     (event,) = served.api("GET", "/events?types=x").json["items"]
     assert event["cause"]["id"] == first
@@ -83,7 +83,7 @@ def test_a_node_that_lags_catches_up_with_the_job_that_asks(served: Facade) -> N
     node, job_id = served.node, submit(served)
     entry, spec = node.state.get(keys.job(job_id)), node.state.get(keys.spec(job_id))
     assert entry is not None and spec is not None
-    ops = ((keys.job(job_id), encode(entry.noun)), (keys.spec(job_id), encode(spec.noun)))
+    ops = ((keys.job(job_id), encode(entry.record)), (keys.spec(job_id), encode(spec.record)))
     served.do(node.commit, Txn((), tuple((key, None) for key, _ in ops)))
 
     node.replica.lags = True

@@ -318,7 +318,7 @@ def test_a_partition_that_is_away_holds_up_no_other(
     key = keys.partition(f"{topic.id}-001")
     entry = node.state.get(key)
     assert entry is not None
-    away = replace(entry.noun, owner="n2", epoch=99, copies=("n2",), next_copies=())
+    away = replace(entry.record, owner="n2", epoch=99, copies=("n2",), next_copies=())
     served.do(node.commit, Txn((), ((key, encode(away)),)))
 
     def given_up(ask: Any) -> Any:

@@ -109,17 +109,17 @@ class Given:
         """The task's record of a fan-out that has it, else the job's."""
         entry = self.state.get(keys.task(job_id, index)) or self.state.get(keys.job(job_id))
         assert entry is not None
-        return entry.noun
+        return entry.record
 
     def job(self, job_id: str) -> Any:
         entry = self.state.get(keys.job(job_id))
         assert entry is not None
-        return entry.noun
+        return entry.record
 
     def put_job(self, job_id: str, **changes: Any) -> None:
         """Change a job's record past the decisions."""
         entry = self.state.get(keys.job(job_id))
         assert entry is not None
-        value = encode(msgspec.structs.replace(entry.noun, **changes))
+        value = encode(msgspec.structs.replace(entry.record, **changes))
         key = keys.job(job_id)
         self.commit(Txn((at(key, entry.revision),), ((key, value),)))

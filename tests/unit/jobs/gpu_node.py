@@ -97,7 +97,7 @@ class GpuNode:
         entry = self.given.state.get(attempt)
         assert entry is not None
         self.given.finish(attempt, outcome, **ending)
-        self.host.tell(addresses.SCHEDULER, SlotFree(entry.noun.slot, attempt))
+        self.host.tell(addresses.SCHEDULER, SlotFree(entry.record.slot, attempt))
         self.settle()
 
     def steer(self, job_id: str, change: Any, **values: Any) -> list[str]:
@@ -119,15 +119,15 @@ class GpuNode:
     def spec(self, job_id: str) -> JobSpec:
         entry = self.given.state.get(keys.spec(job_id))
         assert entry is not None
-        spec: JobSpec = entry.noun
+        spec: JobSpec = entry.record
         return spec
 
     def pending(self) -> set[str]:
         """Return the jobs that wait."""
         jobs = self.given.state.scan("job/")
-        return {keys.last(key) for key, entry in jobs if entry.noun.state == "pending"}
+        return {keys.last(key) for key, entry in jobs if entry.record.state == "pending"}
 
     def running(self) -> dict[str, tuple[GpuGrant, ...]]:
         """Return the jobs that run, with what they hold, by the store."""
         attempts = self.given.state.scan("attempt/")
-        return {keys.attempt_parts(key)[0]: entry.noun.gpus for key, entry in attempts}
+        return {keys.attempt_parts(key)[0]: entry.record.gpus for key, entry in attempts}

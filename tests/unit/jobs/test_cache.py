@@ -73,7 +73,7 @@ def put_secret(given):
 
 def expire_all(given):
     for key, entry in list(given.state.scan(keys.CACHED)):
-        assert cache.expire(given.state, key, entry.noun.expires_ms - 1) is None
+        assert cache.expire(given.state, key, entry.record.expires_ms - 1) is None
         given.commit(cache.expire(given.state, key, cache.expiry_of(given.state, key)))
 
 
@@ -187,7 +187,7 @@ def test_artifacts_outlive_their_job_but_need_a_holder_that_is_up(given):
     given.commit(delete_artifacts(given.state, [keys.artifacts(first, 0)], given.now))
     assert is_referenced(given.state, A)
     result = keys.artifacts(given.accept(cache=HOUR, artifacts=KEPT), 0)
-    assert given.state.get(result).noun.set == A
+    assert given.state.get(result).record.set == A
     given.lose_node()
     assert "no node that was up" in why(given, artifacts=KEPT)
     expire_all(given)

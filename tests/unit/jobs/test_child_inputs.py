@@ -35,8 +35,8 @@ class Flows(Given):
         self.put(keys.LEVEL, Level(level))
         self.change(A)
 
-    def put(self, key, noun):
-        self.commit(Txn((), ((key, encode(noun)),)))
+    def put(self, key, record):
+        self.commit(Txn((), ((key, encode(record)),)))
 
     def change(self, digest):
         store(self, digest)
@@ -44,7 +44,7 @@ class Flows(Given):
         self.put(keys.secret("key"), Secret(1, b"", b"", self.now))
 
     def spec(self, job_id):
-        return self.state.get(keys.spec(job_id)).noun
+        return self.state.get(keys.spec(job_id)).record
 
     def run(self, *steps, parent="", **spec):
         """Run a job unless it is cached. Each of its steps gets the job's id."""
@@ -161,8 +161,8 @@ def test_an_older_cluster_caches_only_results_without_such_inputs():
     assert "upgrade" in ordinary.detail and encode(ordinary)[0] <= 6
     done = flows.job(flows.run(flows.child(), **FLOW))
     ((_, entry),) = flows.state.scan(keys.CACHED)
-    assert not flows.miss() and max(encode(done)[0], encode(entry.noun)[0]) == 6
-    of_0_3_0 = b"\x06" + msgspec.msgpack.encode(msgspec.structs.astuple(entry.noun)[:7])
-    assert decode("cache", of_0_3_0) == entry.noun
+    assert not flows.miss() and max(encode(done)[0], encode(entry.record)[0]) == 6
+    of_0_3_0 = b"\x06" + msgspec.msgpack.encode(msgspec.structs.astuple(entry.record)[:7])
+    assert decode("cache", of_0_3_0) == entry.record
     flows.put(keys.LEVEL, Level(SCHEMA))
     assert "older version" in flows.miss()

@@ -75,4 +75,4 @@ def test_a_type_of_jobs_waits_for_its_own_job_supervisor() -> None:
         given.commit(txn)
         reply.set(Committed(given.state.revision))
         entry = given.state.get(keys.attempt(ids[job_type], 0, 1))
-        assert entry is not None and entry.noun.supervisor == instance
+        assert entry is not None and entry.record.supervisor == instance

@@ -45,7 +45,7 @@ def call(given, priority=None, **arguments):
 
 
 def spec_of(given, job_id):
-    return job.whole(given.state, given.state.get(keys.spec(job_id)).noun)
+    return job.whole(given.state, given.state.get(keys.spec(job_id)).record)
 
 
 def started(given, job_id):

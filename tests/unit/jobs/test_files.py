@@ -84,7 +84,7 @@ def test_a_later_attempt_replaces_the_result_which_no_job_can_use_before_the_end
         given.accept(files=(FileSource(job=job_id),))
     leave(given, job_id, B)
     assert (is_referenced(given.state, A), is_referenced(given.state, B)) == (False, True)
-    assert given.state.get(keys.artifacts(job_id, 0)).noun.attempt == 2
+    assert given.state.get(keys.artifacts(job_id, 0)).record.attempt == 2
 
 
 def test_a_template_refers_to_its_current_sets_only():

@@ -50,7 +50,9 @@ def test_what_gives_way_starts_again_and_counts_nothing() -> None:
     assert spec is not None
     killed = ExitRecord(reason="killed", code=0, kill_reason=action.reason)  # it caught the signal
     given.commit(
-        job.finish(given.state, attempt, ending(killed, spec.noun, None), now_ms=given.now, rand=0)
+        job.finish(
+            given.state, attempt, ending(killed, spec.record, None), now_ms=given.now, rand=0
+        )
     )
     again = given.job(job_id)
     assert (again.state, again.fails, again.reason, again.detail) == (

@@ -17,15 +17,15 @@ ATTEMPT = Attempt("a", 0, "s", 1, ("permit/x/0",))
 def test_only_what_names_a_gpu_needs_a_node_that_knows_them() -> None:
     with_gpu = msgspec.structs.replace(SPEC, gpu=GpuRequest(memory_bytes=2**30, mode="shared"))
     holding = msgspec.structs.replace(ATTEMPT, gpus=(GpuGrant("GPU-1", 2**30),))
-    assert [encode(noun)[0] for noun in (SPEC, with_gpu, ATTEMPT, holding)] == [1, 3, 1, 3]
+    assert [encode(record)[0] for record in (SPEC, with_gpu, ATTEMPT, holding)] == [1, 3, 1, 3]
     assert decode("spec", encode(with_gpu)) == with_gpu
     assert decode("attempt", encode(holding)) == holding
 
 
 def test_records_from_before_are_read() -> None:
-    for kind, noun, new in (("spec", SPEC, 2), ("attempt", ATTEMPT, 1)):
-        fields = msgspec.msgpack.decode(encode(noun)[1:])
-        assert decode(kind, b"\1" + msgspec.msgpack.encode(fields[:-new])) == noun
+    for kind, record, new in (("spec", SPEC, 2), ("attempt", ATTEMPT, 1)):
+        fields = msgspec.msgpack.decode(encode(record)[1:])
+        assert decode(kind, b"\1" + msgspec.msgpack.encode(fields[:-new])) == record
 
 
 def test_only_a_paused_node_needs_the_schema_that_has_the_pause() -> None:

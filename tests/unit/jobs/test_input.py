@@ -41,7 +41,7 @@ def given() -> Given:
 def input_of(given: Given, job_id: str) -> object:
     spec = given.state.get(keys.spec(job_id))
     assert spec is not None
-    return job.whole(given.state, spec.noun).input
+    return job.whole(given.state, spec.record).input
 
 
 def ended(given: Given, **spec: object) -> str:
@@ -102,7 +102,7 @@ def test_the_history_has_it(given: Given, monkeypatch: pytest.MonkeyPatch) -> No
     past = PastJob(item)
     spec = past.get(keys.spec(job_id))
     assert spec is not None
-    assert job.whole(past, spec.noun).input == LARGE
+    assert job.whole(past, spec.record).input == LARGE
 
 
 def test_a_retry_has_the_input_of_its_job(given: Given) -> None:

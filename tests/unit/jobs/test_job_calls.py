@@ -46,8 +46,8 @@ class Given:
         self.actor = JobCalls(self.view, lambda: self.now_s)  # type: ignore[arg-type]
         SimHost(1).spawn(lambda: self.actor, addresses.JOB_CALLS)
 
-    def put(self, key: str, noun: Any, revision: int = 1) -> None:
-        self.view[key] = SimpleNamespace(noun=noun, revision=revision)
+    def put(self, key: str, record: Any, revision: int = 1) -> None:
+        self.view[key] = SimpleNamespace(record=record, revision=revision)
 
     def call(self, operation="get_job", *, number=1, fence=5, arguments=b"[{}]"):
         call = Call(ATTEMPT, fence, number, operation, arguments)

@@ -50,7 +50,7 @@ def test_an_actor_starts_without_decoding_finished_jobs(actor):
     state, finished, _ = _two_jobs()
     state = _restored(state)
     SimHost(1).spawn(lambda: _ACTORS[actor](state), "/actor")
-    assert finished not in state._nouns
+    assert finished not in state._records
 
 
 @pytest.mark.parametrize("actor", _ACTORS)
@@ -59,7 +59,7 @@ def test_a_long_queue_does_not_fill_the_cache_at_a_start(actor):
     *_, last = (given.accept() for _ in range(3))
     state = _restored(given.state)
     SimHost(1).spawn(lambda: _ACTORS[actor](state), "/actor")
-    assert not {keys.job(last), keys.spec(last)} & state._nouns.keys()
+    assert not {keys.job(last), keys.spec(last)} & state._records.keys()
 
 
 @pytest.mark.parametrize(
@@ -121,4 +121,4 @@ def test_a_batch_for_the_history_reads_no_more_jobs_than_it_needs():
 def test_a_batch_for_the_history_leaves_no_decoded_jobs_in_memory():
     state = _restored(_two_jobs()[0])
     assert next_batch(state, Position(), state.jobs.finished(), (), state.revision + 1).items
-    assert not state._nouns
+    assert not state._records

@@ -131,6 +131,6 @@ def test_a_step_ends_by_itself_when_what_follows_it_is_refused() -> None:
     assert sim.run_until(lambda: state.count("attempt") == 1, 10.0)
     sim.machine.host.tell(addresses.REPLICA, Room(there=False))
     assert sim.run_until(lambda: state.count("attempt") == 0, 0.9)
-    assert [entry.noun.state for _, entry in state.scan("job/")] == ["succeeded"]
+    assert [entry.record.state for _, entry in state.scan("job/")] == ["succeeded"]
     sim.machine.host.tell(addresses.REPLICA, Room(there=True))
     assert sim.run_until(lambda: state_of(sim, run) == "succeeded", 10.0)

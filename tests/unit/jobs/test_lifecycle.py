@@ -41,7 +41,7 @@ def test_a_job_runs_and_succeeds(given: Given) -> None:
     )
     assert given.state.get(attempt) is None
     stored = given.state.get(keys.output(job_id, 0))
-    assert stored is not None and stored.noun == output
+    assert stored is not None and stored.record == output
 
 
 def test_a_failed_attempt_leaves_no_output(given: Given) -> None:
@@ -55,7 +55,7 @@ def test_a_refused_output_is_nobodys_input(given: Given) -> None:
     refused = Output(None, 1, "ab" * 32)
     given.finish(given.claim(job_id), "failed", "output", output=refused)
     stored = given.state.get(keys.output(job_id, 0))
-    assert stored is not None and stored.noun == refused
+    assert stored is not None and stored.record == refused
     assert job.output_of(given.state, job_id, 0) is None
 
 
@@ -90,7 +90,7 @@ def test_an_id_is_accepted_once(given: Given) -> None:
 def test_accept_and_claim_are_one_transaction(given: Given) -> None:
     job_id = given.accept_and_claim(concurrency=ONE)
     attempt = given.state.get(keys.attempt(job_id, 0, 1))
-    assert attempt is not None and len(attempt.noun.permits) == 1
+    assert attempt is not None and len(attempt.record.permits) == 1
     assert given.job(job_id).state == "running"
 
 
@@ -112,7 +112,7 @@ def test_an_idempotency_key_in_use_conflicts_until_it_expires(given: Given) -> N
     assert given.conflicts(accept(2, NOW + 999))
     given.commit(accept(3, NOW + 1000))
     held = given.state.get(keys.idempotency("t1", "hash"))
-    assert held is not None and held.noun.made == make_id(NOW, 3)
+    assert held is not None and held.record.made == make_id(NOW, 3)
     assert given.due(keys.idempotency("t1", "hash")) == []
     assert given.state.get(keys.idempotency("t1", "hash")) is None
 

@@ -33,7 +33,7 @@ def put(given: Given, code: str) -> None:
 def code(given: Given, job_id: str) -> object:
     spec = given.state.get(keys.spec(job_id))
     assert spec is not None
-    return job.whole(given.state, spec.noun).backend.get("code")
+    return job.whole(given.state, spec.record).backend.get("code")
 
 
 def accepted(given: Given) -> str:
@@ -93,7 +93,7 @@ def test_the_files_of_a_large_module_are_kept_while_it_or_a_job_needs_them(given
     job_id = accepted(given)
     put_set(B)
     assert referenced() == [A, B]
-    assert [each.set for each in given.state.get(keys.spec(job_id)).noun.files] == [A]
+    assert [each.set for each in given.state.get(keys.spec(job_id)).record.files] == [A]
     given.finish(given.claim(job_id))
     given.commit(eviction(given, job_id))
     assert referenced() == [B]
@@ -105,5 +105,5 @@ def test_what_comes_with_the_job_needs_no_module(given: Given) -> None:
     job_id = given.accept(type="js", backend={"module": "a.js", "code": "3"})
     spec = given.state.get(keys.spec(job_id))
     assert spec is not None
-    assert msgspec.to_builtins(spec.noun.backend) == {"module": "a.js", "code": "3"}
+    assert msgspec.to_builtins(spec.record.backend) == {"module": "a.js", "code": "3"}
     assert code(given, job_id) == "3"

@@ -31,7 +31,7 @@ def drain(given: Given, mode: node_state.DrainMode, by_ms: int = 0) -> list[str]
 def record(given: Given) -> NodeRecord:
     entry = given.state.get(keys.node(NODE))
     assert entry is not None
-    return entry.noun  # type: ignore[no-any-return]
+    return entry.record  # type: ignore[no-any-return]
 
 
 def action(

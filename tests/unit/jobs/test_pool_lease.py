@@ -56,7 +56,7 @@ class Cluster(Given):
         return self.state.get(keys.pool(POOL))
 
     def run(self, **spec):
-        node = self.lease.noun.node
+        node = self.lease.record.node
         return self.claim(
             self.accept(placement=Placement(pool=POOL), **spec),
             node=node,
@@ -161,7 +161,7 @@ def test_a_node_with_another_place_waits_until_the_attempts_are_given_up():
     assert cluster.next("b") is None
     cluster.due(attempt)
     cluster.move("b")
-    assert (cluster.lease.noun.node, cluster.lease.noun.place) == ("b", "ray http://other:8265")
+    assert (cluster.lease.record.node, cluster.lease.record.place) == ("b", "ray http://other:8265")
 
 
 def test_a_drained_holder_passes_the_pool_on_instead_of_stopping_its_jobs():
@@ -171,7 +171,7 @@ def test_a_drained_holder_passes_the_pool_on_instead_of_stopping_its_jobs():
     assert cluster.action(attempt, RUNNING) == job.Leave()
     assert cluster.next("a", is_handing_over=True).after_ms > cluster.next("a").after_ms
     cluster.move("a")
-    assert (cluster.lease.noun.node, cluster.lease.noun.reason) == ("b", "cordoned")
+    assert (cluster.lease.record.node, cluster.lease.record.reason) == ("b", "cordoned")
 
 
 def test_a_drain_stops_the_jobs_of_a_pool_that_no_other_node_has():
@@ -185,11 +185,11 @@ def test_a_drain_stops_the_jobs_of_a_pool_that_no_other_node_has():
 def test_a_pool_that_cant_be_used_goes_round_all_nodes_more_slowly_after_the_first():
     cluster, seen = Cluster(), []
     for node in "abc":
-        seen.append((cluster.next(node, has_problem=True).after_ms, cluster.lease.noun.node))
+        seen.append((cluster.next(node, has_problem=True).after_ms, cluster.lease.record.node))
         cluster.move(node, has_problem=True)
     again = pool_lease.UNREACHABLE_AGAIN_MS
     assert seen == [(pool_lease.UNREACHABLE_MS, "a"), (again, "b"), (again, "c")]
-    assert cluster.lease.noun.node == "a"
+    assert cluster.lease.record.node == "a"
 
 
 def test_a_holder_keeps_an_unusable_pool_only_for_the_attempts_that_it_started():

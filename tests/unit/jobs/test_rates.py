@@ -40,7 +40,7 @@ def start(given, **spec):
     job_id = given.accept(**spec)
     attempt = given.claim(job_id)
     for key, entry in list(given.state.scan(keys.PERMITS)):
-        if entry.noun.per_ms and not entry.noun.expires_ms:
+        if entry.record.per_ms and not entry.record.expires_ms:
             given.due(key)
     return job_id, attempt
 
@@ -166,7 +166,7 @@ def test_a_step_stays_away_from_nodes_that_cannot_read_its_limit(written, schema
     world = World({"a": {"type": "command", "cmd": "true", "concurrency": written}})
     world.go_on()
     assert world.spec_of("a").concurrency == parsed(concurrency=written).concurrency
-    assert encode(world.state.get(keys.definition(world.run.definition)).noun)[0] == schema
+    assert encode(world.state.get(keys.definition(world.run.definition)).record)[0] == schema
 
 
 @pytest.mark.limits(RATE_PERMITS=2)

@@ -46,11 +46,11 @@ class Scripts(Given):
         key, new_id = keys.trigger("r"), lambda: make_id(self.now, next(IDS))
         while txn := fire(self.state, key, self.looked, new_id=new_id, now_ms=self.now):
             self.commit(txn)
-        return sum(entry.noun.name == "r" for _, entry in self.state.scan("job/"))
+        return sum(entry.record.name == "r" for _, entry in self.state.scan("job/"))
 
-    def noun(self, key: str) -> Any:
+    def record(self, key: str) -> Any:
         entry = self.state.get(key)
-        return entry and entry.noun
+        return entry and entry.record
 
 
 @pytest.mark.parametrize("source", [CRON, EVENTS])
@@ -68,7 +68,7 @@ def test_what_an_earlier_release_has_registered_is_still_the_same() -> None:
     given = Scripts()
     given.commit(given.register(**EVENTS, limit=3))
     stored = "b542a456ab7462fc1cbc08a0dd21cee2c568d41e095ee724ec9ade26f0928629"
-    assert given.noun(keys.registration("r")).fingerprint == stored
+    assert given.record(keys.registration("r")).fingerprint == stored
 
 
 @pytest.mark.parametrize(
@@ -84,23 +84,23 @@ def test_what_an_earlier_release_has_registered_is_still_the_same() -> None:
 def test_the_fingerprints_of_schedules_and_streams_never_change(source, stored) -> None:
     given = Scripts()
     given.commit(given.register(**source))
-    assert given.noun(keys.registration("r")).fingerprint == stored
+    assert given.record(keys.registration("r")).fingerprint == stored
 
 
 def test_a_group_is_free_once_its_registration_is_something_else() -> None:
     given, claim = Scripts(), keys.consumer("orders", "g")
     for other in (CRON, EVENTS, {"stream": StreamSource("orders", "h")}):
         given.commit(given.register(stream=StreamSource("orders", "g")))
-        assert given.noun(claim) == "r"
+        assert given.record(claim) == "r"
         given.commit(given.register(**other))
-        assert given.noun(claim) is None
+        assert given.record(claim) is None
 
 
 def test_another_token_takes_it_over() -> None:
     given = Scripts()
     given.commit(given.register(**CRON))
     given.commit(given.register(**CRON, by="t2"))
-    assert given.noun(keys.schedule("r")).principal == "t2"
+    assert given.record(keys.schedule("r")).principal == "t2"
 
 
 def test_between_cron_and_events_in_one_transaction_and_nothing_is_left() -> None:
@@ -149,7 +149,7 @@ def test_it_keeps_its_code_but_not_its_node() -> None:
     job = given.accept(type="js", backend={"module": "a.js"}, placement=Placement(node="n0"))
     given.commit(given.register(job=job, **CRON))
     given.commit(delete_module(given.state, "a.js", given.now))
-    template = given.noun(keys.template("r"))
+    template = given.record(keys.template("r"))
     assert with_module(given.state, template).backend["code"] == "old"
     assert template.placement.node is None
 
@@ -183,10 +183,10 @@ def test_a_registration_says_how_its_jobs_overlap_and_recover() -> None:
         txn = register(given.state, "r", parsed(job, **options), principal="t", now_ms=given.now)
         assert txn is not None, "each option changes the registration"
         given.commit(txn)
-    template = given.noun(keys.template("r"))
+    template = given.record(keys.template("r"))
     assert (template.idempotent, template.node_lost) == (True, NodeLost(0, "requeue"))
     assert template.retry.max_attempts == 4
-    assert given.noun(keys.schedule("r")).recurrence.overlap == "allow"
+    assert given.record(keys.schedule("r")).recurrence.overlap == "allow"
 
 
 @pytest.mark.parametrize(

@@ -60,7 +60,7 @@ def test_a_changed_spec_must_reach_the_checkpoint(given, change, cause):
 def test_a_resume_keeps_the_updates_of_its_job(given):
     old = failed(given, timeout_ms=1000)
     given.put_job(old, timeout_ms=9000, priority=70)
-    spec = given.state.get(keys.spec(resume(given, old))).noun
+    spec = given.state.get(keys.spec(resume(given, old))).record
     assert (spec.timeout_ms, spec.priority) == (9000, 70)
 
 
@@ -130,7 +130,7 @@ def test_a_reboot_costs_no_retry_unless_it_keeps_happening(given):
     job_id = given.accept(checkpoint=Checkpoint())
     for _ in range(limits.REQUEUES):
         given.finish(given.claim(job_id), **REBOOT)
-        record, spec = given.job(job_id), given.state.get(keys.spec(job_id)).noun
+        record, spec = given.job(job_id), given.state.get(keys.spec(job_id)).record
         assert (record.state, record.fails) == ("pending", 0)
         assert bound_to(given.state, job_id, record, 0, record, spec).node == NODE
     given.finish(given.claim(job_id), **REBOOT)

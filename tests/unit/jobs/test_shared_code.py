@@ -58,6 +58,6 @@ def test_the_code_stays_in_the_spec_if_blobs_have_no_space(monkeypatch):
 def test_a_record_in_the_history_of_an_older_release_opens():
     given = Given()
     job_id = call(given, 6)
-    record, spec = given.state.get(keys.job(job_id)).noun, spec_of(given.state, job_id)
+    record, spec = given.state.get(keys.job(job_id)).record, spec_of(given.state, job_id)
     old = msgspec.msgpack.encode(["job", job_id, 1, record, spec, None, None, b""])
     assert msgspec.msgpack.decode(old, type=EndedJob).spec.backend == BACKEND

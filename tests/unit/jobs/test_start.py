@@ -39,7 +39,7 @@ def _start(given: Given, minted: int = 7, **more: Any) -> Txn | Refused:
 def _spec(given: Given) -> JobSpec:
     entry = given.state.get(keys.spec(make_id(given.now, 7)))
     assert entry is not None
-    spec: JobSpec = entry.noun
+    spec: JobSpec = entry.record
     return spec
 
 

@@ -40,15 +40,15 @@ def test_every_row_moves_and_every_other_step_asserts(table: tuple[Transition, .
                 move(record, cause, target, now_ms=7)
 
 
-@pytest.mark.parametrize(("noun", "table"), [(Job, JOB), (Task, TASK)])
-def test_what_a_record_begins_as(noun: type[Job] | type[Task], table: Any) -> None:
+@pytest.mark.parametrize(("record", "table"), [(Job, JOB), (Task, TASK)])
+def test_what_a_record_begins_as(record: type[Job] | type[Task], table: Any) -> None:
     begins = {(row.cause, row.target) for row in table if row.source == NEW}
     for cause, state in itertools.product({cause for cause, _ in begins}, STATES):
         if (cause, state) in begins:
-            assert first(noun, cause, state) == state
+            assert first(record, cause, state) == state
         else:
             with pytest.raises(AssertionError):
-                first(noun, cause, state)
+                first(record, cause, state)
 
 
 @pytest.mark.parametrize("table", [JOB, TASK, ATTEMPT])
@@ -179,10 +179,10 @@ def test_the_decisions_take_every_row() -> None:
         result = apply(txn)
         for op_key, old in before.items():
             new = given.state.get(op_key)
-            if new is not None and type(new.noun) in taken:
-                source = NEW if old is None else old.noun.state
-                if source != new.noun.state:
-                    taken[type(new.noun)].add((source, new.noun.state))
+            if new is not None and type(new.record) in taken:
+                source = NEW if old is None else old.record.state
+                if source != new.record.state:
+                    taken[type(new.record)].add((source, new.record.state))
         return result
 
     given.state.apply = watched  # type: ignore[method-assign]

@@ -23,7 +23,7 @@ def _advance(given: Given, job_id: str) -> Txn | None:
 
 
 def _states(given: Given, job_id: str) -> list[str]:
-    return [entry.noun.state for _, entry in given.state.scan(keys.tasks_of(job_id))]
+    return [entry.record.state for _, entry in given.state.scan(keys.tasks_of(job_id))]
 
 
 def test_members_are_made_in_order_up_to_the_parallelism(given: Given) -> None:
@@ -110,9 +110,9 @@ def test_a_kept_census_decides_as_a_counted_one(given: Given) -> None:
 
     def follow() -> None:
         for key, entry in given.state.scan(keys.tasks_of(job_id)):
-            if known.get(key) != entry.noun:
-                kept.moved(known.get(key), entry.noun)
-                known[key] = entry.noun
+            if known.get(key) != entry.record:
+                kept.moved(known.get(key), entry.record)
+                known[key] = entry.record
 
     for _ in range(20):
         follow()

@@ -70,7 +70,7 @@ def test_a_node_that_would_not_start_the_job_may_sleep(change):
     home.accept(**TRAINING)
     home.lose_node()
     key = keys.node(NODE)
-    home.commit(Txn((), (put(key, replace(home.state.get(key).noun, **change)),)))
+    home.commit(Txn((), (put(key, replace(home.state.get(key).record, **change)),)))
     assert not wanted(home)
 
 

@@ -23,7 +23,7 @@ def test_a_hit_in_the_history_has_its_output_until_the_cached_result_expires(nod
     first, ending = node.submit(cache="20d"), Ending("succeeded", "exit", output=OUTPUT, data=TEXT)
     node.do(lambda: node.node.end(node.node.start(first), ending))
     hit = node.submit(cache="20d")
-    job, spec = (node.node.state.get(key(hit)).noun for key in (keys.job, keys.spec))
+    job, spec = (node.node.state.get(key(hit)).record for key in (keys.job, keys.spec))
     assert job.reason == "cached"
     past = PastJob(EndedJob(hit, 1, job, spec, None, OUTPUT))
 

@@ -183,7 +183,7 @@ def test_a_record_of_0_5_0_is_costly_if_its_job_was(node) -> None:
 
     def rewrite() -> None:
         for key, entry in list(node.node.state.scan("result/")):
-            old = b"\x05" + msgspec.msgpack.encode(msgspec.structs.astuple(entry.noun)[:12])
+            old = b"\x05" + msgspec.msgpack.encode(msgspec.structs.astuple(entry.record)[:12])
             node.node.commit(Txn((), ((key, old),)))
 
     node.do(rewrite)

@@ -275,7 +275,7 @@ class MemoryNode:
     def _now(self) -> tuple[list[NodeRoom], int]:
         executors = frozenset(("command", *map(pool_executor, self.pools)))
         free = NodeCapacity(self.name, 2, 2, 2000, 2000, 2**30, 2**30, executors, name=self.name)
-        grants = [grant for _, entry in self.state.scan("attempt/") for grant in entry.noun.gpus]
+        grants = [grant for _, entry in self.state.scan("attempt/") for grant in entry.record.gpus]
         room = NodeRoom(free, card_rooms(self.cards, grants), pools=self.pools)
         return [room], self.host.clock.now_ms()
 
@@ -359,8 +359,8 @@ class MemoryNode:
         """Claim the next attempt; return its key."""
         session, spec = self.state.get(keys.session(self.name)), self.state.get(keys.spec(job_id))
         assert session is not None and spec is not None
-        gpu, cards = spec.noun.local_gpu, self._now()[0][0].cards
-        pool = spec.noun.placement.pool or ""
+        gpu, cards = spec.record.local_gpu, self._now()[0][0].cards
+        pool = spec.record.placement.pool or ""
         txn = claim(
             self.state,
             job_id,

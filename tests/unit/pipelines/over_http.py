@@ -59,7 +59,7 @@ def end(served: Facade, run_id: str, step: str, *, good: bool = True, output: st
         node = served.node
         state = node.state
         for key, entry in list(state.scan("job/")):
-            job = entry.noun
+            job = entry.record
             if (job.run, job.step) != (run_id, step) or job.state in TERMINAL:
                 continue
             running = move(job, "claim", "running", now_ms=1, n=1)

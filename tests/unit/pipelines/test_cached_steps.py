@@ -30,7 +30,7 @@ def test_each_hit_of_a_map_has_a_result_of_its_own():
 
 def test_a_cached_step_and_a_run_without_the_cache_need_schema_6():
     given = World({"a": STEP})
-    assert encode(given.state.get(keys.definition(given.run.definition)).noun)[0] == 6
+    assert encode(given.state.get(keys.definition(given.run.definition)).record)[0] == 6
     assert encode(given.run)[0] == 1
     run_id = given.new_id()
     begun = dag.trigger(given.state, "p", run_id=run_id, inputs={}, now_ms=0, no_cache=True)
@@ -40,7 +40,7 @@ def test_a_cached_step_and_a_run_without_the_cache_need_schema_6():
 def test_records_from_before_the_cache_are_read_whole():
     given = World({"a": {"type": "command", "cmd": "true"}})
     given.go_on()
-    head = given.state.get(keys.definition(given.run.definition)).noun
+    head = given.state.get(keys.definition(given.run.definition)).record
     for kind, record, added in (
         ("spec", given.spec_of("a"), "cache"),
         ("run", given.run, "no_cache"),

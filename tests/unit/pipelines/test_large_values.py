@@ -142,4 +142,4 @@ def test_a_definition_of_almost_a_mebibyte_runs(monkeypatch: pytest.MonkeyPatch)
     assert len(plan.spec.steps) == len(steps)
     head = run.state.get(keys.definition(digest))
     assert head is not None
-    assert limits.PIPELINE_BYTES > head.noun.size_bytes > 900_000
+    assert limits.PIPELINE_BYTES > head.record.size_bytes > 900_000

@@ -70,14 +70,14 @@ class World(Given):
         """Advance each run, then let the events start what they do; False when all rests."""
         before = self.state.revision
         for key, entry in list(self.state.scan("run/")):
-            if entry.noun.state not in RUN_TERMINAL:
+            if entry.record.state not in RUN_TERMINAL:
                 txn = dag.advance(self.state, keys.last(key), now_ms=self.now, new_id=self.new_id)
                 assert txn is not None
                 self.put(txn)
         upto = (self.state.revision, 1 << 30)
         for kind in ("trigger/", "hook/"):
             for key, entry in list(self.state.scan(kind)):
-                matched = [event for event in self.events if fires_for(entry.noun, event)]
+                matched = [event for event in self.events if fires_for(entry.record, event)]
                 looked = SearchResult(matched, upto)
                 txn = fire(self.state, key, looked, new_id=self.new_id, now_ms=self.now)
                 if txn is not None:

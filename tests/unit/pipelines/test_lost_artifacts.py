@@ -81,7 +81,7 @@ def test_an_expiry_loses_against_a_rerun_that_it_has_not_seen() -> None:
     assert rerun(world) == []
     assert world.conflicts(late)
     assert expire(state, key, reuses, before, world.now) is None
-    reuses.update(world.run_id, state.get(keys.run(world.run_id)).noun)
+    reuses.update(world.run_id, state.get(keys.run(world.run_id)).record)
     assert expire(state, key, reuses, state.revision, world.now) is None
     world.end_job("b", "failed")
     world.go_on()

@@ -31,9 +31,9 @@ def test_scheduled_and_manual_runs_have_the_local_date(served):
     dates = []
     for run in served.api("GET", "/runs").json["items"]:
         served.do(advance, served, run["id"])
-        job_id = node.state.get(keys.step(run["id"], "a")).noun.job
-        dates.append(node.state.get(keys.spec(job_id)).noun.argv[1])
-        dates.append(date_of(node.state, node.state.get(keys.job(job_id)).noun))
+        job_id = node.state.get(keys.step(run["id"], "a")).record.job
+        dates.append(node.state.get(keys.spec(job_id)).record.argv[1])
+        dates.append(date_of(node.state, node.state.get(keys.job(job_id)).record))
     assert dates == ["2031-03-10"] * 4
 
 
@@ -63,7 +63,7 @@ def test_work_after_a_backfilled_run_can_inherit_its_date(node, inherit_date, ki
     for _ in range(3):
         node.pass_time(1)
     state = node.node.state
-    dates = sorted(date_of(state, state.get(keys.job(each)).noun) for each in node.stored("job"))
+    dates = sorted(date_of(state, state.get(keys.job(each)).record) for each in node.stored("job"))
     assert len(dates) == 2
     assert (dates == ["2025-12-01", "2025-12-02"]) is inherit_date
 

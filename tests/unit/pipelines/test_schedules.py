@@ -19,7 +19,7 @@ def test_a_pipeline_brings_its_schedule_and_takes_it_along(served: Facade) -> No
     assert made.status == 200, made.json
     timed = served.node.state.get(keys.schedule("demo"))
     assert timed is not None
-    assert (timed.noun.target.kind, timed.noun.target.name) == ("pipeline", "demo")
+    assert (timed.record.target.kind, timed.record.target.name) == ("pipeline", "demo")
     assert served.api("GET", "/pipelines/demo").json["spec"]["schedule"] == "* * * * *"
     again = served.api("PUT", "/pipelines/demo", TIMED, headers=YAML)
     assert again.json["revision"] == made.json["revision"]
@@ -51,7 +51,7 @@ def test_a_pipeline_brings_its_trigger_and_takes_it_along(served: Facade) -> Non
     assert made.status == 200, made.json
     held = served.node.state.get(keys.trigger("demo"))
     assert held is not None
-    assert (held.noun.target.kind, held.noun.target.name) == ("pipeline", "demo")
+    assert (held.record.target.kind, held.record.target.name) == ("pipeline", "demo")
     again = served.api("PUT", "/pipelines/demo", started, headers=YAML)
     assert again.json["revision"] == made.json["revision"]
     timed = started.replace(b'{event: "order:*"}', b"{every: 5m}")
@@ -124,4 +124,4 @@ def test_a_schedule_gives_its_runs_checked_inputs(served: Facade) -> None:
     served.do(
         node.commit, schedule.due(node.state, keys.schedule("demo"), now_ms=node.clock.time_ms)
     )
-    assert [run.noun.inputs for _, run in node.state.scan(keys.RUNS)] == [{"python": "3.10"}]
+    assert [run.record.inputs for _, run in node.state.scan(keys.RUNS)] == [{"python": "3.10"}]

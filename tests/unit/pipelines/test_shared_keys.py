@@ -48,7 +48,7 @@ def test_nested_runs_take_turns_within_the_run_that_holds_their_key(served):
     put(served, "parent", shared=True, jobs={name: {"pipeline": "child"} for name in "xy"})
     parent = start(served, "parent")
     assert states(served, parent, start(served, "child")) == ["running", "pending"]
-    nested = [served.node.state.get(keys.step(parent, name)).noun.run for name in "xy"]
+    nested = [served.node.state.get(keys.step(parent, name)).record.run for name in "xy"]
     assert states(served, *nested) == ["running", "pending"]
 
 
@@ -57,7 +57,7 @@ def test_a_nested_run_waits_for_a_key_that_its_parent_does_not_hold(served):
     put(served, "parent", shared=True, key="gpu", jobs={"x": {"pipeline": "child"}})
     holder, parent = start(served, "child"), start(served, "parent")
     assert states(served, holder, parent) == ["running", "running"]
-    assert states(served, served.node.state.get(keys.step(parent, "x")).noun.run) == ["pending"]
+    assert states(served, served.node.state.get(keys.step(parent, "x")).record.run) == ["pending"]
 
 
 @pytest.mark.parametrize(

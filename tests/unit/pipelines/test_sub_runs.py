@@ -217,7 +217,7 @@ def test_a_retried_item_keeps_its_place_among_the_parallel_items() -> None:
     end_sub_run(world, "failed", 0)
     world.now += 1_000
     world.go_on()
-    assert sum(entry.noun.state == "running" for _, entry in world.state.scan(keys.RUNS)) <= 2
+    assert sum(entry.record.state == "running" for _, entry in world.state.scan(keys.RUNS)) <= 2
     for index in (0, 1):
         end_sub_run(world, "succeeded", index)
     assert world.run.state == "succeeded"

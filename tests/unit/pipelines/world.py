@@ -61,7 +61,7 @@ class World(Given):
 
     def step(self, name: str, index: int | None = None) -> Any:
         entry = self.state.get(keys.step(self.run_id, name, index))
-        return entry.noun if entry is not None else None
+        return entry.record if entry is not None else None
 
     def end_job(
         self, name: str, outcome: str = "succeeded", index: int | None = None, output: str = ""
@@ -87,8 +87,8 @@ class World(Given):
 
     @property
     def run(self) -> Any:
-        return self.state.get(keys.run(self.run_id)).noun  # type: ignore[union-attr]
+        return self.state.get(keys.run(self.run_id)).record  # type: ignore[union-attr]
 
     def spec_of(self, name: str, index: int | None = None) -> Any:
         """What the job of a step was made of."""
-        return self.state.get(keys.spec(self.step(name, index).job)).noun  # type: ignore[union-attr]
+        return self.state.get(keys.spec(self.step(name, index).job)).record  # type: ignore[union-attr]

@@ -38,12 +38,12 @@ def test_a_job_is_warned_if_each_copy_is_replaced_before_the_holder_has_stored_i
 
         membership = Membership(node.name, node.state, lambda: True, commit)
         parts = StateCopies(None, RestlessFolder(attempt), None, membership, node.peers, node.clock)
-        state = LiveState(parts, attempt, node.state.get(keys.spec(job_id)).noun, node.files)
+        state = LiveState(parts, attempt, node.state.get(keys.spec(job_id)).record, node.files)
         tasks = [
             served.do(asyncio.create_task, each)
             for each in (state.follow_pool(0.03), state.record_notes())
         ]
-        job = node.state.get(keys.job(job_id)).noun
+        job = node.state.get(keys.job(job_id)).record
         assert "raise `checkpoint.copy_every`" in until(
             lambda: served.do(copy_warning, node.state, job_id, job), 20
         )

@@ -58,8 +58,8 @@ class Scheduled(Given):
     def schedule(self) -> Schedule:
         entry = self.state.get(KEY)
         assert entry is not None
-        noun: Schedule = entry.noun
-        return noun
+        record: Schedule = entry.record
+        return record
 
     def sleep_until(self, text: str) -> list[str]:
         """Decide nothing until then, and all that is due then; return what was told."""

@@ -100,7 +100,7 @@ def test_the_forms_of_a_secret_are_computed_once_for_an_ending():
     """They take long for a large secret, and an ending can have dozens of texts."""
     given = Given()
     job_id = given.accept(secrets={"T": "token"})
-    spec = given.state.get(keys.spec(job_id)).noun
+    spec = given.state.get(keys.spec(job_id)).record
     secrets = AttemptSecrets(given.state, given.claim(job_id), spec, lambda _: SECRET)
     record = ArtifactRecord(set="", files=0, size_bytes=0, skipped=(f"a/{SECRET}", SECRET, "b"))
     with mock.patch.object(secret_forms, "forms_of", wraps=secret_forms.forms_of) as forms_of:

@@ -47,7 +47,7 @@ def node(tmp_path: Path) -> Node:
 def test_a_secret_opens_and_only_its_ciphertext_is_stored(node: Node) -> None:
     node.put("db")
     assert node.vault.open("db") == VALUE
-    stored = b"".join(encode(entry.noun) for _, entry in node.state.scan("s"))
+    stored = b"".join(encode(entry.record) for _, entry in node.state.scan("s"))
     assert VALUE.encode() not in stored
 
 
@@ -87,7 +87,7 @@ def test_ciphertext_under_another_name_does_not_open(node: Node) -> None:
     node.put("other", "high")
     entry = node.state.get(keys.secret("other"))
     assert entry is not None
-    node.state.apply(Txn((), ((keys.secret("mine"), encode(entry.noun)),)))
+    node.state.apply(Txn((), ((keys.secret("mine"), encode(entry.record)),)))
     with pytest.raises(SealingKeyLost, match="can't decrypt"):
         node.vault.open("mine")
 
@@ -99,10 +99,10 @@ def test_a_flipped_bit_does_not_open(node: Node, kind: str, field: str) -> None:
     node.restart()
     entry = node.state.get(kind)
     assert entry is not None
-    damaged = bytearray(getattr(entry.noun, field))
+    damaged = bytearray(getattr(entry.record, field))
     damaged[-1] ^= 1
-    noun = msgspec.structs.replace(entry.noun, **{field: bytes(damaged)})
-    node.state.apply(Txn((), ((kind, encode(noun)),)))
+    record = msgspec.structs.replace(entry.record, **{field: bytes(damaged)})
+    node.state.apply(Txn((), ((kind, encode(record)),)))
     with pytest.raises(SealingKeyLost):
         node.vault.open("db")
 

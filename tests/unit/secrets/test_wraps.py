@@ -144,7 +144,7 @@ def test_a_forgotten_node_cannot_open_later_secrets(cluster: Cluster) -> None:
     forget(cluster, "gone")
     cluster.put("b", "after")
     cluster.put("a", "later")
-    generations = [entry.noun.generation for _, entry in cluster.state.scan(keys.secret(""))]
+    generations = [entry.record.generation for _, entry in cluster.state.scan(keys.secret(""))]
     assert generations == [2, 1, 2]
     assert exposed_generations(cluster.state, "a") == {1}
     assert {vault.open(name) for vault in (a, b) for name in ("before", "after")} == {"swordfish"}

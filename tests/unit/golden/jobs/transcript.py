@@ -37,7 +37,7 @@ class Recorder(Given):
         self.lines += [f"  if   {self._check(*check)}" for check in txn.checks]
         for key, value in txn.ops:
             old = before[key]
-            self.lines.append(f"  then {self._op(key, value, old.noun if old else None)}")
+            self.lines.append(f"  then {self._op(key, value, old.record if old else None)}")
         for draft in txn.events:
             told = " ".join(f"{name}={self._value(value)}" for name, value in draft.data.items())
             self.lines.append(f"  emit {draft.type} {told}")
@@ -63,16 +63,16 @@ class Recorder(Given):
         name = self._name(key)
         if value is None:
             return f"delete {name}"
-        noun = decode(keys.kind(key), value)
-        if not isinstance(noun, msgspec.Struct):
-            return f"put {name} {noun}"
+        record = decode(keys.kind(key), value)
+        if not isinstance(record, msgspec.Struct):
+            return f"put {name} {record}"
         if keys.kind(key) == "spec":
             return f"put {name}"
-        fields = {field: getattr(noun, field) for field in noun.__struct_fields__}
-        if type(old) is type(noun):
+        fields = {field: getattr(record, field) for field in record.__struct_fields__}
+        if type(old) is type(record):
             fields = {field: v for field, v in fields.items() if v != getattr(old, field)}
         else:
-            unset = {f.name: f.default for f in msgspec.structs.fields(noun)}
+            unset = {f.name: f.default for f in msgspec.structs.fields(record)}
             fields = {field: v for field, v in fields.items() if v and v != unset[field]}
         told = " ".join(f"{field}={self._value(v)}" for field, v in fields.items())
         return f"{'change' if old is not None else 'put'} {name} {told}"

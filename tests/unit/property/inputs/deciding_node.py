@@ -82,11 +82,11 @@ class DecidingNode(NodeThread):
 
     def _pending(self):
         jobs = self.node.state.scan("job/")
-        return {keys.last(key) for key, entry in jobs if entry.noun.state == "pending"}
+        return {keys.last(key) for key, entry in jobs if entry.record.state == "pending"}
 
     def _run(self, job_id, output):
         node = self.node
-        spec = node.state.get(keys.spec(job_id)).noun
+        spec = node.state.get(keys.spec(job_id)).record
         if spec.fanned_out or spec.gpu is not None:
             return
         attempt = node.start(job_id)

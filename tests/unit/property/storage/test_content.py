@@ -58,7 +58,7 @@ def _check(state: State) -> None:
         _, digest, owner = key.split("/", 2)
         held = state.get(owner)
         assert held is not None, "a reference goes with its record"
-        assert value_of(state, digest).encode() == held.noun[1:-1]
+        assert value_of(state, digest).encode() == held.record[1:-1]
         referred.add(keys.content(digest))
     there = {key for key, _ in state.scan("content/")}
     assert there == referred | {keys.chunk(key, 0) for key in referred}

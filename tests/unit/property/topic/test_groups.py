@@ -69,7 +69,7 @@ class World(RuleBasedStateMachine):
         return find_group(self.state, "t", "g")
 
     def offset(self, number: int) -> int:
-        offset: int = self.found.cursor(self.state, number).noun.offset
+        offset: int = self.found.cursor(self.state, number).record.offset
         return offset
 
     def rebalance(self, txn: Txn) -> None:
