@@ -13,6 +13,7 @@ from typing import Annotated, Any, Final, Literal
 import msgspec
 
 from actors.model.app import APP_SCHEMA, AppCall
+from actors.model.build import BuildKeys
 from actors.model.cache import Cache
 from actors.model.cache_lookup import CacheLookup
 from actors.model.gpu import GpuRequest
@@ -307,6 +308,32 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         is_call = self.type == "python" and "function" in self.backend
         code: str = self.backend.get("code", "") if is_call else ""
         return code if len(code) > _INLINE_CHARACTERS else ""
+
+    @property
+    def build(self) -> BuildKeys | None:
+        """The inputs of a container's image, if its node builds that image."""
+        keys = self.backend.get("build")
+        return None if keys is None else BuildKeys(**keys)
+
+    @property
+    def image(self) -> str:
+        """The name of a container's image, whether it is pulled or built, or ""."""
+        if (build := self.build) is not None:
+            return build.image
+        return str(self.backend.get("image", ""))
+
+    @property
+    def needs_files(self) -> bool:
+        """Whether its node has to fetch files, for its working directory or for its build."""
+        return bool(self.files) or "build" in self.backend
+
+    @property
+    def file_sets(self) -> list[str]:
+        """The digests of the sets that it names."""
+        digests = [source.set for source in self.files if source.set]
+        if (build := self.build) is not None:
+            digests.append(build.set)
+        return digests
 
     @property
     def registry_secret(self) -> str:

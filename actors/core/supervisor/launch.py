@@ -58,6 +58,16 @@ class Volume(msgspec.Struct, frozen=True, array_like=True):
     is_own: bool = False  # the node has added it, so its source needs no check
 
 
+class Build(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
+    """How to build a container's image. Both directories are on the node."""
+
+    dockerfile: str  # a path among the files of the context
+    args: dict[str, str] = {}
+    target: str = ""
+    directory: str = ""  # of the attempt: it lists the files of the context
+    chunks: str = ""  # the chunk store that has those files
+
+
 class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """A container job's settings. A field that is None has the image's default."""
 
@@ -84,6 +94,7 @@ class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     data_entries: tuple[str, ...] = ()  # patterns of JobD's entries there; others may be mounted
     devices: tuple[str, ...] = ()  # SOURCE[:TARGET][:PERMISSIONS]
     has_shm_size: bool = True  # the job chose `shm_bytes`, so the machine's memory doesn't count
+    build: Build | None = None  # the node builds `image` instead of pulling it
 
 
 class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
