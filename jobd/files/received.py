@@ -1,7 +1,8 @@
-"""Remember the files that downloads have written, because replacing one of them loses no edit."""
+"""Remember the files that downloads have written, to tell them from the user's own files."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -12,30 +13,56 @@ from actors.folders.resuming import Version, status_of, version_of
 from jobd.files.cache_files import cache_of, name_for, save
 
 
+class _Receipt(msgspec.Struct, frozen=True, array_like=True):
+    kind: int
+    size_bytes: int
+    modified_ns: int
+    job_id: str = ""  # clients before 0.7.0 didn't record it
+
+    @property
+    def version(self) -> Version:
+        return self.kind, self.size_bytes, self.modified_ns
+
+
 class Received:
     """The downloaded files of one folder. Leaving it as a context manager stores them."""
 
     def __init__(self, folder: Path) -> None:
-        self._folder = folder
+        self.folder = folder
         self._file = cache_of("received") / name_for(folder)
-        self._versions: dict[str, Version] = {}
+        self._receipts: dict[str, _Receipt] = {}
         with suppress(OSError, ValueError):
             data = self._file.read_bytes()
-            self._versions = msgspec.msgpack.decode(data, type=dict[str, Version])
+            self._receipts = msgspec.msgpack.decode(data, type=dict[str, _Receipt])
 
     def __enter__(self) -> Received:
         return self
 
     def __exit__(self, *_: object) -> None:
-        if newest := list(self._versions.items())[-limits.FILE_SET_ENTRIES :]:
+        if newest := list(self._receipts.items())[-limits.FILE_SET_ENTRIES :]:
             save(self._file, msgspec.msgpack.encode(dict(newest)))
 
-    def add(self, path: str) -> None:
+    def __iter__(self) -> Iterator[str]:
+        """Yield the paths, oldest first. Their files may have changed since."""
+        return iter(self._receipts)
+
+    def add(self, path: str, job_id: str = "") -> None:
         """Note a file that has just been written."""
-        self._versions.pop(path, None)
-        if (status := status_of(self._folder / path)) is not None:
-            self._versions[path] = version_of(status)
+        self.forget(path)
+        if (status := status_of(self.folder / path)) is not None:
+            self._receipts[path] = _Receipt(*version_of(status), job_id)
+
+    def forget(self, path: str) -> None:
+        """Stop counting a path as a download."""
+        self._receipts.pop(path, None)
 
     def has(self, path: str, version: Version) -> bool:
         """Return whether a file is still as a download has left it."""
-        return self._versions.get(path) == version
+        return path in self._receipts and self._receipts[path].version == version
+
+    def job_of(self, path: str) -> str | None:
+        """Return the job of an unchanged download, "" if that is unknown, or else None."""
+        status = status_of(self.folder / path)
+        if status is None or not self.has(path, version_of(status)):
+            return None
+        return self._receipts[path].job_id

@@ -9,7 +9,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Iterable, Sequence
 from fnmatch import fnmatchcase
-from itertools import takewhile
+from itertools import accumulate, takewhile
 
 
 def names_of(path: str) -> list[str]:
@@ -45,6 +45,15 @@ class Patterns:
             for pattern, own in self._names.items()
             if not any(len(own) in _positions(own, path.split("/")) for path in paths)
         )
+
+    def fixed_paths(self) -> list[str]:
+        """Return the paths that the patterns spell out: `a/b/*.pt` has `a` and `a/b`."""
+        paths: set[str] = set()
+        for pattern, names in self._names.items():
+            is_inside = not pattern.startswith("/") and ".." not in names
+            if is_inside:
+                paths.update(accumulate(takewhile(_is_fixed, names), "{}/{}".format))
+        return sorted(paths)
 
     def roots(self) -> list[str]:
         """Return the fewest paths that contain every match; an empty path is everything."""
