@@ -805,10 +805,9 @@ UNCOLLECTED_KEEP_S: Final = 24 * 3600
 KEPT_FOLDERS: Final = 20
 # The run time from which a job without a checkpoint or a GPU leaves its uncollected files behind.
 COSTLY_WORK_S: Final = 60
-# Folders with such files on one node. Beyond that, the name with the most loses its oldest.
-LEFT_FOLDERS: Final = 200
-# Their size, without the largest folder. Beyond that, the name with the most loses its oldest.
-LEFT_FOLDERS_BYTES: Final = 50 * 1024 * 1024 * 1024
+# Folders with such files on one node. Beyond that, the folders that are past their date go before
+# promised folders, and the name with the most loses its oldest.
+LEFT_FOLDERS: Final = 700
 # Costly results that one node keeps after their date. The name with the most loses its oldest.
 OVERDUE_RESULTS: Final = 500
 # The share of the node's disk that those results may use.

@@ -25,11 +25,9 @@ from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from enum import IntEnum
 from math import inf
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
 import msgspec
-
-DatedBy = Literal["default", "admin", "spec"]
 
 
 class Worth(IntEnum):
@@ -55,7 +53,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     name: str
     ended_ms: int
     until_ms: int
-    dated_by: DatedBy = "default"
+    expires_on_time: bool = False  # even if it is costly
+    is_promised: bool = False  # even if it is cheap
     size_bytes: int = 0
     is_costly: bool = False
     is_needed: bool = False  # by unfinished work
@@ -65,6 +64,11 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     is_failure: bool = False  # only for the record of a job or run (W8)
     kept_until_ms: int = 0  # by `jobctl job keep`
 
+    @property
+    def stays_longer(self) -> bool:
+        """Whether the result stays after its date, while there is room."""
+        return self.is_costly and not self.expires_on_time
+
 
 def worth_of(result: Result, now_ms: int) -> Worth:
     """Return the worth of a result (W1 to W3)."""
@@ -73,11 +77,15 @@ def worth_of(result: Result, now_ms: int) -> Worth:
     if now_ms < result.kept_until_ms:
         return Worth.KEPT
     if now_ms >= result.until_ms:
-        stays = result.is_costly and result.dated_by == "default"
-        return Worth.OVERDUE if stays else Worth.EXPIRED
+        return Worth.OVERDUE if result.stays_longer else Worth.EXPIRED
     if result.is_costly:
         return Worth.PROMISED
-    return Worth.PROMISED_CHEAP if result.dated_by == "spec" else Worth.CHEAP
+    return Worth.PROMISED_CHEAP if result.is_promised else Worth.CHEAP
+
+
+def breaks_promise(result: Result, now_ms: int) -> bool:
+    """Return whether deleting a result now would break a promise."""
+    return worth_of(result, now_ms) > Worth.OVERDUE
 
 
 class Tier(NamedTuple):

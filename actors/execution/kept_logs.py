@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Final
 
@@ -15,7 +15,7 @@ from actors.core.storage.disk_users import DiskItem
 from actors.core.storage.ports import StoredLog
 from actors.core.store.txn import Committed
 from actors.core.timing.ageing import Ageing
-from actors.core.worth import Result, Worth, worth_of
+from actors.core.worth import Result, Worth, breaks_promise, worth_of
 from actors.errors import JobdError
 from actors.execution.folders.kept import Membership
 from actors.execution.run_log import DropLog, ListStored
@@ -70,11 +70,12 @@ class KeptLogs:
 
     async def release(self, items: Sequence[DiskItem], reason: Reason) -> None:
         """Delete listed logs. A costly log stays until its deletion has been recorded."""
-        results, costly = [each.result for each in items if each.result], Counter[str]()
+        results = [item.result for item in items if item.result]
+        costly: dict[str, list[Result]] = defaultdict(list)
         for result in results:
             if result.is_costly:
-                costly[keys.attempt_parts(result.key)[0]] += result.size_bytes
-        recorded = {job for job, size in costly.items() if await self._record(job, size, reason)}
+                costly[keys.attempt_parts(result.key)[0]].append(result)
+        recorded = {job for job, logs in costly.items() if await self._record(job, logs, reason)}
         gone = 0
         for result in results:
             if not result.is_costly or keys.attempt_parts(result.key)[0] in recorded:
@@ -82,12 +83,17 @@ class KeptLogs:
         if gone and reason == "disk":
             _log.warning("the disk is filling up: deleted the logs of %d attempts", gone)
 
-    async def _record(self, job_id: str, size_bytes: int, why: Reason) -> bool:
+    async def _record(self, job_id: str, logs: Sequence[Result], why: Reason) -> bool:
         now_ms = self._clock.now_ms()
         if kept_until_ms(self._view, job_id) > now_ms:
             return False
         deletion = Deletion(
-            kind="logs", reason=why, at_ms=now_ms, size_bytes=size_bytes, node=self._node
+            kind="logs",
+            reason=why,
+            at_ms=now_ms,
+            size_bytes=sum(log.size_bytes for log in logs),
+            node=self._node,
+            was_promised=any(breaks_promise(log, now_ms) for log in logs),
         )
         try:
             txn = record_deletion(self._view, job_id, deletion)

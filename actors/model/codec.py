@@ -32,7 +32,7 @@ from actors.model.invite import Invite
 from actors.model.job import Attempt, FreshStart, Job, Output, Permit, Task
 from actors.model.job_files import ArtifactRecord
 from actors.model.join_token import JoinToken
-from actors.model.keeping import KEEPING_SCHEMA, Deletion, Keep, Uptime
+from actors.model.keeping import KEEPING_SCHEMA, PROMISES_SCHEMA, Deletion, Keep, Uptime
 from actors.model.leader import Leader
 from actors.model.level import Level
 from actors.model.login import Login
@@ -128,7 +128,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         ORIGIN_SCHEMA if head.origin else 1,
         6 if head.needs_schema_6 else 5 if head.has_newer_steps else 2 if head.is_packed else 1,
     ),
-    Deletion: lambda _: KEEPING_SCHEMA,
+    Deletion: lambda deletion: PROMISES_SCHEMA if deletion.was_promised else KEEPING_SCHEMA,
     Delivery: lambda delivery: (
         HEALTH_SCHEMA
         if delivery.claimed_until_ms or delivery.reached or delivery.is_unconfirmed

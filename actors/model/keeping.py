@@ -7,6 +7,7 @@ from typing import Final, Literal
 import msgspec
 
 KEEPING_SCHEMA: Final = 9
+PROMISES_SCHEMA: Final = 10
 FOREVER_MS: Final = 1 << 62  # later than every deadline
 
 ResultKind = Literal["artifacts", "folder", "checkpoint", "logs"]
@@ -31,6 +32,7 @@ class Deletion(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     at_ms: int
     size_bytes: int = 0
     node: str = ""
+    was_promised: bool = False
 
 
 class Uptime(msgspec.Struct, frozen=True, array_like=True):

@@ -12,6 +12,8 @@ from datetime import UTC, datetime
 from itertools import islice
 from typing import Final
 
+from msgspec.structs import replace
+
 from actors import limits
 from actors.core.cluster.node_names import name_of
 from actors.core.job.work import load_job, put
@@ -20,7 +22,7 @@ from actors.core.store.txn import Op, Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.event import EventDraft
-from actors.model.keeping import KEEPING_SCHEMA, Deletion, Reason, ResultKind
+from actors.model.keeping import KEEPING_SCHEMA, PROMISES_SCHEMA, Deletion, Reason, ResultKind
 
 HOW_TO_KEEP: Final = "Run the job again. To protect a result, use `jobctl job keep JOB`."
 _SEARCHED: Final = 64  # of the oldest jobs' deletions, for the earliest
@@ -46,6 +48,8 @@ def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
 
     The job's record may be gone. While the cluster has older nodes, there is only the event.
     """
+    if level_of(view) < PROMISES_SCHEMA:
+        deletion = replace(deletion, was_promised=False)
     key = keys.deletion(job_id, deletion.kind)
     ops: list[Op] = [put(key, deletion)]
     if view.get(key) is None and (excess := view.count("deleted") + 1 - limits.DELETIONS) > 0:

@@ -8,7 +8,6 @@ from actors import limits
 from actors.core.store.state import State
 from actors.core.store.txn import Check, absent, at
 from actors.core.store.view import View
-from actors.core.worth import DatedBy
 from actors.model import keys
 from actors.model.retention import RetentionPolicy
 
@@ -25,9 +24,9 @@ def default_policy() -> RetentionPolicy:
     )
 
 
-def age_set_by(policy: RetentionPolicy, age: Age) -> DatedBy:
-    """Return who has set an age. The record can't tell a default from the same age of an admin."""
-    return "default" if getattr(policy, age) == getattr(default_policy(), age) else "admin"
+def is_default_age(policy: RetentionPolicy, age: Age) -> bool:
+    """Return whether an age has its default value, even if an admin has set that value."""
+    return bool(getattr(policy, age) == getattr(default_policy(), age))
 
 
 def policy_of(view: View) -> RetentionPolicy:

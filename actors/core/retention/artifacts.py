@@ -30,11 +30,11 @@ from actors.core.job.artifact_records import (
     runs_of,
 )
 from actors.core.job.keeping import kept_until_ms, record_deletion
-from actors.core.records.retention_policy import age_set_by, policy_of, same_policy
+from actors.core.records.retention_policy import is_default_age, policy_of, same_policy
 from actors.core.retention.uptime import postponed_ms
 from actors.core.store.txn import Txn, at, merged
 from actors.core.store.view import View, walk
-from actors.core.worth import DatedBy, Result, Worth, in_order, worth_of
+from actors.core.worth import Result, Worth, breaks_promise, in_order, worth_of
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord
 from actors.model.keeping import FOREVER_MS, Deletion, Reason
@@ -52,13 +52,13 @@ def result_of(
     policy, runs = policy_of(view), _users(view, key, reuses)
     name, is_costly = name_and_cost(view, key, record)
     until_ms = expires_ms(view, record)
-    dated_by: DatedBy = "spec"
-    if not record.has_own_keep:
-        dated_by = age_set_by(policy, "artifacts_ms")
-        if failed := [run.since_ms for run in runs if run.state not in RUN_SUCCEEDED]:  # X2
-            until_ms = max(until_ms, max(failed) + policy.finished_ms)
-            dated_by = dated_by if is_costly else "spec"
-    if is_costly and dated_by == "default":
+    is_promised = record.has_own_keep
+    expires_on_time = record.has_own_keep or not is_default_age(policy, "artifacts_ms")
+    failures_ms = [run.since_ms for run in runs if run.state not in RUN_SUCCEEDED]
+    if failures_ms and not record.has_own_keep:  # a rerun will want the artifacts
+        until_ms = max(until_ms, max(failures_ms) + policy.finished_ms)
+        is_promised = True
+    if is_costly and not expires_on_time:
         holders = holders_of(view, record.set)
         until_ms = postponed_ms(view, holders, record.created_ms, until_ms, now_ms)
     return Result(
@@ -66,7 +66,8 @@ def result_of(
         name=name,
         ended_ms=record.created_ms,
         until_ms=until_ms,
-        dated_by=dated_by,
+        expires_on_time=expires_on_time,
+        is_promised=is_promised,
         size_bytes=record.size_bytes,
         is_costly=is_costly,
         is_needed=has_open_parent(view, key) or any(e.state not in RUN_TERMINAL for e in runs),
@@ -139,10 +140,15 @@ def deletion(
     job_id, record = keys.task_parts(key)[0], entry.record
     runs = (at(keys.run(id_), run.revision) for id_, run in runs_of(view, job_id).items())  # X3
     parts = [delete_artifacts(view, [key], now_ms), Txn((same_policy(view), *runs), ())]
-    if name_and_cost(view, key, record)[1] or (record.has_own_keep and reason != "age"):
-        size_bytes = record.size_bytes
+    result = result_of(view, key, record, Reuses(), now_ms)
+    if result.is_costly or (record.has_own_keep and reason != "age"):
         gone = Deletion(
-            kind="artifacts", reason=reason, at_ms=now_ms, size_bytes=size_bytes, node=node
+            kind="artifacts",
+            reason=reason,
+            at_ms=now_ms,
+            size_bytes=record.size_bytes,
+            node=node,
+            was_promised=breaks_promise(result, now_ms),
         )
         parts.append(record_deletion(view, job_id, gone))
     return merged(now_ms, *parts)

@@ -1,18 +1,13 @@
 """Describe a node's folders for `actors/core/worth.py`, and apply the node's limits to them.
 
-Rules (`actors/core/job/folders.py` has the dates):
-L1  The job folders of a fan-out are one result, because a resume needs them all.
-L2  A node keeps `KEPT_FOLDERS` folders of cheap failures.
-L3  Other folders count towards `LEFT_FOLDERS` and `LEFT_FOLDERS_BYTES` until their date. The
-    largest has no size there, and the newest stays, so no job loses its only copy at once.
-L4  Neither limit counts uncollected artifacts, or a checkpoint that a job may still need.
-L5  An overdue folder stays only as long as its job's record.
+`actors/core/job/folders.py` has the dates. The limits are counts. Only the disk limits the size of
+the folders, through `actors/core/storage/cleaning.py`.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from typing import Literal, NamedTuple
 
 from msgspec.structs import replace
@@ -24,15 +19,17 @@ from actors.core.job.artifacts import is_costly_run
 from actors.core.job.checkpoint import give_up, is_promised, lineage_of
 from actors.core.job.folders import is_needed, kept_until, owner_of, work_in
 from actors.core.job.keeping import kept_until_ms, record_deletion
-from actors.core.job.work import load_job
+from actors.core.job.work import Work, load_job
 from actors.core.records.retention_policy import policy_of
 from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View
-from actors.core.worth import Result, Worth, beyond, worth_of
+from actors.core.worth import Result, Worth, beyond, breaks_promise, worth_of
 from actors.errors import Conflict
 from actors.model import keys
-from actors.model.job import TERMINAL
+from actors.model.job import TERMINAL, Job
 from actors.model.keeping import FOREVER_MS, Deletion, Reason
+
+Limit = Literal["failed", "left", ""]  # `KEPT_FOLDERS`, `LEFT_FOLDERS`, or neither
 
 
 class FolderAge(NamedTuple):
@@ -47,12 +44,12 @@ class FolderAge(NamedTuple):
 
 
 class FolderGroup(NamedTuple):
-    """Folders that go together (L1). `limit` is that of L2 or L3, if either counts them."""
+    """Folders that are deleted together, and the limit that counts them."""
 
     folders: list[KeptFolder]
     job_id: str
     result: Result
-    limit: Literal["failed", "left", ""]
+    limit: Limit
 
     @property
     def kind(self) -> Literal["checkpoint", "folder"]:
@@ -65,50 +62,76 @@ def groups_of(
 ) -> list[FolderGroup]:
     """Return some folders of a node as results."""
     groups: dict[tuple[str, bool], list[KeptFolder]] = defaultdict(list)
-    for folder in sorted(folders, key=lambda each: each.attempt):
-        is_shared = is_job_folder(folder.attempt)
-        stays = folder.is_protected or (is_shared and is_needed(view, node, folder))
-        groups[folder.job_id if is_shared else folder.attempt, stays].append(folder)
-    return [_group(view, node, each, age, stays) for (_, stays), each in groups.items()]
+    for folder in sorted(folders, key=lambda folder: folder.attempt):
+        if is_job_folder(folder.attempt):
+            # The job folders of a fan-out are one result, because a resume needs them all.
+            must_stay = folder.is_protected or is_needed(view, node, folder)
+            groups[folder.job_id, must_stay].append(folder)
+        else:
+            groups[folder.attempt, folder.is_protected].append(folder)
+    return [_group(view, node, group, age, must_stay) for (_, must_stay), group in groups.items()]
 
 
 def _group(
-    view: View, node: str, folders: list[KeptFolder], age: FolderAge, stays: bool
+    view: View, node: str, folders: list[KeptFolder], age: FolderAge, must_stay: bool
 ) -> FolderGroup:
-    first, job_id = folders[0], owner_of(view, folders[0])
-    job = entry.record if (entry := view.get(keys.job(job_id))) is not None else None
-    is_uncollected = any(each.is_uncollected for each in folders)
-    ended_ms = max(each.until_ms - age.lifetime_ms(each.is_uncollected) for each in folders)
-    dates = [kept_until(view, node, each, age.keep_ms) for each in folders]
-    until_ms = max(FOREVER_MS if each is None else each for each in dates)
-    awaits_resume = None in dates and is_job_folder(first.attempt)
-    if awaits_resume and job is not None and job.state in TERMINAL:
-        until_ms = max(ended_ms, job.since_ms) + policy_of(view).finished_ms
-    has_work = awaits_resume or any(work_in(view, each) for each in folders)
-    is_on_time = job is None or not until_ms or (age.is_set and not awaits_resume)
+    first = folders[0]
+    job_id = owner_of(view, first)
+    job = _job(view, job_id)
+    ended_ms = max(folder.until_ms - age.lifetime_ms(folder.is_uncollected) for folder in folders)
+    until_ms = _last_date_ms(view, node, folders, age)
     result = Result(
         key=first.attempt,
-        name=job.name if job is not None else job_id,
+        name=job_id if job is None else job.name,
         ended_ms=ended_ms,
         until_ms=until_ms,
-        dated_by="spec"
-        if is_uncollected and not has_work
-        else "admin"
-        if is_on_time
-        else "default",
-        size_bytes=sum(each.size_bytes for each in folders),
-        is_costly=has_work,
-        is_needed=stays,
+        expires_on_time=_expires_on_time(job, until_ms, age),
+        size_bytes=sum(folder.size_bytes for folder in folders),
+        is_costly=any(work_in(view, folder) for folder in folders),
+        is_needed=must_stay,
         kept_until_ms=folders_kept_until_ms(view, job_id),
     )
-    if is_uncollected or awaits_resume:
-        return FolderGroup(folders, job_id, result, "")
-    return FolderGroup(folders, job_id, result, "left" if has_work or first.is_left else "failed")
+    if until_ms == FOREVER_MS and is_job_folder(first.attempt):
+        return FolderGroup(folders, job_id, _awaiting_resume(view, job, result), "")
+    if any(folder.is_uncollected for folder in folders):
+        # The folder may have the only copy of the job's artifacts.
+        return FolderGroup(folders, job_id, replace(result, is_promised=True), "")
+    if result.is_costly or first.is_left:
+        return FolderGroup(folders, job_id, result, "left")
+    return FolderGroup(folders, job_id, result, "failed")
+
+
+def _job(view: View, job_id: str) -> Job | None:
+    entry = view.get(keys.job(job_id))
+    return None if entry is None else entry.record
+
+
+def _last_date_ms(view: View, node: str, folders: list[KeptFolder], age: FolderAge) -> int:
+    """Return when the last folder expires, or `FOREVER_MS` if a folder's time hasn't started."""
+    dates = (kept_until(view, node, folder, age.keep_ms) for folder in folders)
+    return max(FOREVER_MS if date is None else date for date in dates)
+
+
+def _expires_on_time(job: Job | None, until_ms: int, age: FolderAge) -> bool:
+    if job is None:  # an overdue folder stays only as long as its job's record
+        return True
+    if not until_ms:  # the job was deleted, or the node has already given the folder up
+        return True
+    return age.is_set
+
+
+def _awaiting_resume(view: View, job: Job | None, checkpoint: Result) -> Result:
+    """Give a checkpoint that a job may still need the age of records instead of that of folders."""
+    checkpoint = replace(checkpoint, is_costly=True, expires_on_time=False)
+    if job is None or job.state not in TERMINAL:
+        return checkpoint
+    ended_ms = max(checkpoint.ended_ms, job.since_ms)
+    return replace(checkpoint, until_ms=ended_ms + policy_of(view).finished_ms)
 
 
 def folders_kept_until_ms(view: View, job_id: str) -> int:
     """Return the end of `jobctl job keep` for a job, or for a job whose folder it has resumed."""
-    return max(kept_until_ms(view, each) for each in lineage_of(view, job_id))
+    return max(kept_until_ms(view, ancestor) for ancestor in lineage_of(view, job_id))
 
 
 def surplus(
@@ -116,53 +139,65 @@ def surplus(
 ) -> list[tuple[FolderGroup, Reason]]:
     """Return the groups that have expired or exceed a limit, each with the reason."""
     going: list[tuple[FolderGroup, Reason]] = []
-    counted: dict[str, list[Result]] = defaultdict(list)
+    counted: dict[Limit, list[Result]] = defaultdict(list)
     for group in groups:
-        if (worth := worth_of(group.result, now_ms)) == Worth.EXPIRED:
-            going.append((group, "age" if view.get(keys.job(group.job_id)) else "record"))
-        elif worth in (Worth.CHEAP, Worth.PROMISED):
+        worth = worth_of(group.result, now_ms)
+        if worth == Worth.EXPIRED:
+            going.append((group, "age" if _job(view, group.job_id) else "record"))
+        elif worth < Worth.KEPT:
             counted[group.limit].append(group.result)
     excess = beyond(counted["failed"], now_ms, count=limits.KEPT_FOLDERS)
-    if left := counted["left"]:
-        newest = max(left, key=lambda each: (each.is_costly, each.ended_ms))
-        largest = max(left, key=lambda each: each.size_bytes)
-        left = [
-            replace(e, is_needed=e is newest, size_bytes=0 if e is largest else e.size_bytes)
-            for e in left
-        ]
-        excess += beyond(
-            left, now_ms, count=limits.LEFT_FOLDERS, size_bytes=limits.LEFT_FOLDERS_BYTES
-        )
-    by_key = {each.result.key: each for each in groups}
-    return [*going, *((by_key[each.key], "limit") for each in excess)]
+    excess += beyond(counted["left"], now_ms, count=limits.LEFT_FOLDERS)
+    by_key = {group.result.key: group for group in groups}
+    going.extend((by_key[result.key], "limit") for result in excess)
+    return going
 
 
 def with_superseded(
     view: View, node: str, groups: Collection[FolderGroup], now_ms: int
 ) -> list[FolderGroup]:
     """Mark the groups after whose end a costly run of their definition has come to this node."""
-    costly = {each.job_id for each in groups if each.result.is_costly}
-    for key, entry in view.scan(keys.ATTEMPTS):
-        work = load_job(view, keys.attempt_parts(key)[0]) if entry.record.node == node else None
-        if work is not None and is_costly_run(work.spec, now_ms - entry.record.started_ms):
-            costly.add(work.job_id)
-    runs = defaultdict(list)
-    for work in filter(None, (load_job(view, each) for each in costly)):
-        own = keys.job(work.job_id)
-        if starter := set(subjects_of_job(view, own, work.job, work.spec)) - {own}:
-            runs[starter.pop(), work.job.name].append(work)
-    superseded = set()
-    for works in runs.values():
-        latest = max((each.job for each in works), key=lambda job: job.submitted_ms)
-        superseded |= {
-            each.job_id
-            for each in works
-            if each.job.state in TERMINAL and each.job.since_ms <= latest.submitted_ms
-            if each.job is not latest and not (latest.run and latest.run == each.job.run)
-        }
+    costly = {group.job_id for group in groups if group.result.is_costly}
+    costly.update(_running_costly_jobs(view, node, now_ms))
+    superseded: set[str] = set()
+    for runs in _by_definition(view, costly):
+        latest = max(runs, key=lambda run: run.job.submitted_ms)
+        superseded.update(run.job_id for run in runs if _supersedes(latest.job, run.job))
     return [
-        e._replace(result=replace(e.result, is_superseded=e.job_id in superseded)) for e in groups
+        group._replace(result=replace(group.result, is_superseded=group.job_id in superseded))
+        for group in groups
     ]
+
+
+def _running_costly_jobs(view: View, node: str, now_ms: int) -> Iterator[str]:
+    for key, attempt in view.scan(keys.ATTEMPTS):
+        if attempt.record.node != node:
+            continue
+        work = load_job(view, keys.attempt_parts(key)[0])
+        if work is not None and is_costly_run(work.spec, now_ms - attempt.record.started_ms):
+            yield work.job_id
+
+
+def _by_definition(view: View, job_ids: Iterable[str]) -> Iterable[list[Work]]:
+    """Group jobs by their name and the definition that started them. Plain jobs are left out."""
+    runs = defaultdict(list)
+    for job_id in job_ids:
+        work = load_job(view, job_id)
+        if work is None:
+            continue
+        key = keys.job(job_id)
+        definitions = set(subjects_of_job(view, key, work.job, work.spec)) - {key}
+        if definitions:
+            runs[definitions.pop(), work.job.name].append(work)
+    return runs.values()
+
+
+def _supersedes(latest: Job, job: Job) -> bool:
+    if job is latest or job.state not in TERMINAL:
+        return False
+    if job.run and job.run == latest.run:  # the steps of one run are parts of the same work
+        return False
+    return job.since_ms <= latest.submitted_ms
 
 
 def before_deletion(
@@ -173,8 +208,7 @@ def before_deletion(
     if reason != "pruned" and folders_kept_until_ms(view, job_id) > now_ms:
         raise Conflict("its job has just been kept")
     parts = []
-    tasks = (keys.attempt_parts(e.attempt)[:2] for e in folders if is_job_folder(e.attempt))
-    if any(is_promised(view, node, *each) for each in tasks):
+    if any(_offers_resume(view, node, folder) for folder in folders):
         if owner_of(view, folders[0]) != job_id:
             raise Conflict("its job has just been resumed")
         is_for_space = reason in ("disk", "replaced", "pruned")
@@ -183,7 +217,17 @@ def before_deletion(
         )
     if result.is_costly and result.until_ms:  # else its job was deleted, or this is a repetition
         deletion = Deletion(
-            kind=group.kind, reason=reason, at_ms=now_ms, size_bytes=result.size_bytes, node=node
+            kind=group.kind,
+            reason=reason,
+            at_ms=now_ms,
+            size_bytes=result.size_bytes,
+            node=node,
+            was_promised=breaks_promise(result, now_ms),
         )
         parts.append(record_deletion(view, job_id, deletion))
     return merged(now_ms, *parts) if parts else None
+
+
+def _offers_resume(view: View, node: str, folder: KeptFolder) -> bool:
+    job_id, task, _ = keys.attempt_parts(folder.attempt)
+    return is_job_folder(folder.attempt) and is_promised(view, node, job_id, task)

@@ -21,7 +21,7 @@ import msgspec
 from sortedcontainers import SortedList
 
 from actors import limits
-from actors.core.records.retention_policy import age_set_by
+from actors.core.records.retention_policy import is_default_age
 from actors.core.retention.unit import Unit
 from actors.core.worth import Rank, Result, Tier, Worth, rank_of, tier_of
 from actors.model.retention import RetentionPolicy
@@ -48,7 +48,8 @@ class Kept:
     """Says which unit is due, and which has to make room."""
 
     def __init__(self, policy: RetentionPolicy) -> None:
-        self._keep_ms, self._dated_by = policy.finished_ms, age_set_by(policy, "finished_ms")
+        self._keep_ms = policy.finished_ms
+        self._is_default_age = is_default_age(policy, "finished_ms")
         self._budget_bytes = policy.budget_bytes
         self._failures_bytes = policy.budget_bytes * _FAILURES_PERCENT // 100
         self._run_bytes = -(-policy.budget_bytes // limits.KEPT_RUNS)
@@ -74,8 +75,8 @@ class Kept:
             key=unit.key,
             name=unit.name,
             ended_ms=unit.ended_ms,
-            until_ms=max(aged_ms, unit.promised_ms) if self._dated_by == "default" else aged_ms,
-            dated_by=self._dated_by,
+            until_ms=max(aged_ms, unit.promised_ms) if self._is_default_age else aged_ms,
+            expires_on_time=not self._is_default_age,
             is_costly=unit.has_result,
             is_failure=unit.is_failure,
         )

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.attention.failures import PastFailures
 from actors.core.attention.item import Item
+from actors.core.attention.lost_results import LostResults
 from actors.core.attention.standing import failing_delivery, rejected_request, standing_problem
 from actors.core.history.history_port import ListJobs
 from actors.core.store.view import walk
@@ -58,6 +59,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += [each async for each in live.of_queue(gateway, now_ms) if each.subject not in known]
     items += [each async for each in _of_webhooks(gateway, from_ms)]
     items += [each async for each in live.of_topics(gateway)]
+    items += await _of_deletions(gateway, from_ms)
     items += [*gates, *live.of_pools(gateway)]
     try:
         items += [each async for each in live.of_maps(gateway, now_ms, from_ms)]
@@ -154,6 +156,13 @@ async def _of_webhooks(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
         trigger = gateway.webhooks.counts.added_to(keys.last(key), entry)
         if item := rejected_request(key, trigger, from_ms):
             yield item
+
+
+async def _of_deletions(gateway: Gateway, from_ms: int) -> Iterable[Item]:
+    lost = LostResults(gateway.view, from_ms)
+    async for key, entry in _paced(walk(gateway.view, keys.DELETIONS)):
+        lost.add(key, entry.record)
+    return lost.items()
 
 
 def _rank(item: Item) -> tuple[bool, bool, bool, int]:

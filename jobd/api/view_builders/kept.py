@@ -14,7 +14,7 @@ from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.keeping import kept_until_ms, why_deleted
 from actors.core.job.leftovers import left_files
 from actors.core.job.work import Work, load, load_job
-from actors.core.records.retention_policy import Age, age_set_by, policy_of
+from actors.core.records.retention_policy import Age, is_default_age, policy_of
 from actors.core.retention.artifacts import result_of
 from actors.core.retention.uptime import promised_ms
 from actors.core.store.view import View
@@ -61,7 +61,7 @@ def _artifacts(view: View, job_id: str, now_ms: int) -> Iterator[_Kept]:
         results = (result_of(view, key, entry.record, Reuses(), now_ms) for key, entry in records)
         first = min(results, key=lambda each: each.until_ms)
         nodes = [node for _, entry in records for node in holders_of(view, entry.record.set)]
-        yield "artifacts", nodes, first.until_ms, first.is_costly and first.dated_by == "default"
+        yield "artifacts", nodes, first.until_ms, first.stays_longer
 
 
 def _on_nodes(view: View, work: Work, job: JobDetail, now_ms: int) -> Iterator[_Kept]:
@@ -86,6 +86,6 @@ def _own(view: View, work: Work, now_ms: int, *, is_costly: bool) -> Iterator[_K
 def _aged(view: View, work: Work, age: Age, now_ms: int, *, is_costly: bool) -> tuple[int, bool]:
     """Return the date on which an age ends for a job, and whether the result stays longer."""
     policy, ended_ms = policy_of(view), work.job.since_ms
-    if is_costly and age_set_by(policy, age) == "default":
+    if is_costly and is_default_age(policy, age):
         return promised_ms(view, work.job, ended_ms, age, now_ms), True
     return ended_ms + getattr(policy, age), False

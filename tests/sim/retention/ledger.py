@@ -93,8 +93,6 @@ class Ledger:
             elif reason == "limit":
                 need(self._exceeds(item.pool, before), "Y1", what)
                 rivals = [each for each in self.items.values() if each.pool == item.pool]
-                if item.kind in ("folder", "checkpoint"):  # overdue folders have their own share
-                    rivals = [each for each in rivals if self.tier(each) != OVERDUE]
                 need(all(self._surely(e) >= tier for e in rivals if e.job in records), "Y2", what)
             else:
                 if tier == OVERDUE and item.kind != "artifacts" and item.job not in records:
@@ -117,7 +115,7 @@ class Ledger:
         sizes = sorted(each.size for each in items if each.pool == pool)
         count, size = {
             "failed": (limits.KEPT_FOLDERS, DISK),
-            "left": (limits.LEFT_FOLDERS, limits.LEFT_FOLDERS_BYTES + sizes[-1]),
+            "left": (limits.LEFT_FOLDERS, DISK),
             "logs": (DISK, limits.LOG_KEEP_BYTES),
             "artifacts": (limits.RESULTS, DISK),
         }.get(pool, (DISK, DISK))

@@ -10,6 +10,8 @@ from tests.support.properties import given, settings
 
 NOW = 1_000
 PAST, FUTURE = NOW, NOW + 1
+ON_TIME = {"expires_on_time": True}
+OWN_KEEP = {"expires_on_time": True, "is_promised": True}
 
 
 def result(key, size=1, until=FUTURE, costly=True, **facts):
@@ -24,18 +26,18 @@ def keys_of(results):
 
 
 @pytest.mark.parametrize(
-    ("costly", "dated_by", "before", "after"),
+    ("costly", "facts", "before", "after"),
     [
-        (True, "default", Worth.PROMISED, Worth.OVERDUE),
-        (True, "admin", Worth.PROMISED, Worth.EXPIRED),
-        (True, "spec", Worth.PROMISED, Worth.EXPIRED),
-        (False, "default", Worth.CHEAP, Worth.EXPIRED),
-        (False, "admin", Worth.CHEAP, Worth.EXPIRED),
-        (False, "spec", Worth.PROMISED_CHEAP, Worth.EXPIRED),
+        (True, {}, Worth.PROMISED, Worth.OVERDUE),
+        (True, ON_TIME, Worth.PROMISED, Worth.EXPIRED),
+        (True, OWN_KEEP, Worth.PROMISED, Worth.EXPIRED),
+        (False, {}, Worth.CHEAP, Worth.EXPIRED),
+        (False, ON_TIME, Worth.CHEAP, Worth.EXPIRED),
+        (False, OWN_KEEP, Worth.PROMISED_CHEAP, Worth.EXPIRED),
     ],
 )
-def test_the_worth_before_and_after_the_date(costly, dated_by, before, after):
-    facts = {"costly": costly, "dated_by": dated_by}
+def test_the_worth_before_and_after_the_date(costly, facts, before, after):
+    facts = {"costly": costly, **facts}
     assert worth_of(result("a", **facts), NOW) == before
     assert worth_of(result("a", until=PAST, **facts), NOW) == after
     assert worth_of(result("a", until=PAST, kept_until_ms=FUTURE, **facts), NOW) == Worth.KEPT
@@ -64,7 +66,7 @@ def test_a_short_disk_takes_costly_results_only_if_they_end_a_shortage():
     results = [result("typo", 1, costly=False), result("old", 10, PAST), result("night2", 100)]
     results += [result("night1", 100, is_superseded=True)]
     results += [result("kept", 100, is_superseded=True, kept_until_ms=FUTURE)]
-    results += [result("report", 100, costly=False, dated_by="spec")]
+    results += [result("report", 100, costly=False, **OWN_KEEP)]
     assert keys_of(for_room(results, NOW, 0, -5)) == ""
     assert keys_of(for_room(results, NOW, 1)) == "typo"
     assert keys_of(for_room(results, NOW, 11)) == "typo old"
@@ -80,7 +82,8 @@ RESULTS = st.lists(
         name=st.sampled_from("xyz"),
         ended_ms=st.integers(0, 9),
         until_ms=st.sampled_from([PAST, FUTURE]),
-        dated_by=st.sampled_from(["default", "admin", "spec"]),
+        expires_on_time=st.booleans(),
+        is_promised=st.booleans(),
         size_bytes=st.integers(0, 9),
         is_costly=st.booleans(),
         kept_until_ms=st.sampled_from([0, 0, FUTURE]),

@@ -106,14 +106,17 @@ def test_quick_failures_displace_only_each_other(given):
     assert going(given, [model, *typos]) == [(typos[0].job_id, "limit")]
 
 
-@pytest.mark.limits(LEFT_FOLDERS=4, LEFT_FOLDERS_BYTES=12)
-@pytest.mark.parametrize(("size_bytes", "count"), [(1, 1), (5, 2)])
-def test_the_name_that_takes_the_most_loses_its_oldest_but_never_at_once(given, size_bytes, count):
-    huge = ended(given, "huge", 1, work_ms=1, size_bytes=1000)
-    other = ended(given, "other", 2, work_ms=1, size_bytes=1)
-    sweep = [ended(given, "sweep", ms, work_ms=9, size_bytes=size_bytes) for ms in (3, 4)]
-    sweep.append(ended(given, "sweep", 5, work_ms=1, size_bytes=10))
-    assert going(given, [huge, other, *sweep]) == [(e.job_id, "limit") for e in sweep[:count]]
+def test_no_size_deletes_a_promised_folder(given):
+    models = [ended(given, f"train-{n}", n, work_ms=1, size_bytes=15 * 2**30) for n in range(1, 7)]
+    assert going(given, models) == []
+
+
+@pytest.mark.limits(LEFT_FOLDERS=3)
+def test_overdue_folders_go_first_and_then_the_oldest_of_the_name_with_the_most(given):
+    overdue, other = ended(given, "old", 1, work_ms=1), ended(given, "other", 2, work_ms=1)
+    sweep = [ended(given, "sweep", ms, work_ms=9) for ms in (3, 4, 5)]
+    gone = going(given, [overdue, other, *sweep], DAY_MS + 1)
+    assert gone == [(overdue.job_id, "limit"), (sweep[0].job_id, "limit")]
 
 
 def test_a_costly_folder_outlasts_its_date_unless_an_admin_set_it_or_its_record_is_gone(given):

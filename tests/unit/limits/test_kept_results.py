@@ -215,6 +215,22 @@ def test_cheap_results_go_first_and_then_those_of_the_name_with_the_most(node) -
 
 
 @pytest.mark.limits(RESULTS=1)
+def test_only_a_broken_promise_needs_attention(node) -> None:
+    overdue = trained(node, name="old")
+    node.pass_time(2 * WEEK_S)
+    sweep = []
+    for _ in range(3):
+        sweep.append(trained(node, name="sweep"))
+        trim(node)
+    assert deletions(node) == [(job_id, "limit") for job_id in (overdue, *sweep[:2])]
+    (item,) = node.call("GET", "/attention")["items"]
+    assert (item["id"], item["problem"]) == (sweep[1], "lost its artifacts early")
+    assert item["detail"].endswith("of results; jobs of this name have lost 2 results")
+    node.pass_time(DAY_S)
+    assert node.call("GET", "/attention")["items"] == []
+
+
+@pytest.mark.limits(RESULTS=1)
 def test_the_artifacts_of_an_open_run_go_last(node) -> None:
     put(node, "p", a=STEP | {"artifacts": ["out"]}, b=STEP | {"needs": ["a"]})
     trigger(node, "p")
