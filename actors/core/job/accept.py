@@ -235,21 +235,7 @@ def retry_job(
     old, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
     if old is None or spec is None or old.record.state not in TERMINAL:
         return None
-    if spec.record.batch is not None:
-        raise Conflict(
-            f"job {job_id} processed a batch of records, so only its consumer group can run it "
-            "again",
-            remedy=(
-                "use `jobctl stream redrive` for dead letters, or `jobctl stream reset` for other "
-                "records; both use the current definition"
-            ),
-        )
-    if spec.record.server is not None:
-        raise Conflict(
-            f"job {job_id} belongs to the server {spec.record.name}, which starts on demand",
-            remedy="send it a request, for example through "
-            f"`jobctl job forward {spec.record.name}`",
-        )
+    _check_repeatable(job_id, spec.record)
     again = (
         latest_spec(view, job_id, old.record, spec.record, given_input) if latest else spec.record
     )
@@ -270,6 +256,23 @@ def retry_job(
     )
     checks = (*txn.checks, at(keys.job(job_id), old.revision))
     return msgspec.structs.replace(txn, checks=checks)
+
+
+def _check_repeatable(job_id: str, spec: JobSpec) -> None:
+    if spec.batch is not None:
+        raise Conflict(
+            f"job {job_id} processed a batch of records, so only its consumer group can run it "
+            "again",
+            remedy=(
+                "use `jobctl stream redrive` for dead letters, or `jobctl stream reset` for other "
+                "records; both use the current definition"
+            ),
+        )
+    if spec.server is not None:
+        raise Conflict(
+            f"job {job_id} belongs to the server {spec.name}, which starts on demand",
+            remedy=f"send it a request, for example through `jobctl job forward {spec.name}`",
+        )
 
 
 def first_due_ms(spec: JobSpec, submitted_ms: int) -> int:

@@ -34,8 +34,8 @@ def alternatives(union):
 @pytest.mark.parametrize(("key", "record"), list(declared_keys()))
 def test_a_key_is_a_plain_string_with_the_type_that_is_decoded(key, record):
     assert type(key) is str
-    assert alternatives(record) <= alternatives(codec.NOUNS[keys.kind(key)])
+    assert alternatives(record) <= alternatives(codec.RECORD_TYPES[keys.kind(key)])
 
 
 def test_every_kind_has_a_typed_key():
-    assert {keys.kind(each.values[0]) for each in declared_keys()} == set(codec.NOUNS)
+    assert {keys.kind(each.values[0]) for each in declared_keys()} == set(codec.RECORD_TYPES)
