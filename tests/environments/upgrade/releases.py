@@ -26,6 +26,7 @@ COMMITS = {
     "0.3.0": "65d91d18",
     "0.4.0": "684d5a60",
     "0.5.0": "6a7673b1",
+    "0.6.0": "aa14df18",
 }
 _PACKAGES = Path(sysconfig.get_path("purelib", "venv", {"base": "."}))
 

@@ -134,6 +134,15 @@ app = jobd.App("texts", deployed=True)
 def measure(texts: list[str]) -> list[int]:
     return [len(text) for text in texts]
 """
+_VERSIONED: Final = """
+import jobd
+
+app = jobd.App("prices", deployed=True)
+
+@app.job
+def price() -> int:
+    return PRICE
+"""
 _SENDING: Final = "type: command, shell: sh run.sh, files: [run.sh]"
 _SPECS: Final = {
     "run.sh": "echo 5 > $JOBD_OUTPUT",
@@ -213,6 +222,10 @@ def _questions(ids: dict[str, str]) -> list[str]:
         "/triggers/on-return",
         "/pipelines/build",
         "/hooks/pager",
+        "/triggers/greet",
+        *(f"/jobs/{ids['for_good']}{part}" for part in ("", "/files")),
+        "/apps/prices",
+        f"/runs/{ids['unpaid']}",
     ]
 
 
@@ -406,6 +419,23 @@ def _fill_newer_kinds(node: NodeProcess, programs: Path) -> dict[str, str]:
     return {"resumable": resumable, "uncollected": uncollected}
 
 
+def _fill_saved_work(node: NodeProcess, programs: Path) -> dict[str, str]:
+    """Store a saved job, a kept job, two versions of an app, and a step that waits for an event."""
+    greeting = {"shell": "echo $COUNT > $JOBD_OUTPUT", "environment": {"COUNT": "3"}}
+    node.call("POST", "/jobs", _command("greet", trigger="manual", **greeting))
+    brief = {"paths": ["model"], "keep": "1m"}
+    for_good = succeeded(node, node.submit(shell="echo best > model", artifacts=brief))
+    node.call("POST", f"/jobs/{for_good}/keep", {})
+    for price in ("5", "60"):
+        (node.data.with_name("laptop") / "prices.py").write_text(_VERSIONED.replace("PRICE", price))
+        _run_client(node, programs / "jobctl", "app", "deploy", "prices:app")
+    steps = {"paid": {"trigger": {"event": "invoice:paid"}}}
+    node.call("PUT", "/pipelines/invoice", {"name": "invoice", "jobs": steps})
+    unpaid = node.call("POST", "/pipelines/invoice/trigger", {})["run_id"]
+    until(partial(_waits, node, unpaid))
+    return {"for_good": for_good, "unpaid": unpaid}
+
+
 def main(name: str) -> None:
     """Write the archive of a release."""
     with tempfile.TemporaryDirectory() as place:
@@ -417,7 +447,7 @@ def main(name: str) -> None:
             node.start()
             with receiving() as receiver:
                 ids = fill(node, programs, receiver.url, holder="data", sleep="4m")
-                ids |= _fill_newer_kinds(node, programs)
+                ids |= _fill_newer_kinds(node, programs) | _fill_saved_work(node, programs)
             answers = {path: node.call("GET", path) for path in _questions(ids)}
             go = Path(place) / "go"
             wait = f"until test -e {go}; do sleep 0.1; done; echo end"

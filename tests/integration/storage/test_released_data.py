@@ -276,6 +276,37 @@ def test_applying_its_specs_again_changes_nothing_until_a_file_is_gone(opened):
     assert "leap" not in [each["name"] for each in opened.node.call("GET", "/schedules")["items"]]
 
 
+@since("0.6.0")
+def test_its_saved_job_runs(opened):
+    assert Jobctl(opened.node.data)("trigger", "run", "greet").code == 0
+    assert until(lambda: outputs(opened.node, "greet")) == [3]
+
+
+@since("0.6.0")
+def test_its_kept_job_has_its_artifacts_after_their_date(opened):
+    assert artifacts(opened.node, opened.ids["for_good"]) == {"model": b"best\n"}
+
+
+@since("0.6.0")
+def test_both_versions_of_its_app_run(opened):
+    node = opened.node
+
+    def price():
+        call = node.call("POST", "/apps/prices/functions/price", {})["id"]
+        return node.call("GET", f"/jobs/{succeeded(node, call)}/output")
+
+    assert price() == 60
+    assert Jobctl(node.data)("app", "rollback", "prices").code == 0
+    assert price() == 5
+
+
+@since("0.6.0")
+def test_its_waiting_step_gets_its_event(opened):
+    opened.node.call("POST", "/events", {"type": "invoice:paid"})
+    run = opened.node.call("GET", f"/runs/{opened.ids['unpaid']}?wait=60s")
+    assert run["state"] == "succeeded"
+
+
 @since("0.4.0")
 def test_its_alert_sends_messages(opened):
     node = opened.node
