@@ -17,9 +17,11 @@ _watched: Final = lru_cache(maxsize=32)(with_calls_through)
 _ENTRIES: Final = ("run", "main")
 # Parsing is slow, so these patterns pick the code that may call its entry. In a bundle, whose
 # packages have many namesakes, only a call at the start of a line counts.
-_CALL: Final = re.compile(r"(?:run|main)(?<!function run)(?<!function main)\s*\(")
-_BUNDLED_CALL: Final = re.compile(r"\n(?:await |void )?(?:run|main)\(")
-_USES_PROCESS: Final = re.compile(r"process\.(?:env|exit)\b")
+_CALL: Final = re.compile(r"(?:run|main)(?<!function run)(?<!function main)\s*[(),]")
+_BUNDLED_CALL: Final = re.compile(
+    r"\n(?:await |void )?(?:(?:run|main)\(|\w.{0,200}\.then\((?:run|main)\))"
+)
+_USES_PROCESS: Final = re.compile(r"process\.(?:env|exit|exitCode)\b")
 _TESTS_FOR_PROCESS: Final = re.compile(r"typeof process|\.process\b")
 _PLACE: Final = re.compile(r"(?m)^(    at (?:.* \()?)([^\s()]+):(\d{1,9}):(\d{1,9})")  # of a stack
 _PACKAGE: Final = re.compile(r"(?!.*\.(?:m?[jt]s|json)$)[\w@][\w./-]*")

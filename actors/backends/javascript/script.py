@@ -79,6 +79,7 @@ class Script:
         self._output: str | None = None  # once its function has returned
         self._exported: list[str] | None = None  # its functions, if none of them is the entry
         self._exit_code: int | None = None  # once it has called `process.exit`
+        self._final_code = 0  # the value of `process.exitCode`
         self._had_effect = False
         self._registered = False
         self._sources: dict[str, str] = {}
@@ -166,6 +167,8 @@ class Script:
         if self._output is None:
             may_be_told = self._listens and not self._is_stopped
             return None if self._timers or may_be_told else Ended("failed", _STUCK)
+        if code := self._final_code:
+            return Ended("failed", f"the job set process.exitCode to {code}", code=code)
         return self._finished(self._output)
 
     def _finished(self, output: str) -> Ended:
@@ -280,6 +283,8 @@ class Script:
                 self._exported = text.splitlines()
             case "d":
                 self._output = text
+            case "z":
+                self._final_code = int(text)
             case "q":
                 code, _, self._output = text.partition(" ")
                 self._exit_code = int(code)

@@ -7,10 +7,13 @@ from collections.abc import Container
 from typing import Final
 
 from actors.core.typescript.scanner import Edit, TypeScriptError, Unexpected
+from actors.core.typescript.scope import Reference
 from actors.core.typescript.statements import Statements
 
 _VISIBLE: Final = re.compile(r"[^\n\r\u2028\u2029]")
 _ARGUMENTS: Final = re.compile(r"\s*\(")
+_END_OF_ARGUMENT: Final = re.compile(r"\s*[,)]")
+_CALLS_LATER: Final = (".then(", ".finally(", "setTimeout(", "setImmediate(", "queueMicrotask(")
 
 
 def to_javascript(source: str) -> str:
@@ -33,7 +36,7 @@ def to_javascript(source: str) -> str:
 
 
 def with_calls_through(source: str, names: Container[str], hook: str) -> str:
-    """Turn each call `f(…)` of these top-level names into `hook(f)(…)`.
+    """Turn each call `f(…)` of these top-level names into `hook(f)(…)`, and likewise `.then(f)`.
 
     JavaScript that this parser can't read stays as it is, because only the engine judges it.
     """
@@ -45,12 +48,19 @@ def with_calls_through(source: str, names: Container[str], hook: str) -> str:
     edits = [
         Edit(each.at, each.at + len(each.name), f"{hook}({each.name})")
         for each in module.references
-        if each.name in names
-        and each.declared_in() is module.scope
-        and _ARGUMENTS.match(source, each.at + len(each.name))
-        and not source.endswith("new ", 0, each.at)
+        if each.name in names and each.declared_in() is module.scope and _is_called(each, source)
     ]
     return _edited(source, list(set(edits)))
+
+
+def _is_called(function: Reference, source: str) -> bool:
+    end = function.at + len(function.name)
+    if _ARGUMENTS.match(source, end):
+        return not source.endswith("new ", 0, function.at)
+    if function.scope.outer is not None:
+        return False  # a function that polls passes itself to a timer
+    is_whole_argument = _END_OF_ARGUMENT.match(source, end) is not None
+    return is_whole_argument and source[: function.at].rstrip().endswith(_CALLS_LATER)
 
 
 def _remove_unneeded(module: Statements) -> None:

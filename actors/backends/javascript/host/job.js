@@ -1,7 +1,7 @@
 // What a job's code finds, and how it is started: `ctx` and its functions.
 (host) => {
   "use strict";
-  const { TypeError } = globalThis;
+  const { Promise, TypeError } = globalThis;
   const { eval: evaluate } = globalThis; // called by another name, it sees what is global
   const { defineProperty, keys } = Object;
   const { toStringTag } = Symbol;
@@ -11,7 +11,8 @@
   let whole; // the promise of the top-level code and the entry function
   let output;
   let called; // the entry function, once this file has called it
-  const ownCalls = []; // the first call that the top-level code made of `run`, and of `main`
+  const ownEntries = []; // `run` and `main`, if the top-level code calls them itself
+  let exitCode;
   let controller;
 
   const asJson = (value) => {
@@ -69,17 +70,45 @@
     return [...functionsOf(exports), ...methods.map((name) => `default.${name}`)];
   };
 
-  const ownCallOf = (run) => (ownCalls[0]?.run === run ? ownCalls[0] : ownCalls[1]?.run === run && ownCalls[1]);
+  const ownEntryOf = (run) => {
+    for (let i = 0; i < ownEntries.length; i++) if (ownEntries[i].run === run) return ownEntries[i];
+  };
+
+  // Make a script's own call. Its errors are the script's, and its first success gives the output.
+  const callOwn = (entry, values) => {
+    const { run } = entry;
+    if (entry.running !== undefined || entry.hasResult) return run(...values);
+    let settle;
+    entry.running = new Promise((resolve) => (settle = resolve));
+    const failed = (error) => {
+      entry.running = undefined;
+      settle();
+      throw error;
+    };
+    const succeeded = (result) => {
+      entry.hasResult = true;
+      entry.result = result;
+      settle();
+      entry.onLateResult?.(result);
+      return result;
+    };
+    let result;
+    try {
+      result = run(...values);
+    } catch (error) {
+      failed(error);
+    }
+    return result instanceof Promise ? result.then(succeeded, failed) : succeeded(result);
+  };
 
   // `ModuleSet.entry` turns the script's own `main(…)` into `__jobd(main)(…)`.
   const watch = (run) => {
-    if (wanted !== null || typeof run !== "function" || ownCallOf(run)) return run;
+    if (wanted !== null || typeof run !== "function") return run;
+    if (called === undefined && !ownEntryOf(run)) ownEntries[ownEntries.length] = { __proto__: null, run };
+    const entry = ownEntryOf(run);
+    if (entry?.running !== undefined) return run;
+    if (entry) return (...values) => callOwn(entry, values);
     return (...values) => {
-      if (called === undefined) {
-        const call = { run };
-        ownCalls[ownCalls.length] = call;
-        return (call.result = run(...values));
-      }
       if (called === run && values.length === 0) {
         called = null; // warn once
         host.send("e", `warning: ${run.name}() runs a second time, because JobD calls it once the top-level code has ended. If that isn't intended, use \`await\` at the top level.`);
@@ -89,9 +118,25 @@
   };
   defineProperty(globalThis, "__jobd", { __proto__: null, value: watch });
 
-  const exit = (code) => {
-    host.send("q", `${code & 255} ${output ?? ""}`);
-    throw new TypeError("the job has exited");
+  const makeProcess = () => ({
+    env: { ...given.env },
+    exit(code = exitCode) {
+      host.send("q", `${code & 255} ${output ?? ""}`);
+      throw new TypeError("the job has exited");
+    },
+    get exitCode() {
+      return exitCode;
+    },
+    set exitCode(code) {
+      if ((code ?? 0) % 1 !== 0) throw new TypeError(`process.exitCode must be an integer, not ${code}`);
+      exitCode = code;
+      host.send("z", `${code & 255}`);
+    },
+  });
+
+  const finish = (result) => {
+    if (result !== undefined) output = asJson(result);
+    host.send("d", output ?? "");
   };
 
   // Take what is known of the job, before any of its code runs.
@@ -100,7 +145,7 @@
     ({ function: wanted, isFire: host.loadsForFire, ...given } = known);
     host.startClock();
     host.job = given.job;
-    if (needsProcess === "true") globalThis.process = { env: { ...given.env }, exit };
+    if (needsProcess === "true") globalThis.process = makeProcess();
     host.fence = Number(given.env?.JOBD_FENCE);
   };
 
@@ -114,15 +159,18 @@
       wanted === null ? (find(exports, "run") ?? find(exports, "main")) : named(exports, wanted);
     if (typeof run !== "function") {
       host.send("n", exportedFunctions(exports).join("\n"));
+      finish();
     } else if (GENERATORS[run[toStringTag]]) {
       throw new TypeError(`${run.name} is a generator, so calling it runs nothing; remove the \`*\``);
     } else {
-      const ownCall = ownCallOf(run);
       called = run;
-      const result = await (ownCall ? ownCall.result : run(makeContext()));
-      if (result !== undefined) output = asJson(result);
+      const entry = ownEntryOf(run);
+      if (!entry) return finish(await run(makeContext()));
+      await entry.running;
+      // Without a result, the script has handled an error or hasn't made its call yet.
+      if (!entry.hasResult) entry.onLateResult = finish;
+      finish(entry.hasResult ? await entry.result : undefined);
     }
-    host.send("d", output ?? "");
   };
   host.start = (loading, exports) => {
     whole = start(loading, exports);
