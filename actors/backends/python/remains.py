@@ -5,7 +5,8 @@ Whatever the setup and the imports have created belongs to the worker. Of the re
 - A thread that waits for work stays, and so does any native thread. That is how pools behave.
 - A daemon thread that runs only libraries stays too, but its output is dropped. So is the output
   of the threads that it starts. The call's own code would act with a later call's log and token.
-- Any other thread, and any process, ends the worker with its call, as without reuse.
+- A helper process of Python or of a library stays.
+- Any other thread or process ends the worker with its call, as without reuse.
 - New entries of the working directory go to the call's own folder, unless they are hidden.
 
 Threads share their descriptors, and a pipe doesn't name its writer, so the writes of native code
@@ -19,13 +20,19 @@ import sys
 import threading
 import time
 import traceback
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from types import CodeType, FrameType
 from typing import Any, Final
 from weakref import WeakSet
 
-from actors.backends.proc import read_proc
+from actors.backends.proc import name_of
+from actors.backends.python.helper_processes import (
+    PACKAGE_FOLDERS,
+    children,
+    is_helper,
+    stop_idle_fork_server,
+)
 from actors.system.prctl import SET_CHILD_SUBREAPER, prctl
 
 # The innermost functions, apart from those of `threading`, of a thread that waits for work.
@@ -35,7 +42,7 @@ _WAITS: Final = (
     ("multiprocessing.pool", "worker"),
     ("logging.handlers", "dequeue"),
 )
-_LIBRARIES: Final = ("/site-packages/", "/dist-packages/", "/jobd/client/", "/jobd/transport/")
+_LIBRARIES: Final = (*PACKAGE_FOLDERS, "/jobd/client/", "/jobd/transport/")
 _STANDARD: Final = (threading.__file__.removesuffix("threading.py"), "<frozen ", __file__)
 _WRITE: Final = os.write
 _PAUSES_S: Final = (0.0005, 0.002, 0.01, 0.04)  # for a pool's thread to get back to its queue
@@ -107,24 +114,34 @@ class Remains:
             return False
         return True
 
-    def are_harmless(self) -> bool:
-        """Return whether another call may run, and if so, mute the threads that are still busy."""
+    def obstacle(self) -> str:
+        """Name the processes or threads that rule out another call, or mute the busy threads."""
+        if processes := self._left_processes():
+            return _left_running("processes", map(name_of, processes))
         if threading.active_count() == 1:
-            return children() <= self._own_children
+            return ""
         busy = self._settled_threads()
-        if not all(thread.daemon for thread in busy) or children() - self._own_children:
-            return False
+        if blocking := [thread.name for thread in busy if _must_end(thread)]:
+            return _left_running("threads", blocking)
+        self._mute(busy)
+        return ""
+
+    def _left_processes(self) -> list[int]:
+        new = children() - self._own_children
+        if not new:
+            return []
+        stop_idle_fork_server(new)
+        return [pid for pid in new & children() if not is_helper(pid)]
+
+    def _mute(self, busy: set[threading.Thread]) -> None:
         foreign = set(filter(_is_foreign, busy))
-        if own := set(filter(_runs_own_code, foreign)):
-            _note("the worker exits to end these threads; to keep it, start them in `setup`", own)
-            return False
-        if new := {each for each in foreign - self._muted if each not in self._offspring}:
-            _note("further output of these threads, which are still running, is dropped", new)
+        if new := [each.name for each in foreign - self._muted if each not in self._offspring]:
+            names = ", ".join(sorted(new))
+            note(f"further output of these threads, which are still running, is dropped: {names}")
             self._filter_descriptors(os)
         self._muted = busy
         if self._offspring:  # a pool's thread may work for the next call, whoever has started it
             self._offspring -= {each for each, frame in _frames().items() if _waits(frame)}
-        return True
 
     def _settled_threads(self) -> set[threading.Thread]:
         for pause_s in _PAUSES_S:
@@ -135,16 +152,6 @@ class Remains:
 
     def _entries(self) -> set[str]:
         return set(os.listdir(self._directory)) if self._directory else set()  # noqa: PTH208
-
-
-def children() -> set[int]:
-    """Return the child processes of all threads."""
-    with suppress(ChildProcessError):
-        os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)  # much faster than /proc
-        threads = os.listdir("/proc/self/task")  # noqa: PTH208
-        lists = (read_proc(f"/proc/self/task/{thread}/children") for thread in threads)
-        return {int(pid) for each in lists for pid in each.split()}
-    return set()
 
 
 def is_library(code: CodeType) -> bool:
@@ -160,10 +167,21 @@ def _runs_own_code(thread: threading.Thread) -> bool:
     return not all(is_library(code) or code.co_filename.startswith(_STANDARD) for code in codes)
 
 
-def _note(text: str, threads: set[threading.Thread]) -> None:
-    names = ", ".join(sorted(each.name for each in threads))
+def _must_end(thread: threading.Thread) -> bool:
+    if not thread.daemon:
+        return True  # the call isn't over until this thread is
+    return _is_foreign(thread) and _runs_own_code(thread)
+
+
+def _left_running(kind: str, names: Iterable[str]) -> str:
+    listed = ", ".join(sorted(set(names)))
+    return f"left {kind} running ({listed}); to keep the worker, end them or start them in `setup`"
+
+
+def note(text: str) -> None:
+    """Write a line to the call's log."""
     with suppress(OSError):
-        os.write(2, f"JobD: {text}: {names}\n".encode(errors="replace"))
+        os.write(2, f"JobD: {text}\n".encode(errors="replace"))
 
 
 def _busy_threads() -> set[threading.Thread]:

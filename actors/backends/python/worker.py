@@ -27,8 +27,9 @@ from actors.backends.python.boundary import Boundary
 from actors.backends.python.call_variables import CallVariables
 from actors.backends.python.calls import call_function
 from actors.backends.python.event_loop import EventLoop
+from actors.backends.python.helper_processes import children
 from actors.backends.python.job_module import JobModule
-from actors.backends.python.remains import Remains, children, is_library
+from actors.backends.python.remains import Remains, is_library, note
 from actors.backends.python.running import clean_up
 from actors.backends.python.tracebacks import install_hook
 from actors.backends.python.unwinding import die_if_stopped, flush_output
@@ -127,8 +128,26 @@ class _Worker:
             return code, False
         is_tidy = self.remains.move_files(call.folder)
         die_if_stopped()
-        is_sound = is_tidy and call.module in self._modules and not self.loop.has_own_tasks
-        return code, is_sound and self.remains.are_harmless() and self._restore()
+        if call.module not in self._modules:  # the log has the error of the import
+            return code, False
+        obstacle = self._obstacle(is_tidy=is_tidy)
+        if obstacle:
+            note(f"the worker exits, because the call {obstacle}")
+        elif self.boundary.is_spoiled:
+            note("the worker exits, because the exception may have damaged its state")
+        return code, not obstacle
+
+    def _obstacle(self, *, is_tidy: bool) -> str:
+        """Prepare for another call, or say how this call has made that impossible."""
+        if not is_tidy:
+            return "left files that can't be moved"
+        if self.loop.has_own_tasks:
+            return "left asyncio tasks running"
+        if left := self.remains.obstacle():
+            return left
+        if not self._restore():
+            return "closed a standard stream or removed its directory"
+        return ""
 
     def _begin(self, call: WorkerCall) -> None:
         self._variables.replace(call.variables)

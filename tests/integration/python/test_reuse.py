@@ -19,7 +19,7 @@ from tests.integration.python.jobs import log_of, submit_code
 from tests.support.parts import need
 
 _EVALUATES = """
-import asyncio, concurrent.futures, ctypes, os, subprocess, threading, time
+import asyncio, concurrent.futures, ctypes, multiprocessing, os, subprocess, threading, time
 def run(text): return eval(text)
 CHATTER = '''
 def chatter(write=print):
@@ -36,6 +36,9 @@ exec(compile(CHATTER, "/site-packages/library.py", "exec"))
 def leave(thread): thread.daemon = True; thread.start()
 async def leave_task(): globals().update(task=asyncio.create_task(asyncio.sleep(60)))
 async def loop_id(): return id(asyncio.get_running_loop())
+FORKSERVER, KEPT = multiprocessing.get_context("forkserver"), []  # the default of Python 3.14
+def job_id_in_pool():
+    with FORKSERVER.Pool(1) as pool: return pool.apply(os.getenv, ["JOBD_JOB_ID"])
 POOL = concurrent.futures.ThreadPoolExecutor(1)
 GO = threading.Event()
 LATE = threading.Thread(target=reveal, args=[os.environ.get("KEY"), os.environ["JOBD_TOKEN"]])
@@ -176,17 +179,33 @@ def test_the_idle_threads_of_openmp_sleep_unless_the_job_says_otherwise(calls):
     assert calls.value(policy, environment={"OMP_WAIT_POLICY": "ACTIVE"}) == "ACTIVE"
 
 
+def test_the_helper_processes_of_python_and_of_libraries_cost_no_worker(calls, tmp_path):
+    pid = calls.value()
+    assert calls.log("KEPT.append(FORKSERVER.RLock())") == ""  # as tqdm does
+    for _ in range(2):
+        assert calls.value("job_id_in_pool() == os.environ['JOBD_JOB_ID']")
+    helper = tmp_path / "site-packages/compile_worker"
+    helper.parent.mkdir()
+    helper.write_text("read line")
+    assert calls.log(f"KEPT.append(subprocess.Popen(['sh', '{helper}'], stdin=-1))") == ""
+    assert calls.value() == pid
+    assert "left processes running" in calls.log("KEPT.append(FORKSERVER.Pool(1))")
+    assert calls.value() != pid
+
+
 def test_a_worker_is_replaced_after_leftovers_crashes_and_timeouts(calls):
-    pids = [calls.value()]
-    for text, keys, reason, log in [
-        ("bool(POOL.submit(lambda: time.sleep(0.4) or print(1)))", {}, "exit", "1\n"),
-        ("os.system('(sleep 0.2; echo 1) &')", {}, "exit", "1\n"),
-        ("leave_task()", {}, "exit", ""),
-        ("os.kill(os.getpid(), 9)", {}, "signal", ""),
-        ("time.sleep(60)", {"timeout": "100ms"}, "timeout", ""),
+    pids, note = [calls.value()], "JobD: the worker exits, because the call"
+    slow_print = "bool(POOL.submit(lambda: time.sleep(0.4) or print(1)))"
+    for text, keys, reason, lines in [
+        (slow_print, {}, "exit", ["1", f"{note} left threads running"]),
+        ("os.system('(sleep 0.2; echo 1) &')", {}, "exit", ["1", f"{note} left processes running"]),
+        ("leave_task()", {}, "exit", [f"{note} left asyncio tasks running"]),
+        ("os.kill(os.getpid(), 9)", {}, "signal", []),
+        ("time.sleep(60)", {"timeout": "100ms"}, "timeout", []),
     ]:
         job = calls.job(text, **keys)
-        assert (job["reason"], log_of(calls.node, job["id"])) == (reason, log)
+        log = sorted(log_of(calls.node, job["id"]).splitlines())
+        assert (job["reason"], [line.partition(" (")[0] for line in log]) == (reason, lines)
         pids.append(calls.value())
     assert len(set(pids)) == len(pids)
 
