@@ -89,7 +89,8 @@ def _check_place(volume: Volume, source: Path, container: Container) -> None:
         raise _refusal(
             volume,
             "is outside the directories that containers may mount on this node "
-            f"({', '.join(container.volume_roots) or 'none'}); add it to "
+            f"({', '.join(container.volume_roots) or 'none'}). If it is on another machine, use "
+            "`files`, `artifacts` or a named volume instead. Otherwise, add it to "
             "execution.container.volume_roots on that node. For a service, `jobd install --share "
             f"{shlex.quote(str(source))}` does that",
         )

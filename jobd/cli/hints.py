@@ -8,6 +8,7 @@ from typing import Final
 
 import click
 
+from actors.core.docker.options import TAKES_VALUE
 from jobd.cli.commands import Commands, descend
 
 # The verbs of other tools, and the verbs that a group may have instead.
@@ -39,8 +40,6 @@ _RUNS: Final = ("run", "job create")
 _FLAGS: Final = (
     (_LISTS, ("-a", "--all"), "Leave it out: jobs in all states are already listed."),
     (_LISTS, ("-q",), "-q searches for jobs. To print only `job/ID` for each job, use `-o name`."),
-    (_RUNS, ("--rm",), "Leave it out: a job's container is always removed when the job ends."),
-    (_RUNS, ("--gpus",), "Give the number of GPUs to --gpu, as in `--gpu 1`."),
 )
 
 
@@ -56,6 +55,8 @@ def usage_remedy(root: click.Context, error: click.ClickException, words: Sequen
         own = [each.opts for each in root.command.params if each.expose_value]
         if isinstance(error, click.NoSuchOption) and [flag] in own:
             return f"Put it before the command: `jobctl {flag} … {path}`."
+        if isinstance(error, click.NoSuchOption) and path in _RUNS and flag in TAKES_VALUE:
+            return _misplaced_docker_flag(flag, words)
         for paths, flags, hint in _FLAGS:
             if path in paths and flag in flags:
                 return f"{hint} {see_help}"
@@ -68,6 +69,12 @@ def usage_remedy(root: click.Context, error: click.ClickException, words: Sequen
         rest.remove(noun)
         return kind_remedy(noun, ctx.command.name or "", rest) or see_help
     return _did_you_mean(meant) or see_help
+
+
+def _misplaced_docker_flag(flag: str, words: Sequence[str]) -> str:
+    if TAKES_VALUE[flag] and words[-1] == flag:
+        return f"If you mean Docker's {flag}, give it a value. Put a job's command after --."
+    return "Put Docker's flags before the image, and a job's command after --."
 
 
 def kind_remedy(kind: str, verb: str, words: Sequence[str]) -> str:

@@ -27,6 +27,10 @@ JOB_HINTS: Final = {
     **_hints(["node", "pool"], "put it under `placement`"),
     **_hints(["depends_on", "dependsOn"], "the steps of a pipeline use `needs`"),
     **_hints(_STEP_KEYS, "only the steps of a pipeline have it"),
+    "services": (
+        "this is a Docker Compose file; put one service's keys into a spec with `type: container`, "
+        "or use `jobctl run --send . -- docker compose -p PROJECT run --rm SERVICE`"
+    ),
 }
 PIPELINE_HINTS: Final = {
     **_hints([*COMMON.keys() - {"input"}, "cwd"], "set it on each step, or in `defaults`"),

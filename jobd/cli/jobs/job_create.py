@@ -30,11 +30,12 @@ from jobd.cli.base.session import Session, without_short_id
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.follow import follow_log, report_end, wait_for
 from jobd.cli.jobs.job_batch import submit_sweep
-from jobd.cli.jobs.job_exec import ShellCommand, interact
+from jobd.cli.jobs.job_exec import interact
 from jobd.cli.jobs.job_files import before_get, get_after_end
 from jobd.cli.jobs.job_forward import FORWARD, Forward, check_forwards, forwarding_to, listening
 from jobd.cli.jobs.leaving import advising_on_signal, cancelling_on_interrupt, staying_with
 from jobd.cli.jobs.missing_program import explain_missing_program
+from jobd.cli.specs.docker_flags import RunCommand
 from jobd.cli.specs.documents import (
     Document,
     check,
@@ -46,7 +47,7 @@ from jobd.cli.specs.documents import (
 )
 from jobd.cli.specs.job_name import name_of
 from jobd.cli.specs.job_spec import ARGV, TYPED, keys_of, make_spec, read_spec, spec_options
-from jobd.cli.specs.working_directory import settle, settle_document
+from jobd.cli.specs.working_directory import settle, settle_document, warn_of_local_volumes
 from jobd.client.endpoints import Ops
 from jobd.client.operation import mint_key
 from jobd.client.retry import outlasting, without_waiting
@@ -171,7 +172,7 @@ def _whole_command(
     return (first, *words) if is_named and isinstance(first, str) else words
 
 
-@click.command(cls=ShellCommand, examples=_CREATE_EXAMPLES, sections=_SECTIONS)
+@click.command(cls=RunCommand, examples=_CREATE_EXAMPLES, sections=_SECTIONS)
 @click.argument("first", required=False, metavar="[NAME]")
 @click.argument("words", nargs=-1, callback=_whole_command, metavar="[COMMAND | -- ARGV… | IMAGE]")
 @_shared_options
@@ -203,7 +204,7 @@ def create(
 
 
 @click.command(
-    cls=ShellCommand,
+    cls=RunCommand,
     examples=_RUN_EXAMPLES,
     sections=_SECTIONS,
     context_settings={"allow_interspersed_args": False},
@@ -291,6 +292,9 @@ def _start(
     session: Session, request: _Request, spec: _Spec, options: dict[str, Any], *, is_run: bool
 ) -> dict[str, Any] | None:
     """Submit a spec. Return the finished job, if jobctl stays with it."""
+    if volumes := [*options["volumes"], *options["docker_keys"].get("volumes", ())]:
+        placement = {"node": options["node"], "pool": options["pool"]}
+        warn_of_local_volumes(session, {"volumes": volumes, "placement": placement})
     if request.sweeps:
         if (noun := _noun_of(spec)) != "job":
             raise Failure(f"--sweep submits jobs, but this creates a {noun}", exit_code=USAGE)

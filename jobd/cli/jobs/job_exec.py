@@ -29,23 +29,14 @@ class ShellCommand(SpecCommand):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Raise Failure with a hint for `-it`, in any of its spellings."""
-        own = args[: args.index("--")] if "--" in args else list(args)
         try:
             return super().parse_args(ctx, args)
         except click.NoSuchOption as error:
             if error.option_name not in _TERMINAL_FLAGS:
                 raise
-        except click.BadParameter as error:
-            is_type = error.param is not None and "-t" in error.param.opts
-            if not is_type or {"-ti", "-i", "--interactive"}.isdisjoint(own):
-                raise
-        if self.name != "exec":
-            cause, remedy = "-t means --type in jobctl", "Use `jobctl run --interactive` instead."
-        else:
-            cause, remedy = "the command always gets your input", "Leave it out."
         raise Failure(
-            f"there is no -it, because {cause}",
-            remedy=f"{remedy} You get a terminal whenever standard input is a terminal.",
+            "there is no -it, because the command always gets your input",
+            remedy="Leave it out. You get a terminal whenever standard input is a terminal.",
             exit_code=USAGE,
         )
 

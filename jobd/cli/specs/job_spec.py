@@ -15,6 +15,7 @@ from typing import Any, Final, TypeVar
 
 import click
 
+from actors.core.docker.options import VARIABLE_ADVICE
 from jobd.cli.base.complete import JOB, POOL
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key, read_argument
@@ -22,6 +23,7 @@ from jobd.cli.base.options import input_option, no_cache_option
 from jobd.cli.base.output import warn
 from jobd.cli.long_help import LongHelp
 from jobd.cli.specs.module_files import module_files, python_file, python_spec
+from jobd.client.spec_changes import changed
 
 TYPES: Final = click.Choice(["command", "container", "js", "javascript", "python", "wasm"])
 ARGV: Final = "jobd.argv"  # in the context: the words behind `--`, None without it
@@ -413,7 +415,7 @@ def keys_of(options: dict[str, Any]) -> dict[str, Any]:
     keys = {key: value for key, value in wanted.items() if value not in (None, {}, [])}
     if options["checkpoint"] or options["resumable"]:
         keys["checkpoint"] = {"folder": True} if options["resumable"] else {}
-    return keys | input_key(options["inputs"])
+    return changed(options["docker_keys"], keys) | input_key(options["inputs"])
 
 
 def _limit(text: str) -> dict[str, Any]:
@@ -545,6 +547,8 @@ def _given(**values: Any) -> dict[str, Any]:
 def environment_of(texts: Sequence[str], secrets: Sequence[str]) -> dict[str, Any]:
     """Return the environment that `--env` and `--secret` give. Raises Failure."""
     named = {key: {"secret": name} for key, name in pairs("--secret", secrets).items()}
+    if names := [text for text in texts if text.isidentifier()]:
+        raise Failure(f"--env {names[0]} has no value: {VARIABLE_ADVICE}", exit_code=USAGE)
     given: dict[str, Any] = pairs("--env", texts)
     if twice := given.keys() & named.keys():
         raise Failure(f"--env and --secret both set {min(twice)}", exit_code=USAGE)

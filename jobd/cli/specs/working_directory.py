@@ -13,15 +13,17 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
 from actors.core.supervisor.volume import is_name, volumes_of
-from actors.errors import InvalidSpec, TooLarge
+from actors.errors import InvalidSpec, JobdError, TooLarge
 from actors.limits import SPEC_BYTES
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.base.output import note, note_warnings
+from jobd.cli.base.output import note, note_warnings, warn
 from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import (
     Document,
@@ -213,6 +215,30 @@ def _warn_of_names(spec: Any, start: Path) -> None:
                 f"warning: {name} refers to a named volume; to mount the local directory, use "
                 f"./{name}"
             )
+
+
+def warn_of_local_volumes(session: Session, keys: dict[str, Any]) -> None:
+    """Warn if your shell has put this machine's `$PWD` or `~` into the volumes of a remote job."""
+    for volume in volumes_of(keys):
+        remedy = _instead_of_local(Path(volume["source"]), volume["target"])
+        with suppress(JobdError):  # a token may submit jobs without seeing the nodes
+            if remedy and _pinned_here(session, keys) is None:
+                warn(f"the job mounts {volume['source']} of its node, not of this machine")
+                note(f"  {remedy}")
+
+
+def _instead_of_local(source: Path, target: str) -> str:
+    """Return the remedy for a source in your home or your current folder, or else ""."""
+    home, here = Path(os.path.expanduser("~")), Path.cwd()  # noqa: PTH111 - never raises
+    if source.is_relative_to(here) and not home.is_relative_to(here):
+        return (
+            f"Use `--send {shlex.quote(str(source.relative_to(here)))}` to give the job these "
+            f"files, `--get {target}` to bring its results back, or a named volume to keep them."
+        )
+    if source.is_relative_to(home) and home.name:
+        quoted = shlex.quote(f"~/{source.relative_to(home).as_posix()}:{target}")
+        return f"For the node's home, write `-v {quoted}` with the quotes, or use a named volume."
+    return ""
 
 
 def _nodes_here(session: Session) -> Iterator[dict[str, Any]]:

@@ -15,12 +15,9 @@ COMMAND = {"name": "a", "type": "command", "cmd": "true"}
 
 
 @pytest.mark.parametrize("flags", ["-it", "-ti", "-i -t", "-t -i", "--tty", "--interactive -t"])
-@pytest.mark.parametrize(
-    ("command", "hint"), [("run {} --image b", "run --interactive"), ("job exec {} a", "Leave it")]
-)
-def test_the_flags_of_docker_get_a_hint(jobctl, flags, command, hint):
-    code, _, err = jobctl(*command.format(flags).split(), "--", "bash")
-    assert (code, "there is no -it" in err, hint in err) == (64, True, True), err
+def test_the_flags_of_docker_get_a_hint(jobctl, flags):
+    code, _, err = jobctl("job", "exec", *flags.split(), "a", "--", "bash")
+    assert (code, "there is no -it" in err, "Leave it" in err) == (64, True, True), err
 
 
 @pytest.mark.parametrize("command", ["exec {}", "forward {} 80"])

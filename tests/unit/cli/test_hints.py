@@ -72,8 +72,8 @@ def test_a_wrong_command_leads_to_the_right_command(
         ("--url", "See `jobctl --help`"),
         ("node list -a", "See `jobctl node list --help`"),
         ("get a b", "See `jobctl get --help`"),
-        ("run --rm -it ubuntu", "Leave it out"),
-        ("job create a --gpus all b", "`--gpu 1`"),
+        ("job create a -t container b --gpus all", "before the image"),
+        ("run --image b --shm-size", "give it a value"),
         ("run --imag a", "Did you mean `--image`"),
     ],
 )

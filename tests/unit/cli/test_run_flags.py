@@ -164,7 +164,7 @@ def test_run_creates_a_schedule(served, jobctl, flags):
         ("job create j ls --name k", "--name could belong"),
         ("job create --name j ls --name=k", "--name could belong"),
         ("job create j -f job.yaml", "add --name"),
-        ("job create j -it ls", "there is no -it, because -t means"),
+        ("job create j -it ls", "ls could be an image or a program"),
         ("job create -f sub/job.yaml --send a.js", "`cd sub`"),
         ("job create j --image alpine -t python a.py", "--image can't be combined"),
     ],

@@ -1,4 +1,4 @@
-"""The keys that a container job shares with Docker Compose, and hints for its other keys."""
+"""The keys that a container job shares with Docker Compose."""
 
 from __future__ import annotations
 
@@ -13,31 +13,6 @@ _BYTE: Final = r"(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)"
 _ADDRESS: Final = (
     rf"(host-gateway|({_BYTE}\.){{3}}{_BYTE}|([0-9A-Fa-f]{{0,4}}:){{2,7}}[0-9A-Fa-f.]*)"
 )
-
-_COMPOSE: Final = {
-    "deploy": "use `resources: {gpu: 1, cpu: 2, memory: 4GiB}`, and `tasks` for replicas",
-    "gpus": "use `resources: {gpu: 1}`",
-    "runtime": "for NVIDIA's runtime, use `resources: {gpu: 1}`",
-    "cpus": "use `resources: {cpu: 2}`",
-    "mem_limit": "use `resources: {memory: 4GiB}`",
-    "pids_limit": "use `limits: {nproc: 100}`",
-    "ipc": "for more shared memory, use `shm_size`",
-    "network_mode": "use `network`",
-    "networks": "use `network`",
-    "working_dir": "use `cwd`",
-    "container_name": "use `name`",
-    "restart": "use `retry`",
-    "pull_policy": "use `pull`",
-    "stop_signal": "use `kill_signal`",
-    "stop_grace_period": "use `kill_grace`",
-    "env_file": "use `environment`",
-    "depends_on": "use a pipeline to run jobs in order",
-    "build": "build the image first, and name it in `image`",
-    **dict.fromkeys(("privileged", "cap_add"), "a job can't ask for extra privileges"),
-}
-COMPOSE_HINTS: Final = {
-    key: f"{key} is a key of Docker Compose; {hint}" for key, hint in _COMPOSE.items()
-}
 
 
 def _extra_hosts() -> Kind:

@@ -7,7 +7,8 @@ from typing import Any, Final
 
 import msgspec
 
-from actors.core.spec.job_types.compose import COMPOSE_HINTS, EXTRA_HOSTS, ULIMITS
+from actors.core.docker.options import COMPOSE_HINTS
+from actors.core.spec.job_types.compose import EXTRA_HOSTS, ULIMITS
 from actors.core.spec.job_types.job_type import SUMMARY_CHARS, JobType, LaunchContext, Values
 from actors.core.spec.job_types.process import CHECKPOINT, PROCESS, SHELL_LINE, USER
 from actors.core.spec.kinds import (
