@@ -25,6 +25,7 @@ import msgspec
 
 from actors.core.spec.cache import cache_warnings, check_cache
 from actors.core.spec.concurrency import check_rates
+from actors.core.spec.docker_commands import docker_warnings
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.files import check_files
@@ -198,6 +199,7 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
     yield from cache_warnings(obj)
     yield from pool_warnings(obj)
     yield from unexpanded_values(obj)
+    yield from docker_warnings(obj)
 
 
 def read_job(
