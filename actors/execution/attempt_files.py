@@ -17,6 +17,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import addresses
+from actors.core.files.volumes import linked_volumes
 from actors.core.job.artifacts import (
     Collected,
     has_artifacts,
@@ -62,6 +63,8 @@ class FilesStep(msgspec.Struct, frozen=True):
 
 def needs_directory(spec: JobSpec) -> bool:
     """Return whether the node prepares a job's working directory, instead of its job supervisor."""
+    if linked_volumes(spec):
+        return True
     return bool(without_worker_files(spec).files) or spec.artifacts is not None or spec.is_resumable
 
 

@@ -26,6 +26,7 @@ from actors.core.files.listing import FileEntry, Read
 from actors.core.files.objects import OpenObjects
 from actors.core.files.patterns import Patterns
 from actors.core.files.sending import Sending, is_sent_once, sources_of
+from actors.core.files.volumes import VolumeStore
 from actors.core.files.work_port import FILES, FOR_WORKER, SECRETS, Check, Download, Stage
 from actors.core.job.artifacts import (
     SKIPPED_TOLD,
@@ -131,7 +132,9 @@ class Workspaces:
         trees: Trees,
         git: GitFiles,
         open_secret: Callable[[str], str],
+        volumes: VolumeStore,
     ) -> None:
+        self._volumes = volumes
         self._git = git
         self._open_secret = open_secret
         self.folders = folders
@@ -199,18 +202,23 @@ class Workspaces:
         """Bring a resumable job's files into its job folder, unless an earlier attempt has."""
         job_id, folder = keys.attempt_parts(attempt)[0], self.folders.job_folder_of(attempt)
         store, is_apart = self.folders.store, _runs_apart(spec)
-        if await files.threads.run(store.has_received, folder, sources_of(job_id, spec)):
+        volumes = await files.threads.run(self._volumes.create, spec)
+        if await files.threads.run(store.has_received, folder, sources_of(job_id, spec, volumes)):
             return
         once = replace(spec, files=tuple(filter(is_sent_once, spec.files)))
         parts = await self._fetch(attempt, once, in_use, files)
 
         def send(worker: Worker) -> None:
             laid_out = lay_out(parts, CONTAINER_WORK)
-            entries = inside_work(leaving_room(laid_out, spec.datasets, CONTAINER_WORK))
+            entries = inside_work(leaving_room(laid_out, spec, CONTAINER_WORK))
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
-            add = partial(self._add_datasets, () if is_apart else spec.datasets, worker)
+            add = partial(self._add_shared_data, spec, inside_work(laid_out), worker)
             sending = Sending(
-                job_id, spec, entries, is_mounted=is_apart and not spec.placement.pool
+                job_id,
+                spec,
+                entries,
+                is_mounted=is_apart and not spec.placement.pool,
+                volumes=volumes,
             )
             store.send(
                 folder, sending, partial(_read_chunk, parts, files, worker), add, worker.check
@@ -218,9 +226,15 @@ class Workspaces:
 
         await files.threads.run_long("disk", send)
 
-    def _add_datasets(self, datasets: Sequence[FileSource], worker: Worker, top: Path) -> None:
-        for source in datasets:
+    def _add_shared_data(
+        self, spec: JobSpec, sent: Sequence[FileEntry], worker: Worker, top: Path
+    ) -> None:
+        """Put the datasets and the volumes of a process into its working directory."""
+        if _runs_apart(spec):
+            return
+        for source in spec.datasets:
             self._trees.place(source, top, worker)
+        self._volumes.link(self._volumes.create(spec, sent), top)
 
     async def _fetch(
         self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles
@@ -276,18 +290,19 @@ class Workspaces:
         worker: Worker,
     ) -> None:
         read = partial(_read_chunk, parts, files, worker)
-        add_datasets = partial(self._add_datasets, spec.datasets, worker)
         written = () if spec.placement.pool else spec.secret_files  # a pool's are in its launch
         secrets = {each.secret: worker.call(self._secret(each.secret)) for each in written}
         work = CONTAINER_WORK if _runs_apart(spec) and _has_volume(spec) else ""
-        entries = leaving_room(lay_out(parts, work), spec.datasets, work)
+        laid_out = lay_out(parts, work)
+        entries = leaving_room(laid_out, spec, work)
         if not _runs_apart(spec):
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
             by_path = {each.secret_path: secrets[each.secret] for each in spec.secret_files}
             if works_in_job_folder(spec):
                 self.folders.store.admit(folder, by_path, spec.user, worker.check)
                 by_path = {}
-            self.store.fill(attempt, entries, spec.user, read, worker.check, add_datasets, by_path)
+            add = partial(self._add_shared_data, spec, laid_out, worker)
+            self.store.fill(attempt, entries, spec.user, read, worker.check, add, by_path)
             return
         for chunk in {chunk for entry in entries for chunk in entry.chunks}:
             read(chunk)  # the job supervisor could only refuse a damaged chunk

@@ -19,10 +19,11 @@ def _has_free_port(ports: list[str]) -> bool:
 
 
 class CommandKeys(msgspec.Struct, frozen=True):
-    """The keys of a command that has an environment. Its other keys are fields of the `JobSpec`."""
+    """The environment and the volumes of a command. Its other keys are fields of the `JobSpec`."""
 
     dependencies: Annotated[tuple[str, ...] | None, Requires(9, "packages")] = None
     python: str = ""
+    volumes: Annotated[tuple[dict[str, str], ...], Requires(10)] = ()
 
 
 class ContainerKeys(msgspec.Struct, frozen=True):
@@ -61,6 +62,7 @@ class PythonKeys(msgspec.Struct, frozen=True):
     setup: Annotated[str, Requires(7, "setup")] = ""
     around: Annotated[str, Requires(8, "around")] = ""
     retry_for: Annotated[tuple[str, ...], Requires(7, "retry_for")] = ()
+    volumes: Annotated[tuple[dict[str, str], ...], Requires(10)] = ()
 
 
 class ScriptKeys(msgspec.Struct, frozen=True):

@@ -60,6 +60,7 @@ class _Shared(TypedDict, total=False):
     cwd: str | None
     user: str | None
     isolated: bool | None
+    volumes: Sequence[str | _Section] | None
     umask: str | None
     limits: _Section | None
     stdin: Literal["null", "input"] | None

@@ -105,6 +105,7 @@ class EngineData:
         return {
             volume["source"]: f"job {job}"
             for job, spec in self._running().items()
+            if spec.type == "container"
             for volume in spec.backend.get("volumes", ())
         }
 

@@ -11,8 +11,10 @@ from msgspec.structs import replace
 
 from actors.core.files.listing import FileEntry, check_entries, select
 from actors.core.files.patterns import names_of
+from actors.core.files.volumes import linked_volumes
 from actors.errors import InvalidInput, NotFound
 from actors.model.job_files import FileSource
+from actors.model.spec import JobSpec
 
 CONTAINER_WORK: Final = "jobd/work"  # the working directory of a container, below its root
 
@@ -42,22 +44,35 @@ def lay_out(parts: Iterable[Part], work: str = "") -> list[FileEntry]:
     return ordered
 
 
-def leaving_room(
-    entries: list[FileEntry], datasets: Iterable[FileSource], work: str = ""
-) -> list[FileEntry]:
-    """Return a layout without the empty folders at the datasets' targets. Raises InvalidInput."""
-    for source in datasets:
-        target = str(PurePosixPath("/", work, source.folder)).lstrip("/")
-        for entry in entries:
-            is_in_the_way = entry.kind != "directory" and f"{target}/".startswith(f"{entry.path}/")
-            if is_in_the_way or entry.path.startswith(f"{target}/"):
-                path = entry.path.removeprefix(f"{work}/")
-                raise InvalidInput(
-                    f"the job's other files already contain {path}; leave that path out, or give "
-                    f"the dataset {source.dataset} another target"
-                )
-        entries = [entry for entry in entries if entry.path != target]
+def leaving_room(entries: list[FileEntry], spec: JobSpec, work: str = "") -> list[FileEntry]:
+    """Return a layout without the empty folders at datasets and volumes. Raises InvalidInput."""
+    for source in spec.datasets:
+        entries = _without_folder(entries, source.folder, work, f"the dataset {source.dataset}")
+    for target, name in linked_volumes(spec).items():
+        entries = _without_folder(entries, target, work, f"the volume {name}")
     return entries
+
+
+def _without_folder(
+    entries: list[FileEntry], folder: str, work: str, occupant: str
+) -> list[FileEntry]:
+    target = str(PurePosixPath("/", work, folder)).lstrip("/")
+    for entry in entries:
+        if _is_in_the_way(entry, target):
+            path = entry.path.removeprefix(f"{work}/")
+            raise InvalidInput(
+                f"the job's other files already contain {path}; leave that path out, or give "
+                f"{occupant} another target"
+            )
+    return [entry for entry in entries if not f"{entry.path}/".startswith(f"{target}/")]
+
+
+def _is_in_the_way(entry: FileEntry, target: str) -> bool:
+    if entry.kind == "directory":
+        return False
+    if entry.path.startswith(f"{target}/"):
+        return not entry.path.endswith("/.gitkeep")  # which stands for an empty folder
+    return f"{target}/".startswith(f"{entry.path}/")
 
 
 def inside_work(entries: Iterable[FileEntry]) -> list[FileEntry]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import PurePosixPath
 
 import msgspec
@@ -22,11 +22,13 @@ def is_sent_once(source: FileSource) -> bool:
     return is_inside and not source.secret and source.target != ARGUMENT_FILES
 
 
-def sources_of(job_id: str, spec: JobSpec) -> str:
+def sources_of(job_id: str, spec: JobSpec, volumes: Mapping[str, str]) -> str:
     """Return a digest that differs if a resume may bring other files than its predecessor."""
     sources = tuple(filter(is_sent_once, spec.files))
     may_move = any(each.follows_ref or (each.url and not each.sha256) for each in sources)
     parts = spec.executor, without_origins(sources), job_id if may_move else ""
+    if volumes:  # their paths depend on the node and on the job's user
+        return digest_of(msgspec.msgpack.encode((parts, volumes)))
     return digest_of(msgspec.msgpack.encode(parts))
 
 
@@ -34,18 +36,27 @@ class Sending:
     """A job's files. If the working directory `is_mounted`, any user may change them."""
 
     def __init__(
-        self, job_id: str, spec: JobSpec, entries: Sequence[FileEntry], *, is_mounted: bool
+        self,
+        job_id: str,
+        spec: JobSpec,
+        entries: Sequence[FileEntry],
+        *,
+        is_mounted: bool,
+        volumes: Mapping[str, str] = {},
     ) -> None:
         self.job_id = job_id
-        self.sources = sources_of(job_id, spec)
+        self.sources = sources_of(job_id, spec, volumes)
         self.entries = entries
         self.is_mounted = is_mounted
         self.is_for_pool = spec.placement.pool is not None
         self._by_path = {entry.path: entry for entry in entries}
         self._datasets = spec.datasets
+        self._volumes = volumes
 
     def version_of(self, path: str) -> str:
-        """Identify the contents of an entry, or of a file of a dataset."""
+        """Identify the contents of an entry, of a file of a dataset, or of a volume's link."""
+        if path in self._volumes:
+            return self._volumes[path]
         if (entry := self._by_path.get(path)) is not None:
             return digest_of(msgspec.msgpack.encode(replace(entry, modified_ns=msgspec.UNSET)))
         return "".join(

@@ -22,6 +22,7 @@ from actors.core.spec.job_types.command import COMMAND
 from actors.core.spec.job_types.packages import PACKAGES
 from actors.core.spec.problems import Path, Problems, TooManyProblemsError
 from actors.core.spec.reading import TOO_REPETITIVE, VALUE_BYTES
+from actors.core.supervisor.volume import volumes_of
 from actors.limits import SPEC_REPEATED_BYTES
 from actors.model.json_path import MISSING, follow
 
@@ -126,8 +127,16 @@ def _fitting(defaults: dict[str, Any], step: Any, has_python: bool) -> dict[str,
     foreign = _OF_SOME_TYPES - job_type.form.keys() if job_type else set()
     if has_python and job_type is COMMAND:
         foreign |= PACKAGES.keys()
+    if job_type and _has_mounts(defaults) != (job_type.files == "container"):
+        foreign.add("volumes")
     fitting = _without(defaults, foreign | STEP.keys())
     return _without(fitting, without_place(fitting | step, as_modules=True))
+
+
+def _has_mounts(defaults: dict[str, Any]) -> bool:
+    """Return whether the volumes are for containers, because a target may be absolute."""
+    targets = [str(volume.get("target") or "/") for volume in volumes_of(defaults)]
+    return not targets or any(target.startswith(("/", "$")) for target in targets)
 
 
 def _without(values: dict[str, Any], keys: set[str]) -> dict[str, Any]:

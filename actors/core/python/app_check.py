@@ -12,7 +12,7 @@ from actors.core.python.variables import APP_ENTRY, DEPLOYER_PYTHON
 
 OF_IMPORT: Final = (
     *("type", "module", "code", "dependencies", "python", "files", "setup", "around"),
-    *("environment", "cwd", "user", "isolated", "placement"),
+    *("environment", "cwd", "user", "isolated", "volumes", "placement"),
 )
 _PRIORITY: Final = 89  # the highest that isn't urgent
 _FUNCTION: Final = "jobd_check_deploy"

@@ -23,6 +23,8 @@ def obstacle_to_reuse(spec: JobSpec) -> str:
         return "checkpoint.folder"
     if spec.datasets:
         return "a dataset"
+    if spec.backend.get("volumes"):
+        return "a volume"
     if any(each.git or each.secret for each in spec.files):
         return "files from Git or a secret"
     if any(each.url and not each.sha256 for each in spec.files):

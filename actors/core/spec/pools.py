@@ -44,6 +44,7 @@ _HINTS: Final = {
 _REFUSED: Final = {
     "ray": {
         "user": "jobs run as the user of Ray's workers",
+        "volumes": "a volume stays on one node, so use a dataset",
     },
     "kubernetes": {
         "devices": "a Pod gets devices from the plugins of its cluster",

@@ -16,6 +16,7 @@ from typing import Any, Final, TypeVar
 import click
 
 from actors.core.docker.options import VARIABLE_ADVICE
+from actors.core.supervisor.volume import is_name, volume_of
 from jobd.cli.base.complete import JOB, POOL
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key, read_argument
@@ -100,7 +101,8 @@ _OPTIONS: Final = (
         "volumes",
         multiple=True,
         metavar="SOURCE:TARGET",
-        help="Mount a directory or a named volume in the container. Repeatable.",
+        help="Give a command a folder that lasts on its node, as in cifar:data. In a container, "
+        "mount a directory or a named volume. Repeatable.",
     ),
     click.option(
         "-p",
@@ -354,13 +356,8 @@ def make_spec(
             raise Failure(f"--image can't be combined with -t {type_}", exit_code=USAGE)
         type_, words = "container", (image, *words)
     spec = {"name": name, "type": type_, **what_runs(type_, words, argv, module)}
-    if type_ != "container" and (options["volumes"] or options["ports"]):
-        raise Failure(
-            "-v and -p are only for containers",
-            remedy="Name an image with --image. If the option belongs to your command, put the "
-            "command after --.",
-            exit_code=USAGE,
-        )
+    if type_ != "container":
+        _check_without_image(options)
     if options["cache_version"] is not None and options["cache"] is None:
         remedy = "Say how long the result may be reused, for example with --cache 7d."
         raise Failure("--cache-version needs --cache", remedy=remedy, exit_code=USAGE)
@@ -372,6 +369,26 @@ def make_spec(
     if type_ == "python":
         return python_spec(spec, Path((*words, *(argv or ()))[0]))
     return spec
+
+
+def _check_without_image(options: dict[str, Any]) -> None:
+    """Raise Failure for the forms of -p and -v that need a container."""
+    remedy = (
+        "Name an image with --image. If the option belongs to your command, put the "
+        "command after --."
+    )
+    if options["ports"]:
+        raise Failure("-p is only for containers", remedy=remedy, exit_code=USAGE)
+    for text in options["volumes"]:
+        volume = volume_of(text)
+        has_relative_target = volume["target"] and not volume["target"].startswith("/")
+        if not (is_name(volume["source"]) and has_relative_target):
+            raise Failure(
+                f"-v {text} is only for containers; a command takes a name and a relative "
+                "folder, as in -v cifar:data",
+                remedy=remedy,
+                exit_code=USAGE,
+            )
 
 
 def keys_of(options: dict[str, Any]) -> dict[str, Any]:

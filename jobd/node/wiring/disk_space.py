@@ -18,7 +18,8 @@ from actors.backends.disk_reserve import Reserve
 from actors.backends.disk_users.directories import OldLogs, OtherData
 from actors.backends.disk_users.engine import EngineData, Images, open_store, with_engine
 from actors.backends.disk_users.environments import Environments
-from actors.backends.disk_users.model_caches import CACHES, ModelCaches
+from actors.backends.disk_users.model_caches import ModelCaches
+from actors.core.files.volumes import CACHES
 from actors.core.job.work import load_job
 from actors.core.storage.disk_users import Disks, DiskUser, ResultOwner
 from actors.core.store.view import View
@@ -77,6 +78,12 @@ def job_homes(data: Path) -> dict[str, Path]:
     return homes
 
 
+def _own_home() -> dict[str, Path]:
+    """Return the home of the node's user, if it can have volumes."""
+    home = os.path.expanduser("~")  # noqa: PTH111 - `Path.home` raises for a user without a home
+    return {"home": Path(home)} if os.access(home, os.R_OK | os.X_OK) else {}
+
+
 class DiskSpace:
     """Implements `NodeDisk`, and cleans the disks when they are low. Its lists may still grow."""
 
@@ -103,7 +110,8 @@ class DiskSpace:
         homes = job_homes(data)
         inside = (each.relative_to(data) for each in homes.values() if each.is_relative_to(data))
         covered = (*_COVERED, *(str(each / CACHES) for each in inside))
-        self._manual: list[DiskUser] = [OtherData(data, covered), ModelCaches(homes)]
+        caches = ModelCaches(homes, _own_home(), self._running)
+        self._manual: list[DiskUser] = [OtherData(data, covered), caches]
         self._cleaner = DiskCleaner(host.clock, self._measure, users, self._manual, self.owners)
         self.make_room = self._cleaner.make_room
         self._engine_roots: list[Path] = []

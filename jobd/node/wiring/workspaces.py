@@ -21,6 +21,7 @@ from actors.backends.fetch.session import Allowed
 from actors.backends.folders.contents import FolderContents
 from actors.backends.folders.kept import KeptDirectories
 from actors.backends.folders.shared import JobDirectories
+from actors.backends.home_volumes import HomeVolumes
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals, fill_copy
 from actors.backends.regular_copies import copy_regularly
 from actors.backends.s3 import S3Objects
@@ -137,6 +138,7 @@ def start_workspaces(
         trees,
         git,
         vault.open,
+        HomeVolumes(data, isolates_all=settings.isolate),
     )
 
 

@@ -57,10 +57,10 @@ def test_a_container_gets_volumes_and_ports(served, jobctl, monkeypatch, forward
         ["job", "create", "a", "-v", "a:/a", "ls"],
     ],
 )
-def test_only_a_container_has_volumes_and_ports(jobctl, words):
+def test_only_a_container_has_mounts_and_ports(jobctl, words):
     ran = jobctl(*words)
     assert ran.code != 0
-    assert "-v and -p are only for containers" in ran.err
+    assert "is only for containers" in ran.err
 
 
 def test_a_port_that_makes_no_sense_is_explained_beside_a_forward(jobctl):

@@ -8,6 +8,7 @@ from functools import partial
 from actors import addresses
 from actors.backends.fetch.git import fetch_commit
 from actors.backends.fetch.session import Allowed
+from actors.backends.home_volumes import HomeVolumes
 from actors.backends.tree_directories import TreeDirectories
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import digest_of
@@ -76,6 +77,7 @@ class Bench:
             Trees(TreeDirectories(directory / "trees"), node.state, node.name, node.files),
             GitFiles(node.state, partial(fetch_commit, Allowed((), "")), self.directories.scratch),
             {}.__getitem__,
+            HomeVolumes(directory, isolates_all=True),
         )
 
     def _submit(self, txn):

@@ -10,6 +10,7 @@ import msgspec
 from actors.core.spec.job_types.job_type import SUMMARY_CHARS, JobType, LaunchContext, Values
 from actors.core.spec.job_types.packages import PACKAGES, take_packages
 from actors.core.spec.job_types.process import CHECKPOINT, PROCESS, SHELL_LINE, USER
+from actors.core.spec.job_types.volumes import VOLUMES, take_volumes
 from actors.core.spec.kinds import BOOLEAN, LINE, LINES, Field, list_of, record, text
 from actors.core.spec.problems import Problems
 from actors.core.spec.shebang import script_argv, script_in
@@ -51,6 +52,7 @@ _FORM: Final = {
         "hide the node's files, sockets and processes from the job, and limit its token",
         "false",
     ),
+    "volumes": VOLUMES,
     **PROCESS,
 }
 
@@ -61,6 +63,7 @@ def take_process_keys(values: Values, problems: Problems) -> None:
         values["umask"] = int(values["umask"], 8)
     if values.get("isolated") and values.get("user"):
         problems.add(("user",), WITHOUT_USER)
+    take_volumes(values, problems)
 
 
 def _normalize(written: Values, values: Values, problems: Problems) -> None:
