@@ -782,6 +782,9 @@ PARTIAL_COPY_KEEP_S: Final = 24 * 3600
 FILE_SOURCES: Final = 100
 # Entries in a job's `artifacts`. More are rejected with InvalidSpec.
 ARTIFACT_PATTERNS: Final = 64
+# Earlier downloads of one path that a client keeps in `.jobd-replaced`. Older downloads are
+# deleted, unless you have changed them.
+REPLACED_DOWNLOADS: Final = 3
 # Jobs and tasks whose artifacts are kept. Beyond that, those of cheap work are deleted first, and
 # the job name with the most loses its oldest.
 RESULTS: Final = 20_000

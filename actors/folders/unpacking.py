@@ -291,6 +291,7 @@ class _Writer:
             there = self._existing(folder)
             if there is None:
                 (self._top / folder).mkdir()
+                self._present.on_written(folder)
             elif not is_folder(there):
                 raise in_the_way(self._top / folder)
             self._note(folder)

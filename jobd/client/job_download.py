@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator, Sequence
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -44,6 +44,10 @@ def open_folder(
             progress("reading", found["read_bytes"], 0)
 
 
+def _is_resumable(job: dict[str, Any]) -> bool:
+    return bool(job["spec"].get("checkpoint", {}).get("folder"))
+
+
 @dataclass
 class JobDownload:
     """The download of a job's artifacts, its kept folder (`is_kept`) or its `checkpoint`.
@@ -79,8 +83,7 @@ class JobDownload:
             if gone["kind"] == kind and self.task is None:
                 self.warn(f"the files of some tasks were {gone['detail']}")
         is_fan_out = job["tasks"] > 1 if job else any(each.task for each in sets)
-        spec = job["spec"] if job and not self.checkpoint else None
-        sent, received = Sent(spec, folder, self._read_listing), Received(folder)
+        sent, received = self._sent(job, folder), Received(folder)
 
         def plan(files: TaskFiles) -> Download:
             return Download(
@@ -88,6 +91,7 @@ class JobDownload:
                 files.set,
                 folder,
                 self.paths,
+                job_id=self.job_id,
                 inside=str(files.task) if self.task is None and is_fan_out else "",
                 sent=sent,
                 received=received,
@@ -118,6 +122,31 @@ class JobDownload:
         except NotFound:  # its artifacts may have outlived its record
             return None, False
         return json_body(reply), "X-JobD-Stale" in reply.headers
+
+    def _sent(self, job: dict[str, Any] | None, folder: Path) -> Sent:
+        if job is None:
+            return Sent(None, folder)
+        return Sent(
+            None if self.checkpoint else job["spec"],
+            folder,
+            self._read_listing,
+            is_retry=bool(job.get("retry_of")),
+            continues=cache(partial(self._continues, job)),
+        )
+
+    def _continues(self, job: dict[str, Any], earlier_id: str) -> bool:
+        """Return whether a job's files are later versions of a download from `earlier_id`."""
+        if job["tasks"] > 1 and self.task is not None:  # that may have been another task's
+            return False
+        if earlier_id == job["id"]:
+            return self.attempt is None
+        if not (job.get("retry_of") and _is_resumable(job)):
+            return False
+        try:
+            earlier = self.call(Ops.get_job(earlier_id))
+        except (Forbidden, NotFound):
+            return False
+        return earlier.get("resumed_by") == job["id"] and _is_resumable(earlier)
 
     def _artifacts(self, is_cut_off: bool) -> list[TaskFiles]:
         """Return the artifacts of each task. Uncollected files replace an earlier attempt's."""

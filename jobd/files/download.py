@@ -20,7 +20,7 @@ from jobd.files.merge import Before, Merge
 from jobd.files.outcomes import Downloaded
 from jobd.files.received import Received
 from jobd.files.sent_sets import Sent
-from jobd.files.set_aside import set_aside
+from jobd.files.set_aside import setting_aside
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting, overlapped
 
@@ -44,6 +44,7 @@ class Download:
         folder: Path,
         paths: Sequence[str] = (),
         *,
+        job_id: str = "",
         inside: str = "",
         sent: Sent | None = None,
         received: Received | None = None,
@@ -56,14 +57,21 @@ class Download:
         if os.name == "nt":
             check_windows_names(entries)
         self._read_chunks = read_chunks
-        self._unmatched = Patterns(paths).unmatched([entry.path for entry in wanted])
         sent, received = sent or Sent({}, folder), received or Received(folder)
+        # The job may have been sent an empty folder for its artifacts, which is no result.
+        results = (
+            entry
+            for entry in wanted
+            if entry.kind != "directory" or before is None or not sent.everything.has(entry)
+        )
+        self._unmatched = Patterns(paths).unmatched([entry.path for entry in results])
         taken = {entry.path for entry in select(listing, "", inside)}
-        self._present = Present(folder, taken, received.add)
+        self._present = Present(folder, taken, partial(received.add, job_id=job_id))
+        self._received = received
         merge = Merge(entries, self._present, sent, received, inside, before, overwrite)
         self._entries = sorted(merge.entries, key=lambda entry: entry.path)
         self.paths = [entry.path for entry in self._entries]
-        self._unsent = merge.unsent
+        self._unseen = merge.unseen
         self.warnings = list(merge.warnings())
         if cut_off := Links(wanted).dangling().keys() - Links(listing).dangling().keys():
             self.warnings.append(
@@ -73,24 +81,20 @@ class Download:
     def write(self, progress: Progress | None = None) -> Downloaded:
         """Write the files, which may add to `warnings`. Raises as `unpack` does."""
         entries, present = self._entries, self._present
-        if self._unsent:
-            self.warnings.append(
-                f"the job's files replace {some_of(self._unsent)}, which the job didn't get; your "
-                f"version is now in {set_aside(present.directory, self._unsent)}"
-            )
         missing = [piece for entry in entries for piece in present.missing_pieces(entry)]
         total = sum(size_bytes for _, size_bytes in missing)
         chunks = fetch_chunks(self._read_chunks, missing)
         skipped: list[str] = []
-        unpack(
-            entries,
-            present.directory,
-            partial(next_chunk, chunks),
-            overwrite=True,
-            progress=counting(progress, "receiving", total),
-            present=present,
-            skip_link=skipped.append,
-        )
+        with setting_aside(self._received, self._unseen, self.warnings.append):
+            unpack(
+                entries,
+                present.directory,
+                partial(next_chunk, chunks),
+                overwrite=True,
+                progress=counting(progress, "receiving", total),
+                present=present,
+                skip_link=skipped.append,
+            )
         if skipped:
             self.warnings.append(
                 f"left out symbolic links that can't be created here: {some_of(skipped)}. They "
@@ -119,13 +123,13 @@ def write_replanning(
 
     pass_on()
     try:
-        done = planned.write(progress)
+        return planned.write(progress)
     except ChangedMeanwhile:
         if tries == 1:
             raise
-        return write_replanning(plan_again(), plan_again, tries - 1, warn, progress)
-    pass_on()
-    return done
+    finally:
+        pass_on()
+    return write_replanning(plan_again(), plan_again, tries - 1, warn, progress)
 
 
 def fetch_listing(read_chunks: ReadChunks, digest: str) -> list[FileEntry]:

@@ -10,8 +10,8 @@ M3  Without one, a local file is replaced only with `overwrite`, and only if the
 M4  Nothing is written if a file is in the way and no rule resolves that.
 M5  With a `Before`, nothing is written over or into local credentials or a folder such as `.git`,
     unless they were sent or downloaded. The job's version gets another name.
-M6  With a `Before`, any other file that was neither sent nor downloaded is set aside before it is
-    replaced, because it may be the only copy.
+M6  A file that the job didn't start with is set aside before it is replaced, because it may be the
+    only copy. That includes the downloads of other jobs.
 
 The client's caches only ever allow it to replace a file, so losing them can't lose an edit.
 """
@@ -21,7 +21,6 @@ from __future__ import annotations
 import itertools
 import os
 import posixpath
-import stat
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
@@ -88,7 +87,7 @@ class Merge:
         overwrite: bool,
     ) -> None:
         self.entries: list[FileEntry] = []
-        self.unsent: list[str] = []  # the files to set aside (M6)
+        self.unseen: dict[str, Version] = {}  # the files to set aside
         self._present = present
         self._sent = sent
         self._received = received
@@ -98,7 +97,6 @@ class Merge:
         self._before = before
         self._overwrite = overwrite
         self._kept: list[str] = []
-        self._replaced: list[str] = []
         self._moved: dict[str, str] = {}
         self._other_names: set[str] = set()
         self._refused: list[str] = []
@@ -113,11 +111,9 @@ class Merge:
             )
 
     def warnings(self) -> Iterator[str]:
-        """Describe the files that aren't written under their own names, or that replace an edit."""
+        """Describe the files that aren't written under their own names."""
         if self._kept:
             yield f"kept your changes to files that the job didn't change: {some_of(self._kept)}"
-        if self._replaced:
-            yield f"replaced these files with the job's versions: {some_of(self._replaced)}"
         for path, other in self._moved.items():
             if self._before is None:
                 cause = f"JobD can't tell whether the job changed {path}, so yours stays and"
@@ -140,10 +136,10 @@ class Merge:
                 self._kept.append(path)
         elif state == "blocked":
             self._add_blocked(entry)
-        elif state == "missing" or self._may_replace(path):
+        elif state == "missing":
             self.entries.append(entry)
-            if state != "missing" and self._is_only_copy(path):
-                self.unsent.append(path)
+        elif self._may_replace(path):
+            self._add_in_place(entry)
         elif self._before is not None:
             self._add_beside(entry, path)
         elif self._overwrite:
@@ -171,8 +167,12 @@ class Merge:
         elif self._sent.everything.may_have(in_job):
             self._add_beside(entry, entry.path)
         else:
-            self._replaced.append(entry.path)
-            self.entries.append(entry)
+            self._add_in_place(entry)
+
+    def _add_in_place(self, entry: FileEntry) -> None:
+        self.entries.append(entry)
+        if not self._has_job_seen(entry.path):
+            self.unseen[entry.path] = self._present.different[entry.path]
 
     def _is_behind_its_link(self, entry: FileEntry) -> bool:
         """Return whether an entry is at or below a link that is still as it was sent."""
@@ -194,10 +194,14 @@ class Merge:
             return self._has(original)
         return self._before.is_unchanged(path, version)
 
-    def _is_only_copy(self, path: str) -> bool:
-        version = self._present.different[path]
-        is_known = path in self._originals.entries or self._received.has(path, version)
-        return stat.S_ISREG(version[0]) and not is_known
+    def _has_job_seen(self, path: str) -> bool:
+        """Return whether the job had the local version of a file, and so has replaced it itself."""
+        if (job_id := self._received.job_of(path)) and self._sent.continues(job_id):
+            return True
+        original = self._originals.entries.get(path)
+        if original is None or self._sent.may_be_hidden:
+            return False
+        return self._has(original)
 
     def _add_blocked(self, entry: FileEntry) -> None:
         obstacle = self._present.obstacle(entry)

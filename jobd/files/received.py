@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import stat
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 
@@ -11,6 +12,7 @@ import msgspec
 from actors import limits
 from actors.folders.resuming import Version, status_of, version_of
 from jobd.files.cache_files import cache_of, name_for, save
+from jobd.files.sizes import some_of
 
 
 class _Receipt(msgspec.Struct, frozen=True, array_like=True):
@@ -47,7 +49,7 @@ class Received:
         return iter(self._receipts)
 
     def add(self, path: str, job_id: str = "") -> None:
-        """Note a file that has just been written."""
+        """Note a file that has just been written, or a folder that has just been created."""
         self.forget(path)
         if (status := status_of(self.folder / path)) is not None:
             self._receipts[path] = _Receipt(*version_of(status), job_id)
@@ -63,6 +65,19 @@ class Received:
     def job_of(self, path: str) -> str | None:
         """Return the job of an unchanged download, "" if that is unknown, or else None."""
         status = status_of(self.folder / path)
-        if status is None or not self.has(path, version_of(status)):
+        if status is None or stat.S_ISDIR(status.st_mode):
             return None
-        return self._receipts[path].job_id
+        return self._receipts[path].job_id if self.has(path, version_of(status)) else None
+
+    def has_folder(self, path: str) -> bool:
+        """Return whether a download has created a folder, which still holds a downloaded file."""
+        inside = (inner for inner in self if inner.startswith(f"{path}/"))
+        return path in self._receipts and any(self.job_of(inner) is not None for inner in inside)
+
+
+def with_jobs(jobs: Mapping[str, str]) -> str:
+    """Name some downloads and their jobs, given the job of each path."""
+    paths_by_job: dict[str, list[str]] = {}
+    for path, job_id in jobs.items():
+        paths_by_job.setdefault(f"job {job_id}" if job_id else "an earlier job", []).append(path)
+    return some_of([f"{some_of(paths)} (from {job})" for job, paths in paths_by_job.items()])

@@ -47,12 +47,25 @@ class Tree:
 class Sent:
     """The `files` of a job's stored spec, for a download into `folder`. Each part is found lazily.
 
-    `spec` is None if the artifacts have outlived the job's record.
+    `spec` is None if the artifacts have outlived the job's record. A job that `is_retry` may have
+    resumed another. `continues` says whether it has worked on in the folder of a given job.
     """
 
     def __init__(
-        self, spec: Mapping[str, Any] | None, folder: Path, ask: AskCluster | None = None
+        self,
+        spec: Mapping[str, Any] | None,
+        folder: Path,
+        ask: AskCluster | None = None,
+        *,
+        is_retry: bool = False,
+        continues: Callable[[str], bool] = lambda _: False,
     ) -> None:
+        self.continues = continues
+        has_other_files = any(
+            source.keys() & {"job", "url", "git"} for source in (spec or {}).get("files", ())
+        )
+        # Other files may have taken the place of sent files, which the job then never saw.
+        self.may_be_hidden = is_retry or has_other_files
         self._has_spec = spec is not None
         self._folder = folder
         self._ask = ask

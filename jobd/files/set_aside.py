@@ -1,4 +1,4 @@
-"""Keep the local files that a download is about to replace."""
+"""Keep the local files that a download replaces, in a folder that Git ignores."""
 
 from __future__ import annotations
 
@@ -6,16 +6,52 @@ import os
 import shutil
 import tempfile
 import time
-from collections.abc import Sequence
-from pathlib import Path
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from pathlib import Path, PurePosixPath
 
+from actors import limits
 from actors.errors import Conflict
+from actors.folders.resuming import Version, status_of, version_of
 from jobd.files.ignore import REPLACED
+from jobd.files.received import Received, with_jobs
 from jobd.files.sizes import some_of
 
 
-def set_aside(folder: Path, paths: Sequence[str]) -> str:
-    """Link or copy files into a new folder that Git ignores, and return that. Raises Conflict."""
+@contextmanager
+def setting_aside(
+    received: Received, versions: Mapping[str, Version], warn: Callable[[str], None]
+) -> Iterator[None]:
+    """Keep these files if the block replaces them, even if it then fails. Raises Conflict."""
+    if not versions:
+        yield
+        return
+    folder = received.folder
+    downloads = {path: job for path in versions if (job := received.job_of(path)) is not None}
+    place = _copy(folder, versions)
+    try:
+        yield
+    except BaseException:
+        # Otherwise, each new try would add a copy, and push out an older download.
+        for path, version in versions.items():
+            if (status := status_of(folder / path)) and version_of(status) == version:
+                _delete(folder, f"{place}/{path}")
+        _delete_if_unused(folder / REPLACED)
+        raise
+    finally:
+        kept = [path for path in versions if status_of(folder / place / path)]
+        if own := [path for path in kept if path not in downloads]:
+            warn(f"the job's files replace {some_of(own)}; your version is now in {place}")
+        if earlier := {path: downloads[path] for path in kept if path in downloads}:
+            _rotate(received, place, earlier)
+            warn(
+                f"the job's files replace {with_jobs(earlier)}; the old version is now in {place} "
+                f"(the last {limits.REPLACED_DOWNLOADS} versions are kept)"
+            )
+
+
+def _copy(folder: Path, paths: Collection[str]) -> str:
+    """Link or copy files into a new folder, and return its relative path. Raises Conflict."""
     top = folder / REPLACED
     try:
         top.mkdir(exist_ok=True)
@@ -24,10 +60,7 @@ def set_aside(folder: Path, paths: Sequence[str]) -> str:
         kept = Path(tempfile.mkdtemp(prefix=time.strftime("%Y-%m-%d-"), dir=top))
         for path in paths:
             (kept / path).parent.mkdir(parents=True, exist_ok=True)
-            try:
-                os.link(folder / path, kept / path)
-            except OSError:  # the file system has no hard links
-                shutil.copy2(folder / path, kept / path)
+            _link_or_copy(folder / path, kept / path)
     except OSError as error:
         raise Conflict(
             f"the job's files would replace {some_of(paths)}, and {top} can't hold a copy: "
@@ -35,3 +68,45 @@ def set_aside(folder: Path, paths: Sequence[str]) -> str:
             remedy="Move your files elsewhere.",
         ) from error
     return f"{REPLACED}/{kept.name}"
+
+
+def _link_or_copy(source: Path, copy: Path) -> None:
+    if not source.is_symlink():
+        with suppress(OSError):  # the file system has no hard links
+            os.link(source, copy)
+            return
+    shutil.copy2(source, copy, follow_symlinks=False)
+
+
+def _rotate(received: Received, place: str, jobs: Mapping[str, str]) -> None:
+    """Record the downloads that are now in `place`, and delete the oldest at the same paths.
+
+    Only a file that is on record and unchanged is deleted, so the user's own files stay.
+    """
+    for path, job_id in jobs.items():
+        received.add(f"{place}/{path}", job_id)
+    copies: dict[str, list[str]] = {}
+    for copy in received:
+        if not copy.startswith(f"{REPLACED}/"):
+            continue
+        path = copy.split("/", 2)[-1]
+        if path in jobs and received.job_of(copy) is not None:
+            copies.setdefault(path, []).append(copy)
+    for oldest_first in copies.values():
+        for copy in oldest_first[: -limits.REPLACED_DOWNLOADS]:
+            _delete(received.folder, copy)
+            received.forget(copy)
+
+
+def _delete_if_unused(top: Path) -> None:
+    with suppress(OSError):
+        if list(top.iterdir()) == [top / ".gitignore"]:
+            shutil.rmtree(top)
+
+
+def _delete(folder: Path, copy: str) -> None:
+    """Delete a copy, and the folders that it leaves empty."""
+    with suppress(OSError):
+        (folder / copy).unlink()
+        for parent in PurePosixPath(copy).parents[:-2]:
+            (folder / parent).rmdir()

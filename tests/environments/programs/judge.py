@@ -19,6 +19,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
 
+from jobd.files.ignore import REPLACED
 from tests.environments.programs.table import PROGRAMS, Program
 from tests.environments.programs.ways import Jobs, Shell, env_flags
 from tests.environments.programs.wheels import wheels_of
@@ -111,6 +112,8 @@ class Judge:
         found = {}
         for file in folder.rglob("*"):
             path = str(file.relative_to(folder))
+            if path.startswith(REPLACED):
+                continue
             if patterns := [each for each in self._program.varying if fnmatch(path, each)]:
                 found[patterns[0]] = ""
             elif file.is_file():

@@ -111,6 +111,7 @@ def test_a_different_file_in_the_way_stops_everything_unless_it_may_be_replaced(
         holder.download(to)
     assert contents(to) == {"model/weights": b"mine"}
     holder.download(to, overwrite=True)
+    assert b"mine" in contents((to / ".jobd-replaced").rename(to.with_name("aside"))).values()
     assert contents(to) == FILES
 
 

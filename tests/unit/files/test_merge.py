@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 from pathlib import Path
 
@@ -39,8 +40,13 @@ def contents(top):
     return {
         path: place.readlink() if place.is_symlink() else place.read_text()
         for path, place in found.items()
-        if (place.is_symlink() or place.is_file()) and path != ".gitignore"
+        if (place.is_symlink() or place.is_file())
+        and not path.startswith((".gitignore", ".jobd-replaced"))
     }
+
+
+def set_aside(run, path):
+    return sorted(file.read_text() for file in run.mine.glob(f".jobd-replaced/*/{path}"))
 
 
 class Run:
@@ -58,9 +64,9 @@ class Run:
         unpack(packed.entries, self.job / target, packed.read)
         return packed.summary.digest
 
-    def download(self, **options):
+    def download(self, history=None, **options):
         packed = pack(artifacts_in(self.job, Patterns(self._get), []))
-        sent = Sent(self._spec, self.mine)
+        sent = Sent(self._spec, self.mine, **(history or {}))
 
         def chunks(digests):
             return bundle((digest, packed.read(digest)) for digest in digests)
@@ -218,7 +224,7 @@ def test_a_later_download_replaces_a_changed_file_only_on_request(tmp_path):
         run.download()
     (download := run.download(overwrite=True)).write()
     assert contents(run.mine) == JOB | {"b": "my edit", "c": "old"}
-    assert download.warnings[1].endswith("with the job's versions: a")
+    assert "replace a; your version" in download.warnings[1] and set_aside(run, "a") == ["my edit"]
 
 
 @pytest.mark.parametrize("has_record", [True, False])
@@ -293,10 +299,56 @@ def test_get_sets_aside_a_file_that_the_job_never_had(tmp_path, monkeypatch, has
 
     shutil.rmtree(run.job)
     second = Run(tmp_path, {".jobdignore": "*.pt\n!.jobd-replaced/*"})
-    change(second.job, {"d/w.pt": "fresher"})
-    assert second.get() == []
     assert not (second.job / ".jobd-replaced").exists()
-    assert list(run.mine.glob(".jobd-replaced/*/d/w.pt")) == [kept]
+
+
+def train(tmp_path, job_id, path="w.pt", progress=None, **history):
+    """Get a file with a new job's id in it. Return the run and its warnings."""
+    change(tmp_path, {"job": None})
+    run, warnings = Run(tmp_path, {}), []
+    change(run.job, {path: job_id})
+    with Received(run.mine) as received:
+        planned = run.download(history, before=run._before, received=received, job_id=job_id)
+        write_replanning(planned, run.plan, 1, warnings.append, progress)
+    return run, warnings
+
+
+@pytest.mark.limits("REPLACED_DOWNLOADS")
+def test_the_last_three_downloads_and_all_of_my_files_stay(tmp_path):
+    change(tmp_path, {"mine/w.pt": "mine"})
+    train(tmp_path, "A")
+    run, (warning,) = train(tmp_path, "B")
+    place = re.search(r"w.pt \(from job A\).* now in (\S+) .the last 3", warning)[1]
+    (run.mine / place / "w.pt").write_text("edited")
+    for job_id in "CDEFG":
+        train(tmp_path, job_id)
+    assert set_aside(run, "w.pt") == ["D", "E", "F", "edited", "mine"]
+    assert len(list(run.mine.glob(".jobd-replaced/2*"))) == 5
+
+
+def test_an_interrupted_download_pushes_out_no_older_download(tmp_path):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    for job_id in "ABCD":
+        run, _ = train(tmp_path, job_id)
+    with pytest.raises(KeyboardInterrupt):
+        train(tmp_path, "E", progress=interrupt)
+    assert set_aside(run, "w.pt") == ["A", "B", "C"]
+
+
+@pytest.mark.parametrize(
+    ("path", "history", "kept"),
+    [
+        ("sent", {}, []),
+        ("sent", {"is_retry": True}, ["A"]),
+        ("w.pt", {"is_retry": True, "continues": "A".__eq__}, []),
+    ],
+)
+def test_a_download_that_the_job_started_with_is_replaced(tmp_path, path, history, kept):
+    train(tmp_path, "A", path)
+    run, warnings = train(tmp_path, "B", path, **history)
+    assert (set_aside(run, path), len(warnings)) == (kept, len(kept))
 
 
 def test_get_replaces_no_file_that_it_cannot_set_aside(tmp_path):
