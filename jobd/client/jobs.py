@@ -245,7 +245,7 @@ class JobVerbs(Verbs[C]):
         if not resume:
             raise InvalidInput("`spec` needs `resume=True`; to start from scratch, call submit()")
         changed = Ops.submit_job(resume=id_of(job)).with_key(idempotency_key)
-        return (yield from with_spec(changed.into(Accepted), spec))
+        return (yield from with_spec(changed.into(Accepted), spec, resumed=id_of(job)))
 
     @verb
     def delete(self, job: JobLike) -> Operation[None]:

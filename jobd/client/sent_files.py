@@ -21,11 +21,13 @@ from jobd.files.spec_values import default_warnings, read_spec_values, with_whol
 T = TypeVar("T")
 
 
-def with_spec(operation: Operation[T], spec: Spec, *, uploads: bool = True) -> Flow[T]:
+def with_spec(
+    operation: Operation[T], spec: Spec, *, uploads: bool = True, resumed: str = ""
+) -> Flow[T]:
     """Perform an operation whose body is a spec, with file sets instead of local paths."""
     if has_local_paths(values := _values(spec)):
         start = Path(spec).absolute().parent if isinstance(spec, os.PathLike) else Path()
-        spec = yield from sent_values(values, start, uploads=uploads)
+        spec = yield from sent_values(values, start, uploads=uploads, resumed=resumed)
         operation = (yield from with_origin(operation, values, start)) if uploads else operation
     result: T = yield operation.with_body(_document(spec))
     return result
@@ -50,13 +52,15 @@ def lost_warnings(pipeline: Spec) -> list[Problem]:
     return default_warnings(written)
 
 
-def sent_values(values: Any, start: Path = Path(), *, uploads: bool = True) -> Flow[Any]:
+def sent_values(
+    values: Any, start: Path = Path(), *, uploads: bool = True, resumed: str = ""
+) -> Flow[Any]:
     """Return the values of a spec with file sets instead of local paths."""
     if not has_local_paths(values):
         return values
     from jobd.client.transfers import with_uploaded_sets
 
-    return (yield Work(partial(with_uploaded_sets, values, start, uploads)))
+    return (yield Work(partial(with_uploaded_sets, values, start, uploads, resumed=resumed)))
 
 
 def sent_release(archive: Path) -> Flow[dict[str, str]]:

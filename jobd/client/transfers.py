@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from functools import lru_cache, partial
+from functools import cache, lru_cache, partial
 from pathlib import Path
 from typing import Any, Final
 
-from actors.errors import Conflict
+from actors import limits
+from actors.core.files.patterns import Patterns
+from actors.errors import Conflict, Forbidden, InvalidInput, NotFound
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import Call
 from jobd.client.ignored_lock import ignored_lock_warning
@@ -18,7 +20,9 @@ from jobd.files.dataset_download import download_dataset
 from jobd.files.dataset_push import push
 from jobd.files.env_files import with_env_files
 from jobd.files.ignore import IGNORED
+from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Pushed
+from jobd.files.outputs import EarlierJobs
 from jobd.files.sources import Source, prepare, with_sets
 from jobd.files.transfer import Progress
 from jobd.files.upload import upload
@@ -27,14 +31,47 @@ _log: Final = logging.getLogger("jobd.client")
 _warn_once: Final = lru_cache(maxsize=256)(_log.warning)
 
 
-def with_uploaded_sets(values: Any, start: Path, uploads: bool, call: Call) -> Any:
+def with_uploaded_sets(
+    values: Any, start: Path, uploads: bool, call: Call, resumed: str = ""
+) -> Any:
     """Return the values of a spec with file sets, which are only computed unless `uploads`."""
     sent = with_sets(
-        with_env_files(values, start, _warn_once), start, partial(_send, call, uploads)
+        with_env_files(values, start, _warn_once),
+        start,
+        partial(_send, call, uploads),
+        earlier_jobs(call, resumed, _warn_once),
     )
     if uploads and (warning := ignored_lock_warning(sent, call)):
         _warn_once(warning)
     return sent
+
+
+def earlier_jobs(call: Call, resumed: str, warn: Callable[[str], object]) -> EarlierJobs:
+    """Look up the jobs whose artifacts a spec uses, and pass on the warnings about their files."""
+
+    @cache
+    def artifacts_of(job_id: str) -> list[str]:
+        try:
+            job = call(Ops.get_job(job_id))
+        except (Forbidden, InvalidInput, NotFound):
+            return _top_artifacts(call, job_id)
+        for warning in job.get("file_warnings", ()):
+            warn(f"job {job_id}: {warning}")
+        paths = artifact_paths(job["spec"])
+        if job["tasks"] > 1:  # each task has a numbered folder
+            paths += [f"[0-9]*/{path}" for path in paths]
+        return paths
+
+    return EarlierJobs(artifacts_of, resumed)
+
+
+def _top_artifacts(call: Call, job_id: str) -> list[str]:
+    """Return the outermost paths of artifacts that have outlived their job's record."""
+    try:
+        files = call(Ops.list_job_files(job_id, limit=limits.LIST_ITEMS))["items"]
+    except (Forbidden, InvalidInput, NotFound):  # the node explains this when it gets the spec
+        return []
+    return Patterns(file["path"] for file in files).roots()
 
 
 def push_dataset(

@@ -74,6 +74,7 @@ class IgnoreRules:
 
     def __init__(self, folder: Path, above: Above = "all") -> None:
         self.warnings: list[str] = []
+        self.override_warning = ""  # says that the folder itself is ignored
         self._top = next(filter(is_repository, (folder, *folder.parents)), folder)
         self._names = folder.relative_to(self._top).parts
         self._rules: dict[str, _Rules] = {}
@@ -142,13 +143,13 @@ class IgnoreRules:
             rules = rules._replace(of_jobd=of_jobd)
         if above != "all":
             rules = _without_outer_patterns(rules, spelled, above)
-            self.warnings.append(
+            self.override_warning = (
                 f"the files in {folder}/ are ignored, but sent because you named it"
             )
         elif rules.is_ignored and not self._is_tracked(rules, folder, True):
             of_git = [file.without_exclusions_of(spelled) for file in rules.of_git]
             rules = rules._replace(of_git=of_git, is_ignored=False, is_overridden=True)
-            self.warnings.append(f"Git ignores {folder}/, but it is sent because you named it")
+            self.override_warning = f"Git ignores {folder}/, but it is sent because you named it"
         self._rules[folder] = rules
 
     def _rules_in(self, folder: str) -> _Rules:

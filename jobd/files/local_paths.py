@@ -62,6 +62,27 @@ def unlisted_module(job: dict[str, Any]) -> str:
     return "" if module in sources else module
 
 
+def artifact_paths(job: dict[str, Any]) -> list[str]:
+    """Return the well-formed patterns of a job's artifacts, except for those that go to S3."""
+    given = job.get("artifacts")
+    paths = given.get("paths") if isinstance(given, dict) else given
+    if not isinstance(paths, list | tuple):
+        return []
+    return [path for path in paths if isinstance(path, str)]
+
+
+def jobs_in(spec: Any) -> list[dict[str, Any]]:
+    """Return a spec itself, and the jobs or steps in it."""
+    jobs = []
+
+    def note(job: dict[str, Any]) -> dict[str, Any]:
+        jobs.append(job)
+        return job
+
+    map_jobs(spec, note)
+    return jobs
+
+
 def map_sources(spec: Any, change: _Change) -> Any:
     """Return a spec in which each local entry of `files` is changed."""
     return map_jobs(spec, lambda job: map_files(job, change))

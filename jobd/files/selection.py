@@ -6,6 +6,7 @@ import itertools
 import os
 import re
 from collections import Counter
+from collections.abc import Container
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -30,6 +31,14 @@ class Selection(NamedTuple):
     found: list[Found]
     left_out: dict[str, list[str]]
     warnings: list[str]
+
+    def besides(self, sent: Container[str]) -> Selection:
+        """Stop reporting paths as left out that are `sent` separately."""
+        left_out = {}
+        for reason, paths in self.left_out.items():
+            if missing := [path for path in paths if path.removesuffix("/") not in sent]:
+                left_out[reason] = missing
+        return self._replace(left_out=left_out)
 
 
 def select_folder(folder: Path, *, is_addition: bool = False) -> Selection:
@@ -82,11 +91,11 @@ def select_modules(package: Path) -> Selection:
 
 def _select_named(folder: Path, is_addition: bool) -> Selection:
     """Select a folder, which the rules above it must not leave empty. Raises InvalidInput."""
-    usual = _select(folder, "all")
+    usual = _select(folder, "all", is_addition)
     if IGNORED not in usual.left_out:
         return usual
     if is_addition:
-        whole = _select(folder, "none")
+        whole = _select(folder, "none", is_addition)
         if len(whole.found) > len(usual.found) and ENVIRONMENT not in whole.left_out:
             return whole
     if _has_more_than(_PLACEHOLDER_OR_README, usual):
@@ -104,7 +113,7 @@ def _select_named(folder: Path, is_addition: bool) -> Selection:
     return usual
 
 
-def _select(folder: Path, above: Above) -> Selection:
+def _select(folder: Path, above: Above, is_addition: bool = False) -> Selection:
     rules = IgnoreRules(folder, above)
     left_out: dict[str, list[str]] = {}
 
@@ -117,6 +126,8 @@ def _select(folder: Path, above: Above) -> Selection:
         return not reason
 
     found = list(itertools.islice(walk(folder, keep=keep), limits.FILE_SET_ENTRIES + 1))
+    if rules.override_warning and not is_addition:  # an addition is named because it is ignored
+        rules.warnings.append(rules.override_warning)
     return Selection(found, left_out, rules.warnings)
 
 

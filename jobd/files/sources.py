@@ -16,6 +16,7 @@ from stat import S_ISLNK, S_ISREG
 from typing import Any, Final, NamedTuple
 
 from actors.core.files.links import Links
+from actors.core.files.patterns import Patterns
 from actors.core.files.times import encode_times
 from actors.core.python.variables import ARGUMENT_FILES, OWN_PACKAGE
 from actors.errors import InvalidInput
@@ -26,6 +27,7 @@ from jobd.files.digest_cache import DigestFile
 from jobd.files.ignore import JOBDIGNORE
 from jobd.files.large_script import with_modules_sent
 from jobd.files.local_paths import has_project, map_files, map_jobs, map_sources, unlisted_module
+from jobd.files.outputs import EarlierJobs, Outputs, folders_for, outputs_in, with_outputs
 from jobd.files.project import with_project
 from jobd.files.project_links import with_linked_files
 from jobd.files.selection import Selection, select_folder, select_modules
@@ -33,6 +35,7 @@ from jobd.files.sent_sets import remember
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting
 
+_NO_JOBS: Final = EarlierJobs()
 _SQLITE: Final = b"SQLite format 3\0"
 _SQLITE_PAGE: Final = 512  # the smallest; a database consists of whole pages
 
@@ -47,6 +50,9 @@ class Source(NamedTuple):
     has_modules: bool = False  # a JavaScript job gets it
     is_own_package: bool = False  # it goes with a function unasked, so its data stays behind
     is_addition: bool = False  # the job also gets a folder around it
+    additions: tuple[str, ...] = ()  # its paths that the job gets from other sources
+    outputs: Outputs = Outputs()
+    has_only_folders: bool = False  # those of its `outputs`
 
 
 class Prepared(NamedTuple):
@@ -59,7 +65,9 @@ class Prepared(NamedTuple):
     times: bytes = b""  # encoded
 
 
-def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
+def with_sets(
+    spec: Any, start: Path, send: Callable[[Source], str], earlier: EarlierJobs = _NO_JOBS
+) -> Any:
     """Return a spec in which each local path is replaced by the digest that `send` returns for it.
 
     Relative paths begin at `start`. Raises InvalidInput before any is sent if one is missing.
@@ -85,13 +93,71 @@ def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
             has_modules=job.get("type") == "js",
             is_own_package=folder.startswith(f"{OWN_PACKAGE}/"),
             is_addition=_is_addition(job, source.path, folder, start),
+            additions=_additions(job, source.path, folder, start),
+            outputs=_outputs(job, source, folder, earlier),
         )
         if (key := source._replace(written="")) not in digests:
             digests[key] = send(source)
         return {"set": digests[key], "source": written} | ({"target": folder} if folder else {})
 
+    folders = _unsent_folders(spec, start, is_resume=bool(earlier.resumed))
     spec = map_jobs(spec, lambda job: map_files(job, partial(replace, job)))
+    if folders:
+        empty = Source(
+            "the output folders", start, "", outputs=Outputs(folders), has_only_folders=True
+        )
+        spec |= {"files": [{"set": send(empty)}, *(spec.get("files") or ())]}
     return map_jobs(spec, lambda job: with_modules_sent(job, send_made))
+
+
+def _located(job: dict[str, Any], start: Path) -> list[tuple[Path, str]]:
+    """Return the local paths in a job's `files`, each with its path in the job."""
+    found = []
+
+    def note(written: str, target: str | None) -> None:
+        source, folder = _locate(written, target, start)
+        found.append((source.path, _normal(posixpath.join(folder, source.name))))
+
+    map_files(job, note)
+    return found
+
+
+def _outputs(job: dict[str, Any], source: Source, place: str, earlier: EarlierJobs) -> Outputs:
+    if place.startswith(("/", f"{OWN_PACKAGE}/")):
+        return Outputs()
+    if not source.name:
+        return outputs_in(source.path, place, job, earlier)
+    # A file that the user has named is always sent, so it only gets the warning.
+    downloads = dict(outputs_in(source.path.parent, place, job, earlier).downloads)
+    if source.name != source.path.name or source.name not in downloads:
+        return Outputs()
+    return Outputs(downloads=((source.name, downloads[source.name]),))
+
+
+def _unsent_folders(job: Any, start: Path, *, is_resume: bool) -> tuple[str, ...]:
+    """Return the local folders for a program's artifacts that none of its sources brings."""
+    if not isinstance(job, dict) or "function" in job:
+        return ()
+    files = job.get("files") or ()
+    if not isinstance(files, list | tuple):
+        return ()
+    if is_resume and any(isinstance(entry, dict) and "set" in entry for entry in files):
+        return ()  # it has inherited them with its other files
+    sources = [(path, place) for path, place in _located(job, start) if not place.startswith("/")]
+    if (Path(os.path.realpath(start)), "") in sources:
+        return ()
+    has_own_directory = job.get("type") == "container" or job.get("cwd")
+    if has_own_directory and not sources:
+        return ()
+    brought = Patterns(place for _, place in sources if place)
+    return tuple(path for path in folders_for(job, start) if not brought.covers(path))
+
+
+def _additions(job: dict[str, Any], top: Path, place: str, start: Path) -> tuple[str, ...]:
+    """Return the paths in a job's top folder that its other entries send."""
+    if place or not top.is_dir():
+        return ()
+    return tuple(inner for path, inner in _located(job, start) if inner and path == top / inner)
 
 
 def _is_addition(job: dict[str, Any], path: Path, place: str, start: Path) -> bool:
@@ -169,7 +235,9 @@ def _normal(folder: str) -> str:
 
 def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     """Read a source and return its file set. Raises InvalidInput, TooLarge."""
-    if source.name or source.is_temporary:
+    if source.has_only_folders:
+        selection = Selection([], {}, [])
+    elif source.name or source.is_temporary:
         selection = Selection(list(walk(source.path, source.name)), {}, [])
     elif source.is_own_package:
         selection = select_modules(source.path)
@@ -177,6 +245,7 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
         selection = with_linked_files(
             source.path, select_folder(source.path, is_addition=source.is_addition)
         )
+    selection = with_outputs(source.path, selection.besides(source.additions), source.outputs)
     if source.has_modules:
         files = ((each.path, Path(each.source)) for each in selection.found)
         list(read_modules((name, file) for name, file in files if file.is_file()))
@@ -184,8 +253,9 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     cache = DigestFile(source.path)
     total = sum(each.stat.st_size for each in selection.found)
     packed = pack(selection.found, cache=cache, progress=counting(progress, "reading", total))
-    if not source.is_temporary:
+    if not (source.is_temporary or source.has_only_folders):
         cache.save()
+    if not source.is_temporary:
         remember(packed, source.path.parent if source.name else source.path)
     for skipped in packed.skipped:
         selection.left_out.setdefault("not a regular file", []).append(skipped.path)

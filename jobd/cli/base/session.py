@@ -57,6 +57,7 @@ class Session:
         self.is_dry_run = False  # whether the command must leave the cluster as it is
         self.needs_quorum = True  # or else a node that is cut off may resolve names
         self.inherits_code = False  # whether a spec's `code` is that of a resumed job
+        self.resumed = ""  # the id of the job that the spec resumes
         self.origins: dict[Path, dict[str, str]] = {}  # the headers for each folder that was sent
         self.listed: dict[str, dict[str, Any]] = {}  # by id, as they were when found by name
 

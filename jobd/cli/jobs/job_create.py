@@ -301,6 +301,7 @@ def _start(
         spec = _refreshing(spec) if request.no_cache else spec
         submit_sweep(session, spec, request.sweeps, request.idempotency_key, request.form)
         return None
+    session.resumed = request.resume or ""
     before = before_get(options["get"] if request.stays else ())
     with ExitStack() as stack:
         if is_run or request.stays:
@@ -400,7 +401,8 @@ def _resumed(
     options: dict[str, Any],
 ) -> dict[str, Any]:
     """Return the old job's spec as the arguments change it, and add its artifacts to --get."""
-    from jobd.cli.specs.resumed_spec import artifact_paths, resumed_spec
+    from jobd.cli.specs.resumed_spec import resumed_spec
+    from jobd.files.local_paths import artifact_paths
 
     assert request.resume is not None, "only a resume inherits"
     if ctx.get_parameter_source("type_") is ParameterSource.DEFAULT:

@@ -203,7 +203,7 @@ def download(
     mention_last_success(session, reference, job_id)
 
     def matches(live: LiveFiles, spec: dict[str, Any]) -> list[str]:
-        from jobd.cli.specs.resumed_spec import artifact_paths
+        from jobd.files.local_paths import artifact_paths
 
         patterns = paths or (["."] if is_kept or checkpoint else artifact_paths(spec))
         return live.matching(patterns) if patterns else []

@@ -54,13 +54,6 @@ def resumed_spec(
     return python_spec(spec, script) if script else spec
 
 
-def artifact_paths(spec: dict[str, Any]) -> list[str]:
-    """Return the artifacts of a valid spec, except for those that go to S3."""
-    given = spec.get("artifacts") or ()
-    paths = given["paths"] if isinstance(given, dict) else given
-    return [each for each in paths if isinstance(each, str)]
-
-
 def _sent_script(old: dict[str, Any], keys: dict[str, Any], sent: Sequence[str]) -> Path | None:
     """Return a Python job's script, which travels apart from its files, if a flag sends it."""
     module = Path(old.get("module", ""))

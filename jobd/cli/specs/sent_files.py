@@ -12,7 +12,7 @@ from jobd.cli.base.output import note, warn
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.client.ignored_lock import ignored_lock_warning
-from jobd.client.transfers import SetUploads
+from jobd.client.transfers import SetUploads, earlier_jobs
 from jobd.files.env_files import with_env_files
 from jobd.files.local_paths import has_local_paths
 from jobd.files.origin import origin_of, sending_folder
@@ -30,7 +30,8 @@ def send_files(session: Session, spec: Any, start: Path) -> Any:
         _note_origin(session, sending_folder(spec, start))
     with transferring("files"):
         spec = with_env_files(spec, start, warn)
-        sent = with_sets(spec, start, partial(_send, session))
+        earlier = earlier_jobs(lambda asked: session.client.call(asked), session.resumed, warn)
+        sent = with_sets(spec, start, partial(_send, session), earlier)
     if not session.is_dry_run and (warning := ignored_lock_warning(sent, session.client.call)):
         warn(warning)
     return sent
@@ -53,6 +54,8 @@ def _send(session: Session, source: Source) -> str:
                 upload(SetUploads(session.client.persist), prepared, progress), prepared
             )
     summary = prepared.packed.summary
+    if source.has_only_folders:
+        return summary.digest
     note(f"jobctl: {source.written}: {done} {files_text(summary.files, summary.size_bytes)}")
     for reason, paths in sorted(prepared.left_out.items()):
         note(f"  left out ({reason}): {some_of(paths)}")

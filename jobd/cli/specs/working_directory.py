@@ -95,7 +95,7 @@ def _has_local_files(spec: dict[str, Any]) -> bool:
 def with_sent_files(session: Session, spec: Any, start: Path) -> Any:
     """Return a spec with file sets instead of the local paths in its `files`. Raises Failure."""
     if not isinstance(spec, dict) or not (
-        spec.keys() & {"env_file", "files", "jobs", "job", "js", "code", "project"}
+        spec.keys() & {"artifacts", "env_file", "files", "jobs", "job", "js", "code", "project"}
         or spec.get("type") == "wasm"
     ):
         return spec  # most commands needn't load the code for files

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import posixpath
+import subprocess
+
 import msgspec
 import pytest
 
 from actors.folders.resuming import version_of
 from jobd.files.cache_files import cache_of, name_for, save
 from jobd.files.earlier_downloads import earlier_downloads
+from jobd.files.outputs import EarlierJobs
 from jobd.files.received import Received
+from jobd.files.sources import prepare, with_sets
 from tests.unit.files.local_files import write
 
 
@@ -39,3 +44,76 @@ def test_the_downloads_of_an_older_client_have_no_job(top):
     versions = {"w": version_of((top / "w").stat())}
     save(cache_of("received") / name_for(top), msgspec.msgpack.encode(versions))
     assert earlier_downloads(top, ["w"]) == {"w": ""}
+
+
+def send(top, spec, **earlier):
+    """Return the files and folders that a job starts with, and the reports about them."""
+    sets = {}
+
+    def store(source):
+        sets[key := str(len(sets))] = prepare(source)
+        return key
+
+    files = with_sets(spec, top, store, EarlierJobs(**earlier)).get("files", ())
+    paths = {
+        posixpath.join(source.get("target", ""), entry.path)
+        for source in files
+        if "set" in source
+        for entry in sets[source["set"]].packed.entries
+    }
+    reports = [
+        str(said) for sent in sets.values() for said in (*sent.left_out.items(), *sent.warnings)
+    ]
+    return paths - {".gitignore"}, "\n".join(reports)
+
+
+@pytest.mark.parametrize(
+    ("keys", "expected"),
+    [
+        ({"files": ["."]}, {"out", "out/a"}),
+        ({"files": [".gitignore"]}, {"out", "out/a"}),
+        ({}, {"out", "out/a"}),
+        ({"files": ["."], "artifacts": ["out/*/w", "../top", "/tmp", 1]}, {"out"}),
+        ({"files": ["."], "artifacts": None, "jobs": {"a": {"artifacts": ["out"]}}}, {"out"}),
+        ({"files": [".", {"dataset": "out"}]}, set()),
+        ({"cwd": "/srv"}, set()),
+        ({"type": "container"}, set()),
+    ],
+)
+def test_the_folders_of_artifacts_exist_without_their_ignored_files(top, keys, expected):
+    write(top, {".gitignore": "out/", "out/a/w": "", "out/b/w": ""})
+    assert send(top, {"artifacts": ["./out/a/w", "absent/"]} | keys)[0] == expected
+
+
+def test_a_folder_that_a_job_has_created_breaks_neither_its_mkdir_nor_its_cache(top):
+    write(top, {".gitignore": "out/"})
+    download(top, "A", "out/w")
+    with Received(top) as received:
+        received.add("out", "A")
+    spec = {"artifacts": ["out"], "files": ["."]}
+    assert send(top, spec)[0] == {"out"}
+    assert not send(top, spec | {"cache": {"ttl": "1h"}})[0]
+    assert not send(top, spec | {"files": [".gitignore"]})[0]
+
+
+@pytest.mark.parametrize("source", [".", "model", "model/w"])
+def test_a_job_that_starts_with_another_jobs_result_gets_a_warning(top, source):
+    download(top, "B", "model/w", "data")
+    spec = {"files": [source], "artifacts": {"paths": ["model/"]}}
+    assert "w (from job B)" in send(top, spec)[1]
+    assert send(top, spec, resumed="A")[1]
+    assert not send(top, spec, resumed="B")[1]
+
+
+def test_the_artifacts_of_a_job_take_the_place_of_earlier_downloads(top):
+    download(top, "B", "model/900/w", "model/800/ignored.pt", "model/edited", "data")
+    write(top, {".gitignore": "*.pt", "model/edited": "by me"})
+    paths, said = send(top, {"files": [".", {"job": "A"}]}, artifacts_of={"A": ["model/"]}.get)
+    assert paths == {"data", "model", "model/edited"} and "model/900/w" in said
+
+
+def test_ignored_data_that_is_added_is_not_reported(top):
+    write(top, {".gitignore": "data/", "data/a": "", "code": ""})
+    subprocess.run(["git", "init", "-q", top], check=True)
+    paths, said = send(top, {"files": [".", "data"]})
+    assert paths == {"code", "data/a"} and "data" not in said

@@ -1,0 +1,137 @@
+"""Decide what a job is sent at the paths of artifacts, where earlier runs have left their files."""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from pathlib import Path, PurePosixPath
+from typing import Any, Final, NamedTuple
+
+from actors.core.files.patterns import Patterns
+from actors.folders.packing import Found, is_folder
+from jobd.files.earlier_downloads import earlier_downloads, named_folders
+from jobd.files.ignore import JOBDIGNORE, private_part
+from jobd.files.local_paths import artifact_paths, jobs_in
+from jobd.files.received import Received, with_jobs
+from jobd.files.selection import Selection
+
+_SUPERSEDED: Final = "earlier downloads, in place of which the job gets artifacts"
+# It dates from 2000, so that `make` doesn't take the empty folder for an up-to-date target.
+_EMPTY_FOLDER: Final = os.stat_result(
+    (stat.S_IFDIR, *[0] * 9), {"st_mtime_ns": 946_684_800 * 10**9}
+)
+
+
+class EarlierJobs(NamedTuple):
+    """The jobs on which a spec builds. `artifacts_of` returns the patterns of a job's artifacts."""
+
+    artifacts_of: Callable[[str], Sequence[str]] = lambda _: ()
+    resumed: str = ""
+
+
+class Outputs(NamedTuple):
+    """The parts of a local folder that are at the paths of artifacts."""
+
+    folders: tuple[str, ...] = ()  # they exist in the job, even if they are ignored
+    downloads: tuple[tuple[str, str], ...] = ()  # with their jobs; sending them gets a warning
+    superseded: tuple[str, ...] = ()  # downloads that would mix with another job's artifacts
+
+
+def outputs_in(folder: Path, place: str, spec: dict[str, Any], earlier: EarlierJobs) -> Outputs:
+    """Return the outputs in a folder that a job, or each step of a pipeline, gets at `place`."""
+    jobs = jobs_in(spec)
+    artifacts = [path for job in jobs for path in artifact_paths(job)]
+    folders = _free_folders(named_folders(folder, artifacts, place), place, jobs)
+    if any(job.get("cache") for job in jobs):  # the first download must not change the cache key
+        folders = _made_by_user(folder, folders)
+    downloads = earlier_downloads(folder, artifacts, place)
+    if earlier.resumed:  # only the results of later jobs are new to it, and ids sort by time
+        downloads = {path: job for path, job in downloads.items() if job > earlier.resumed}
+    superseded = earlier_downloads(folder, _incoming_artifacts(spec, earlier), place)
+    return Outputs(folders, tuple(downloads.items()), tuple(superseded))
+
+
+def folders_for(job: dict[str, Any], start: Path) -> tuple[str, ...]:
+    """Return the folders for the artifacts of a job that isn't sent the folder around them.
+
+    If an earlier job has created a folder, the same command would fail at its `mkdir`.
+    """
+    folders = _free_folders(named_folders(start, artifact_paths(job)), "", [job])
+    return _made_by_user(start, folders)
+
+
+def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Selection:
+    """Return a folder's selection with its output folders, and without superseded downloads."""
+    if outputs == Outputs():
+        return selection
+    found = {entry.path: entry for entry in selection.found}
+    if superseded := [path for path in outputs.superseded if path in found]:
+        selection.left_out[_SUPERSEDED] = superseded
+    found = _without(found, outputs.superseded)
+    for path in outputs.folders:
+        parent = path.rpartition("/")[0]
+        is_in_real_folder = not parent or (parent in found and is_folder(found[parent].stat))
+        if is_in_real_folder:
+            found.setdefault(path, Found(str(folder / path), path, _EMPTY_FOLDER))
+    if sent := {path: job for path, job in outputs.downloads if path in found}:
+        selection.warnings.append(
+            f"the job starts with an earlier download among its own artifacts: {with_jobs(sent)}. "
+            f"To start afresh, leave such files out, for example with .gitignore or {JOBDIGNORE}"
+        )
+    return selection._replace(found=list(found.values()))
+
+
+def _without(found: dict[str, Found], paths: Collection[str]) -> dict[str, Found]:
+    """Remove files and the folders that they leave empty, which could pass for checkpoints."""
+    if not paths:
+        return found
+    files = {path for path, entry in found.items() if not is_folder(entry.stat)}.difference(paths)
+    gone = {*paths, *(_folders_of(paths) - _folders_of(files))}
+    return {
+        path: entry
+        for path, entry in found.items()
+        if gone.isdisjoint({path, *_folders_of([path])})
+    }
+
+
+def _folders_of(paths: Iterable[str]) -> set[str]:
+    return {str(folder) for path in paths for folder in PurePosixPath(path).parents[:-1]}
+
+
+def _made_by_user(top: Path, folders: tuple[str, ...]) -> tuple[str, ...]:
+    if not folders:
+        return ()
+    received = Received(top)
+    return tuple(path for path in folders if not received.has_folder(path))
+
+
+def _free_folders(folders: list[str], place: str, jobs: list[dict[str, Any]]) -> tuple[str, ...]:
+    """Leave out the places of datasets, and folders such as `.git`, which must not seem sent."""
+    datasets = [entry for job in jobs for entry in _entries_with("dataset", job)]
+    taken = Patterns(str(entry.get("target") or entry["dataset"]) for entry in datasets)
+    free = (path for path in folders if not taken.covers(str(PurePosixPath(place, path))))
+    return tuple(path for path in free if not private_part(path))
+
+
+def _incoming_artifacts(job: dict[str, Any], earlier: EarlierJobs) -> list[str]:
+    """Return the patterns of the paths at which a job gets the artifacts of other jobs."""
+    patterns = []
+    for entry in _entries_with("job", job):
+        target = str(entry.get("target") or "")
+        if target.startswith("/"):  # it is outside a container's working directory
+            continue
+        if not entry.get("artifact"):
+            patterns += [
+                f"{target}/{path}".lstrip("/") for path in earlier.artifacts_of(entry["job"])
+            ]
+        elif not target:
+            patterns.append(str(entry["artifact"]))
+    return patterns
+
+
+def _entries_with(key: str, job: dict[str, Any]) -> list[Mapping[str, Any]]:
+    files = job.get("files")
+    if not isinstance(files, list | tuple):
+        return []
+    return [entry for entry in files if isinstance(entry, dict) and isinstance(entry.get(key), str)]
