@@ -41,7 +41,8 @@ _UNKNOWN: Final = (-1, 0.0)  # the stamp of a file that an earlier attempt may h
 
 _TABLE: Final = r"\.(out|txt|csv|tsv|jsonl|ndjson)"
 _SURE_LOG: Final = re.compile(
-    r"\.(log(\.\d+)?|err)$|\.tfevents\.|/wandb/|/mlruns/.*/metrics/|/(nohup\.out|joblog)$"
+    r"\.(log(\.\d+)?|err|wandb)$|\.tfevents\.|/(nohup\.out|joblog|wandb-summary\.json)$"
+    r"|/mlruns/[^/]+/[^/]+/metrics/"  # MLflow's own store, which names each file after its metric
     rf"|[/_.-](logs?|stdout|stderr|progress|metrics|status|heartbeat)(\.json|{_TABLE})?$"
 )
 _LOG: Final = re.compile(rf"{_SURE_LOG.pattern}|{_TABLE}$")
@@ -133,7 +134,8 @@ class Settling:
             )
             if now_s - its.busy_since_s > LONGEST_SAVE_S:
                 self._independent.add(path)
-                self._logs.update([_series_of(path)] * is_log(path))
+                if is_log(path):
+                    self._logs.add(_series_of(path))
         self._busy = {path for path in self._busy | changed if not self._rests(self._writes[path])}
         self._independent &= self._busy
         logs = set(filter(self._is_log, changed))

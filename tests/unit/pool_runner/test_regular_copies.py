@@ -235,3 +235,16 @@ def test_a_log_or_a_table_that_never_rests_is_copied_as_it_is(an_hour_of, sizes_
     job = an_hour_of(sizes_at)
     late = [busy for second, busy in job.busy.items() if second > first_s]
     assert len(late) >= 43 and late.count("") >= len(late) - 6
+
+
+@pytest.mark.parametrize("folder", ["wandb/run-1/files", "mlruns/0/run/artifacts/metrics"])
+def test_a_model_in_the_folder_of_a_tracker_is_never_cut_off(an_hour_of, folder):
+    def sizes_at(second):
+        logs = {"wandb/run-1/run-1.wandb": second, "mlruns/0/run/metrics/val/loss": second}
+        saves = range(0, second, 70)
+        return logs | {f"{folder}/model-{start}.pt": min(40, second - start) for start in saves}
+
+    job = an_hour_of(sizes_at, draft_s=1, every_s=20, until_s=200)
+    copied = [each for copy in job.copies.values() for each in copy.items()]
+    assert {size for path, size in copied if path.endswith(".pt")} == {40}
+    assert "" in job.busy.values()
