@@ -76,6 +76,12 @@ def test_a_failure_leaves_after_a_successful_retry_or_a_day(site):
     assert site.listed() == []
 
 
+def test_an_earlier_success_repairs_no_failure(site):
+    site.run(0)
+    site.run(1)
+    assert site.listed() == [("job/train", "failed", 1)]
+
+
 def test_a_long_job_counts_from_its_end_and_the_same_command_repairs_it(site):
     job = site.call("POST", "/jobs", JOB)["id"]
     site.node.clock.time_ms += 3 * DAY_MS

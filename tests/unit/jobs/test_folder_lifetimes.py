@@ -157,6 +157,15 @@ def test_a_kept_job_is_beyond_every_age_and_limit(given):
         before_deletion(given.state, NODE, group, "disk", 0)
 
 
+def test_runs_that_overlapped_do_not_supersede_each_other(given):
+    nightly = Cause("schedule", "nightly@0")
+    folders = [ended(given, "a", ended_ms, cause=nightly, work_ms=1) for ended_ms in (9, 18)]
+    slow = replace(given.job(folders[0].job_id), since_ms=30)
+    given.commit(Txn((), (put(keys.job(folders[0].job_id), slow),)))
+    groups = with_superseded(given.state, NODE, groups_of(given.state, NODE, folders, DEFAULT), 99)
+    assert [group.result.is_superseded for group in groups] == [False, False]
+
+
 def test_only_a_later_costly_run_of_a_definition_supersedes_a_folder(given):
     nightly, other = (Cause("schedule", f"{name}@0") for name in ("nightly", "other"))
     runs = [(nightly, 1), (nightly, 1), (nightly, 0), (other, 1), (None, 1), (None, 1)]
