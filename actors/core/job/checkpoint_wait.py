@@ -22,7 +22,12 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from actors.core.cluster.absence import checkpoint_patience_ms, has_default_policy, obstacles
+from actors.core.cluster.absence import (
+    checkpoint_patience_ms,
+    has_default_policy,
+    obstacles,
+    patience_ms,
+)
 from actors.core.cluster.adoption import is_replaced
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.node_state import is_draining
@@ -39,7 +44,7 @@ from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, NOT_STARTED
 from actors.model import keys
 from actors.model.checkpoint import PARTIAL_SCHEMA, StateCopy
 from actors.model.job import FRESH_START_SCHEMA, TERMINAL, FreshStart, Job, Summary, Task
-from actors.model.spec import JobSpec, Placement
+from actors.model.spec import Checkpoint, JobSpec, Placement
 
 _STARTING_MS: Final = 60_000  # a training script may need this long for its first step
 _UNSAVED_TOLD: Final = 3
@@ -66,7 +71,7 @@ def bound_to(
     node = saved_on(view, job_id, job, index, record)
     if not node or not is_member(view, node) or copies_of(view, job_id, job).is_chosen:
         return None
-    since_ms, wait_ms = waits_since_ms(record, job), spec.checkpoint.wait_ms
+    since_ms, session = waits_since_ms(record, job), view.get(keys.session(node))
     if can_send(view, node, spec):
         if record.last and cause_of(record.last[-1]) == "unmoved":
             return Bound(node, record.last[-1].ended_ms + _MOVE_AGAIN_MS)
@@ -76,13 +81,30 @@ def bound_to(
         return Bound(node, None)
     ran_there = bool(record.last) and record.last[-1].node == node
     if ran_there and cause_of(record.last[-1]) == "node_lost":
-        session = view.get(keys.session(node))
         if not (session and takes_jobs(view, node) and checkpoint_patience_ms(view, node, spec)):
             return Bound(node, 0)
         since_ms = max(since_ms, session.record.since_ms)
     if (ran_there and record.displaced_by) or record.state == "waiting":  # its wait hasn't begun
         return Bound(node, None)
-    return Bound(node, since_ms + wait_ms)
+    longer_ms = longer_wait_ms(view, job_id, job, spec, node)
+    if longer_ms and session is not None:
+        if session.record.state != "up":
+            return Bound(node, since_ms + longer_ms)
+        # A node that has just returned needs time to take the job back.
+        since_ms = max(since_ms, session.record.since_ms)
+    return Bound(node, since_ms + spec.checkpoint.wait_ms)
+
+
+def longer_wait_ms(view: View, job_id: str, job: Job, spec: JobSpec, node: str) -> int:
+    """Return the `wait_when_away` of a job's node if it replaces `checkpoint.wait`, or else 0."""
+    if spec.checkpoint is None or spec.server is not None or spec.placement.pool:
+        return 0
+    if spec.checkpoint.wait_ms != Checkpoint().wait_ms:
+        return 0  # the job has chosen its own wait
+    if fallback(view, job_id, job, node):
+        return 0  # another node has a copy, so the job loses little by moving
+    away_ms = patience_ms(view, node)
+    return away_ms if away_ms > spec.checkpoint.wait_ms else 0
 
 
 def _must_leave(view: View, node: str, spec: JobSpec) -> bool:

@@ -27,13 +27,13 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.cluster.absence import loss_wait_ms, pool_wait_ms
+from actors.core.cluster.absence import checkpoint_patience_ms, loss_wait_ms, pool_wait_ms
 from actors.core.cluster.hold import awaited_workers
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.pool_lease import lease_of, node_of
 from actors.core.job import cache, calls, child_inputs, retry
 from actors.core.job.artifact_records import keep_artifacts
-from actors.core.job.checkpoint_wait import pinned, required_node, survives_loss
+from actors.core.job.checkpoint_wait import longer_wait_ms, pinned, required_node, survives_loss
 from actors.core.job.copies import at_success
 from actors.core.job.displace import displacer
 from actors.core.job.end_causes import sentence, storable
@@ -192,7 +192,12 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
     spec = pinned(work.spec, required_node(view, work))
     if awaited_by(view, attempt_key):  # the lost node has nothing that is worth a wait
         spec = replace(work.spec, checkpoint=None)
-    return since_ms + (0 if work.stopping else loss_wait_ms(view, node, spec))
+    if work.stopping:
+        return since_ms
+    wait_ms = loss_wait_ms(view, node, spec)
+    if checkpoint_patience_ms(view, node, spec):
+        wait_ms = max(wait_ms, longer_wait_ms(view, job_id, work.job, spec, node))
+    return since_ms + wait_ms
 
 
 def _owner_of(view: View, attempt: Attempt) -> str:

@@ -27,7 +27,7 @@ from actors.core.job.accept import first_due_ms, first_state
 from actors.core.job.cache import lookup_of
 from actors.core.job.calls import awaited_child
 from actors.core.job.checkpoint import resumed_on
-from actors.core.job.checkpoint_wait import Bound, bound_to, unsaved_warning
+from actors.core.job.checkpoint_wait import Bound, bound_to, longer_wait_ms, unsaved_warning
 from actors.core.job.copies import fallback
 from actors.core.job.deployed import why_held
 from actors.core.job.displace import MACHINE_OWNER
@@ -313,6 +313,16 @@ def _checkpoint_wait(view: View, work: Work, bound: Bound) -> dict[str, Any]:
     return _reason("checkpoint", text, node=bound.node, **due)
 
 
+def _checkpoint_setting(view: View, work: Work, node: str, wait_ms: int) -> str:
+    """Name the setting behind the wait for a lost node, if a checkpoint is the reason for it."""
+    own_ms = checkpoint_patience_ms(view, node, work.spec)
+    if not own_ms or not wait_ms:
+        return ""
+    if wait_ms == longer_wait_ms(view, work.job_id, work.job, work.spec, node):
+        return "its node.wait_when_away"
+    return "checkpoint.wait" if wait_ms == own_ms else ""
+
+
 def _if_gone(node: str) -> str:
     return f"; if the node is gone for good, `jobctl cluster remove {node}` ends the wait"
 
@@ -454,14 +464,10 @@ def _lost(view: View, work: Work) -> Iterable[dict[str, Any]]:
                     f"node {name} is lost; the attempt continues in pool {entry.record.pool}, and "
                     "waits for the next node that holds the pool"
                 )
-            elif (
-                0
-                < due_ms - session.record.since_ms
-                == checkpoint_patience_ms(view, node, work.spec)
-            ):
+            elif setting := _checkpoint_setting(view, work, node, due_ms - session.record.since_ms):
                 text = (
                     f"node {name} is lost, and has the job's checkpoint; waiting for it to return "
-                    f"until checkpoint.wait expires{_if_gone(name)}"
+                    f"until {setting} expires{_if_gone(name)}"
                 )
             elif due_ms > session.record.since_ms + own.wait_ms:
                 text = (

@@ -8,7 +8,7 @@ from actors.core.cluster import session
 from actors.core.files.holders import hold
 from actors.core.files.listing import Summary
 from actors.core.job import task_set
-from actors.core.job.checkpoint_wait import checkpoint_warning
+from actors.core.job.checkpoint_wait import bound_to, checkpoint_warning
 from actors.core.job.copies import record_copy
 from actors.core.job.work import put
 from actors.core.scheduling.explain import explain
@@ -18,8 +18,8 @@ from actors.model.checkpoint import StateCopy
 from actors.model.codec import encode
 from actors.model.job import FreshStart
 from actors.model.job import Summary as Ended
-from actors.model.node import NodeRecord
-from actors.model.spec import Checkpoint, NodeLost
+from actors.model.node import NodeProfile, NodeRecord
+from actors.model.spec import Checkpoint, NodeLost, Resources
 from tests.unit.jobs.given import NODE, Given
 
 
@@ -39,6 +39,60 @@ def test_the_wait_for_a_lost_node(spec, wait_ms, setting):
     given.lose_node()
     assert job.loss_due_at(given.state, attempt) == given.now + wait_ms
     assert setting in explain(given.state, job_id, [], given.now)["reasons"][0]["message"]
+
+
+DAY_MS = 86_400_000
+
+
+def training_beside_another_node(checkpoint, away_ms=DAY_MS):
+    given = Given()
+    given.set_level(9)
+    given.commit(session.open_session(given.state, "n1", 1, "second", given.now))
+    profile = NodeProfile(1, Resources(), ("command",), wait_ms=away_ms)
+    for node, name in ((NODE, "first"), ("n1", "second")):
+        given.commit(Txn((), (put(keys.node(node), NodeRecord(name, profile=profile)),)))
+    job_id = given.accept(checkpoint=checkpoint)
+    return given, job_id, given.claim(job_id)
+
+
+def waits_until(given, job_id):
+    record, spec = given.job(job_id), given.state.get(keys.spec(job_id)).record
+    return bound_to(given.state, job_id, record, 0, record, spec).until_ms
+
+
+@pytest.mark.parametrize("is_shut_down", [False, True])
+@pytest.mark.parametrize(
+    ("checkpoint", "away_ms", "copy_on", "wait_ms"),
+    [
+        (Checkpoint(), DAY_MS, None, DAY_MS),
+        (Checkpoint(), 1000, None, 600_000),
+        (Checkpoint(wait_ms=900_000), DAY_MS, None, 900_000),
+        (Checkpoint(copy_every_ms=1000), DAY_MS, NODE, DAY_MS),
+        (Checkpoint(copy_every_ms=1000), DAY_MS, "n1", 600_000),
+    ],
+)
+def test_a_job_waits_for_its_only_checkpoint(checkpoint, away_ms, copy_on, wait_ms, is_shut_down):
+    given, job_id, attempt = training_beside_another_node(checkpoint, away_ms)
+    if copy_on:
+        given.commit(hold(given.state, Summary("a" * 64, 1, 1), copy_on, given.now))
+        copy = StateCopy("a" * 64, given.now, "")
+        given.commit(record_copy(given.state, attempt, copy, given.now))
+    if is_shut_down:
+        given.finish(attempt, "preempted", "drained")
+    given.lose_node()
+    due_ms = waits_until(given, job_id) if is_shut_down else job.loss_due_at(given.state, attempt)
+    assert due_ms == given.now + wait_ms
+    reason = explain(given.state, job_id, [], given.now)["reasons"][0]
+    assert "has the job's checkpoint" in reason["message"]
+
+
+def test_a_node_that_returns_in_the_morning_has_time_to_take_its_job_back():
+    given, job_id, attempt = training_beside_another_node(Checkpoint())
+    given.finish(attempt, "preempted", "drained")
+    given.lose_node()
+    given.now += DAY_MS // 3
+    given.commit(session.open_session(given.state, NODE, 2, "first", given.now))
+    assert waits_until(given, job_id) == given.now + 600_000
 
 
 def moved(level, tasks):
