@@ -15,7 +15,9 @@ VALUES += [os.getpid(), os.getcwd(), os.environ.get("JOBD_JOB_ID")]
 """
 
 
-def write_wheel(folder, name, code, requires=(), hook="", version="1.0", tag="py3-none-any"):
+def write_wheel(
+    folder, name, code, requires=(), hook="", version="1.0", tag="py3-none-any", files=()
+):
     fields = ["Metadata-Version: 2.1", f"Name: {name}", f"Version: {version}"]
     fields += [f"Requires-Dist: {each}" for each in requires]
     with zipfile.ZipFile(folder / f"{name}-{version}-{tag}.whl", "w") as wheel:
@@ -27,7 +29,10 @@ def write_wheel(folder, name, code, requires=(), hook="", version="1.0", tag="py
             f"{name}-{version}.dist-info/WHEEL",
             f"Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: {tag}\n",
         )
-        wheel.writestr(f"{name}-{version}.dist-info/RECORD", "")
+        for path in files:
+            wheel.writestr(path, files[path])
+        record = "".join(f"{path},,\n" for path in files)
+        wheel.writestr(f"{name}-{version}.dist-info/RECORD", record)
 
 
 @pytest.fixture(scope="module")

@@ -24,6 +24,11 @@ from tests.support.parts import need
 
 pytestmark = pytest.mark.shares_node
 
+_LOADER = """
+import os, site, sys
+assert any(os.path.exists(f"{each}/nvidia/cu13/lib") for each in site.getsitepackages())
+print(open(f"{sys.prefix}/lib/libmkl.so").read(), open(f"{sys.prefix}/include/mkl.h").read())
+"""
 _SETUP = """\
 from setuptools import setup
 setup(name="shop", version="2", package_dir={"": "src"}, packages=["shop"], install_requires=%r,
@@ -36,12 +41,18 @@ def main():
 """
 
 
+def _native_files(name):
+    data = f"{name}-1.0.data/data"
+    return "nvidia/cu13/lib/libcudart.so", f"{data}/lib/libmkl.so", f"{data}/include/mkl.h"
+
+
 @pytest.fixture(scope="module")
 def wheels(tmp_path_factory):
     folder = tmp_path_factory.mktemp("wheels")
     for name in ("one", "two", "three"):
         write_wheel(folder, name, "")
     write_wheel(folder, "windows", "", tag="py3-none-win_amd64")
+    write_wheel(folder, "native", "", files=dict.fromkeys(_native_files("native"), "cached"))
     return folder
 
 
@@ -137,6 +148,16 @@ def test_pip_in_a_job_changes_no_other_job(project, wheels):
     assert "No module named 'two'" in failed.err and "add it to requirements.txt" in failed.err
     warned = project.run('"echo UserWarning: no NumPy: No module named numpy; false"', code=1)
     assert "add it" not in warned.err
+
+
+def test_native_libraries_are_where_their_loaders_search(project):
+    project.write({"requirements.txt": "native", "load.py": _LOADER})
+    assert project.run("-- python load.py").text == "cached cached\n"
+    write_wheel(project.folder, "rival", "", files=dict.fromkeys(_native_files("rival"), "own"))
+    for pip in ("pip install", "uv pip install --link-mode copy"):
+        script = f"{pip} -q --no-index rival-*.whl && python load.py"
+        assert project.run(shlex.quote(script)).text == "own own\n"
+    assert project.run("-- python load.py").text == "cached cached\n"
 
 
 def test_a_locked_project_gets_its_development_tools_and_uv_run_installs_nothing(project):

@@ -45,12 +45,12 @@ def main(thin: Path, cached: Path) -> None:
     shutil.copyfile(cached / "pyvenv.cfg", thin / "pyvenv.cfg")
     if (cached / "lib64").is_symlink():
         (thin / "lib64").symlink_to("lib")
-    for data in ("etc", "share"):  # programs such as Jupyter look for them below `sys.prefix`
-        if (cached / data).is_dir():
-            shutil.copytree(cached / data, thin / data, symlinks=True)
+    _add_data(thin, cached)
     _add_programs(thin, cached)
-    # Python reads these files in the order of their names.
-    line = f"import site; site.addsitedir({str(cached_packages)!a})\n"
+    # Python reads these files in the order of their names. The prefix is for programs that search
+    # `site.getsitepackages()`, such as NVIDIA's loader of libraries.
+    line = f"import site; site.addsitedir({str(cached_packages)!a}); "
+    line += f"site.PREFIXES = [*dict.fromkeys([*site.PREFIXES, {str(cached)!a}])]\n"
     (packages / "0-jobd-packages.pth").write_text(line, "ascii")
     folders = []
     for project in projects_in(os.environ[LOCAL_PROJECTS]):
@@ -59,6 +59,22 @@ def main(thin: Path, cached: Path) -> None:
         if project.is_package:
             _add_package(project, folder, thin, cached)
     (packages / "zz-jobd-projects.pth").write_bytes(b"".join(bytes(e) + b"\n" for e in folders))
+
+
+def _add_data(thin: Path, cached: Path) -> None:
+    """Add the files that wheels have installed below `sys.prefix`, as Jupyter and MKL do."""
+    for name in ("etc", "share"):  # programs may edit these
+        if (cached / name).is_dir():
+            shutil.copytree(cached / name, thin / name, symlinks=True)
+    for name in ("include", "lib", "libexec", "opt"):  # an installer replaces a link to a file
+        if (cached / name).is_dir():
+            shutil.copytree(
+                cached / name,
+                thin / name,
+                ignore=lambda *_: ["site-packages"],
+                copy_function=os.symlink,
+                dirs_exist_ok=True,
+            )
 
 
 def _add_programs(thin: Path, cached: Path) -> None:
