@@ -11,6 +11,7 @@ from typing import Final
 from jobd.api.views.diagnosis_views import Diagnosis, Finding
 from jobd.doctor import (
     apparmor,
+    compilers,
     containers,
     extras,
     gpus,
@@ -44,6 +45,7 @@ CHECKS: Final[tuple[Check, ...]] = (
     isolation.isolation,
     apparmor.apparmor,
     gpus.gpus,
+    compilers.compilers,
     variables.variables,
     pools.pools,
     upgrades.upgrades,

@@ -21,7 +21,7 @@ from actors.core.storage.ports import DiskUsage
 from actors.errors import ConfigError
 from jobd import config as configuration
 from jobd.api.views.node_views import Condition
-from jobd.doctor import containers, gpus, history, host, network
+from jobd.doctor import compilers, containers, gpus, history, host, network
 from jobd.doctor.examination import examine
 from jobd.doctor.pools import pools
 from jobd.doctor.subject import Running, Subject
@@ -286,6 +286,18 @@ def test_a_gpu_without_a_driver_is_noticed(subject, tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
+def test_a_machine_with_a_gpu_needs_compilers_and_pythons_headers(subject, tmp_path, monkeypatch):
+    monkeypatch.setattr(compilers.sysconfig, "get_path", lambda _: tmp_path)
+    (tmp_path / "libnvidia-ml.so.1").touch()
+    pc = subject(environment={"LD_LIBRARY_PATH": str(tmp_path)})
+    assert "apt-get install gcc g++ python3." in only(compilers.compilers(pc))
+    (tmp_path / "gcc").touch(0o755)
+    assert "has no C++ compiler and no Python.h," in only(compilers.compilers(pc))
+    (tmp_path / "clang++").touch(0o755)
+    (tmp_path / "Python.h").touch()
+    assert "jobs can compile" in only(compilers.compilers(pc))
+
+
 def test_the_driver_is_asked_for_its_gpus(subject, machine):  # noqa: F811
     with_driver = subject(environment=machine.environment)
     machine.set(RTX_4090, driver="550.54", cuda_version=12040)
