@@ -65,6 +65,7 @@ def main() -> None:
         counts.update(entry.record.state for _, entry in world.store.scan("step/"))
         counts.update(f"run {entry.record.state}" for _, entry in world.store.scan("run/"))
     print(dict(counts))
+    sys.exit(1 if counts["violations"] else 0)
 
 
 if __name__ == "__main__":
