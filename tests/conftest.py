@@ -17,7 +17,11 @@ from jobd.system.user_folders import cache_folder
 from tests.support.forking import commands
 from tests.unit.limits.lowering import lowered
 
-pytest_plugins = ["tests.support.quick_stage", "tests.support.costliest_files"]
+pytest_plugins = [
+    "tests.support.quick_stage",
+    "tests.support.costliest_files",
+    "tests.support.final_failures",
+]
 
 os.environ["DOCKER_HOST"] = "unix:///none"  # a test that wants an engine starts its own
 # These folders keep large installations in your cache from one run to the next.

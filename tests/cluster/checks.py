@@ -14,6 +14,7 @@ from tests.cluster.stores import NAMESPACE, ByHttp
 from tests.cluster.trace import Trace
 from tests.integration.node_process import TERMINAL, Refused, until
 from tests.sim.consensus.linearizable import Operation, check
+from tests.sim.violation import need
 
 _END_S = 60.0  # after healing no job is stuck longer
 
@@ -49,6 +50,7 @@ def last_reads(cluster: Cluster, history: Iterable[Operation]) -> list[Operation
 def check_history(history: list[Operation]) -> None:
     """Every key's history is linearizable; one that can't be decided counts as not."""
     verdict = check(history)
+    need(verdict.ok is not False, "linearizable", str(verdict))
     assert verdict.ok, str(verdict)
 
 
@@ -72,7 +74,7 @@ def _ended(node: ClusterNode, job_id: str, deadline: float) -> dict[str, Any]:
         try:
             job = node.job(job_id)
         except Refused as refused:
-            assert refused.status == 503, f"job {job_id} was accepted, and is lost: {refused}"
+            need(refused.status == 503, "durable", f"the accepted job {job_id} is lost: {refused}")
         else:
             if job["state"] in TERMINAL:
                 return job
@@ -96,9 +98,9 @@ def check_starts(ledger: Path) -> int:
         job_id, attempt, fence, _ = line.split()
         starts[job_id, attempt] += 1
         known = fences.setdefault(fence, (job_id, attempt))
-        assert known == (job_id, attempt), f"fence {fence} is of {known} and of {job_id} {attempt}"
+        need(known == (job_id, attempt), "fenced", f"{known} and {job_id} {attempt} have {fence}")
     twice = {start: times for start, times in starts.items() if times > 1}
-    assert not twice, f"started more than once: {twice}"
+    need(not twice, "once", f"started more than once: {twice}")
     return len(starts)
 
 
@@ -112,7 +114,7 @@ def check_nodes_agree(cluster: Cluster) -> None:
     until(settled, 30)
     first, *others = [_revisions(node, cluster.token) for node in cluster.nodes]
     for node, found in zip(cluster.nodes[1:], others, strict=True):
-        assert found == first, f"{node.name} differs: {set(found.items()) ^ set(first.items())}"
+        need(found == first, "agreed", f"{node.name} differs: {found.items() ^ first.items()}")
 
 
 def _revisions(node: ClusterNode, token: str) -> dict[str, int]:
