@@ -903,7 +903,13 @@ DATASET_BUNDLES: Final = 4
 FILES_DISK_PERCENT: Final = 50
 
 # -- containers
-# An image that JobD pulled is deleted if it is unused for this long.
+# A build of an image that takes this long fails.
+IMAGE_BUILD_S: Final = 4 * 3600
+# The output of a build in its job's log. Later lines are dropped, except for the last few.
+BUILD_LOG_BYTES: Final = 2 * 1024 * 1024
+# The Dockerfile of a build. With a larger file, the job fails.
+DOCKERFILE_BYTES: Final = 1024 * 1024
+# An image that JobD pulled or built is deleted if it is unused for this long.
 IMAGE_KEEP_S: Final = 14 * 24 * 3600
 # The time between two searches for unused images and leftover containers.
 CONTAINER_UPKEEP_S: Final = 3600

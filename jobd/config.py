@@ -196,6 +196,7 @@ class ContainerSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     new_privileges: tuple[str, ...] = ()
     engine: Annotated[str, _ENGINE] = ""
     devices: tuple[str, ...] = ()
+    allow_builds: bool | None = None  # None: unless the node restricts images or isolates all jobs
 
     def check(self) -> None:
         """Raise ConfigError if two engines are named, or if a device's path is invalid."""

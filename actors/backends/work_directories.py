@@ -57,6 +57,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.times import as_arriving
 from actors.core.files.work_port import (
     ARCHIVE,
+    BUILD_ENTRIES,
     ENTRIES,
     FILES,
     FOR_WORKER,
@@ -162,10 +163,14 @@ class WorkDirectories:
         entries: Sequence[FileEntry],
         secrets: Mapping[str, str] = {},
         user: str | None = None,
+        context: Sequence[FileEntry] | None = None,
     ) -> None:
-        """Write the list of the files that an attempt's container gets."""
+        """List the files that an attempt's container gets, and the `context` of its build."""
         entries = as_arriving(entries, file_clock_ns(), in_seconds=True)
         (self._begin(attempt) / ENTRIES).write_bytes(msgspec.msgpack.encode(entries))
+        if context is not None:
+            context = as_arriving(context, file_clock_ns(), in_seconds=True)
+            (self.path(attempt) / BUILD_ENTRIES).write_bytes(msgspec.msgpack.encode(context))
         if secrets:
             write_mounted_secrets(self.path(attempt), secrets, user)
         self._finish(attempt)

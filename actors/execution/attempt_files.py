@@ -65,7 +65,7 @@ def needs_directory(spec: JobSpec) -> bool:
     """Return whether the node prepares a job's working directory, instead of its job supervisor."""
     if linked_volumes(spec):
         return True
-    return bool(without_worker_files(spec).files) or spec.artifacts is not None or spec.is_resumable
+    return without_worker_files(spec).needs_files or spec.artifacts is not None or spec.is_resumable
 
 
 class AttemptFiles:

@@ -38,7 +38,7 @@ from actors.core.job.artifacts import (
     works_in_job_folder,
 )
 from actors.core.job.copies import copy_every_ms
-from actors.core.job.launch import with_own_volume
+from actors.core.job.launch import with_build_files, with_own_volume
 from actors.core.job.work import brief
 from actors.core.python.variables import RESULT_FILES
 from actors.core.spec.job_types import JOB_TYPES
@@ -96,8 +96,9 @@ class WorkStore(Protocol):
         entries: Sequence[FileEntry],
         secrets: Mapping[str, str],
         user: str | None,
+        context: Sequence[FileEntry] | None,
     ) -> None:
-        """Write the list of the files that an attempt's container gets, and make it ready."""
+        """List the files that an attempt's container and its build get, and make it ready."""
 
     def pack_directory(
         self, attempt: str, cwd: str | None, patterns: Patterns, store: Store, check: Check
@@ -189,8 +190,9 @@ class Workspaces:
             await self._send(attempt, spec, in_use, files)
             spec = _of_each_attempt(spec)
         parts = await self._fetch(attempt, spec, in_use, files)
+        context = await _fetch_context(spec, in_use, files)
         write = partial(
-            self._write, attempt, self.folders.job_folder_of(attempt), spec, parts, files
+            self._write, attempt, self.folders.job_folder_of(attempt), spec, parts, context, files
         )
         await files.threads.run_long("disk", write)
         if spec.checkpoint is not None:  # or a file that it rewrites at once could still look sent
@@ -286,6 +288,7 @@ class Workspaces:
         folder: str,
         spec: JobSpec,
         parts: list[Part],
+        context: list[FileEntry] | None,
         files: NodeFiles,
         worker: Worker,
     ) -> None:
@@ -304,13 +307,13 @@ class Workspaces:
             add = partial(self._add_shared_data, spec, laid_out, worker)
             self.store.fill(attempt, entries, spec.user, read, worker.check, add, by_path)
             return
-        for chunk in {chunk for entry in entries for chunk in entry.chunks}:
-            read(chunk)  # the job supervisor could only refuse a damaged chunk
-        self.store.describe(attempt, entries, secrets, spec.user)
+        _repair_chunks(entries, parts, files, worker)
+        self.store.describe(attempt, entries, secrets, spec.user, context)
 
     def given_to(self, launch: Launch, attempt: str, spec: JobSpec) -> Launch:
         """Return a launch that starts among the attempt's files."""
         directory = self.store.path(attempt)
+        launch = with_build_files(launch, str(directory), str(self._chunks))
         if spec.is_resumable:
             launch = self._in_job_folder(launch, attempt, spec)
         for source in spec.datasets:
@@ -465,6 +468,32 @@ class Workspaces:
         self._in_use.pop(attempt, ExitStack()).close()
         stays = is_uncollected and await self.may_have_run(attempt, files)
         await self.folders.kept.settle(attempt, stays)
+
+
+async def _fetch_context(
+    spec: JobSpec, in_use: ExitStack, files: NodeFiles
+) -> list[FileEntry] | None:
+    """Fetch and list the files from which a job's image is built, if it has a build."""
+    if (build := spec.build) is None:
+        return None
+    in_use.enter_context(files.using(build.set))
+    await files.fetch(build.set)
+    part = FileSource(set=build.set), await files.sent_entries(build.set)
+
+    def complete(worker: Worker) -> list[FileEntry]:
+        entries = lay_out([part])
+        _repair_chunks(entries, [part], files, worker)
+        return entries
+
+    return await files.threads.run_long("disk", complete)
+
+
+def _repair_chunks(
+    entries: list[FileEntry], parts: list[Part], files: NodeFiles, worker: Worker
+) -> None:
+    """Replace damaged chunks now, because the job supervisor could only refuse them."""
+    for chunk in {chunk for entry in entries for chunk in entry.chunks}:
+        _read_chunk(parts, files, worker, chunk)
 
 
 def _read_chunk(parts: list[Part], files: NodeFiles, worker: Worker, chunk: str) -> bytes:

@@ -6,6 +6,7 @@ from typing import Annotated, Any, Final, Literal
 
 import msgspec
 
+from actors.model.build import BuildKeys
 from actors.model.key_facts import Requires
 from actors.model.spec import JobSpec
 
@@ -29,7 +30,7 @@ class CommandKeys(msgspec.Struct, frozen=True):
 class ContainerKeys(msgspec.Struct, frozen=True):
     """The keys of a container job."""
 
-    image: str
+    image: str = ""  # empty with `build`
     command: tuple[str, ...] | None = None
     entrypoint: tuple[str, ...] | None = None
     volumes: Annotated[tuple[dict[str, Any], ...], Requires(5, when=_has_selinux)] = ()
@@ -44,6 +45,7 @@ class ContainerKeys(msgspec.Struct, frozen=True):
     ulimits: Annotated[dict[str, dict[str, int]], Requires(5)] = {}
     kill_signal: str = ""  # only TERM, which the `JobSpec` can't tell from its default
     devices: Annotated[tuple[str, ...], Requires(7)] = ()
+    build: Annotated[BuildKeys | None, Requires(10)] = None
 
 
 class PythonKeys(msgspec.Struct, frozen=True):

@@ -87,7 +87,10 @@ def _values(spec: Spec) -> Any:
     if isinstance(spec, Mapping):
         return with_whole_steps(dict(spec))
     text = _document(spec)
-    if any(word in text for word in (b"file", b"wasm", b"project")) or len(text) > SPEC_BYTES // 2:
+    if (
+        any(word in text for word in (b"file", b"wasm", b"project", b"build"))
+        or len(text) > SPEC_BYTES // 2
+    ):
         with suppress(InvalidSpec, TooLarge):  # the node reports the problem with its line
             return read_spec_values(text)
     return None

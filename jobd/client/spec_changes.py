@@ -13,10 +13,24 @@ from actors.core.supervisor.volume import volumes_of
 from jobd.client.sent_again import with_sent
 
 # The key for which a mapping's short form stands: `cache: 7d` is `cache: {ttl: 7d}`.
-_SHORT_FOR: Final = {"artifacts": "paths", "cache": "ttl", "event": "type", "gpu": "count"}
+_SHORT_FOR: Final = {
+    "artifacts": "paths",
+    "build": "context",
+    "cache": "ttl",
+    "event": "type",
+    "gpu": "count",
+}
 _WHOLE: Final = ("args", "command", "cron", "entrypoint", "input", "type")
 _USERS_OWN: Final = ("environment", "input", "input_schema", "labels", "modules", "output_schema")
-_RIVALS: Final = {"shell": ("cmd", "args"), "cmd": ("shell",), "node": ("pool",), "pool": ("node",)}
+_RIVALS: Final = {
+    "shell": ("cmd", "args"),
+    "cmd": ("shell",),
+    "node": ("pool",),
+    "pool": ("node",),
+    "image": ("build",),
+    "build": ("image",),
+    "context": ("set",),  # the folder of a build is sent again
+}
 
 
 class Setting(NamedTuple):

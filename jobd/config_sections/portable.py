@@ -12,6 +12,7 @@ INHERITED: Final = "inherited.yaml"  # in the data directory of a restored node
 
 # These express the owner's decisions, and work on any machine.
 PORTABLE: Final = (
+    "execution.container.allow_builds",
     "execution.container.allowed_images",
     "execution.container.engine_socket",
     "execution.container.host_network",

@@ -109,8 +109,8 @@ class IgnoreRules:
         name = path.rpartition("/")[2]
         if _NEVER_NEEDED.fullmatch(name) or (is_folder and self._top / path in data_folders):
             return IGNORED
-        if _CREDENTIALS.fullmatch(name) or (is_folder and self._has(path, "admin.token")):
-            return CREDENTIALS  # a folder with admin.token is the data directory of a node
+        if holds_credentials(self._top, path, is_folder):
+            return CREDENTIALS
         if is_folder or not _LIKELY_CREDENTIALS.fullmatch(name):
             return ""
         as_git = rules._replace(is_ignored=rules.is_ignored or rules.is_overridden)
@@ -174,6 +174,13 @@ class IgnoreRules:
         ]
         of_jobd = read_ignore_file(place / JOBDIGNORE, start)
         return rules._replace(of_jobd=of_jobd + rules.of_jobd, of_git=of_git + rules.of_git)
+
+
+def holds_credentials(top: Path, path: str, is_folder: bool) -> bool:
+    """Return whether a path below `top` usually holds credentials."""
+    if _CREDENTIALS.fullmatch(path.rpartition("/")[2]):
+        return True
+    return is_folder and os.path.lexists(top / path / "admin.token")  # a node's data directory
 
 
 def private_part(path: str) -> str:

@@ -17,6 +17,7 @@ def has_local_paths(spec: Any) -> bool:
 
     def look(job: dict[str, Any]) -> dict[str, Any]:
         found.append(unlisted_module(job) or large_modules(job) or has_project(job))
+        found.append(local_build(job))
         return map_files(job, lambda _written, _target: found.append(True))
 
     map_jobs(spec, look)
@@ -49,6 +50,20 @@ def has_project(job: dict[str, Any]) -> bool:
     """Return whether a command or a Python job names a local project."""
     is_path = isinstance(job.get("project"), str | os.PathLike)
     return is_path and job.get("type") in ("command", "python")
+
+
+def local_build(job: dict[str, Any]) -> dict[str, Any]:
+    """Return the keys of a job's `build` if it names a local folder, or else an empty mapping."""
+    build = job.get("build")
+    if build is None or job.get("type") != "container":
+        return {}
+    given = build if isinstance(build, dict) else {"context": build}
+    keys: dict[str, Any] = {"context": "."}
+    for key, value in given.items():
+        if value is not None:
+            keys[key] = os.fspath(value) if isinstance(value, os.PathLike) else value
+    are_paths = all(isinstance(keys.get(key, ""), str) for key in ("context", "dockerfile"))
+    return keys if are_paths and "set" not in keys else {}
 
 
 def unlisted_module(job: dict[str, Any]) -> str:

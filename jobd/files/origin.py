@@ -11,7 +11,7 @@ from subprocess import SubprocessError
 from typing import Any, Final
 
 from actors.model.origin import Origin
-from jobd.files.local_paths import map_files, map_jobs
+from jobd.files.local_paths import local_build, map_files, map_jobs
 from jobd.files.repository import is_repository, run_git
 
 _TIMEOUT_S: Final = 5  # work is sent without its commit rather than late
@@ -46,7 +46,7 @@ def sending_folder(spec: Any, start: Path) -> Path:
         found.extend([source] if PurePath(target or source) == PurePath() else [])
 
     def look(job: dict[str, Any]) -> dict[str, Any]:
-        found.append(job.get("project"))
+        found.extend((job.get("project"), local_build(job).get("context")))
         return map_files(job, note)
 
     map_jobs(spec, look)

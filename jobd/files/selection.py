@@ -46,11 +46,7 @@ def select_folder(folder: Path, *, is_addition: bool = False) -> Selection:
 
     A folder `is_addition` if one around it is sent too, so it was named for its ignored files.
     """
-    if Path(os.path.realpath(os.path.expanduser("~"))).is_relative_to(folder):  # noqa: PTH111
-        raise InvalidInput(
-            f"{folder} is your home directory or contains it, so it was not sent",
-            remedy="Change to your project's folder, or name the files that the job needs.",
-        )
+    check_not_home(folder)
     found, left_out, _ = selection = _select_named(folder, is_addition)
     if environments := sorted(left_out.get(ENVIRONMENT, ())):
         raise InvalidInput(
@@ -59,15 +55,29 @@ def select_folder(folder: Path, *, is_addition: bool = False) -> Selection:
             remedy=f"Add the line `{environments[0]}` to .gitignore or {JOBDIGNORE}. To send the "
             f"folder anyway, add `!{environments[0]}` to {JOBDIGNORE}.",
         )
+    check_sendable(folder, found, JOBDIGNORE)
+    return selection
+
+
+def check_not_home(folder: Path) -> None:
+    """Raise InvalidInput for a folder that contains the user's home directory."""
+    if Path(os.path.realpath(os.path.expanduser("~"))).is_relative_to(folder):  # noqa: PTH111
+        raise InvalidInput(
+            f"{folder} is your home directory or contains it, so it was not sent",
+            remedy="Change to your project's folder, or name the files that the job needs.",
+        )
+
+
+def check_sendable(folder: Path, found: list[Found], ignore_file: str) -> None:
+    """Raise TooLarge unless a folder's files fit into a set."""
     try:
         check_size(len(found), sum(each.stat.st_size for each in found))
     except TooLarge as error:
         raise TooLarge(
             f"{folder} is too large to send: {error.message}",
-            remedy=f"Leave something out with {JOBDIGNORE}. The largest parts are "
+            remedy=f"Leave something out with {ignore_file}. The largest parts are "
             f"{_largest(found)}.",
         ) from None
-    return selection
 
 
 def select_modules(package: Path) -> Selection:

@@ -10,7 +10,7 @@ import os
 import posixpath
 from collections.abc import Callable
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from pathlib import Path, PurePath
 from stat import S_ISLNK, S_ISREG
 from typing import Any, Final, NamedTuple
@@ -23,10 +23,22 @@ from actors.errors import InvalidInput
 from actors.folders.first_line import SHELL_SUFFIXES, has_windows_line_ending
 from actors.folders.packing import Found, Packed, link_of, pack, walk
 from actors.folders.script_modules import read_modules
+from actors.model.build import DOCKERFILE
+from jobd.files.build_context import BuildChoices, select_context
 from jobd.files.digest_cache import DigestFile
+from jobd.files.dockerignore import DOCKERIGNORE
 from jobd.files.ignore import JOBDIGNORE
 from jobd.files.large_script import with_modules_sent
-from jobd.files.local_paths import has_project, map_files, map_jobs, map_sources, unlisted_module
+from jobd.files.local_paths import (
+    artifact_paths,
+    has_project,
+    jobs_in,
+    local_build,
+    map_files,
+    map_jobs,
+    map_sources,
+    unlisted_module,
+)
 from jobd.files.outputs import EarlierJobs, Outputs, folders_for, outputs_in, with_outputs
 from jobd.files.project import with_project
 from jobd.files.project_links import with_linked_files
@@ -47,6 +59,7 @@ class Source(NamedTuple):
     path: Path
     name: str
     is_temporary: bool = False  # JobD wrote it, so nothing is left out or remembered
+    build: BuildChoices | None = None  # it is the context of a build
     has_modules: bool = False  # a JavaScript job gets it
     is_own_package: bool = False  # it goes with a function unasked, so its data stays behind
     is_addition: bool = False  # the job also gets a folder around it
@@ -83,6 +96,7 @@ def with_sets(
     has_shared_files = isinstance(spec, dict) and bool(spec.get("files"))
     spec = map_jobs(spec, lambda job: _with_module(job, start, has_shared_files))
     map_sources(spec, lambda written, target: _locate(written, target, start))
+    spec = _with_contexts(spec, start, send)
     digests: dict[Source, str] = {}
 
     def replace(job: dict[str, Any], written: str, target: str | None) -> dict[str, str]:
@@ -171,6 +185,22 @@ def _is_addition(job: dict[str, Any], path: Path, place: str, start: Path) -> bo
     return False
 
 
+def _with_contexts(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
+    """Return a spec in which each build has the set of its folder."""
+    # Steps with the same folder must leave out the same downloads, or they couldn't share an image.
+    artifacts = tuple(path for job in jobs_in(spec) for path in artifact_paths(job))
+    send_once = cache(send)
+
+    def with_context(job: dict[str, Any]) -> dict[str, Any]:
+        if not (build := local_build(job)):
+            return job
+        source, _ = _locate(build["context"], None, start)
+        choices = BuildChoices(build.get("dockerfile", DOCKERFILE), artifacts)
+        return job | {"build": build | {"set": send_once(source._replace(name="", build=choices))}}
+
+    return map_jobs(spec, with_context)
+
+
 def _with_module(job: dict[str, Any], start: Path, has_shared_files: bool) -> dict[str, Any]:
     """Return a job with its module first in its `files`, so that the others can replace it.
 
@@ -239,6 +269,8 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
         selection = Selection([], {}, [])
     elif source.name or source.is_temporary:
         selection = Selection(list(walk(source.path, source.name)), {}, [])
+    elif source.build is not None:
+        selection = select_context(source.path, source.build)
     elif source.is_own_package:
         selection = select_modules(source.path)
     else:
@@ -249,7 +281,8 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     if source.has_modules:
         files = ((each.path, Path(each.source)) for each in selection.found)
         list(read_modules((name, file) for name, file in files if file.is_file()))
-    _check_links(selection.found)
+    ignore_file = JOBDIGNORE if source.build is None else DOCKERIGNORE
+    _check_links(selection.found, ignore_file)
     cache = DigestFile(source.path)
     total = sum(each.stat.st_size for each in selection.found)
     packed = pack(selection.found, cache=cache, progress=counting(progress, "reading", total))
@@ -272,7 +305,7 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     if databases := [each.path for each in selection.found if not source.name and _is_sqlite(each)]:
         selection.warnings.append(
             f"jobs get a copy of the database {some_of(databases)}, so their writes won't reach "
-            "yours; use a database server, or leave the file out with .jobdignore"
+            f"yours; use a database server, or leave the file out with {ignore_file}"
         )
     prepared = Prepared(source, packed, selection.left_out, selection.warnings)
     if source.is_temporary or source.is_own_package:
@@ -281,14 +314,14 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     return prepared._replace(times=encode_times([times[each.path] for each in packed.entries]))
 
 
-def _check_links(found: list[Found]) -> None:
+def _check_links(found: list[Found], ignore_file: str) -> None:
     for link in (each for each in found if S_ISLNK(each.stat.st_mode)):
         try:
             link_of(link)
         except InvalidInput as error:
             raise InvalidInput(
                 error.message,
-                remedy=f"Add the line `/{link.path}` to {JOBDIGNORE}. If the job needs the link's "
+                remedy=f"Add the line `/{link.path}` to {ignore_file}. If the job needs the link's "
                 f"target, also name the link, as in `--send {link.path}`.",
             ) from None
 

@@ -57,7 +57,7 @@ class Images:
         self._running = running
 
     async def items(self) -> list[DiskItem]:
-        """List the images. Those that JobD pulled are spare, unless somebody has tagged them."""
+        """List the images. Those that JobD pulled or built are spare, unless others tagged them."""
         return list(await self._listed())
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
@@ -69,7 +69,7 @@ class Images:
 
     async def _listed(self) -> dict[DiskItem, Stored]:
         specs = self._running().items()
-        jobs = {short_name(s.backend["image"]): job for job, s in specs if s.type == "container"}
+        jobs = {short_name(s.image): job for job, s in specs if s.type == "container"}
         return await asyncio.to_thread(
             lambda: {self._item(image, jobs): image for image in self._store.images()}
         )

@@ -24,9 +24,15 @@ def entries_of(job: Mapping[str, Any], key: str) -> Iterator[tuple[int, str]]:
             yield i, entry[key]
 
 
+def _context_set(job: Mapping[str, Any]) -> str:
+    build = job.get("build")
+    return str(build.get("set") or "") if isinstance(build, dict) else ""
+
+
 def sets_of(spec: PipelineSpec) -> list[str]:
     """Return the file sets that a definition refers to. A run fills in other sets itself."""
-    named = (value for step in spec.steps for _, value in entries_of(step.job, "set"))
+    named = [value for step in spec.steps for _, value in entries_of(step.job, "set")]
+    named += [_context_set(step.job) for step in spec.steps]
     return list(dict.fromkeys(filter(is_digest, named)))
 
 
@@ -36,10 +42,14 @@ def refer_to_sets(view: View, owner: str, spec: PipelineSpec) -> Change:
     Raises InvalidSpec for a path of the client's machine, and NotFound for an unknown set.
     """
     for step in spec.steps:
+        place = ("finally" if step.is_final else "jobs", step.name)
+        if step.job.get("build") is not None and not _context_set(step.job):
+            problem = unsent("the folder of the build")
+            raise InvalidSpec([Problem(format_path((*place, "build")), 0, 0, problem)])
         files = step.job.get("files")
         for entry in files if isinstance(files, list) else ():
             path = entry if isinstance(entry, str) else not entry.get("set") and entry.get("source")
             if path and not any(refs_in(path)):
-                where = format_path(("finally" if step.is_final else "jobs", step.name, "files"))
+                where = format_path((*place, "files"))
                 raise InvalidSpec([Problem(where, 0, 0, unsent(path))])
     return gain(view, owner, sets_of(spec), sent=True)

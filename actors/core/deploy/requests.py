@@ -177,7 +177,7 @@ def _new_version(
         )
     _check_schema(view, contents)
     digest, held = hold(view, keys.app(name), "the app", msgspec.json.encode(contents.code))
-    sets = tuple(sorted({each.set for spec in contents.specs for each in spec.files if each.set}))
+    sets = tuple(sorted({digest for spec in contents.specs for digest in spec.file_sets}))
     latest = view.get(keys.deploy(name))
     same = (e.version for e in (app, latest and latest.record.version) if e and e.digest == digest)
     number = next(same, last_number(view, name) + 1)

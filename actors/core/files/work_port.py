@@ -13,6 +13,7 @@ FILES: Final = "files"
 FOR_WORKER: Final = "worker"
 SECRETS: Final = "secrets"  # the list of its secret files, and those that a container mounts
 ENTRIES: Final = "entries"
+BUILD_ENTRIES: Final = "build-entries"  # the list of the files from which its image is built
 ARCHIVE: Final = "artifacts.tar"
 LEFT_FOLDER: Final = "folder.tar"  # the working directory, from a pool's spool
 MOUNTED: Final = "mounted"  # the kept files of a container of containerd

@@ -40,12 +40,13 @@ def keep_files(view: View, owner: str, spec: JobSpec) -> tuple[JobSpec, Change]:
 
     Raises InvalidSpec, and NotFound for an unknown set.
     """
-    if not spec.files:
+    if not spec.needs_files:
         return spec, Change()
+    _check_context(spec)
     spec = replace(spec, files=_resolved(view, spec.files))
     if spec.datasets and keys.kind(owner) == "spec":
         spec = replace(spec, files=tuple(_with_contents(view, each) for each in spec.files))
-    return spec, gain(view, owner, _sets(spec))
+    return spec, gain(view, owner, spec.file_sets)
 
 
 def _with_contents(view: View, source: FileSource) -> FileSource:
@@ -60,12 +61,15 @@ def check_sent(view: View, spec: JobSpec) -> tuple[Check, ...]:
 
     Raises InvalidSpec, NotFound.
     """
-    if not spec.files:
+    if not spec.needs_files:
         return ()
+    _check_context(spec)
     for source in spec.datasets:
         check_held(view, source.dataset, _with_contents(view, source).set)
     found = _resolved(view, spec.files)
     sent = [each.set for each in found if each.set and not (each.job or each.dataset)]
+    if (build := spec.build) is not None:
+        sent.append(build.set)
     named = dict.fromkeys(as_seen(view, source.dataset) for source in spec.datasets)
     return (*named, *gain(view, "", sent, sent=True).checks)
 
@@ -73,7 +77,9 @@ def check_sent(view: View, spec: JobSpec) -> tuple[Check, ...]:
 def drop_files(view: View, owner: keys.Key[JobSpec]) -> tuple[Op, ...]:
     """Return the operations that drop the references of the spec at a key, if there is one."""
     entry = view.get(owner)
-    return drop(owner, _sets(entry.record)) if entry is not None and entry.record.files else ()
+    if entry is None or not entry.record.needs_files:
+        return ()
+    return drop(owner, entry.record.file_sets)
 
 
 def put_template(view: View, name: str, spec: JobSpec) -> Change:
@@ -96,12 +102,13 @@ def remove_template(view: View, name: str) -> tuple[Op, ...]:
     return (*drop_files(view, key), (key, None))
 
 
-def _sets(spec: JobSpec) -> list[str]:
-    return [source.set for source in spec.files if source.set]
+def _check_context(spec: JobSpec) -> None:
+    if (build := spec.build) is not None and not build.set:
+        raise InvalidSpec([Problem("$.build", 0, 0, unsent(build.context))])
 
 
 def unsent(path: str) -> str:
-    """Return why a node refuses a path in `files`."""
+    """Return why a node refuses a path in `files` or `build`."""
     return (
         f"{path} is a path on your machine, which a node can't read; submit the spec with jobctl "
         "or the client library, or upload the files to POST /filesets and write {set: DIGEST}"
@@ -182,7 +189,7 @@ class Holders(NamedTuple):
 def holders_for(view: View, spec: JobSpec) -> Holders:
     """Return which nodes hold the files of a job."""
     held_bytes: dict[str, int] = {}
-    for digest in _sets(spec):
+    for digest in spec.file_sets:
         entry = view.get(keys.file_set(digest))
         if entry is None:
             continue
@@ -199,7 +206,7 @@ def holders_for(view: View, spec: JobSpec) -> Holders:
 
 def lacking_bytes(view: View, spec: JobSpec, node: str) -> int:
     """Return the size of those of a job's sets that a node doesn't hold."""
-    entries = (view.get(keys.file_set(digest)) for digest in set(_sets(spec)))
+    entries = (view.get(keys.file_set(digest)) for digest in set(spec.file_sets))
     return sum(
         each.record.size_bytes for each in entries if each and node not in each.record.holders
     )

@@ -175,6 +175,15 @@ def with_own_volume(launched: Launch, volume: Volume) -> Launch:
     return replace(launched, container=container)
 
 
+def with_build_files(launched: Launch, directory: str, chunks: str) -> Launch:
+    """Tell a launch's build, if it has any, where the node keeps its files."""
+    container = launched.container
+    if container is None or container.build is None:
+        return launched
+    build = replace(container.build, directory=directory, chunks=chunks)
+    return replace(launched, container=replace(container, build=build))
+
+
 def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: bool) -> Launch:
     """Return a launch for a pool, in which it may wait for the rest of its `schedule_timeout`."""
     work = load(view, *keys.attempt_parts(attempt)[:2])

@@ -37,6 +37,8 @@ _FREE_KEYS: Final = ("environment", "labels", "input", "modules")
 _REPLACES: Final = {
     "cmd": ("shell",),
     "shell": ("cmd", "args"),
+    "image": ("build",),
+    "build": ("image",),
     "retry": ("on_failure",),
     "on_failure": ("retry",),
     "input_from": ("input",),

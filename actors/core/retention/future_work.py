@@ -75,7 +75,10 @@ def _template_name(view: View, name: str) -> str:
 def _unfinished_job(view: View, job_id: str, digest: str) -> FutureWork | None:
     job = view.get(keys.job(job_id))
     spec = view.get(keys.spec(job_id)) if job and job.record.state not in TERMINAL else None
-    if spec is None or all(each.dataset for each in spec.record.files if each.set == digest):
+    if spec is None:
+        return None
+    is_context = spec.record.build is not None and spec.record.build.set == digest
+    if not is_context and all(each.dataset for each in spec.record.files if each.set == digest):
         return None
     return FutureWork(f"job {job_id} ({spec.record.name})", "cancel it, and submit it again")
 

@@ -63,5 +63,5 @@ class Vacancies:
 
 def _can_trade(spec: JobSpec) -> bool:
     """Return whether a job will start wherever it is placed, and gains nothing from that node."""
-    prefers_a_node = spec.files or spec.checkpoint or spec.placement.spread
+    prefers_a_node = spec.needs_files or spec.checkpoint or spec.placement.spread
     return not (prefers_a_node or spec.gpu or spec.concurrency)

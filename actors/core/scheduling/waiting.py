@@ -298,7 +298,7 @@ class WaitingWork:
             if first_full(self._view, spec) is not None:
                 full.append(entry)
                 continue
-            where = holders_for(self._view, spec) if spec.files else _ANYWHERE
+            where = holders_for(self._view, spec) if spec.needs_files else _ANYWHERE
             if where.away:
                 full.append(entry)
                 continue

@@ -108,6 +108,8 @@ def _outside_key(values: Values) -> Iterator[str]:
     image = own.get("image")
     if image and not _PINNED_IMAGE.search(image):
         yield f"the image {image}, which has no @sha256 digest,"
+    if "build" in own:
+        yield "the base image of a build"
     if own.get("volumes"):
         yield "the content of a volume"
     if values.get("cwd") and values.get("type") != "container":

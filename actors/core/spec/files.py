@@ -15,6 +15,7 @@ from actors.core.security.url_policy import parse_url
 from actors.core.spec.job_types import JobType
 from actors.core.spec.kinds import (
     BOOLEAN,
+    DIGEST,
     LINE,
     Field,
     Kind,
@@ -34,13 +35,12 @@ from actors.model.job_files import KEEP_MS, Artifacts, FileSource, Upload
 
 _PATH_CHARS: Final = 256
 _NO_PARENT: Final = r"(?!(.*/)?\.\.(/|$))"
-_DIGEST: Final = text(r"[0-9a-f]{64}", "a SHA-256 digest of 64 lower-case hexadecimal digits")
 _RELATIVE: Final = text(
     rf"{_NO_PARENT}[^/].*", "a path inside the working directory, without `..`", most=_PATH_CHARS
 )
 _SOURCE: Final = {
     "source": Field("source", LINE, "a file or folder on your machine, which the client sends"),
-    "set": Field("set", _DIGEST, "the digest of a file set that was uploaded"),
+    "set": Field("set", DIGEST, "the digest of a file set that was uploaded"),
     "step": Field("step", LINE, "in a pipeline, a step whose artifacts to use; implies `needs`"),
     "job": Field("job", text(ID_RE.pattern, "a job's id"), "a job whose artifacts to use"),
     "task": Field("task", integer(0, TASKS - 1), "the task of that job or step", "every task"),
@@ -50,7 +50,7 @@ _SOURCE: Final = {
     "url": Field(
         "url", LINE, "an HTTP or HTTPS URL of a file, or an s3:// URL of a file or folder"
     ),
-    "sha256": Field("sha256", _DIGEST, "the digest that the downloaded file must have"),
+    "sha256": Field("sha256", DIGEST, "the digest that the downloaded file must have"),
     "dataset": Field(
         "dataset",
         text(NAME_RE.pattern, "the name of a dataset"),

@@ -5,8 +5,6 @@ Only keys that this release implements are listed. Any other key is unknown.
 
 from __future__ import annotations
 
-import json
-from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from actors.core.spec.cache import CACHE
@@ -19,6 +17,7 @@ from actors.core.spec.kinds import (
     LINE,
     LINES,
     NAME,
+    PLAINS,
     SIZE,
     Field,
     Kind,
@@ -35,7 +34,7 @@ from actors.core.spec.kinds import (
     text,
 )
 from actors.core.spec.poll import POLL
-from actors.core.spec.problems import Path, Problems, shown
+from actors.core.spec.problems import Path, Problems
 from actors.core.spec.trigger import TRIGGER
 from actors.limits import DURATION_MS, TASKS
 from actors.model.spec import NodeLost, Placement, Retry
@@ -44,11 +43,11 @@ ALSO: Final = {"javascript": "js"}  # other words for types
 # Keys whose plain YAML scalars stay text: nobody means a number by `VERSION: 1.10`.
 AS_WRITTEN: Final = frozenset(
     {"args", "cmd", "command", "cwd", "entrypoint", "environment", "image", "labels"}
-    | {"description", "module", "name", "ports", "python", "shell", "user", "umask"}
+    | {"build", "description", "module", "name", "ports", "python", "shell", "user", "umask"}
 )
 # The keys that say what a job runs. A new command replaces all of them.
 PROGRAM_KEYS: Final = frozenset(
-    {"args", "cmd", "code", "command", "function", "image", "module", "shell"}
+    {"args", "build", "cmd", "code", "command", "function", "image", "module", "shell"}
 )
 UNREAD_ENV_FILE: Final = (
     "a node can't read files on your machine; submit the spec with jobctl or the client library, "
@@ -61,24 +60,9 @@ _ENV_NAME: Final = text(r"[A-Za-z_][A-Za-z0-9_]*", "the name of an environment v
 _VERSION: Final = text(r"[0-9]{1,5}(\.[0-9]{1,5}){0,3}", 'a version as text, such as "8.9"')
 
 
-def _read_plain(value: Any, path: Path, problems: Problems) -> str | None:
-    try:
-        return json.dumps(value, allow_nan=False)
-    except ValueError:
-        problems.add(path, f"expected text, got {shown(value)}")
-        return None
-
-
-_PLAIN: Final = Kind({"type": ["number", "boolean"]}, _read_plain)
-_PLAINS: Final[Mapping[type, Kind]] = {
-    str: LINES,
-    int: _PLAIN,
-    float: _PLAIN,
-    bool: _PLAIN,
-}
 _SCHEMA: Final = map_of(LINES, JSON)._replace(schema={"title": "JSON Schema", "type": "object"})
 _SECRET: Final = {"secret": Field("name", NAME, "the name of a secret")}
-_LABELS: Final = map_of(_LABEL, either("text", _PLAINS))
+_LABELS: Final = map_of(_LABEL, either("text", PLAINS))
 
 
 _RETRY: Final = {
@@ -221,7 +205,7 @@ COMMON: Final[dict[str, Field]] = {
             _ENV_NAME,
             either(
                 "text or {secret: NAME}",
-                {**_PLAINS, dict: _secret_name()},
+                {**PLAINS, dict: _secret_name()},
             ),
         ),
         "environment variables: text, a number or boolean (converted to text), or a secret by name",

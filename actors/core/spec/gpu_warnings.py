@@ -19,7 +19,7 @@ def gpu_variable_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
     environment, resources = obj.get("environment"), obj.get("resources")
     if not isinstance(environment, dict):
         return
-    is_container = obj.get("image") is not None
+    is_container = obj.get("type") == "container"
     if isinstance(resources, dict) and resources.get("gpu") is not None:
         for name in (_NVIDIA,) if is_container else _CUDA:
             if name in environment:

@@ -9,6 +9,7 @@ Rules of this file:
 
 from __future__ import annotations
 
+import json
 import math
 import re
 from collections.abc import Callable, Mapping
@@ -138,6 +139,7 @@ def _read_boolean(value: Any, path: Path, problems: Problems) -> bool | None:
 
 LINE: Final = text(r".+", "text that isn't empty")
 LINES: Final = text(lines=True)
+DIGEST: Final = text(r"[0-9a-f]{64}", "a SHA-256 digest of 64 lower-case hexadecimal digits")
 NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 BOOLEAN: Final = Kind({"type": "boolean"}, _read_boolean)
 
@@ -405,3 +407,21 @@ def _read_json(value: Any, path: Path, problems: Problems) -> Any:
 
 
 JSON: Final = Kind({}, _read_json)
+
+
+def _read_plain(value: Any, path: Path, problems: Problems) -> str | None:
+    try:
+        return json.dumps(value, allow_nan=False)
+    except ValueError:
+        problems.add(path, f"expected text, got {shown(value)}")
+        return None
+
+
+_PLAIN: Final = Kind({"type": ["number", "boolean"]}, _read_plain)
+# The kinds of a value that becomes text, by its type.
+PLAINS: Final[Mapping[type, Kind]] = {
+    str: LINES,
+    int: _PLAIN,
+    float: _PLAIN,
+    bool: _PLAIN,
+}

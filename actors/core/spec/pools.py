@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.problems import Path, Problems
+from actors.core.supervisor.container_rules import PUSH_INSTEAD
 from actors.core.supervisor.pools.kubernetes import unkept_start
 from actors.core.supervisor.pools.settings import KINDS
 
@@ -47,6 +48,7 @@ _REFUSED: Final = {
         "volumes": "a volume stays on one node, so use a dataset",
     },
     "kubernetes": {
+        "build": PUSH_INSTEAD,
         "devices": "a Pod gets devices from the plugins of its cluster",
         "limits": "a Pod can't set them",
         "network": "a Pod uses the network of its cluster",

@@ -11,8 +11,13 @@ from collections.abc import Iterable
 from fnmatch import fnmatchcase
 from typing import Final, Literal, NamedTuple
 
+from actors.model.build import is_built
+
 Injection = Literal["auto", "cdi", "device_request", "runtime"]
 
+PUSH_INSTEAD: Final = (
+    "push the image with `docker build --push -t REGISTRY/NAME .`, and name it in `image`"
+)
 _NAME: Final = re.compile(r"(.*/)?[^/:@]*")  # a colon before a slash is that of a port
 
 
@@ -28,9 +33,12 @@ class ContainerRules(NamedTuple):
     data: str = ""  # the node's data directory, which no volume may show
     data_entries: tuple[str, ...] = ()  # patterns of JobD's entries there
     devices: tuple[str, ...] = ()  # the devices, and folders of devices, that jobs may ask for
+    allows_builds: bool = True
 
     def allows(self, image: str) -> bool:
         """Return whether the node runs an image."""
+        if is_built(image):
+            return self.allows_builds
         return not self.allowed_images or _is_one_of(image, self.allowed_images)
 
     def gives_engine(self, image: str) -> bool:
@@ -47,6 +55,8 @@ class ContainerRules(NamedTuple):
 
 
 def _is_one_of(image: str, rules: Iterable[str]) -> bool:
+    if is_built(image):  # a rule vouches for an image's contents, which a build chooses freely
+        return False
     name, version = _parts(image)
     return any(
         fnmatchcase(name, rule) and fnmatchcase(version or ":latest", wanted or "*")

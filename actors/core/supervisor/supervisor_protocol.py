@@ -72,6 +72,7 @@ CAPABILITIES: Final = (
     "isolation",
     "gpu_workers",
     "packages",
+    "build",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer

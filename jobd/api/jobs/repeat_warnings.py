@@ -53,7 +53,8 @@ def retry_warnings(
         )
         yield Place("$", 0, 0, text)
     elif _has_sent_files(old.spec):
-        remedy = "use `jobctl run --resume JOB --send PATH`" if resume else "submit the job anew"
+        flag = "--send" if old.spec.build is None else "--build"
+        remedy = f"use `jobctl run --resume JOB {flag} PATH`" if resume else "submit the job anew"
         text = f"the new job runs the old files, without your later edits; to send them, {remedy}"
         yield Place("$.files", 0, 0, text)
 
@@ -95,7 +96,7 @@ def _latest_warnings(view: View, old: Work, new_id: str) -> Iterator[Place]:
 
 def _has_sent_files(spec: JobSpec) -> bool:
     has_script = "code" in spec.backend and "module" in spec.backend
-    return has_script or any(each.source for each in spec.files)
+    return has_script or spec.build is not None or any(each.source for each in spec.files)
 
 
 def _keys_of(spec: JobSpec) -> set[str]:

@@ -19,6 +19,7 @@ _UNITS: Final = {
     "bytes": {"GiB": 2**30, "MiB": 2**20, "KiB": 2**10, "B": 1},
 }
 _VERBATIM: Final = (
+    "build",
     "environment",
     "filter",
     "input",

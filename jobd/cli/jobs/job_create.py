@@ -77,7 +77,9 @@ _SECTIONS: Final = {
     "Common options": (
         "--name --detach --project --send --get --gpu --resumable --env --image --timeout"
     ),
-    "What to run": "--file --type --module --extra --group --input --env-file --secret --set",
+    "What to run": (
+        "--file --build --type --module --extra --group --input --env-file --secret --set"
+    ),
     "Files": "--dataset --from-job --cwd --volume",
     "Resources and placement": (
         "--cpu --memory --gpu-memory --node --pool --priority --preempt --concurrency"
@@ -227,7 +229,8 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
         request = request._replace(follow=True)
     options["node"] = without_short_id(session, options["node"])
     argv = ctx.meta[ARGV]
-    if options["image"] is None and options["type_"] == "container" and words:
+    has_image = options["image"] is not None or options["build"] is not None
+    if not has_image and options["type_"] == "container" and words:
         options["image"], *words = words
     if words and argv is not None:  # the command had begun, so these dashes are its own
         words, argv = (*words, "--", *argv), None
@@ -268,6 +271,8 @@ def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:
             remedy="Those flags are for a single job. Check on a sweep with `jobctl job compare`.",
             exit_code=USAGE,
         )
+    if options["build"] is not None:
+        _check_build(options)
     if request.file is not None:
         _check_no_program(ctx, request.file)
     if request.file == "-" and (request.interactive or "@-" in options["inputs"]):
@@ -278,7 +283,8 @@ def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:
         )
     session = ctx.ensure_object(Session)
     beside_file = [Path(request.file).parent] if request.file else []
-    places = [options["project"]] if options["project"] else [Path(), *beside_file]
+    sent_folder = options["project"] or options["build"]
+    places = [sent_folder] if sent_folder else [Path(), *beside_file]
     options["from_jobs"] = [session.source_job(each, places) for each in options["from_jobs"]]
     if request.resume is None:
         return request
@@ -286,6 +292,17 @@ def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:
     if job_id != request.resume:
         note(f"jobctl: resuming job {job_id}")
     return request._replace(resume=job_id)
+
+
+def _check_build(options: dict[str, Any]) -> None:
+    """Raise Failure if another flag contradicts --build."""
+    is_other_type = options["type_"] not in ("command", "container")
+    if options["image"] or options["module"] or is_other_type:
+        raise Failure(
+            "--build can't be combined with --image, --module or another job type",
+            remedy="Leave out the other flag. JobD names the image that it builds.",
+            exit_code=USAGE,
+        )
 
 
 def _start(
@@ -344,7 +361,8 @@ def _start(
 
 def _sending_flags(options: dict[str, Any]) -> list[str]:
     project = ["--project", options["project"]] if options["project"] else []
-    return [*project, *(word for path in options["send"] for word in ("--send", path))]
+    build = ["--build", options["build"]] if options["build"] else []
+    return [*project, *build, *(word for path in options["send"] for word in ("--send", path))]
 
 
 def _spec_to_run(
@@ -358,6 +376,8 @@ def _spec_to_run(
     guessed = None
     if name is None:
         source = options["image"] or options["module"] or ""
+        if options["build"]:
+            source = Path(options["build"]).resolve().name
         command = words or argv or [source.rpartition("/")[2].partition(":")[0]]
         name = guessed = name_of(command, is_resumable=options["resumable"])
     spec = _spec_of(name, words, argv, request, options)

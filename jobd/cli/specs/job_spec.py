@@ -91,6 +91,11 @@ _OPTIONS: Final = (
         "command runs.",
     ),
     click.option(
+        "--build",
+        metavar="DIR",
+        help="Send this folder, and run in the image that the node builds from its Dockerfile.",
+    ),
+    click.option(
         "--module",
         metavar="FILE|NAME",
         help="The file or stored module that a JavaScript job runs.",
@@ -355,7 +360,11 @@ def make_spec(
         if type_ not in ("command", "container"):
             raise Failure(f"--image can't be combined with -t {type_}", exit_code=USAGE)
         type_, words = "container", (image, *words)
-    spec = {"name": name, "type": type_, **what_runs(type_, words, argv, module)}
+    if options["build"] is None:
+        program = what_runs(type_, words, argv, module)
+    else:
+        type_, program = "container", container_command(words, argv or ())
+    spec = {"name": name, "type": type_, **program}
     if type_ != "container":
         _check_without_image(options)
     if options["cache_version"] is not None and options["cache"] is None:
@@ -413,6 +422,7 @@ def keys_of(options: dict[str, Any]) -> dict[str, Any]:
         "trigger": _trigger(options),
         "placement": _given(node=options["node"], pool=options["pool"]),
         "cwd": options["cwd"],
+        "build": options["build"],
         "project": options["project"],
         "extras": list(options["extras"]),
         "groups": list(options["groups"]),
@@ -508,10 +518,17 @@ def _container(before: Sequence[str], argv: Sequence[str]) -> dict[str, Any]:
             remedy="The job's name comes first: `jobctl job create NAME -t container IMAGE`.",
             exit_code=USAGE,
         )
-    image, *command = words
-    if len(before) == 2 and not argv and any(c.isspace() for c in before[1]):
-        return {"image": image, "command": before[1]}
-    return {"image": image} | ({"command": command} if command else {})
+    if before:
+        return {"image": words[0]} | container_command(before[1:], argv)
+    return {"image": words[0]} | container_command((), argv[1:])
+
+
+def container_command(before: Sequence[str], argv: Sequence[str]) -> dict[str, Any]:
+    """Return a container's key `command`, if there are words before or after `--`."""
+    if len(before) == 1 and not argv and any(c.isspace() for c in before[0]):
+        return {"command": before[0]}
+    command = [*before, *argv]
+    return {"command": command} if command else {}
 
 
 def _js(module: str | None, words: Sequence[str]) -> dict[str, Any]:

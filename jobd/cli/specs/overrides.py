@@ -39,6 +39,8 @@ def _check_paths(file: Path, keys: dict[str, Any]) -> None:
     """Raise Failure if a flag's relative path could start in two different folders."""
     files = keys["files"] if isinstance(keys.get("files"), list) else ()
     paths = [*files, keys.get("env_file"), keys.get("project"), *relative_paths(keys).values()]
+    build = keys.get("build")
+    paths.append(build.get("context") if isinstance(build, dict) else build)
     relative = [path for path in paths if isinstance(path, str) and not Path(path).is_absolute()]
     if relative and not file.parent.samefile("."):
         raise Failure(

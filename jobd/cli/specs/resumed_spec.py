@@ -11,11 +11,12 @@ from actors.core.spec.form import PROGRAM_KEYS
 from jobd.cli.base.client import Client
 from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note
-from jobd.cli.specs.job_spec import keys_of, what_runs
+from jobd.cli.specs.job_spec import container_command, keys_of, what_runs
 from jobd.cli.specs.module_files import python_file, python_spec
 from jobd.cli.specs.settings import with_settings
 from jobd.client.resuming import inherited_spec, resent_project, with_changes
 from jobd.client.sent_again import is_sent_by, sent_paths
+from jobd.files.local_paths import local_build
 from jobd.files.project import code_folder
 from jobd.files.sizes import some_of
 
@@ -32,9 +33,14 @@ def resumed_spec(
     old = client.run(inherited_spec(job_id, keys))
     keys |= input_key(options["inputs"], old)
     image, command = options["image"], (*words, *(argv or ()))
-    type_ = "container" if image else options["type_"] or old["type"]
+    type_ = "container" if image or options["build"] else options["type_"] or old["type"]
     script = None
-    if command or options["module"] or type_ != old["type"]:
+    keeps_build = "build" in old and not (image or options["type_"] or options["module"])
+    if options["build"] or keeps_build:
+        if command or type_ != old["type"]:
+            replaced = PROGRAM_KEYS & old.keys() - {"build"}
+            keys |= dict.fromkeys(replaced) | container_command(words, argv or ()) | {"type": type_}
+    elif command or options["module"] or type_ != old["type"]:
         if type_ == "container" and (image or not options["type_"]):
             words = (image or old["image"], *words)
         program = what_runs(type_, words, argv, options["module"])
@@ -46,6 +52,8 @@ def resumed_spec(
         keys |= python_file(old["module"], script)
     spec = {k: v for k, v in with_changes(old, keys).items() if v is not None or k == "input"}
     spec = with_settings(spec, options["settings"])
+    if "build" in spec and not local_build(spec):
+        note("jobctl: the job keeps the image that was built earlier; --build brings your changes")
     if sent_paths(old) and not (options["send"] or options["project"]):
         flag = "--project" if resent_project(old, {"files": ["."]}) else "--send"
         note(f"jobctl: the job keeps the files that were sent earlier; {flag} brings your changes")

@@ -23,7 +23,7 @@ _JSON_SCALAR: Final = re.compile(
 )
 # Other keys, such as a script's code, have braces of their own.
 _FILLED: Final = (
-    *("cmd", "args", "shell", "command", "entrypoint", "image", "volumes", "cwd"),
+    *("cmd", "args", "shell", "command", "entrypoint", "image", "build", "volumes", "cwd"),
     *("name", "labels", "environment", "input", "artifacts", "idempotency"),
 )
 

@@ -42,7 +42,7 @@ from jobd.discovery import local_nodes, node_in
 from jobd.files.spec_values import default_warnings
 
 # Signs that a document may name a path of this machine.
-_LOCAL: Final = (b"cwd", b"volumes", b"module", b"js", b"./", b"file", b"project")
+_LOCAL: Final = (b"cwd", b"volumes", b"module", b"js", b"./", b"file", b"project", b"build")
 
 
 def settle(session: Session, spec: dict[str, Any], start: Path) -> dict[str, Any]:
@@ -95,7 +95,8 @@ def _has_local_files(spec: dict[str, Any]) -> bool:
 def with_sent_files(session: Session, spec: Any, start: Path) -> Any:
     """Return a spec with file sets instead of the local paths in its `files`. Raises Failure."""
     if not isinstance(spec, dict) or not (
-        spec.keys() & {"artifacts", "env_file", "files", "jobs", "job", "js", "code", "project"}
+        spec.keys()
+        & {"artifacts", "build", "env_file", "files", "jobs", "job", "js", "code", "project"}
         or spec.get("type") == "wasm"
     ):
         return spec  # most commands needn't load the code for files

@@ -201,12 +201,22 @@ def _configured(settings: ExecutionSection, data: Path) -> dict[str, JobType[Any
     """Return the job types, with the settings of those that have a section in the configuration."""
     js = settings.js
     rules = settings.container.rules._replace(
-        gpu_injection=settings.gpu.injection, data=str(data), data_entries=DATA_ENTRIES
+        gpu_injection=settings.gpu.injection,
+        data=str(data),
+        data_entries=DATA_ENTRIES,
+        allows_builds=_allows_builds(settings),
     )
     return JOB_TYPES | {
         "container": replace(JOB_TYPES["container"], rules=rules),
         "js": replace(JOB_TYPES["js"], slots=js.workers, rules=js.egress, **js.limits),
     }
+
+
+def _allows_builds(settings: ExecutionSection) -> bool:
+    """A Dockerfile can run any image, and reaches more of the machine than an isolated job."""
+    if settings.container.allow_builds is not None:
+        return settings.container.allow_builds
+    return not (settings.container.allowed_images or settings.isolate)
 
 
 def supervisor_ports(

@@ -18,7 +18,7 @@ from actors.model import keys
 from jobd import config
 from jobd.doctor.containers import containers
 from jobd.doctor.subject import Subject
-from tests.integration.containers import dns_server
+from tests.integration.containers import builds, dns_server
 from tests.integration.containers.engines import SCRIPT, Containerd, running_engine
 from tests.integration.containers.jobs import ended, lines, submit
 from tests.integration.containers.kills import is_gone, kill_supervisor, running_job
@@ -199,3 +199,8 @@ def test_a_missing_pause_image_and_a_missing_network_are_explained(engine, node)
         engine
     )
     assert "no valid CNI configuration" in ended(node, "true")["detail"]
+
+
+def test_a_build_is_refused_with_the_way_to_push_an_image(node, tmp_path) -> None:
+    job = node.ended(builds.submit(node, builds.project(tmp_path, "")))
+    assert "containerd can't build images; push the image with `docker build" in job["detail"]

@@ -30,6 +30,7 @@ ONLY_THE_OWNER = {
     "what commands and Python jobs may do": "execution.isolate",
     "what containers may do": """
         execution.container.docker_host execution.container.engine execution.container.volume_roots
+        execution.container.allow_builds
         execution.container.allowed_images execution.container.engine_socket
         execution.container.host_network execution.container.new_privileges
         execution.container.devices""",

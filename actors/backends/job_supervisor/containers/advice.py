@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.containers.engine import Engine, Image
 from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.core.supervisor.container_rules import PUSH_INSTEAD
 from actors.core.supervisor.launch import Container
 
 # Complaints of a container that have a known remedy.
@@ -51,6 +52,8 @@ def advice_on(engine: Engine, container: Container, code: int, complaints: Set[s
     Raises EngineAwayError.
     """
     image = container.image
+    if "no_engine" in complaints and container.build is not None:
+        return Advice(f"a built image never gets the socket of the node's engine; {PUSH_INSTEAD}")
     if "no_engine" in complaints and not container.engine_socket:
         return Advice(
             f"containers of {image} can't use this node's engine; to give them its socket, and thus"

@@ -263,7 +263,10 @@ class Container:
             self._engine.clear(self.attempt.key)
         self._is_new = False  # there may be one from now on
         assert launch.container is not None, "what this runner starts is a container"
-        image = self._images.get(launch.container, self.note, lambda: self.is_given_up)
+        if launch.container.build is not None:
+            image = self._images.build(launch.container, self, lambda: self.is_given_up)
+        else:
+            image = self._images.get(launch.container, self.note, lambda: self.is_given_up)
         if self.is_given_up:
             return False
         launch = with_volumes_ready(launch, self.note)

@@ -13,6 +13,7 @@ from typing import BinaryIO, Final, NamedTuple, Protocol, runtime_checkable
 from actors.backends.job_supervisor.endpoint import SEAT_SUFFIX
 from actors.backends.job_supervisor.spool import directory_name
 from actors.core.files.patterns import Patterns
+from actors.core.files.work_port import Check
 from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.supervisor_protocol import Exec
 
@@ -228,6 +229,23 @@ class ExecEngine(Protocol):
 
     def execute(self, container: str, request: Exec) -> Execution:
         """Start a command. Raises CannotStartError."""
+
+
+class BuildFiles(NamedTuple):
+    """The temporary files of a build."""
+
+    context: Path
+    dockerfile: Path
+    home: Path  # a private folder for the engine's command
+    registry: str  # the one registry that gets the job's login; empty without a login
+
+
+@runtime_checkable
+class BuildEngine(Protocol):
+    """An engine that can build images."""
+
+    def build(self, container: Container, files: BuildFiles, log: Log, check: Check) -> None:
+        """Build a container's image. Raises CannotStartError, OSError, and as `check` does."""
 
 
 def name_of(attempt: str) -> str:

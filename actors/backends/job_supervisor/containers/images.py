@@ -1,7 +1,7 @@
-"""Get the image of a job, and remove the images that JobD has pulled once no job uses them.
+"""Get a job's image, and remove the images that JobD has pulled or built once they are unused.
 
-Each pulled image has a file that holds the name it was pulled by. The file's modification time is
-the image's last use. Images that JobD didn't pull have no such file, so they are never removed.
+Each of those images has a file that holds the name that JobD gave it. The file's modification time
+is the image's last use. Other images have no such file, so they are never removed.
 
 A pull reports its progress in the attempt's log, because each event would cost a transaction.
 """
@@ -15,7 +15,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
-from actors.backends.job_supervisor.containers.engine import NO_IMAGE, Engine, Image
+from actors.backends.job_supervisor.containers.builds import Builds
+from actors.backends.job_supervisor.containers.engine import NO_IMAGE, Engine, Image, Log
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.core.supervisor.launch import Container
 from actors.limits import IMAGE_KEEP_S
@@ -48,6 +49,18 @@ class Images:
     def __init__(self, engine: Engine, directory: Path) -> None:
         self._engine = engine
         self._directory = directory
+        self._builds = Builds(engine)
+
+    def build(self, container: Container, log: Log, is_given_up: Callable[[], bool]) -> Image:
+        """Return the image of a job with a build. Raises CannotStartError."""
+        image = self._builds.get(container, log, is_given_up)
+        if image is not NO_IMAGE:
+            self._remember(image, container.image)
+        return image
+
+    def _remember(self, image: Image, name: str) -> None:
+        self._directory.mkdir(exist_ok=True)
+        self._file(image).write_text(name)
 
     def get(
         self, container: Container, note: Callable[[str], None], is_given_up: Callable[[], bool]
@@ -71,8 +84,7 @@ class Images:
             if not is_given_up():
                 note(f"pulled {container.image}: {image.digest}")
             if before is None or before.id != image.id:
-                self._directory.mkdir(exist_ok=True)
-                self._file(image).write_text(container.image)
+                self._remember(image, container.image)
         with suppress(FileNotFoundError):
             os.utime(self._file(image))
         return image

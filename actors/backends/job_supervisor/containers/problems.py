@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 NO_ANSWER: Final = "the container engine is not responding; check that it is running on this node"
@@ -14,6 +15,11 @@ _MISSING_DRIVER_FILE: Final = re.compile(
     r"(/lib(nv|cuda|\w+_nvidia)[\w-]*\.so\.\d+\.|/firmware/nvidia/|/wsl/drivers/"
     r"|/\w*nvidia[\w.]*\.json|/nvidia-\w+/socket|cdi host device).*no such file"
 )
+_BUILD_ERROR: Final = re.compile(r"error\b|failed to |executor failed", re.IGNORECASE)
+# How BuildKit, Podman and the legacy builder report a `RUN` that failed.
+_FAILED_STEP: Final = re.compile(r"exit code: \d|exit status \d|non-zero code")
+_MISSING_SOURCE: Final = re.compile(r"compute cache key|checking on sources|(COPY|ADD) failed")
+_CAUSE_CHARS: Final = 400
 _REGENERATE_CDI: Final = (
     "NVIDIA's CDI file is probably older than the driver, so run `nvidia-ctk cdi generate` on the "
     "node; `jobd doctor` shows the full command"
@@ -145,3 +151,21 @@ def cannot(what: str, why: str) -> CannotStartError:
         if any(part in text.lower() for part in known.parts):
             return CannotStartError(f"{what}: {text}; {known.remedy}", known.reason)
     return CannotStartError(f"{what}: {text}")
+
+
+def failed_build(last_lines: Sequence[str]) -> CannotStartError:
+    """Return the failure of a build, given the end of its output."""
+    what = "the image can't be built"
+    errors = list(filter(_BUILD_ERROR.match, last_lines)) or last_lines
+    cause = errors[-1].strip() if errors else "the engine's command ended without a message"
+    if len(cause) > _CAUSE_CHARS:
+        cause = f"…{cause[-_CAUSE_CHARS:]}"
+    if _FAILED_STEP.search(cause):  # a retry may help, because many steps download something
+        return CannotStartError(f"{what}: {cause}; the job's log has the output of that step")
+    if _MISSING_SOURCE.search(cause):
+        remedy = "check that the file is in the build's folder, and that it wasn't left out"
+        return CannotStartError(f"{what}: {cause}; {remedy}", "image")
+    explained = cannot(what, cause)
+    if explained.reason == "spawn":  # those remedies are for containers
+        return CannotStartError(f"{what}: {cause}")
+    return explained

@@ -8,6 +8,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.docker.options import COMPOSE_HINTS
+from actors.core.spec.job_types.build import BUILD, check_build
 from actors.core.spec.job_types.compose import EXTRA_HOSTS, ULIMITS
 from actors.core.spec.job_types.job_type import SUMMARY_CHARS, JobType, LaunchContext, Values
 from actors.core.spec.job_types.process import CHECKPOINT, PROCESS, SHELL_LINE, USER
@@ -28,11 +29,19 @@ from actors.core.spec.kinds import (
 )
 from actors.core.spec.problems import Path, Problems
 from actors.core.spec.shebang import script_argv, script_in
-from actors.core.supervisor.container_rules import ContainerRules
-from actors.core.supervisor.launch import LEAST_SHM_BYTES, Container, Launch, SecretValues, Volume
+from actors.core.supervisor.container_rules import PUSH_INSTEAD, ContainerRules
+from actors.core.supervisor.launch import (
+    LEAST_SHM_BYTES,
+    Build,
+    Container,
+    Launch,
+    SecretValues,
+    Volume,
+)
 from actors.core.supervisor.published_port import published_port
 from actors.core.supervisor.volume import volume_of
 from actors.errors import Conflict, InvalidInput
+from actors.model.build import BuildKeys, dockerfile_in_set, is_built
 from actors.model.devices import DEVICE_PATH, NodeDevices
 from actors.model.ids import NAME_RE
 from actors.model.spec import Checkpoint, JobSpec
@@ -87,6 +96,9 @@ _NO_PROJECT: Final = (
 )
 _FORM: Final = {
     "image": Field("image", text(r"[A-Za-z0-9][\w./:@-]*", "an image"), "an OCI image"),
+    "build": Field(
+        "build", BUILD, "a folder with a Dockerfile, from which the job's node builds the image"
+    ),
     "command": Field(
         "command",
         either("a list, or a line for a shell", {list: list_of(LINES), str: SHELL_LINE}),
@@ -180,6 +192,7 @@ _FORM: Final = {
 
 def _normalize(written: Values, values: Values, problems: Problems) -> None:
     own = values["backend"]
+    check_build(own, problems)
     if own.get("kill_signal", "TERM") != "TERM":
         values["kill_signal"] = own.pop("kill_signal")
     if own.get("network") == "host" and own.get("ports"):
@@ -216,22 +229,42 @@ def _publish(port: int, own: Values, problems: Problems) -> None:
 def _summary(spec: JobSpec, keys: ContainerKeys) -> str:
     command = keys.command or ()
     script = script_in((*(keys.entrypoint or ()), *command), keeps_shell=True)
-    return shlex.join((keys.image, *([script] if script else command))[:SUMMARY_CHARS])
+    image = (keys.image,) if keys.build is None else ("--build", keys.build.context)
+    return shlex.join((*image, *([script] if script else command))[:SUMMARY_CHARS])
+
+
+def _check_allowed(image: str, network: str, rules: ContainerRules) -> None:
+    """Raise Conflict if the node's rules forbid an image or its network."""
+    if is_built(image) and not rules.allows(image):
+        raise Conflict(
+            "this node doesn't build images; its operator can set execution.container.allow_builds,"
+            f" or you can {PUSH_INSTEAD}"
+        )
+    if is_built(image) and network == "host":
+        raise Conflict(f"a built image can't have `network: host`; {PUSH_INSTEAD}")
+    if not rules.allows(image):
+        raise Conflict(
+            f"this node doesn't run the image {image}; its operator can add it to"
+            " execution.container.allowed_images"
+        )
+    if network == "host" and not rules.allows_host_network(image):
+        raise Conflict(
+            f"this node doesn't allow `network: host` for the image {image}; its operator can"
+            " add the image to execution.container.host_network"
+        )
+
+
+def _build_of(keys: BuildKeys | None) -> Build | None:
+    if keys is None:
+        return None
+    return Build(dockerfile=dockerfile_in_set(keys.dockerfile), args=keys.args, target=keys.target)
 
 
 def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules]) -> Launch:
     """Raises Conflict, InvalidInput, NotFound, SealingKeyLost, Unavailable."""
     keys, rules, login = context.keys, context.rules, SecretValues()
-    if not rules.allows(keys.image):
-        raise Conflict(
-            f"this node doesn't run the image {keys.image}; its operator can add it to"
-            " execution.container.allowed_images"
-        )
-    if keys.network == "host" and not rules.allows_host_network(keys.image):
-        raise Conflict(
-            f"this node doesn't allow `network: host` for the image {keys.image}; its operator can"
-            " add the image to execution.container.host_network"
-        )
+    image = context.spec.image
+    _check_allowed(image, keys.network, rules)
     for device in keys.devices:
         if obstacle := NodeDevices(rules.devices).obstacle(device):
             raise Conflict(obstacle)
@@ -243,7 +276,7 @@ def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules
             )
         login = SecretValues({"username": username, "password": password})
     container = Container(
-        image=keys.image,
+        image=image,
         command=keys.command,
         entrypoint=keys.entrypoint,
         volumes=tuple([Volume(**volume) for volume in keys.volumes]),
@@ -259,13 +292,14 @@ def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules
         pull=keys.pull,
         login=login,
         name=context.spec.name,
-        engine_socket=rules.gives_engine(keys.image),
+        engine_socket=rules.gives_engine(image),
         gpu_injection=rules.gpu_injection,
         extra_hosts=keys.extra_hosts,
         init=keys.init,
         ulimits={name: (each["soft"], each["hard"]) for name, each in keys.ulimits.items()},
         has_kill_signal=bool(keys.kill_signal),
-        new_privileges=rules.gives_new_privileges(keys.image),
+        new_privileges=rules.gives_new_privileges(image),
+        build=_build_of(keys.build),
     )
     return msgspec.structs.replace(launch, container=container)
 
@@ -273,7 +307,7 @@ def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules
 CONTAINER: Final = JobType(
     name="container",
     form=_FORM,
-    needs=("image",),
+    needs=("image", "build"),
     hints=COMPOSE_HINTS | {"project": _NO_PROJECT},
     keys=ContainerKeys,
     normalize=_normalize,

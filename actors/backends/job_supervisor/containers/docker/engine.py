@@ -12,6 +12,7 @@ from typing import Final
 from docker.api.client import APIClient
 from docker.errors import APIError
 
+from actors.backends.job_supervisor.containers.docker.builder import Builder
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
 from actors.backends.job_supervisor.containers.docker.execution import DockerExecution
 from actors.backends.job_supervisor.containers.docker.handle import DockerHandle
@@ -26,6 +27,7 @@ from actors.backends.job_supervisor.containers.docker.standby import Standby
 from actors.backends.job_supervisor.containers.engine import (
     ATTEMPT_LABEL,
     OWNER_LABEL,
+    BuildFiles,
     EngineAwayError,
     Execution,
     Handle,
@@ -36,6 +38,7 @@ from actors.backends.job_supervisor.containers.engine import (
 )
 from actors.backends.job_supervisor.containers.saving import ContainerStop, stop_inside
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, stop_signal
+from actors.core.files.work_port import Check
 from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.supervisor_protocol import Exec
 
@@ -43,12 +46,13 @@ _AGAIN_S: Final = 1.0
 
 
 class DockerEngine:
-    """Implements `Engine` and `ExecEngine`."""
+    """Implements `Engine`, `BuildEngine` and `ExecEngine`."""
 
     def __init__(self, host: str, owner: str, home: str = "") -> None:
         self._daemon = Daemon(host, owner, home)
         self._client = self._daemon.client
         self._standby = Standby(self._daemon)
+        self._builder = Builder(self._daemon.socket)
         self._ours = f"{OWNER_LABEL}={owner}"
 
     def handle(self, attempt: str, launch: Launch, log: Log) -> Handle:
@@ -166,6 +170,12 @@ class DockerEngine:
         """Pull an image."""
         with self._client() as client:
             pull(client, container, goes_on)
+
+    def build(self, container: Container, files: BuildFiles, log: Log, check: Check) -> None:
+        """Build an image."""
+        with self._client() as client:
+            traits = self._daemon.traits(client)
+        self._builder.build(traits, container, files, log, check)
 
     def remove_image(self, image: Image, name: str) -> bool:
         """Take a name from an image, and remove the image if it has no other name."""

@@ -39,6 +39,7 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.core.text.image_names import registry_of
 from actors.folders.state_archive import CHECKPOINT
 from actors.model.keys import ATTEMPTS
 
@@ -150,7 +151,7 @@ def secret_manifest(pod: Pod, launch: Launch) -> Json | None:
     values = {name: value.encode() for name, value in launch.secrets.by_variable.items()}
     values |= {f"{_FILE}{i}": each.encode() for i, each in enumerate(launch.secret_files.values())}
     if login := container.login.by_variable:
-        auths = {_registry_of(container.image): login}
+        auths = {registry_of(container.image): login}
         values[".dockerconfigjson"] = msgspec.json.encode({"auths": auths})
     if not values:
         return None
@@ -392,9 +393,3 @@ def _name(text: str, scope: str) -> str:
     """Return a valid name that resembles a text, and is unique for the text and the scope."""
     digest = hashlib.sha256(f"{scope}/{text}".encode()).hexdigest()[:12]
     return f"{re.sub('[^a-z0-9]+', '-', text.lower())[:44].strip('-') or 'x'}-{digest}"
-
-
-def _registry_of(image: str) -> str:
-    first, slash, _ = image.partition("/")
-    is_host = slash and (first == "localhost" or "." in first or ":" in first)
-    return first if is_host and first != "docker.io" else "index.docker.io"

@@ -1,0 +1,145 @@
+"""Find the files to send for a job's `build`.
+
+As with Docker, only `.dockerignore` counts. Credentials, the repository's history and earlier
+results also stay behind, unless the Dockerfile or a line with `!` in `.dockerignore` names them.
+"""
+
+from __future__ import annotations
+
+import os
+import posixpath
+from itertools import islice
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from actors import limits
+from actors.core.files.patterns import Patterns
+from actors.core.text.dockerfile import Dockerfile
+from actors.errors import InvalidInput
+from actors.folders.packing import Found, is_folder, reading, walk
+from actors.model.build import OUTER_DOCKERFILE, dockerfile_in_set
+from jobd.files.dockerignore import DOCKERIGNORE, DockerIgnore, matches, with_folders
+from jobd.files.earlier_downloads import earlier_downloads
+from jobd.files.ignore import CREDENTIALS, ENVIRONMENT, IGNORED, REPLACED, holds_credentials
+from jobd.files.selection import Selection, check_not_home, check_sendable
+
+_ANY_NAME: Final = ".\1"  # only wildcards match it
+_HOW_TO_SEND: Final = f"`!PATH` in {DOCKERIGNORE} sends it"
+_CREDENTIALS: Final = f"{CREDENTIALS}; {_HOW_TO_SEND}"
+_HISTORY: Final = f"old versions; {_HOW_TO_SEND}"
+_DOWNLOADED: Final = f"downloaded earlier; {_HOW_TO_SEND}"
+
+
+class BuildChoices(NamedTuple):
+    """The keys of a job that affect which files its build gets."""
+
+    dockerfile: str  # as it was written
+    artifacts: tuple[str, ...] = ()  # patterns
+
+
+def select_context(folder: Path, choices: BuildChoices) -> Selection:
+    """Return the files of a build. Raises InvalidInput, TooLarge."""
+    check_not_home(folder)
+    dockerfile = folder / choices.dockerfile
+    if not os.path.isfile(dockerfile):  # noqa: PTH113 - never raises
+        raise InvalidInput(
+            f"there is no {choices.dockerfile} in {folder}",
+            remedy="Name the folder that has the Dockerfile. If the file has another name, set "
+            "`build.dockerfile`, as in `--set build.dockerfile=Containerfile`.",
+        )
+    rules = _Rules(folder, choices)
+    left_out: dict[str, list[str]] = {}
+
+    def keep(path: str, is_a_folder: bool) -> bool:
+        reason = rules.reason_to_leave_out(path, is_a_folder)
+        if reason:
+            left_out.setdefault(reason, []).append(f"{path}/" if is_a_folder else path)
+        return not reason
+
+    found = list(islice(walk(folder, keep=keep), limits.FILE_SET_ENTRIES + 1))
+    if dockerfile_in_set(choices.dockerfile) == OUTER_DOCKERFILE:
+        found += walk(dockerfile.resolve(), OUTER_DOCKERFILE)
+    check_sendable(folder, found, DOCKERIGNORE)
+    return Selection(_without_emptied(found, left_out, rules.ignore), left_out, [])
+
+
+class _Rules:
+    def __init__(self, folder: Path, choices: BuildChoices) -> None:
+        ignore_file = folder / f"{choices.dockerfile}{DOCKERIGNORE}"
+        if not ignore_file.is_file():
+            ignore_file = folder / DOCKERIGNORE
+        self.ignore = DockerIgnore(_read(ignore_file) if ignore_file.is_file() else b"")
+        self._folder = folder
+        # The engine reads these files even if they are ignored, and then hides them from `COPY`.
+        dockerfile = dockerfile_in_set(choices.dockerfile)
+        self._required = {*with_folders(dockerfile), dockerfile + DOCKERIGNORE, DOCKERIGNORE}
+        copied = Dockerfile(_read(folder / choices.dockerfile)).named_paths()
+        self._named = {*copied, *self.ignore.exceptions} - {".", ""}
+        self._artifacts = Patterns(choices.artifacts)
+        self._downloads = earlier_downloads(folder, choices.artifacts)
+        self._searched: dict[str, str] = {}  # folders that are left out, but for named contents
+        self._whole: set[str] = set()  # private folders that were named, and those inside them
+
+    def reason_to_leave_out(self, path: str, is_a_folder: bool) -> str:
+        """Return why a path is left out, or "". Ask about a folder before its contents."""
+        if path in self._required:
+            return ""
+        may_have_exceptions = is_a_folder and self.ignore.may_include_inside(path)
+        if self.ignore.excludes(path) and not may_have_exceptions:
+            return IGNORED
+        if path in self._downloads:
+            results = filter(self._artifacts.covers, with_folders(path))
+            if not any(map(self._is_named, results)):
+                return _DOWNLOADED
+        return self._private_reason(path, is_a_folder)
+
+    def _private_reason(self, path: str, is_a_folder: bool) -> str:
+        parent, _, name = path.rpartition("/")
+        if parent in self._whole:
+            self._whole.add(path)
+            return ""
+        if parent in self._searched:
+            reason = self._searched[parent]
+        elif name in (".git", REPLACED):
+            reason = _HISTORY
+        elif holds_credentials(self._folder, path, is_a_folder):
+            reason = _CREDENTIALS
+        elif is_a_folder and os.path.lexists(self._folder / path / "pyvenv.cfg"):
+            reason = ENVIRONMENT  # it links to this machine's Python, which no set can hold
+        else:
+            return ""
+        if self._is_named(path):
+            self._whole.add(path)
+            return ""
+        if any(named.startswith(f"{path}/") for named in self._named):
+            self._searched[path] = reason
+            return ""
+        return reason
+
+    def _is_named(self, path: str) -> bool:
+        """A pattern such as `*.pem` names a file, but one that matches any name doesn't."""
+        ordinary = posixpath.join(posixpath.dirname(path), _ANY_NAME)
+        return any(matches(named, path) and not matches(named, ordinary) for named in self._named)
+
+
+def _read(file: Path) -> bytes:
+    with reading(str(file)):
+        return file.read_bytes()
+
+
+def _without_emptied(
+    found: list[Found], left_out: dict[str, list[str]], ignore: DockerIgnore
+) -> list[Found]:
+    """Drop the ignored folders that were searched in vain, and those that only held downloads.
+
+    Otherwise the first download would change the context, and cause another build.
+    """
+    of_downloads = {part for path in left_out.get(_DOWNLOADED, ()) for part in with_folders(path)}
+    needed: set[str] = set()
+    for entry in found:
+        may_go = is_folder(entry.stat) and (
+            entry.path in of_downloads or ignore.excludes(entry.path)
+        )
+        if not may_go:
+            needed.update(with_folders(entry.path))
+    return [entry for entry in found if entry.path in needed]

@@ -1,0 +1,151 @@
+"""A node builds the image of a job from the folder that a client sends."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterator
+
+import pytest
+
+from actors.backends.job_supervisor.containers.images import Images
+from actors.backends.job_supervisor.containers.open_engine import open_engine
+from jobd.client import Client
+from tests.integration.containers.builds import (
+    LOGIN,
+    check_cancel,
+    check_keys_and_modes,
+    check_only_own_login,
+    log_of,
+    project,
+    slow_build,
+    submit,
+)
+from tests.integration.containers.engines import Engine
+from tests.integration.containers.jobs import lines
+from tests.integration.containers.kills import kill_supervisor
+from tests.integration.node_process import NodeProcess, running, until
+from tests.support.jobctl import Laptop
+
+SHOW = 'WORKDIR /app\nCOPY . .\nCMD ["cat", "code"]'
+
+
+@pytest.fixture(scope="module")
+def node(engine: Engine, tmp_path_factory) -> Iterator[NodeProcess]:
+    """A node whose user has a login and a proxy, and that gives every image its privileges."""
+    home = tmp_path_factory.mktemp("home")
+    (home / ".docker").mkdir()
+    config = LOGIN | {"proxies": {"default": {"ftpProxy": "http://127.0.0.1:9/of-the-node"}}}
+    (home / ".docker" / "config.json").write_text(json.dumps(config))
+    environment = engine.environment | {"HOME": str(home)}
+    for key in ("ENGINE_SOCKET", "HOST_NETWORK", "NEW_PRIVILEGES"):
+        environment[f"JOBD_CFG_EXECUTION__CONTAINER__{key}"] = "*/*"
+    with running(home / "data", "--slots=4", environment=environment) as node:
+        yield node
+
+
+def test_the_keys_of_compose_work_and_any_user_can_read_the_files(node, tmp_path) -> None:
+    check_keys_and_modes(node, tmp_path)
+
+
+def test_a_build_gets_only_its_own_login(engine, node, tmp_path) -> None:
+    check_only_own_login(engine, node, tmp_path)
+
+
+def test_a_cancellation_ends_the_running_step(engine, node, tmp_path) -> None:
+    check_cancel(engine, node, tmp_path)
+
+
+def test_a_build_dies_with_its_supervisor_and_starts_again(node, tmp_path) -> None:
+    job_id, steps = slow_build(node, tmp_path)
+    first = steps()
+    kill_supervisor(node)
+    until(lambda: steps() and not steps() & first)
+    Laptop(node, tmp_path)("cancel", job_id, code=0)
+    until(lambda: not steps())
+
+
+def test_a_saved_job_keeps_its_code_and_tasks_share_a_build(node, tmp_path) -> None:
+    spec = "{name: saved, type: container, build: app, trigger: manual}"
+    (tmp_path / "job.yaml").write_text(spec)
+    jobctl = Laptop(node, tmp_path)
+    project(tmp_path / "app", SHOW, {"code": "first"})
+    jobctl("apply", "-f", "job.yaml", code=0)
+    project(tmp_path / "app", SHOW, {"code": "second"})
+    job = node.ended(submit(node, tmp_path / "app", "--tasks=3"))
+    assert (job["name"], job["state"]) == ("app", "succeeded")
+    logs = "".join(log_of(node, job["id"], task=task) for task in range(3))
+    assert (logs.count("] building "), logs.count("second")) == (1, 3)
+    assert jobctl("trigger", "run", "saved", "--follow", code=0).text.endswith("first")
+
+
+def test_the_library_sends_the_builds_of_jobs_and_steps(node, tmp_path) -> None:
+    project(tmp_path / "app", "ARG N\nENV N=$N")
+    (tmp_path / "steps.yaml").write_text(
+        """
+        name: steps
+        defaults: {type: container, build: {context: app, args: {N: 1.10}}}
+        jobs:
+          built: {command: 'test $N = 1.10'}
+          pulled: {image: 'busybox:test', command: 'test -z "$N"'}
+        """
+    )
+    build = {"context": tmp_path / "app", "args": ["N=1.10"]}
+    with Client(node.url, token=node.token) as client:
+        client.pipelines.put("steps", tmp_path / "steps.yaml")
+        Laptop(node, tmp_path)("pipeline", "run", "steps", "--wait", code=0)
+        made = client.submit({"name": "a", "type": "container", "build": build})
+    assert node.ended(made.id)["state"] == "succeeded"
+    assert "is already built" in log_of(node, made.id)
+
+
+def test_a_resume_keeps_its_build_until_the_folder_is_sent_again(node, tmp_path) -> None:
+    script = "touch /checkpoint/saved; echo $A $(cat /code); exit 1"
+    project(tmp_path, f"ARG A\nENV A=$A\nCOPY code /\nCMD {script}", {"code": "old"})
+    jobctl = Laptop(node, tmp_path)
+    jobctl("run", "--name=fix", "--checkpoint", "--build=.", "--set=build.args.A=a", code=1)
+    (tmp_path / "code").write_text("new")
+    kept = jobctl("run", "--resume=fix", code=1)
+    assert kept.text == "a old\n"
+    assert "--build brings your changes" in kept.err
+    assert jobctl("run", "--resume=fix", "--build=.", code=1).text == "a new\n"
+
+
+def test_a_built_image_has_no_privileges(node, tmp_path) -> None:
+    project(tmp_path, "CMD grep NoNewPrivs /proc/self/status; ls /var/run/docker.sock")
+    assert lines(node, node.ended(submit(node, tmp_path))) == ["NoNewPrivs:\t1"]
+    job = node.ended(submit(node, tmp_path, "--set=network=host"))
+    assert "a built image can't have `network: host`" in job["detail"]
+
+
+@pytest.mark.parametrize(
+    ("instructions", "words"),
+    [
+        ("RUN exit 3", "the job's log has the output of that step"),
+        ("COPY missing /", "that it wasn't left out"),
+        ("RNU true", "RNU"),
+        ("RUN --network=host true", "remove --network=host"),
+        pytest.param("#\n" * 2**19, "DOCKERFILE_BYTES", id="large"),
+    ],
+)
+@pytest.mark.limits("DOCKERFILE_BYTES")
+def test_a_failed_build_names_its_cause(node, tmp_path, instructions, words) -> None:
+    job = node.ended(submit(node, project(tmp_path, instructions)))
+    assert job["state"] == "failed"
+    assert words in job["detail"]
+    until(lambda: not list(node.data.glob("work/*/build")))
+
+
+def test_old_builds_go_even_if_they_have_the_same_layers(engine, node, tmp_path) -> None:
+    before = set(engine.images())
+    for version in "12":
+        project(tmp_path / "app", "ENV A=1", {"unused": version})
+        assert node.ended(submit(node, tmp_path / "app"))["state"] == "succeeded"
+    until(lambda: not engine.containers())
+    records = node.data / "containers" / "images"
+    *old, newest = sorted(records.iterdir(), key=os.path.getmtime)
+    for record in old:
+        os.utime(record, (0, 0))
+    Images(open_engine(engine.host, "tests", tmp_path), records).remove_unused()
+    built = {name for name in engine.images() if "jobd-build" in name}
+    assert built - before == {newest.read_text()}
