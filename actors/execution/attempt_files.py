@@ -33,9 +33,11 @@ from actors.core.job.finish import LOST, Ending, unmoved
 from actors.core.job.launch import with_checkpoint
 from actors.core.job.moves import awaited_by, keeps_copies
 from actors.core.job.reuse import without_worker_files
+from actors.core.job.run_date import date_of
 from actors.core.job.value_files import may_have_result_files
 from actors.core.job.work import load
 from actors.core.python.worker_settings import worker_files
+from actors.core.spec.upload_folders import with_upload_folders
 from actors.core.store.view import View
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import ExitRecord, WorkerFiles
@@ -219,9 +221,17 @@ class AttemptFiles:
         if self._changed is None:
             check = partial(self._workspaces.check_datasets, self._attempt, self._spec)
             return self._ask("check", check)
-        asked = (self._attempt, self._spec, ending.outcome == "succeeded" and not self._changed)
+        has_succeeded = ending.outcome == "succeeded" and not self._changed
+        asked = (self._attempt, self._with_upload_folders(), has_succeeded)
         work = partial(self._workspaces.collect, *asked, is_stopping=self._is_stopping)
         return self._ask("collect", work)
+
+    def _with_upload_folders(self) -> JobSpec:
+        job_id = keys.attempt_parts(self._attempt)[0]
+        entry = self._view.get(keys.job(job_id))
+        if entry is None:
+            return self._spec
+        return with_upload_folders(self._spec, job_id, date_of(self._view, entry.record))
 
     def _is_stopping(self) -> bool:
         job_id, index, _ = keys.attempt_parts(self._attempt)

@@ -73,6 +73,7 @@ class Upload(msgspec.Struct, frozen=True, array_like=True):
 
     path: str
     to: str
+    has_variables: Annotated[bool, Requires(10)] = False  # earlier releases take `to` literally
 
 
 class Artifacts(msgspec.Struct, frozen=True, array_like=True):

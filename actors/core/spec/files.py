@@ -27,6 +27,7 @@ from actors.core.spec.kinds import (
     text,
 )
 from actors.core.spec.problems import Path, Problems
+from actors.core.spec.upload_folders import upload_of
 from actors.core.text.object_url import ObjectUrl, is_object_url
 from actors.errors import InvalidInput
 from actors.limits import ARTIFACT_PATTERNS, FILE_SOURCES, TASKS
@@ -162,12 +163,13 @@ _UPLOAD: Final = {
     "to": Field(
         "to",
         Kind(LINE.schema, _read_destination),
-        "an s3:// folder that also gets these files if the attempt succeeds",
+        "an s3:// folder that also gets these files if the attempt succeeds; it may contain "
+        "`$JOBD_DATE` and `$JOBD_JOB_ID`",
     ),
 }
 _PATTERNS: Final = list_of(
     either(
-        "a path, or {path, to}", {str: _RELATIVE, dict: record(_UPLOAD, Upload, ("path", "to"))}
+        "a path, or {path, to}", {str: _RELATIVE, dict: record(_UPLOAD, upload_of, ("path", "to"))}
     ),
     1,
     ARTIFACT_PATTERNS,

@@ -53,6 +53,7 @@ from actors.core.spec.stream import BATCH_RETRY, with_name
 from actors.core.spec.template import fill
 from actors.core.spec.unexpanded_values import unexpanded_values
 from actors.core.spec.unfilled_templates import may_have_templates, unfilled_in_job
+from actors.core.spec.upload_folders import upload_warnings
 from actors.errors import InvalidSpec, Problem, TooLarge
 from actors.limits import CODE_BYTES, DURATION_MS, ENV_BYTES, SPEC_BYTES
 from actors.model.codec import encode
@@ -199,6 +200,7 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
     yield from cache_warnings(obj)
     yield from pool_warnings(obj)
     yield from unexpanded_values(obj)
+    yield from upload_warnings(obj)
     yield from docker_warnings(obj)
 
 

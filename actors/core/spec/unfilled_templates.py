@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator
 from typing import Any, Final
 
 from actors.core.spec.problems import Path
+from actors.core.spec.upload_folders import UPLOAD_REMEDY
 
 _OF_PIPELINES: Final = re.compile(r"\$\{\s*(inputs?|steps?|event|webhook|item|run)\.[\w.-]+\s*\}")
 # Go templates such as {{.Name}} and {{end}} don't match: docker and kubectl take them as arguments.
@@ -36,10 +37,12 @@ def may_have_templates(source: bytes) -> bool:
 def unfilled_in_job(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
     """Yield the templates of pipelines and of other tools in a job. Its input is only data."""
     for path, text in _texts(job, (), _NOT_TEXT | {"input"}):
+        is_upload = (path[0], path[-1]) == ("artifacts", "to")
+        remedy = UPLOAD_REMEDY if is_upload else "a job reads its input from $JOBD_INPUT"
         if path[0] not in _FILLED_IN_JOBS and (hole := _OF_PIPELINES.search(text)):
-            yield path, f"{hole[0]} is not filled in here; a job reads its input from $JOBD_INPUT"
+            yield path, f"{hole[0]} is not filled in here; {remedy}"
         elif found := _FOREIGN.search(text):
-            yield path, _foreign(found[0], "a job reads its input from $JOBD_INPUT")
+            yield path, _foreign(found[0], remedy)
 
 
 def unfilled_in_step(step: dict[str, Any]) -> Iterator[tuple[Path, str]]:

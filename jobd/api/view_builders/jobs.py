@@ -35,7 +35,7 @@ from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.ids import is_id
 from actors.model.job import TERMINAL, Attempt, Job, JobState, Summary, Task
-from actors.model.job_files import Artifacts
+from actors.model.job_files import Artifacts, Upload
 from actors.model.leftovers import LeftFiles
 from actors.model.origin import Origin
 from actors.model.spec import JobSpec
@@ -394,6 +394,8 @@ def normal_form(struct: msgspec.Struct) -> dict[str, Any]:
         shown.pop("source", None)  # it has a route of its own
         shown.pop("origin", None)  # it must not make two specs differ
         shown.pop("cache_lookup", None)  # the explanation of the job shows it
+    elif isinstance(struct, Upload):
+        shown.pop("has_variables", None)
     elif isinstance(struct, Artifacts) and shown.pop("keeps_a_week", False):
         shown["keep_ms"] = struct.keep_ms
     elif isinstance(struct, ServeSource) and not shown.pop("keep_ms", 0):

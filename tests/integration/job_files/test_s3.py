@@ -101,6 +101,16 @@ def test_each_task_of_a_fan_out_has_its_own_folder(node, s3):
     assert objects(s3, "tasks/") == {"0/n": b"0\n", "1/n": b"1\n"}
 
 
+def test_each_run_can_have_a_folder_with_its_date_and_its_job(node, s3):
+    to = upload("n", "nights/$JOBD_DATE/job-${JOBD_JOB_ID}/")
+    spec = {"shell": "printf $JOBD_DATE/job-$JOBD_JOB_ID/n > n", "artifacts": to}
+    succeeded(node, node.submit(**spec))
+    succeeded(node, node.submit(**spec, environment={"JOBD_DATE": "2020-02-03"}))
+    found = objects(s3, "nights/")
+    assert len(found) == 2
+    assert list(found) == [data.decode() for data in found.values()]
+
+
 def test_a_failed_attempt_replaces_no_object(node, s3):
     s3.put_object(Bucket=BUCKET, Key="best/model", Body=b"good")
     job = node.submit(shell="echo bad > model; exit 1", artifacts=upload("model", "best/"))

@@ -1,0 +1,59 @@
+"""The variables with which the `to` of an artifact names a folder for each run."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from actors.core.spec.problems import Path
+from actors.model.job_files import Upload
+from actors.model.spec import JobSpec
+
+UPLOAD_REMEDY: Final = "to give each run its own folder, use $JOBD_DATE or $JOBD_JOB_ID"
+_VARIABLE: Final = re.compile(r"\$(JOBD_DATE|JOBD_JOB_ID)\b|\$\{(JOBD_DATE|JOBD_JOB_ID)\}")
+_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
+# The templates of pipelines and of other tools have their own warnings.
+_PLACEHOLDER: Final = re.compile(
+    r"\$[A-Za-z_]\w{0,60}|\$\(date\b|\$\{(?!item\})\w{1,60}\}|(?<![${])\{[\w.]{1,60}\}|%[YF]\b"
+)
+
+
+def upload_of(path: str, to: str) -> Upload:
+    """Return the upload for an entry of `artifacts`."""
+    return Upload(path, to, has_variables=_VARIABLE.search(to) is not None)
+
+
+def with_upload_folders(spec: JobSpec, job_id: str, date: str) -> JobSpec:
+    """Return a spec whose uploads have the values of their variables."""
+    if spec.artifacts is None:
+        return spec
+    # A spec may repeat an earlier day. Any other text could lead into another job's folder.
+    if _DATE.fullmatch(own_date := spec.environment.get("JOBD_DATE", "")):
+        date = own_date
+    values = {"JOBD_DATE": date, "JOBD_JOB_ID": job_id}
+
+    def filled(upload: Upload) -> Upload:
+        if not upload.has_variables:
+            return upload
+        folder = _VARIABLE.sub(lambda found: values[found[1] or found[2]], upload.to)
+        return replace(upload, to=folder)
+
+    uploads = tuple(map(filled, spec.artifacts.uploads))
+    return replace(spec, artifacts=replace(spec.artifacts, uploads=uploads))
+
+
+def upload_warnings(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
+    """Yield each `to` with a placeholder that would become a part of the objects' keys."""
+    path: Path = ("artifacts",)
+    entries = job.get("artifacts")
+    if isinstance(entries, dict):
+        path, entries = (*path, "paths"), entries.get("paths")
+    if not isinstance(entries, list):
+        return
+    for index, entry in enumerate(entries):
+        folder = str(entry.get("to")) if isinstance(entry, dict) else ""
+        if found := _PLACEHOLDER.search(_VARIABLE.sub("", folder)):
+            yield (*path, index, "to"), f"{found[0]} is not filled in here; {UPLOAD_REMEDY}"
