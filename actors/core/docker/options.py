@@ -33,7 +33,7 @@ OPTIONS: Final = (
     Option("-l= --label=", values.label, suits_commands=True),
     Option("-u= --user=", key("user"), suits_commands=True),
     Option("-w= --workdir=", key("cwd"), "use `cwd`", "working_dir", suits_commands=True),
-    Option("-v= --volume=", key("volumes", as_list)),
+    Option("-v= --volume=", key("volumes", as_list), suits_commands=True),
     Option("-p= --publish=", key("ports", as_list)),
     Option("--entrypoint=", key("entrypoint", as_list)),
     Option("--device=", key("devices", as_list)),

@@ -146,6 +146,8 @@ def _has_image(line: _Line) -> bool:
     for flag in (*line.own, *line.docker):
         if flag.name in ("--image", "--build"):
             return True
+        if flag.name in ("-v", "--volume") and ":/" in flag.value:
+            return True  # a command's volume has a relative target
         if flag.name in BY_FLAG and not BY_FLAG[flag.name].suits_commands:
             return True
     first = line.rest[0] if line.rest else ""

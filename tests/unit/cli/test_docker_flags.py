@@ -83,7 +83,7 @@ def test_a_difference_is_named_and_the_help_has_none_of_these_flags(jobctl):
 
 
 def test_a_program_is_never_taken_for_an_image(served, jobctl):
-    assert "`-- python`" in jobctl("run", "--gpus", "1", "python", "a.py", code=64).err
+    assert "`-- python`" in jobctl("run", "--gpus=1", "-v", "a:data", "python", code=64).err
     assert submitted(served, jobctl, "run -d --gpus 1 -- python -u")["argv"] == ["python", "-u"]
     assert submitted(served, jobctl, "run -d --memory 1G ls --rm")["argv"] == ["ls", "--rm"]
 
