@@ -68,6 +68,7 @@ from actors.core.files.work_port import (
 from actors.core.python.variables import ARGUMENT_FILES, RESULT_FILES
 from actors.folders.archives import pack_tar
 from actors.folders.collecting import artifacts_in, dangling_links, skipped_in_archive
+from actors.folders.modes import apply_umask
 from actors.folders.packing import Packed, Skipped, Store, is_folder, pack, walk
 from actors.folders.removing import remove_tree
 from actors.model import keys
@@ -145,7 +146,13 @@ class WorkDirectories:
 
     @refusing(_WHAT)
     def fill_for_worker(
-        self, attempt: str, entries: Sequence[FileEntry], user: str | None, read: Read, check: Check
+        self,
+        attempt: str,
+        entries: Sequence[FileEntry],
+        user: str | None,
+        umask: int,
+        read: Read,
+        check: Check,
     ) -> None:
         """Write the working directory of an attempt's new worker, which belongs to `user`."""
         files = self.path(attempt) / FOR_WORKER
@@ -153,6 +160,7 @@ class WorkDirectories:
             remove_tree(files, check)
         files.mkdir(0o700, parents=True)
         write_files(as_arriving(entries, file_clock_ns()), files, read, check)
+        apply_umask(files, umask, check)
         if user is not None:
             hand_over(files, user, check)
 

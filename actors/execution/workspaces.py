@@ -53,6 +53,7 @@ from actors.execution.uploads import Uploads
 from actors.execution.url_files import UrlFiles
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
+from actors.folders.modes import apply_umask
 from actors.folders.packing import Packed, Store
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord, Artifacts, FileSource
@@ -86,7 +87,13 @@ class WorkStore(Protocol):
         """Write an attempt's working directory, let `add` complete it, and make it ready."""
 
     def fill_for_worker(
-        self, attempt: str, entries: Sequence[FileEntry], user: str | None, read: Read, check: Check
+        self,
+        attempt: str,
+        entries: Sequence[FileEntry],
+        user: str | None,
+        umask: int,
+        read: Read,
+        check: Check,
     ) -> None:
         """Write the working directory of an attempt's new worker."""
 
@@ -214,7 +221,7 @@ class Workspaces:
             laid_out = lay_out(parts, CONTAINER_WORK)
             entries = inside_work(leaving_room(laid_out, spec, CONTAINER_WORK))
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
-            add = partial(self._add_shared_data, spec, inside_work(laid_out), worker)
+            add = partial(self._complete_directory, spec, inside_work(laid_out), worker)
             sending = Sending(
                 job_id,
                 spec,
@@ -228,15 +235,16 @@ class Workspaces:
 
         await files.threads.run_long("disk", send)
 
-    def _add_shared_data(
+    def _complete_directory(
         self, spec: JobSpec, sent: Sequence[FileEntry], worker: Worker, top: Path
     ) -> None:
-        """Put the datasets and the volumes of a process into its working directory."""
+        """Add the datasets and the volumes to a process's new files, and set their modes."""
         if _runs_apart(spec):
             return
         for source in spec.datasets:
             self._trees.place(source, top, worker)
         self._volumes.link(self._volumes.create(spec, sent), top)
+        apply_umask(top, spec.umask, worker.check)
 
     async def _fetch(
         self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles
@@ -259,7 +267,7 @@ class Workspaces:
         def write(parts: list[Part], worker: Worker) -> None:
             entries, read = lay_out(parts), partial(_read_chunk, parts, files, worker)
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
-            self.store.fill_for_worker(attempt, entries, spec.user, read, worker.check)
+            self.store.fill_for_worker(attempt, entries, spec.user, spec.umask, read, worker.check)
 
         async def prepare() -> None:
             with ExitStack() as in_use:
@@ -304,7 +312,7 @@ class Workspaces:
             if works_in_job_folder(spec):
                 self.folders.store.admit(folder, by_path, spec.user, worker.check)
                 by_path = {}
-            add = partial(self._add_shared_data, spec, laid_out, worker)
+            add = partial(self._complete_directory, spec, laid_out, worker)
             self.store.fill(attempt, entries, spec.user, read, worker.check, add, by_path)
             return
         _repair_chunks(entries, parts, files, worker)
