@@ -34,6 +34,7 @@ from actors.model.job_files import ArtifactRecord
 from actors.model.join_token import JoinToken
 from actors.model.keeping import KEEPING_SCHEMA, PROMISES_SCHEMA, Deletion, Keep, Uptime
 from actors.model.leader import Leader
+from actors.model.leftovers import UNSAVED_SCHEMA
 from actors.model.level import Level
 from actors.model.login import Login
 from actors.model.module import Module
@@ -87,6 +88,10 @@ def _has_losses_of_9(record: Job | Task, start: FreshStart | None = None) -> boo
     if start is not None and (start.is_after_pool or start.copy_age_ms or start.busy):
         return True
     return bool(record.last) and any(map(_LACKS_STATE, record.last))
+
+
+def _is_unsaved(record: Job | Task) -> bool:
+    return record.left is not None and record.left.unsaved is not None
 
 
 # Which schema a record needs that has fields of a later one than the first, by its type.
@@ -148,7 +153,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         SEPARATE_SCHEMA if hook.failed_events else HEALTH_SCHEMA if hook.alert else 1
     ),
     Job: lambda job: (
-        9
+        UNSAVED_SCHEMA
+        if _is_unsaved(job)
+        else 9
         if job.unused_gpu or job.date or _has_losses_of_9(job, job.fresh_start)
         else 8
         if any(_JOB_FIELDS_OF_8(job)) or _has_shared_fields_of_8(job)
@@ -209,7 +216,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         WAIT_SCHEMA if step.wait else WARNINGS_SCHEMA if step.warnings else 8 if step.retries else 1
     ),
     Task: lambda task: (
-        9
+        UNSAVED_SCHEMA
+        if _is_unsaved(task)
+        else 9
         if _has_losses_of_9(task)
         else 8
         if _has_shared_fields_of_8(task)

@@ -7,6 +7,7 @@ from typing import Final, Literal
 import msgspec
 
 LEFTOVERS_SCHEMA: Final = 8
+UNSAVED_SCHEMA: Final = 10
 
 Place = Literal["folder", "checkpoint"]
 
@@ -24,9 +25,17 @@ class LeftFiles(msgspec.Struct, frozen=True, array_like=True, gc=False):
     stays_longer: bool = False  # it needs no schema, since an older node wouldn't honor it
 
 
+class Unsaved(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """Says that a job folder held no save at the end of an attempt. See `core/job/saves.py`."""
+
+    attempt: int
+    has_by_products: bool = False  # logs or compiled modules
+
+
 class Leftovers(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The files that a task has left. With `has_state`, a resume can continue after its success."""
 
     files: tuple[LeftFiles, ...] = ()
     warnings: tuple[str, ...] = ()
     has_state: bool = False
+    unsaved: Unsaved | None = None

@@ -15,7 +15,7 @@ from actors.core.store.view import View
 from actors.core.text.tensorboard_names import is_event_file
 from actors.model import keys
 from actors.model.job import Job, Task
-from actors.model.leftovers import LEFTOVERS_SCHEMA, LeftFiles, Leftovers
+from actors.model.leftovers import LEFTOVERS_SCHEMA, UNSAVED_SCHEMA, LeftFiles, Leftovers
 from actors.model.spec import JobSpec
 
 _NAMED: Final = 5  # files
@@ -102,6 +102,8 @@ def with_leftovers(view: View, spec: JobSpec, record: Job | Task, new: Leftovers
     earlier = record.left.files if record.left is not None else ()
     files = (*(each for each in earlier if not _is_in_job_folder(spec, each)), *new.files)
     left = replace(new, files=files[-_ENTRIES:])
+    if level_of(view) < UNSAVED_SCHEMA:
+        left = replace(left, unsaved=None)
     is_stored = left != Leftovers() and level_of(view) >= LEFTOVERS_SCHEMA
     return replace(record, left=left if is_stored else None)
 

@@ -29,6 +29,7 @@ from actors.core.job.copies import fallback
 from actors.core.job.evict import is_partly_evicted
 from actors.core.job.keeping import why_deleted
 from actors.core.job.moves import why_immovable
+from actors.core.job.saves import has_only_sent_files
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
 from actors.core.store.txn import exists
@@ -52,6 +53,8 @@ def take_checkpoint(
     if old.job.state not in TERMINAL:
         remedy = "wait for it to finish, or cancel it first"
         raise Conflict(f"job {old_id} has not finished", remedy=remedy)
+    if _has_lost_only_sent_files(view, old):
+        return "", Change(old.checks())  # the new job gets a folder of its own
     directory, tasks = directory_of(old_id, old.job), saved(view, old_id)
     if not tasks or has_given_up(view, old):
         remedy = "resume that job instead" if resumed_by(view, old_id, old.job) else _AFRESH
@@ -65,6 +68,13 @@ def take_checkpoint(
     copies = _with_older(view, old_id, before.copies) if older_copy else Copies(before.copies.kept)
     custody = Custody(new_id, tasks, abandoned=before.abandoned, copies=copies, aside=before.aside)
     return directory, Change(checks, (put(keys.custody(directory), custody),))
+
+
+def _has_lost_only_sent_files(view: View, old: Work) -> bool:
+    """Return whether a node has deleted a job's folder, but a new folder would be the same."""
+    if not old.spec.is_resumable or resumed_by(view, old.job_id, old.job):
+        return False
+    return bool(has_given_up(view, old)) and has_only_sent_files(view, old)
 
 
 def _with_older(view: View, old_id: str, copies: Copies) -> Copies:

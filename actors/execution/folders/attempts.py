@@ -27,10 +27,11 @@ from actors.core.job.artifacts import (
     may_forget_artifacts,
     own_files,
     own_folder,
+    secret_places,
     work_of,
     works_in_node_folder,
 )
-from actors.core.job.checkpoint import lineage_of, resumed_on
+from actors.core.job.checkpoint import CHECKPOINT_GONE, lineage_of, resumed_on
 from actors.core.job.finish import Ending
 from actors.core.job.folders import job_folder_of, user_of
 from actors.core.job.leftovers import (
@@ -40,6 +41,7 @@ from actors.core.job.leftovers import (
     unreplaced_warning,
 )
 from actors.core.job.moves import awaited_by
+from actors.core.job.saves import unsaved_after
 from actors.core.job.work import brief, load
 from actors.core.store.level import level_of
 from actors.core.store.view import View
@@ -51,7 +53,7 @@ from actors.execution.state_copies import StateCopies
 from actors.files.threads import FileThreads, Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys
-from actors.model.leftovers import LEFTOVERS_SCHEMA, LeftFiles, Leftovers, Place
+from actors.model.leftovers import LEFTOVERS_SCHEMA, LeftFiles, Leftovers, Place, Unsaved
 from actors.model.spec import JobSpec
 from actors.runtime import Clock
 
@@ -222,6 +224,15 @@ class AttemptFolders:
     async def leave(
         self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
     ) -> Leftovers | None:
+        """Keep the folders of an attempt that has ended, and describe them for its job's record."""
+        left = await self._keep_folders(attempt, spec, exit_, ending)
+        if unsaved := await self._unsaved(attempt, spec, ending):
+            left = replace(left or Leftovers(), unsaved=unsaved)
+        return left
+
+    async def _keep_folders(
+        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
+    ) -> Leftovers | None:
         """Keep the folders of an attempt that has ended. Costly work waits for room to do that."""
         if awaited_by(self._view, attempt):
             return None
@@ -291,22 +302,43 @@ class AttemptFolders:
             return left
         return Leftovers((*left.files, *self._named(attempt, tallies)), left.warnings, has_state)
 
+    async def _unsaved(self, attempt: str, spec: JobSpec, ending: Ending) -> Unsaved | None:
+        """Describe an attempt's job folder, if that is known to hold no save."""
+        if spec.checkpoint is None:
+            return None
+        if spec.is_resumable and not has_own_folder(spec):  # it saves to its `cwd`
+            return None
+        lacks_folder = ending.lacks_state or ending.reason == CHECKPOINT_GONE
+        if lacks_folder or awaited_by(self._view, attempt):
+            return None
+        folder, n = self.job_folder_of(attempt), keys.attempt_parts(attempt)[2]
+        files = self._search(Selection(folder, _ALL, checkpoint=folder), Selection(folder, _ALL))
+        paths = (file.path for file in files if file.path not in secret_places(spec))
+        try:
+            return await self._threads.run_long("check", lambda _: unsaved_after(n, paths))
+        except JobdError:
+            return None
+
     async def _tally(self, selection: Selection, is_counted: Callable[[str], bool]) -> Tally:
-        """Count written files for a bounded time, because other jobs may be waiting for the GPU."""
-        tally, now_s = Tally(), self._clock.monotonic_s
-
-        def count() -> None:
-            until_s = now_s() + limits.LEFT_FILES_SEARCH_S
-
-            def check() -> None:
-                if now_s() > until_s:
-                    raise AskTimeout("the folder is too large")
-
-            tally.count(e for e in self.contents.written(selection, check) if is_counted(e.path))
-
+        tally = Tally()
+        files = (file for file in self._search(selection) if is_counted(file.path))
         with suppress(JobdError):  # the tally is then incomplete, so its folder stays
-            await self._threads.run_long("check", lambda _: count())
+            await self._threads.run_long("check", lambda _: tally.count(files))
         return tally
+
+    def _search(self, *selections: Selection) -> Iterator[WrittenFile]:
+        """Yield written files for a bounded time, because other jobs may be waiting for the GPU.
+
+        The iterator blocks, and raises JobdError.
+        """
+        until_s = self._clock.monotonic_s() + limits.LEFT_FILES_SEARCH_S
+
+        def check() -> None:
+            if self._clock.monotonic_s() > until_s:
+                raise AskTimeout("the folder is too large")
+
+        for selection in selections:
+            yield from self.contents.written(selection, check)
 
     def _named(self, attempt: str, tallies: Mapping[Place, Tally]) -> tuple[LeftFiles, ...]:
         n, until_ms = keys.attempt_parts(attempt)[2], self._clock.now_ms() + self.kept.keep_ms

@@ -10,6 +10,7 @@ from actors.core.job.copies import copies_of
 from actors.core.job.input import whole
 from actors.core.job.latest import is_outdated, template_of
 from actors.core.job.resume import resumed_spec
+from actors.core.job.saves import has_saved
 from actors.core.job.work import Work, load_job
 from actors.core.spec.form import PROGRAM_KEYS
 from actors.core.spec.problems import shown
@@ -30,7 +31,7 @@ def retry_warnings(
     """Yield the warnings for a new job that has an old job's spec or input."""
     if (old := load_job(view, old_id)) is None:
         return
-    if old.job.state != "succeeded" and saved(view, old_id):
+    if old.job.state != "succeeded" and saved(view, old_id) and has_saved(view, old):
         text = (
             "the new job starts from scratch; to continue from the checkpoint instead, cancel it "
             f"and run `jobctl job retry {old_id} --resume`"

@@ -21,9 +21,10 @@ from actors.core.job.display_name import display_name
 from actors.core.job.finish import adoption_note
 from actors.core.job.leftovers import left_files
 from actors.core.job.moves import keeps_copies, where_earlier
+from actors.core.job.saves import has_saved
 from actors.core.job.sentence import sentence_of
 from actors.core.job.unused_gpu import unused_gpu_warning
-from actors.core.job.work import Work, load
+from actors.core.job.work import Work, load, load_job
 from actors.core.python.unset_fields import without_marks
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.job_types.job_type import SUMMARY_CHARS
@@ -81,6 +82,7 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
         **shown,
         spec=_shown_spec(whole(view, spec.record)) if spec is not None and has_spec else {},
         checkpoints=[CheckpointView(where, list(tasks)) for where, tasks in kept.items()],
+        has_saved=_has_saved(view, job_id),
         resumed_by=resumed_by(view, job_id, job) or None,
         left_files=[
             _left_view(work, *each) for work in with_files for each in left_files(view, work)
@@ -92,6 +94,11 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
         failed_task=_failed_task(states) if job.state in ("failed", "expired") else None,
         addresses=addresses_of(ports, node.record) if node is not None else [],
     )
+
+
+def _has_saved(view: View, job_id: str) -> bool:
+    work = load_job(view, job_id)
+    return work is not None and has_saved(view, work)
 
 
 def _copies(view: View, job_id: str, job: Job, spec: JobSpec) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from actors.core.files.references import holders_of
 from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.keeping import kept_until_ms, why_deleted
 from actors.core.job.leftovers import left_files
+from actors.core.job.saves import has_only_sent_files
 from actors.core.job.work import Work, load, load_job
 from actors.core.records.retention_policy import Age, is_default_age, policy_of
 from actors.core.retention.artifacts import result_of
@@ -69,7 +70,9 @@ def _on_nodes(view: View, work: Work, job: JobDetail, now_ms: int) -> Iterator[_
     files = [(e, until_ms) for task in tasks if task for e, until_ms in left_files(view, task)]
     if awaits_resume(view, job.id):
         nodes = [each.node for each in job.checkpoints]
-        yield "checkpoint", nodes, *_aged(view, work, "finished_ms", now_ms, is_costly=True)
+        is_costly = not has_only_sent_files(view, work)
+        kind: KeptKind = "checkpoint" if job.has_saved else "folder"
+        yield kind, nodes, *_aged(view, work, "finished_ms", now_ms, is_costly=is_costly)
     for place in ("checkpoint", "folder"):
         if dated := [e for e, until_ms in files if e.place == place and until_ms]:
             first = min(dated, key=lambda each: each.until_ms)

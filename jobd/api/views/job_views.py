@@ -190,6 +190,9 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     finished, resume it. `resumed_by` is the job that has taken them over. `copies` are
     those of `checkpoint.copy_every`, and `copy_problem` says why the latest save has no copy.
 
+    `has_saved` is false if the job has no `checkpoint`, or if neither it nor a job that it resumes
+    has written more than bytecode, build metadata and logs there.
+
     `left_files` exist only on the job's nodes, and `file_warnings` name the files that JobD didn't
     collect or replace although you might expect it. For a fan-out, both cover the first tasks.
 
@@ -226,6 +229,7 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     cancelled_locally: bool = False
     retried_by: str | None = None
     output_has_bytes: bool = False
+    has_saved: bool = False
 
 
 class AttemptView(msgspec.Struct, frozen=True, kw_only=True):

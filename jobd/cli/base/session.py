@@ -25,7 +25,8 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
 from jobd.cli.base.job_text import display_name, filters_for, short_sentence
 from jobd.cli.base.namesakes import missing_job_remedy, other_kind_remedy, peek
-from jobd.cli.base.output import age, is_attended, items_of, note, warn
+from jobd.cli.base.output import age, items_of, note
+from jobd.cli.base.resumed_job import folder_of, jobs_to_resume
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.job_names import without_namesake_steps
 from jobd.client.short_ids import id_with_end, id_with_part
@@ -103,17 +104,28 @@ class Session:
             return reference
         if not reference:  # an unset variable of a script; as a filter it would be any job
             raise Failure("the job's id or name is empty", exit_code=USAGE)
-        named = items_of(self.client.call(Ops.list_jobs(limit=1, **filters_for(reference))), "job")
-        if named:
-            named = self.client.run(without_namesake_steps(named, reference)) or named
-            return self._remember(named[0])
-        if found := self.client.run(id_with_part("job", reference)):
+        if found := self._newest_job(reference) or self.client.run(id_with_part("job", reference)):
+            return found
+        if self._means_script(reference) and (found := self._newest_job(f"{reference}.py")):
             return found
         raise Failure(
             f"no job has the id or the name {reference!r}",
             remedy=missing_job_remedy(self.client, reference),
             exit_code=NOT_FOUND,
         )
+
+    def _newest_job(self, name: str) -> str | None:
+        named = items_of(self.client.call(Ops.list_jobs(limit=1, **filters_for(name))), "job")
+        if not named:
+            return None
+        named = self.client.run(without_namesake_steps(named, name)) or named
+        return self._remember(named[0])
+
+    def _means_script(self, name: str, *, is_resume: bool = False) -> bool:
+        """Return whether `train` stands for the jobs that are named after `train.py`."""
+        if not self._has_job_named(f"{name}.py") or self._has_job_named(name):
+            return False
+        return is_resume or not self.has_run(name)  # `cancel train` may mean a pipeline
 
     def one_job(
         self, reference: str, *, ended: bool | None = None, resume_in: Sequence[str | Path] = ()
@@ -122,8 +134,8 @@ class Session:
 
         `ended` restricts a name to finished or to unfinished jobs. If several jobs match, they are
         listed and Failure is raised. If none matches, the result is the newest job of that name, so
-        that the node can report its state. A resume prefers the jobs that were sent from the
-        folders `resume_in`, and ignores older jobs that have succeeded or have no checkpoint.
+        that the node can report its state. A resume takes the newest job that has saved
+        something, and prefers the jobs that were sent from the folders `resume_in`.
         """
         if "/" in reference:
             find_run = self.run_id if ended else self.one_run
@@ -131,20 +143,24 @@ class Session:
         if is_id(reference) or not reference:
             return self.job_id(reference)
         found = self._only("job", reference, ended, resume_in)
-        if resume_in and not found and not self._has_job_named(reference):
-            found = self._only("job", f"{reference}.py", ended, resume_in)  # named after its script
-        return found or self.job_id(reference)
+        if not found and self._means_script(reference, is_resume=bool(resume_in)):
+            found = self._only("job", f"{reference}.py", ended, resume_in)
+        job_id = found or self.job_id(reference)
+        if resume_in:
+            note(f"jobctl: resuming job {job_id}")
+        return job_id
 
     def source_job(self, reference: str, places: Sequence[str | Path]) -> str:
         """Resolve the job whose artifacts another gets. A name prefers the jobs from `places`."""
         job_id = self.job_id(reference)
         if newest := self.listed.get(job_id):
             folders, job = list(map(os.path.realpath, places)), newest
-            if _folder_of(newest) not in folders:
-                named = Ops.list_jobs(limit=limits.LIST_ITEMS, **filters_for(reference))
-                own = (e for e in self.client.call(named)["items"] if _folder_of(e) in folders)
+            if folder_of(newest) not in folders:
+                filters = filters_for(reference) | {"name": newest["name"]}
+                named = Ops.list_jobs(limit=limits.LIST_ITEMS, **filters)
+                own = (e for e in self.client.call(named)["items"] if folder_of(e) in folders)
                 job = next(own, newest)
-            job_id, folder = job["id"], _folder_of(job)
+            job_id, folder = job["id"], folder_of(job)
             origin = f", sent from {folder}" if folder and folder not in folders else ""
             note(f"jobctl: using the artifacts of job {job_id} ({job['state']}{origin})")
         return job_id
@@ -207,13 +223,8 @@ class Session:
         self.listed[item["id"]] = item
         return str(item["id"])
 
-    def _is_settled(self, job: dict[str, Any]) -> bool:
-        if job["state"] == "succeeded":
-            return True
-        return not self.current.call(Ops.get_job(job["id"])).get("checkpoints")
-
     def _has_job_named(self, name: str) -> bool:
-        return bool(self.current.call(Ops.list_jobs(**filters_for(name), limit=1))["items"])
+        return bool(self.client.call(Ops.list_jobs(**filters_for(name), limit=1))["items"])
 
     def _only(
         self, noun: str, name: str, ended: bool | None, resume_in: Sequence[str | Path] = ()
@@ -233,8 +244,7 @@ class Session:
             if page["next_cursor"]:  # another project may have run often since
                 many = self.current.call(listed.with_query(limit=limits.LIST_ITEMS))["items"]
                 found = self.client.run(without_namesake_steps(many, name, states))
-            found = _preferring(found, list(map(os.path.realpath, resume_in)))[:LISTED]
-            found[1:] = [job for job in found[1:] if not self._is_settled(job)]
+            found = jobs_to_resume(self.current, found, resume_in)[:LISTED]
         item = only_of(noun, found, ended, f"are named {name!r}")
         return self._remember(item) if item else None
 
@@ -315,25 +325,6 @@ class Session:
         return (child, rest) if child else None
 
 
-def _preferring(jobs: list[dict[str, Any]], folders: list[str]) -> list[dict[str, Any]]:
-    """Return the jobs that were sent from these folders, or else all jobs, with a warning."""
-    if own := [job for job in jobs if _folder_of(job) in folders]:
-        return own
-    if jobs and (other := _folder_of(jobs[0])):
-        warn(
-            f"no finished job of that name comes from {folders[0]}; the newest was sent from "
-            f"{other}, so its checkpoint may be another project's"
-        )
-        if is_attended():  # a resume takes the checkpoint from that project
-            click.confirm("Resume it anyway?", abort=True, err=True)
-    return jobs
-
-
-def _folder_of(job: dict[str, Any]) -> str:
-    """Return the folder from which a job was sent, or an empty text."""
-    return str((job.get("origin") or {}).get("folder", ""))
-
-
 def only_of(
     noun: str, found: list[dict[str, Any]], ended: bool | None, what: str
 ) -> dict[str, Any] | None:
@@ -343,7 +334,7 @@ def only_of(
     for item in found:
         since = age(item.get("submitted_at") or item["created_at"])
         how = f"{display_name(item)}  {short_sentence(item)}" if noun == "job" else item["state"]
-        note(f"{noun}/{item['id']}  {how}  {since}  {_folder_of(item)}".rstrip())
+        note(f"{noun}/{item['id']}  {how}  {since}  {folder_of(item)}".rstrip())
     count = f"{LISTED} or more" if len(found) >= LISTED else len(found)
     which = {None: "", False: " that have not finished", True: " that have finished"}[ended]
     raise Failure(

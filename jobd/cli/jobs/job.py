@@ -29,6 +29,7 @@ from jobd.cli.base.output import (
     table_lines,
 )
 from jobd.cli.base.progress import why_lines
+from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.jobs.follow import ENDED, report_end, wait_for
@@ -95,8 +96,10 @@ def _duration(job: dict[str, Any]) -> str:
 def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     """Return a job with the names of its nodes instead of their ids, and with its output."""
     names = {field: session.node_name(job[field]) for field in ("node", "home") if job.get(field)}
-    if kept := job.get("checkpoints"):
-        names["checkpoints"] = "on " + ", ".join(session.node_name(each["node"]) for each in kept)
+    names |= {"checkpoints": "", "has_saved": ""}
+    if has_checkpoint(job):
+        nodes = (session.node_name(checkpoint["node"]) for checkpoint in job["checkpoints"])
+        names["checkpoints"] = "on " + ", ".join(nodes)
     names["copies"] = "; ".join(
         f"{age(each['taken_at'])} old, on {', '.join(map(session.node_name, each['nodes']))}"
         + (f" (partial; busy: {each['busy']})" if each.get("busy") else "")

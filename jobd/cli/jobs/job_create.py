@@ -289,8 +289,6 @@ def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:
     if request.resume is None:
         return request
     job_id = session.one_job(request.resume, ended=True, resume_in=places)
-    if job_id != request.resume:
-        note(f"jobctl: resuming job {job_id}")
     return request._replace(resume=job_id)
 
 

@@ -12,6 +12,7 @@ from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.job_text import filters_for
 from jobd.cli.base.output import note, warn
+from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.session import Session
 from jobd.client.endpoints import Ops
 from jobd.files.sizes import files_text
@@ -32,7 +33,7 @@ def mention_leftovers(
         note_left_files(job)
         if (is_unmatched or job["state"] == "failed") and not job.get("left_files"):
             mention_folder(client, job_id)
-        if job["state"] != "succeeded" and job.get("checkpoints"):
+        if job["state"] != "succeeded" and has_checkpoint(job):
             flags = "".join(f" {shlex.quote(word)}" for word in sent)
             note(f"jobctl: to continue from the checkpoint: jobctl run --resume {job_id}{flags}")
 
@@ -80,7 +81,8 @@ def mention_last_success(session: Session, name: str, job_id: str) -> None:
     state = session.listed.get(job_id, {}).get("state")
     if state in (None, "running", "succeeded"):
         return
-    named = Ops.list_jobs(limit=1, state=["succeeded"], **filters_for(name))
+    filters = filters_for(name) | {"name": session.listed[job_id]["name"]}
+    named = Ops.list_jobs(limit=1, state=["succeeded"], **filters)
     for good in session.client.call(named)["items"]:
         warn(f"{name} means the newest job of that name, whose state is {state}")
         note(f"  To fetch the last successful job instead: jobctl job download {good['id']}")

@@ -104,8 +104,9 @@ def test_a_name_means_the_latest_job_of_a_training(client, jobctl):
     client.wait(jobctl("job", "retry", "again", "--resume", code=0).text.strip())
     jobctl("run", "--resume", "again", TRAINING, code=0)
     for _ in range(2):
-        client.submit(spec, wait=True)
-    assert "2 jobs" in jobctl("job", "retry", "again", "--resume", code=64).err
+        newest = client.submit(spec, wait=True)
+    client.submit(spec | {"shell": "typo"}, wait=True)
+    assert f"resuming job {newest.id}" in jobctl("job", "retry", "again", "--resume", code=0).err
 
 
 def test_the_library_reads_a_checkpoint_only_after_a_hold(client):

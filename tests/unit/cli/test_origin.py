@@ -185,7 +185,7 @@ def test_a_malformed_origin_is_rejected(served, text):
 @pytest.mark.slow
 def test_at_a_terminal_another_folders_job_is_resumed_only_on_request(jobctl, run, monkeypatch):
     run("dogs", "--name j --resumable --send . make")
-    monkeypatch.setattr("jobd.cli.base.session.is_attended", lambda: True)
+    monkeypatch.setattr("jobd.cli.base.resumed_job.is_attended", lambda: True)
     monkeypatch.setattr("sys.stdin", io.StringIO("n\n"))
     os.chdir("../cats")
     refused = jobctl("run", "-d", "--resume", "j", "--send", ".")

@@ -1,0 +1,96 @@
+"""Tell a job that has saved something from a job that has failed on a typo.
+
+A job shares its folder with the jobs that it resumes, so the folder's contents speak for them all.
+A job that has started counts as having saved unless its node has reported otherwise.
+
+A log is no save, but only names and messages depend on that guess. A folder is cheap only if a
+new run would recreate all of its files.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Final
+
+from actors.core.files.kept import KeptFolder, is_job_folder
+from actors.core.files.settling import is_log
+from actors.core.job.checkpoint import custody_of, directory_of
+from actors.core.job.work import Work, load
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.leftovers import Unsaved
+
+_BYTECODE_OR_METADATA: Final = re.compile(r"/__pycache__/|\.pyc$|\.(egg|dist)-info/|/_version\.py$")
+_EXTENSION_MODULE: Final = re.compile(r"\.(cpython-[\w-]+|abi3)\.so$")
+# `is_log` also accepts any table or text, but a script may well continue from `progress.txt`.
+_WORD_FOR_LOGS: Final = re.compile(
+    r"[/_.-](logs?|stdout|stderr|metrics|tfevents|wandb|nohup)([/_.-]|$)|\.err$"
+)
+
+
+def is_bytecode_or_metadata(path: str) -> bool:
+    """Return whether Python writes a file merely by building or importing a project."""
+    return _BYTECODE_OR_METADATA.search(f"/{path}") is not None
+
+
+def _is_by_product(path: str) -> bool:
+    if _EXTENSION_MODULE.search(path):  # the installation of the project has compiled it
+        return True
+    return is_log(path) and _WORD_FOR_LOGS.search(f"/{path.lower()}") is not None
+
+
+def unsaved_after(attempt: int, written: Iterable[str]) -> Unsaved | None:
+    """Describe a job folder with these written files, or return None at the first save."""
+    has_by_products = False
+    for path in written:
+        if is_bytecode_or_metadata(path):
+            continue
+        if not _is_by_product(path):
+            return None
+        has_by_products = True
+    return Unsaved(attempt, has_by_products)
+
+
+def has_saved(view: View, job: Work) -> bool:
+    """Return whether a job, or a job that it resumes, may have saved something to continue from."""
+    if job.spec.checkpoint is None:
+        return False
+    return any(_unsaved(view, job, index) is None for index in range(job.spec.tasks))
+
+
+def has_only_sent_files(view: View, job: Work) -> bool:
+    """Return whether a new run would recreate all the job folders of a job."""
+    return all(_is_as_sent(view, job, index) for index in range(job.spec.tasks))
+
+
+def is_cheap(view: View, owner: Work, folder: KeptFolder) -> bool:
+    """Return whether a new run would recreate this node's copy of a job folder."""
+    if not is_job_folder(folder.attempt) or folder.is_uncollected:
+        return False
+    index = keys.attempt_parts(folder.attempt)[1]
+    task = load(view, owner.job_id, index)
+    if task is None or folder.used_by != keys.attempt(owner.job_id, index, task.record.n):
+        return False  # the task's record describes the folder of another node
+    return _is_as_sent(view, owner, index)
+
+
+def _is_as_sent(view: View, job: Work, index: int) -> bool:
+    custody = custody_of(view, directory_of(job.job_id, job.job))
+    has_earlier_states = custody.abandoned or custody.aside or custody.copies.kept
+    if has_earlier_states:  # they would be deleted with the folder
+        return False
+    unsaved = _unsaved(view, job, index)
+    return unsaved is not None and not unsaved.has_by_products
+
+
+def _unsaved(view: View, job: Work, index: int) -> Unsaved | None:
+    task = load(view, job.job_id, index)
+    if task is None or not task.record.n:
+        return None if job.job.resumes else Unsaved(attempt=0)
+    left = task.record.left
+    if left is None or left.unsaved is None:
+        return None
+    if left.unsaved.attempt != task.record.n:  # a later attempt is running, or was lost
+        return None
+    return left.unsaved
