@@ -212,7 +212,7 @@ DETAIL_BYTES: Final = 512
 ATTEMPT_SUMMARIES: Final = 8
 # How often a job is requeued after losing its node. A further loss counts as a failure.
 REQUEUES: Final = 3
-# The longest grace period that a job with a checkpoint gets while its machine shuts down.
+# The longest grace period that a job gets while its machine shuts down.
 SHUTDOWN_GRACE_S: Final = 60
 # How often in a row a job is handed over again after its pool has lost it before its start. A
 # further loss counts as the loss of a node.

@@ -8,7 +8,7 @@ the cluster's time. A stopping node ends its session as `left`, unless it still 
 At startup (R2 on the same page), the node makes its incarnation durable, replays the log, writes
 `session/<node>` and waits until that is applied. It then connects to the job supervisor, which
 lists its attempts, and `/readyz` reports ready. Attempts that the store doesn't know are stopped
-with their grace period, and their logs are archived. Only then may the scheduler claim work.
+with their grace period, and their logs and files are kept. Only then may the scheduler claim work.
 
 The node sends the job supervisor nothing but kills before its session is applied. With a stale
 view, it would acknowledge the wrong attempts and start finished ones again.
@@ -16,7 +16,7 @@ view, it would acknowledge the wrong attempts and start finished ones again.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
 from typing import ClassVar, Literal, NamedTuple
 
 import msgspec
@@ -31,7 +31,7 @@ from actors.core.store.level import check_level, level_of, raise_level
 from actors.core.store.txn import Committed, Conflict, Txn
 from actors.core.store.view import Change, View
 from actors.core.supervisor.pools.settings import PoolSettings
-from actors.core.supervisor.supervisor_protocol import Ack, Held, Kill
+from actors.core.supervisor.supervisor_protocol import Ack, ExitRecord, Held, Kill
 from actors.errors import JobdError
 from actors.execution.attempt_secrets import AttemptSecrets
 from actors.execution.run_log import Archive, Archived
@@ -42,6 +42,7 @@ from actors.execution.supervisor_link import (
     SupervisorReady,
     UnfollowedExit,
 )
+from actors.files.keeper import RunFileTask
 from actors.model import keys
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.spec import KILL_GRACE_MS, pool_executor
@@ -127,6 +128,11 @@ class _KeepLog(msgspec.Struct, frozen=True):
     executor: str
 
 
+class _KeepFolder(msgspec.Struct, frozen=True):
+    held: Held
+    executor: str
+
+
 class _Late(msgspec.Struct, frozen=True):
     """The tag of a late result that is being recorded."""
 
@@ -147,6 +153,7 @@ class NodeAgent(StoreActor):
 
     `describe` returns the node's record; its name is the session's name, too. `profile` returns
     what the node offers with the job types that it has been able to run since it started.
+    `keep_folder` sees to the files of an attempt that has ended without a slot.
     """
 
     follows: ClassVar = ("session", "node", "cluster")
@@ -162,12 +169,14 @@ class NodeAgent(StoreActor):
         open_secret: Callable[[str], str] = lambda _: "",
         pools: Mapping[str, PoolSettings] = {},
         profile: Callable[[Collection[str]], NodeProfile | None] = lambda _: None,
+        keep_folder: Callable[[str, ExitRecord], Awaitable[None]] | None = None,
     ) -> None:
         super().__init__(view)
         self._peers = peers
         self._node = node = peers.node
         self._describe = describe
         self._profile = profile
+        self._keep_folder = keep_folder
         self._next_incarnation = next_incarnation
         self._incarnation = next_incarnation()
         self._key = keys.session(node)
@@ -236,9 +245,11 @@ class NodeAgent(StoreActor):
             case _EndSession(), value:
                 yield from self._left(isinstance(value, Committed))
             case _Late(held=held, executor=executor), Committed():
-                yield _kept(_KeepLog(held.attempt, executor))
+                yield self._keep(held, executor)
             case _Late(held=held, executor=executor), _:
                 yield self._discard(held, executor, tells=True)
+            case _KeepFolder(held=held, executor=executor), _:
+                yield _kept(_KeepLog(held.attempt, executor))
             case _KeepLog(attempt=attempt, executor=executor), Archived():
                 yield Tell(addresses.supervisor(executor), Ack(attempt))
 
@@ -326,7 +337,7 @@ class NodeAgent(StoreActor):
         return Kill(attempt, "superseded", grace_ms)
 
     def _discard(self, held: Held, executor: str, *, tells: bool) -> Effect:
-        """Archive the log of an ended attempt, then let the job supervisor forget the attempt.
+        """Keep the folder and the log of an ended attempt, then let its supervisor forget it.
 
         Its slot may not have got that far before the node stopped, or the other nodes have given
         the attempt up. The log is kept even if the store no longer has the job, since the history
@@ -336,8 +347,15 @@ class NodeAgent(StoreActor):
             return After(_RETRY_S, _Late(held, executor), key=held.attempt)
         txn = self._late_result(held) if tells else None
         if txn is None:
-            return _kept(_KeepLog(held.attempt, executor))
+            return self._keep(held, executor)
         return Ask(addresses.REPLICA, SubmitTxn(txn), _Late(held, executor), timeout_s=None)
+
+    def _keep(self, held: Held, executor: str) -> Ask:
+        keep_folder, exit_ = self._keep_folder, held.exit
+        if keep_folder is None or exit_ is None:
+            return _kept(_KeepLog(held.attempt, executor))
+        task = RunFileTask(f"{held.attempt}/folder", lambda _: keep_folder(held.attempt, exit_))
+        return Ask(addresses.FILES, task, _KeepFolder(held, executor), timeout_s=None)
 
     def _late_result(self, held: Held) -> Txn | None:
         late, now_ms = late_ending(held.exit), self.clock.now_ms()
@@ -353,6 +371,11 @@ class NodeAgent(StoreActor):
     def tell_late_result(self, message: _Late, context: Context) -> Effects:
         """Try again."""
         return [self._discard(message.held, message.executor, tells=True)]
+
+    @handles(_KeepFolder)
+    def keep_folder_again(self, message: _KeepFolder, context: Context) -> Effects:
+        """Try again."""
+        return [self._keep(message.held, message.executor)]
 
     @handles(_KeepLog)
     def keep_log(self, message: _KeepLog, context: Context) -> Effects:

@@ -23,13 +23,12 @@ from actors.core.job.artifacts import (
     has_artifacts,
     how_to_fetch,
     is_uncollected,
-    keeps_folder,
     may_forget_artifacts,
     with_artifacts,
-    work_of,
     works_in_node_folder,
 )
 from actors.core.job.finish import LOST, Ending, unmoved
+from actors.core.job.folder_fate import folder_fate, was_given_up
 from actors.core.job.launch import with_checkpoint
 from actors.core.job.moves import awaited_by, keeps_copies
 from actors.core.job.reuse import without_worker_files
@@ -257,10 +256,11 @@ class AttemptFiles:
 
     def must_keep(self, exit_: ExitRecord, ending: Ending) -> bool:
         """Return whether the finish has to wait for `keep`."""
-        spec = self._spec
-        may_stay = spec.checkpoint is not None or keeps_folder(spec, exit_, ending)
-        may_name = work_of(spec, exit_, ending) > 0 or may_forget_artifacts(spec, ending)
-        return (may_stay or may_name) and not self._is_kept
+        if self._is_kept:
+            return False
+        if self._spec.checkpoint is not None or may_forget_artifacts(self._spec, ending):
+            return True
+        return bool(exit_.warning) or folder_fate(self._spec, exit_, ending) is not None
 
     def keep(self, exit_: ExitRecord, ending: Ending) -> Iterator[Effect]:
         """Mark the folders, so that a client that sees the finish also finds them."""
@@ -270,12 +270,9 @@ class AttemptFiles:
 
     def unkept_loss(self, exit_: ExitRecord | None) -> ExitRecord | None:
         """Return the exit of an attempt that was given up as lost, if it still needs `keep`."""
-        job_id, index, n = keys.attempt_parts(self._attempt)
-        work = load(self._view, job_id, index)
-        for each in work.record.last if work is not None else ():
-            if each.n == n and each.outcome in ("lost", "superseded"):
-                lost = ExitRecord(reason="lost", started_ms=each.started_ms, ended_ms=each.ended_ms)
-                return exit_ or lost if self.must_keep(exit_ or lost, LOST) else None
+        exit_ = exit_ or ExitRecord(reason="lost")
+        if was_given_up(self._view, self._attempt) and self.must_keep(exit_, LOST):
+            return exit_
         return None
 
     def discard(self, exit_: ExitRecord | None) -> Iterator[Effect]:

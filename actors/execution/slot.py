@@ -94,7 +94,7 @@ class CutOff(msgspec.Struct, frozen=True):
 
 
 class MachineStops(msgspec.Struct, frozen=True):
-    """The machine is shutting down: start nothing, and evict the attempts with a checkpoint."""
+    """The machine is shutting down: start nothing, and stop the running attempts."""
 
     system_lane: ClassVar[bool] = True
 

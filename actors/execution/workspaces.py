@@ -399,7 +399,10 @@ class Workspaces:
             if stage == "new":
                 return Collected()
             is_copied_out = _runs_apart(spec) and not spec.is_resumable
-            if is_copied_out and not await files.threads.run(self.store.has_archive, attempt):
+            # After a restart, a container's artifacts are still in its volume, unlike a pool's.
+            is_in_volume = stage == "restarted" and spec.placement.pool is None
+            needs_archive = is_copied_out and not is_in_volume
+            if needs_archive and not await files.threads.run(self.store.has_archive, attempt):
                 return Collected()
             if stage == "restarted":
                 cause = "the machine was restarted, so its artifacts may be incomplete"

@@ -48,6 +48,23 @@ def _is_resumable(job: dict[str, Any]) -> bool:
     return bool(job["spec"].get("checkpoint", {}).get("folder"))
 
 
+def uncollected_listing(
+    job_id: str, task: int, path: str | None
+) -> Generator[Operation[Any], Any, Operation[Any] | None]:
+    """Return the request that lists a task's uncollected artifacts, if its node keeps any."""
+    query: dict[str, Any] = {"path": path, "task": task, "artifacts": True}
+    try:
+        folders = yield Ops.list_job_folders(job_id, task=task, uncollected=True)
+        if not folders["items"]:
+            return None
+        found = yield from open_folder(job_id, attempt=folders["items"][-1]["attempt"], **query)
+        listed = Ops.list_folder_files(job_id, attempt=found["attempt"], **query)
+        yield listed.with_query(limit=1)
+    except (Forbidden, InvalidInput, NotFound):  # a narrow token, an older node, or no such path
+        return None
+    return listed
+
+
 @dataclass
 class JobDownload:
     """The download of a job's artifacts, its kept folder (`is_kept`) or its `checkpoint`.

@@ -70,7 +70,17 @@ class FileVerbs(Verbs[C]):
             query: dict[str, Any] = {"path": below, "task": task, "checkpoint": checkpoint or None}
             found = yield from open_folder(job_id, attempt=attempt, **query)
             listed = Ops.list_folder_files(job_id, attempt=found["attempt"], **query)
-        yield from pages(listed, JobFilePage)
+            yield from pages(listed, JobFilePage)
+            return
+        try:
+            yield from pages(listed, JobFilePage)
+        except NotFound:
+            from jobd.client.job_download import uncollected_listing
+
+            uncollected = yield from uncollected_listing(job_id, task, below)
+            if uncollected is None:
+                raise
+            yield from pages(uncollected, JobFilePage)
 
     @verb
     def folders(self, job: JobLike) -> Operation[list[FolderView]]:

@@ -48,7 +48,7 @@ from jobd.http.refusals import RefusalMetrics
 from jobd.node.admin_token import adopt_token, ensure_token
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.data.invite_note import Contacts, take_contacts
-from jobd.node.machine_shutdown import requeue_at_shutdown
+from jobd.node.machine_shutdown import stop_jobs_at_shutdown
 from jobd.node.open_files import allow_more
 from jobd.node.serving.another_address import with_remedy
 from jobd.node.serving.cluster_port import FLAG, endpoint, open_cluster_port
@@ -551,7 +551,7 @@ async def _wind_down(node: Node, machine: LocalMachine, options: Options) -> Non
 
 
 async def _part_with_jobs(node: Node, *, cancels: bool) -> None:
-    await requeue_at_shutdown(node.host, node.state, node.peers.node)
+    await stop_jobs_at_shutdown(node)
     if cancels:
         await _stop_jobs(node)
 

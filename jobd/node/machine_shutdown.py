@@ -1,4 +1,4 @@
-"""Let the jobs with a checkpoint save their work when the node stops with its machine.
+"""Let jobs save their work when the node stops with its machine.
 
 If only the node stops, its jobs keep running.
 """
@@ -11,11 +11,12 @@ import subprocess
 from typing import Final
 
 from actors import addresses, limits
+from actors.core.job.slot import stops_with_machine
 from actors.core.scheduling.waiting import spec_of
-from actors.core.store.view import View
 from actors.execution.slot import MachineStops
+from actors.execution.supervisor_link import SupervisorLink
 from actors.model import keys
-from actors.runtime import LoopHost
+from jobd.node.wiring.node import Node
 
 _log: Final = logging.getLogger(__name__)
 _ASK_S: Final = 2.0
@@ -23,23 +24,35 @@ _COMMIT_S: Final = 5.0
 _LOOK_S: Final = 0.1
 
 
-async def requeue_at_shutdown(host: LoopHost, view: View, node: str) -> None:
-    """If the machine is shutting down, interrupt those jobs, and wait until they are requeued."""
-    if not _has_checkpointed_attempts(view, node) or not await asyncio.to_thread(_is_shutting_down):
+async def stop_jobs_at_shutdown(node: Node) -> None:
+    """If the machine is shutting down, stop its jobs, and wait until that has been recorded."""
+    if not _has_attempts_to_await(node) or not await asyncio.to_thread(_is_shutting_down):
         return
-    _log.info("the machine is shutting down, so jobs with a checkpoint are being requeued")
-    host.tell(addresses.SCHEDULER, MachineStops())
-    deadline_s = host.clock.monotonic_s() + limits.SHUTDOWN_GRACE_S + _COMMIT_S
-    while _has_checkpointed_attempts(view, node):
-        if host.clock.monotonic_s() > deadline_s:
-            _log.warning("some jobs can't be requeued until the node is back")
+    _log.info("the machine is shutting down, so its jobs are being stopped")
+    node.host.tell(addresses.SCHEDULER, MachineStops())
+    deadline_s = node.host.clock.monotonic_s() + limits.SHUTDOWN_GRACE_S + _COMMIT_S
+    while _has_attempts_to_await(node):
+        if node.host.clock.monotonic_s() > deadline_s:
+            _log.warning("the end of some attempts can't be recorded until the node is back")
             return
         await asyncio.sleep(_LOOK_S)
 
 
-def _has_checkpointed_attempts(view: View, node: str) -> bool:
-    own = (key for key, entry in view.scan(keys.ATTEMPTS) if entry.record.node == node)
-    return any(spec_of(view, keys.attempt_parts(key)[0]).checkpoint is not None for key in own)
+def _has_attempts_to_await(node: Node) -> bool:
+    attempts = node.state.scan(keys.ATTEMPTS)
+    own = (key for key, entry in attempts if entry.record.node == node.peers.node)
+    return any(_is_awaited(node, attempt) for attempt in own)
+
+
+def _is_awaited(node: Node, attempt: str) -> bool:
+    spec = spec_of(node.state, keys.attempt_parts(attempt)[0])
+    if not stops_with_machine(spec):
+        return False
+    if node.peers.in_contact or spec.executor not in node.ports:
+        return True
+    # Without a majority nothing can be recorded, so only the job's exit is worth the wait.
+    link = node.actors.get(addresses.supervisor(spec.executor), SupervisorLink)
+    return not link.has_ended(attempt)
 
 
 def _is_shutting_down() -> bool:

@@ -25,7 +25,7 @@ from actors.backends.job_supervisor.checkpoint import has_changed
 from actors.backends.job_supervisor.complaints import complain_of
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.output import find_output
-from actors.backends.job_supervisor.spool import Spawned
+from actors.backends.job_supervisor.spool import Spawned, left_directory
 from actors.core.files.work_port import is_costly
 from actors.core.python.durable import SUSPENSIONS
 from actors.core.security.masking import secret_part, secrets_of, with_texts
@@ -34,6 +34,7 @@ from actors.core.security.secret_forms import Masker, forms_of
 from actors.core.supervisor.isolation import with_isolation_note
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
+    FAILING_KILLS,
     NOT_STARTED_IN_TIME,
     Answer,
     Call,
@@ -171,6 +172,7 @@ class Attempt:
             log_seq=self.log.chunks.next_seq,
             may_have_metrics=self.log.chunks.may_have_metrics,
             kill_reason=self.kill_reason,
+            left_in=left_directory(self.directory),
         )
 
     # -- events from its runner
@@ -360,6 +362,12 @@ class Attempt:
         places = filter(None, (self.launch.checkpoint, self.launch.folder))
         changes = {has_changed(place, self._writes_from_ms) for place in places}
         return True in changes or (None if None in changes else False)
+
+    def may_have_failed(self, code: int) -> bool:
+        """Return whether the node may count this attempt as failed or lost, given its exit code."""
+        if self.cause == "killed":
+            return self.kill_reason in FAILING_KILLS
+        return code != 0 or self.cause is not None
 
     def is_costly(self) -> bool:
         """Return whether the node may keep the files of this attempt, whatever its outcome."""

@@ -55,6 +55,7 @@ __all__ = [
     "chunks_behind",
     "chunks_of",
     "directory_name",
+    "left_directory",
     "logged_seq",
     "read_exit",
     "seat_of",
@@ -123,6 +124,15 @@ def logged_seq(directory: Path) -> int:
         except Torn:
             return seq
         seq = record.seq + line_count(record.data)
+
+
+def left_directory(directory: str) -> str:
+    """Return the temporary working directory in an attempt's directory, or "" if it is empty."""
+    work = Path(directory, "work")
+    with suppress(OSError):
+        if any(work.iterdir()):
+            return str(work)
+    return ""
 
 
 def read_exit(spool: Path, attempt: str) -> ExitRecord | None:

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from actors.backends.job_supervisor.runner import Left, Runner
-from actors.backends.job_supervisor.spool import Entry, Spool, logged_seq
+from actors.backends.job_supervisor.spool import Entry, Spool, left_directory, logged_seq
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 
 
@@ -53,6 +53,7 @@ def take_over(
             reason="lost",
             detail=detail,
             ended_ms=time.time_ns() // 1_000_000,
+            left_in=left_directory(spool.path(entry.attempt)),
             may_have_metrics=True,
             log_seq=logged_seq(Path(spool.path(entry.attempt))),
         )

@@ -89,6 +89,8 @@ def with_artifacts(ending: Ending, collected: Collected) -> Ending:
     ending = replace(ending, artifacts=collected.artifacts)
     if collected.problem:
         detail = "; ".join(filter(None, (collected.problem, ending.detail)))
+        if collected.is_lost and ending.outcome == "lost":  # both tell of the same restart
+            detail = collected.problem
         if ending.outcome not in ("succeeded", "failed"):
             return replace(ending, detail=detail)
         failure = Ending("failed", "artifacts")
@@ -207,50 +209,6 @@ def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:
         )
     )
     return lambda path: not elsewhere.covers(path)
-
-
-def keeps_folder(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
-    """Return whether the user may want to look into the folder of an attempt that ends so."""
-    if not (has_own_folder(spec) or exit_.left_in) or exit_.reason == "spawn":
-        return False
-    if is_unmet_check(spec, ending.reason, ending.exit_code):  # they would displace real failures
-        return False
-    if ending.outcome == "succeeded":
-        return ending.artifacts is not None and bool(ending.artifacts.unmatched)
-    return ending.outcome == "failed" or ending.reason == "total_timeout"
-
-
-class OwnFolder(msgspec.Struct, frozen=True):
-    """The reasons for which an attempt's own folder may stay."""
-
-    work_ms: int
-    is_saved: bool  # its artifacts are in a record, or in the job folder
-    has_failed: bool
-    is_uncollected: bool
-    is_of_interest: bool  # even without any costly file
-
-    def kept_work_ms(self, *, has_own_files: bool) -> int | None:
-        """Return the costly work that the folder holds, or None if the folder may go."""
-        if self.work_ms and (has_own_files or self.is_uncollected):
-            return self.work_ms
-        return 0 if self.is_of_interest else None
-
-
-def own_folder(
-    spec: JobSpec, exit_: ExitRecord, ending: Ending, *, is_carried: bool | None
-) -> OwnFolder:
-    """Describe an ended attempt's folder. `is_carried` is None unless rule 5 applies."""
-    work_ms, record = work_of(spec, exit_, ending), ending.artifacts
-    is_wanted = keeps_folder(spec, exit_, ending)
-    has_failed = is_wanted if is_carried is None else not is_carried
-    is_saved = record is not None or bool(is_carried)
-    return OwnFolder(
-        work_ms,
-        is_saved,
-        has_failed,
-        is_uncollected=has_failed and spec.artifacts is not None and not is_saved,
-        is_of_interest=is_wanted or has_failed or bool(work_ms and record and record.skipped),
-    )
 
 
 def is_uncollected(view: View, attempt: str, spec: JobSpec, exit_: ExitRecord | None) -> bool:

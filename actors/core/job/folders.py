@@ -1,7 +1,7 @@
 """Decide until when a node keeps a folder. `actors/core/files/kept.py` describes the two kinds.
 
 Rules (`actors/core/retention/folders.py` has the limits, and the time after a folder's date):
-D1  An attempt's folder stays after a failure, or if a pattern of `artifacts` matched nothing.
+D1  An attempt's folder stays after a failure or a loss, or if a pattern matched no artifact.
 D2  A folder with uncollected artifacts may be their only copy, so it stays for at least a day.
 D3  If the job has a checkpoint, the time of D1 and D2 starts only when the job has finished.
 D4  A job folder stays while its task may continue (K2 in `checkpoint.py`).
@@ -72,7 +72,7 @@ def is_needed(view: View, node: str, folder: KeptFolder) -> bool:
 def work_in(view: View, folder: KeptFolder) -> int:
     """Return how long it took to write a folder, or 0 unless that work was costly.
 
-    The marker doesn't know that of a lost attempt, or of a checkpoint of 0.4.0.
+    The marker doesn't know that of a folder that a crash has left, or of a checkpoint of 0.4.0.
     """
     if not is_job_folder(folder.attempt):
         is_unknown = folder.is_uncollected and not folder.work_ms

@@ -36,7 +36,12 @@ from actors.core.spec.shebang import ignored_line_warning
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.launch import InPool, Launch, PoolDataset, SecretValues, Volume
-from actors.core.supervisor.supervisor_protocol import NOT_STARTED, NOT_STARTED_IN_TIME, ExitRecord
+from actors.core.supervisor.supervisor_protocol import (
+    NOT_STARTED,
+    NOT_STARTED_IN_TIME,
+    SHUTDOWN,
+    ExitRecord,
+)
 from actors.errors import Conflict, JobdError, TooLarge, Unavailable
 from actors.model import keys
 from actors.model.call import SUSPENDED
@@ -311,6 +316,8 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
         detail = f"it did not start in pool {spec.placement.pool} in time"
         detail += f": {exit_.detail}" if exit_.detail not in ("", "killed") else ""
         return Ending("failed", NOT_STARTED_IN_TIME, detail=detail)
+    if _is_lost_at_shutdown(exit_, spec):
+        return replace(LOST, cause="shutdown", detail="its machine was shut down")
     if exit_.reason == "killed":
         return _killed(failed, exit_.kill_reason)
     if reason == "spawn" and released_cause(reason, exit_.detail) == "no_checkpoint":
@@ -320,6 +327,13 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
     if reason == "input" and (call := spec.app_call) and call.first_version != call.version:
         return replace(failed, detail=misfit(call, call.version, failed.detail, of_arguments=True))
     return _with_output(failed, exit_, spec, filed) if _is_success(exit_) else failed
+
+
+def _is_lost_at_shutdown(exit_: ExitRecord, spec: JobSpec) -> bool:
+    """A job that can continue, or that hasn't started, is merely interrupted by a shutdown."""
+    if exit_.reason != "killed" or exit_.kill_reason != SHUTDOWN:
+        return False
+    return spec.checkpoint is None and exit_.started_ms > 0
 
 
 def late_ending(exit_: ExitRecord | None) -> Ending | None:

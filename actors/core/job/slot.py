@@ -35,10 +35,12 @@ from actors.core.job.finish import Ending
 from actors.core.job.stop_reasons import CANCELLED, DRAINED, ISOLATED, eviction
 from actors.core.job.work import load
 from actors.core.store.view import View
+from actors.core.supervisor.supervisor_protocol import SHUTDOWN
 from actors.model import keys
 from actors.model.end_cause import Interruption
 from actors.model.job import Attempt
 from actors.model.keys import Key
+from actors.model.spec import JobSpec
 
 
 class HeldAttempt(msgspec.Struct, frozen=True):
@@ -84,6 +86,11 @@ class ReportLost(msgspec.Struct, frozen=True):
 SlotAction = SendStart | Leave | SendKill | Finish | SendAck | ReportLost
 
 
+def stops_with_machine(spec: JobSpec) -> bool:
+    """Return whether a shutdown stops a job. One in a pool stops only to return its checkpoint."""
+    return spec.placement.pool is None or spec.checkpoint is not None
+
+
 def slot_action(
     view: View,
     attempt_key: Key[Attempt],
@@ -127,8 +134,8 @@ def slot_action(
         kill = work.job.cancel_reason or "stop"
     elif work.interruption:
         kill = eviction(work.interruption)
-    elif machine_stops and work.spec.checkpoint is not None:  # K6 in `checkpoint_wait.py`
-        kill = eviction(Interruption("shutdown"))
+    elif machine_stops and stops_with_machine(work.spec):
+        kill = SHUTDOWN
     elif is_cut_off:
         if held is None or not (gives_way or work.spec.on_isolation == "stop"):
             return Leave()

@@ -73,6 +73,7 @@ CAPABILITIES: Final = (
     "gpu_workers",
     "packages",
     "build",
+    "lost_files",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer
@@ -85,6 +86,9 @@ ExitReason = Literal["exit", "signal", "timeout", "idle_timeout", "oom", "killed
 PoolProblem = Literal["", "unreachable", "credential", "fenced", "unusable"]
 NOT_STARTED_IN_TIME: Final = "schedule_timeout"  # the reason of the kill at `start_within_ms`
 CTRL_C: Final = f"cancelled: {CTRL_C_TEXT}"  # the reason of the kill for Ctrl-C in `jobctl`
+SHUTDOWN: Final = "evicted: shutdown: its machine is shutting down"  # the reason of that kill
+# An attempt that is killed for one of these reasons may count as lost or failed.
+FAILING_KILLS: Final = (SHUTDOWN, "isolated", "superseded", "total_timeout")
 ENGINE_AWAY: Final = "engine"  # the obstacle of a container whose engine doesn't answer
 NOT_STARTED: Final = "not_started"  # the obstacle of a lost attempt that is known not to have run
 

@@ -26,13 +26,19 @@ from actors.core.job.artifacts import (
     inherited,
     may_forget_artifacts,
     own_files,
-    own_folder,
     secret_places,
     work_of,
     works_in_node_folder,
 )
 from actors.core.job.checkpoint import CHECKPOINT_GONE, lineage_of, resumed_on
-from actors.core.job.finish import Ending
+from actors.core.job.finish import LOST, Ending
+from actors.core.job.folder_fate import (
+    are_artifacts_saved,
+    folder_fate,
+    summary_of,
+    was_given_up,
+    with_recorded_times,
+)
 from actors.core.job.folders import job_folder_of, user_of
 from actors.core.job.leftovers import (
     Tally,
@@ -43,6 +49,7 @@ from actors.core.job.leftovers import (
 from actors.core.job.moves import awaited_by
 from actors.core.job.saves import unsaved_after
 from actors.core.job.work import brief, load
+from actors.core.scheduling.waiting import spec_of
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
@@ -236,6 +243,7 @@ class AttemptFolders:
         """Keep the folders of an attempt that has ended. Costly work waits for room to do that."""
         if awaited_by(self._view, attempt):
             return None
+        exit_ = with_recorded_times(self._view, attempt, exit_)
         work_ms = work_of(spec, exit_, ending)
         if not work_ms and may_forget_artifacts(spec, ending):
             is_own = own_files(spec, is_saved=False)
@@ -256,6 +264,16 @@ class AttemptFolders:
             return None
         return left if work_ms else None
 
+    async def leave_without_slot(self, attempt: str, exit_: ExitRecord) -> None:
+        """Keep the folder of an attempt that was given up while this node was stopped."""
+        if summary_of(self._view, attempt) is None:  # a sweep gives the folder its date
+            await self.kept.take(attempt, exit_.left_in)
+            return
+        spec = spec_of(self._view, keys.attempt_parts(attempt)[0])
+        if was_given_up(self._view, attempt) and not spec.is_resumable:
+            exit_ = with_recorded_times(self._view, attempt, exit_)
+            await self._leave_own(attempt, spec, exit_, LOST)
+
     async def _leave_own(
         self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
     ) -> Leftovers:
@@ -265,15 +283,18 @@ class AttemptFolders:
             own = Selection(attempt, spec.artifacts.paths, is_artifacts=True)
             warnings = await self._stranded(own) if ending.artifacts is not None else []
             is_carried = has_ended_cleanly(ending) and await self._carry(own)
-        folder, tally = own_folder(spec, exit_, ending, is_carried=is_carried), Tally()
-        if not (folder.is_uncollected or self.kept.keep_ms):
+        fate = partial(folder_fate, spec, exit_, ending, is_carried=is_carried)
+        stay, tally = fate(), Tally()
+        if stay is None or not (stay.is_uncollected or self.kept.keep_ms):
             return Leftovers()
-        if folder.work_ms:
-            is_own = own_files(spec, is_saved=folder.is_saved)
+        if stay.work_ms:
+            is_own = own_files(spec, is_saved=are_artifacts_saved(ending, is_carried))
             tally = await self._tally(Selection(attempt, _ALL), is_own)
-        if (work_ms := folder.kept_work_ms(has_own_files=bool(tally))) is not None:
-            is_left = not folder.has_failed
-            await self.kept.keep(attempt, folder.is_uncollected, is_left=is_left, work_ms=work_ms)
+            stay = fate(has_own_files=bool(tally))
+        if stay is not None:
+            await self.kept.keep(
+                attempt, stay.is_uncollected, is_left=not stay.has_failed, work_ms=stay.work_ms
+            )
         return Leftovers(self._named(attempt, {"folder": tally}), tuple(warnings))
 
     async def _leave_shared(

@@ -53,7 +53,7 @@ class JobFiles:
                 "Wait for the job to finish. While it runs on a node, `jobctl job download` gets "
                 "the files that it has written so far."
             )
-        elif job is not None and job.record.reason == "artifacts":
+        elif job is not None and job.record.reason in ("artifacts", "node_lost"):
             remedy = (
                 "They could not be collected. While their node keeps them, `jobctl job download "
                 f"{job_id}` gets them, and `jobctl job files {job_id} --folder` lists them."

@@ -73,13 +73,14 @@ class FolderFilesQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_on
     task: TaskIndex = 0
     attempt: _Attempt = 0
     path: _Paths = ()
+    artifacts: bool = False
     checkpoint: bool = False
 
 
 async def list_job_folders(call: Call[FoldersQuery, None]) -> Reply:
     """List the working directories that nodes keep of a job's attempts.
 
-    A folder is kept after a failure, if a pattern of `artifacts` has matched nothing, or if the
+    A folder is kept after a failure or a loss, if a pattern has matched no artifact, or if the
     artifacts could not be collected. It is also kept if it has uncollected files, and the job has a
     checkpoint or a GPU, or ran for a minute. A resumable job has one folder, which is listed under
     its last attempt.
@@ -201,7 +202,7 @@ async def _folder(call: Call[Any, Any], view: View, is_open: bool) -> Source:
             raise _no_folder(view, job_id, query.task, n)
         node, n = folders[-1].node, folders[-1].attempt
     attempt, artifacts = keys.attempt(job_id, query.task, n), spec_of(view, job_id).artifacts
-    if isinstance(query, FolderQuery) and query.artifacts and not query.path:
+    if query.artifacts and not query.path:
         return Source(node, Selection(attempt, artifacts.paths if artifacts else (), True))
     return Source(node, Selection(attempt, query.path or (".",)))
 

@@ -133,17 +133,17 @@ def files(
         if len(running[1]) > limit:
             note(f"jobctl: there are {len(running[1]):,} entries; raise --limit, or give a pattern")
         body: dict[str, Any] = {"items": running[1][:limit], "next_cursor": None}
-    else:
-        listed = Ops.list_job_files(job_id, path=path, task=task)
-        if is_kept or checkpoint:
-            from jobd.cli.base.transfers import transferring
-            from jobd.client.job_download import open_folder
+    elif is_kept or checkpoint:
+        from jobd.cli.base.transfers import transferring
+        from jobd.client.job_download import open_folder
 
-            query = {"path": path or None, "task": task, "checkpoint": checkpoint or None}
-            with transferring("files") as progress:
-                found = client.run(open_folder(job_id, progress, attempt=attempt, **query))
-            listed = Ops.list_folder_files(job_id, attempt=found["attempt"], **query)
+        query = {"path": path or None, "task": task, "checkpoint": checkpoint or None}
+        with transferring("files") as progress:
+            found = client.run(open_folder(job_id, progress, attempt=attempt, **query))
+        listed = Ops.list_folder_files(job_id, attempt=found["attempt"], **query)
         body = client.call(listed.with_query(limit=limit, cursor=cursor))
+    else:
+        body = _artifacts_page(client, job_id, task, path, limit=limit, cursor=cursor)
     print_items(form, body, kind="file", columns=_COLUMNS, key="path")
     if body["next_cursor"] and form in ("table", "wide"):
         note(f"jobctl: there are more files; continue with --cursor {body['next_cursor']}")
@@ -153,6 +153,20 @@ def files(
     session.mention_task(job_id)
     if not (body["items"] or is_kept or checkpoint):
         mention_folder(session.client, job_id)
+
+
+def _artifacts_page(client: Client, job_id: str, task: int, path: str | None, **page: Any) -> Any:
+    """List a task's artifacts, even if they are only in its kept folder."""
+    try:
+        return client.call(Ops.list_job_files(job_id, path=path, task=task).with_query(**page))
+    except NotFound:
+        from jobd.client.job_download import uncollected_listing
+
+        uncollected = client.run(uncollected_listing(job_id, task, path or None))
+        if uncollected is None:
+            raise
+        note("jobctl: the artifacts weren't collected, so this list comes from the job's node")
+        return client.call(uncollected.with_query(**page))
 
 
 @click.command()

@@ -127,6 +127,7 @@ def start_agent(
     describe: Callable[[], NodeRecord],
     cards: Callable[[], Iterable[Card]],
     executors: Iterable[str],
+    folders: AttemptFolders,
 ) -> None:
     """Spawn the actors that offer the node to jobs, after those that run attempts."""
     job_types = _configured(settings, directory.path)
@@ -145,6 +146,7 @@ def start_agent(
             open_secret=vault.open,
             pools=settings.pools,
             profile=lambda types: profile_of(capacity, offers, cards(), types, wait_ms, devices),
+            keep_folder=folders.leave_without_slot,
         ),
         addresses.EXECUTION,
     )

@@ -144,6 +144,7 @@ class Node(NodeParts):
         self.gateway.changes.follow()
 
     def _start_execution(self, actors: PinnedActors, state: State) -> None:
+        folders = self._open_folders()
         execution = start_execution(
             actors,
             state,
@@ -155,7 +156,7 @@ class Node(NodeParts):
             isolation=self.isolation,
             vault=self.vault,
             probe=self.probe,
-            folders=self._open_folders(),
+            folders=folders,
             trees=self._start_trees(),
             cluster=lambda: self.group.epoch.cluster,
             served=self.served,
@@ -173,6 +174,7 @@ class Node(NodeParts):
             describe=description_of(self).record,
             cards=execution.cards,
             executors=self.ports,
+            folders=folders,
         )
 
     def _open_folders(self) -> AttemptFolders:

@@ -1,4 +1,4 @@
-"""A node that stops with its machine lets the jobs with a checkpoint save their work."""
+"""A node that stops with its machine requeues the jobs with a checkpoint, and loses the others."""
 
 import os
 
@@ -31,6 +31,4 @@ def test_a_shutdown_requeues_a_job_but_a_restart_of_the_node_does_not(tmp_path):
         assert node.ended(trains)["state"] == "succeeded"
         first, _ = node.call("GET", f"/jobs/{trains}/attempts")["items"]
         assert (first["outcome"], first["detail"]) == ("preempted", "its machine is shutting down")
-        assert node.job(other)["state"] == "running", "only systemd kills it"
-        node.call("POST", f"/jobs/{other}/cancel", {})
-        node.ended(other)
+        assert node.ended(other)["reason"] == "node_lost"

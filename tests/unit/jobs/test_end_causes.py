@@ -9,10 +9,10 @@ from actors.core.gpu.eviction import gives_way
 from actors.core.job.checkpoint_wait import bound_to
 from actors.core.job.end_causes import cause_of
 from actors.core.job.launch import ending
-from actors.core.job.stop_reasons import DRAINED, ISOLATED, NO_CHECKPOINT, eviction
+from actors.core.job.stop_reasons import DRAINED, ISOLATED, NO_CHECKPOINT, TOTAL_TIMEOUT, eviction
 from actors.core.scheduling.waiting import spec_of
 from actors.core.security.masking import with_texts
-from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.core.supervisor.supervisor_protocol import FAILING_KILLS, SHUTDOWN, ExitRecord
 from actors.model.codec import encode
 from actors.model.end_cause import END_CAUSE_SCHEMA, Interruption
 from actors.model.gpu import GpuGrant
@@ -34,7 +34,7 @@ def evicted(state, reason, **more):
 EXITS = {
     "hold": killed(eviction(Interruption("hold"))),
     "preemption": killed(eviction(Interruption("preemption", "01abc"))),
-    "shutdown": killed(eviction(Interruption("shutdown"))),
+    "shutdown": killed(SHUTDOWN),
     "gpu_pause": evicted("yielding", "paused until noon", is_paused=True),
     "gpu_reclaimed": evicted("yielding", "{game}.exe uses 6.0 GiB"),
     "gpu_lost": evicted("lost", "it has fallen off the bus"),
@@ -62,6 +62,26 @@ def end(request):
         return record, bound_to(given.state, job_id, record, 0, record, spec)
 
     return ended
+
+
+@pytest.mark.parametrize(
+    ("started_ms", "policy", "outcome", "state"),
+    [
+        (1, "fail", "lost", "failed"),
+        (1, "requeue", "lost", "pending"),
+        (0, "fail", "preempted", "pending"),
+    ],
+)
+def test_a_shutdown_loses_a_started_job_without_a_checkpoint(
+    end, started_ms, policy, outcome, state
+):
+    exit_ = replace(killed(SHUTDOWN), code=0, started_ms=started_ms)
+    record, _ = end(exit_, checkpoint=None, node_lost=NodeLost(then=policy))
+    assert (record.last[-1].outcome, record.state) == (outcome, state)
+
+
+def test_a_job_supervisor_knows_the_kills_after_which_files_stay():
+    assert {eviction(Interruption("shutdown")), ISOLATED, TOTAL_TIMEOUT} <= set(FAILING_KILLS)
 
 
 @pytest.mark.parametrize("cause", EXITS)

@@ -324,7 +324,7 @@ class Process:
         if attempt.is_costly():  # the job's record names them
             return directory
         left = _named(sorted(name for name in names if name[0] not in "._"))
-        if left and (code or attempt.cause) and attempt.cause != "killed":
+        if left and attempt.may_have_failed(code):
             attempt.log_note(f"the job has left these files in its folder: {left}")
             return directory
         if left:

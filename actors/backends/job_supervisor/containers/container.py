@@ -49,7 +49,7 @@ from actors.backends.job_supervisor.containers.output_queue import OutputQueue
 from actors.backends.job_supervisor.containers.problems import NO_ANSWER, REMOVED, CannotStartError
 from actors.backends.job_supervisor.containers.resumable import with_start_kept
 from actors.backends.job_supervisor.containers.strays import Strays
-from actors.backends.job_supervisor.containers.upkeep import remove
+from actors.backends.job_supervisor.containers.upkeep import hand_over_folder, remove
 from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
 from actors.backends.job_supervisor.containers.work import copy_out, has_unmatched
 from actors.backends.job_supervisor.runner import Left
@@ -135,6 +135,7 @@ class Container:
         listener: Listener,
         on_loop: Callable[[Callable[[], None]], None],
         left: Left | None,
+        work_root: Path,
     ) -> None:
         self.attempt = attempt
         self.id = ""
@@ -154,6 +155,7 @@ class Container:
         self._images = images
         self._meter = meter
         self._strays = strays
+        self._work_root = work_root
         self._handle = engine.handle(attempt.key, attempt.launch, self)
         self._listener = listener
         self._on_loop = on_loop
@@ -312,6 +314,8 @@ class Container:
         may_be_kept = found.code or uncopied or was_stopped or self.attempt.is_costly()
         if work is not None and (may_be_kept or has_unmatched(work)):
             self._is_removable = self._engine.keep_folder(self.attempt.key, Path(work.directory))
+        elif self.is_continued and launch.container is None:  # it was killed without its launch
+            self._is_removable = hand_over_folder(self._engine, self.attempt.key, self._work_root)
         if why:
             raise _LostError(why)
         try:

@@ -1,6 +1,6 @@
 """The part of the container runner that runs in the job supervisor's loop.
 
-The engine may hang, so no method here calls it. Each container has a thread that does, and the
+The engine may hang, so only `recover` calls it here. Each container has a thread that does, and the
 results come back through a queue and a pipe that the loop watches.
 """
 
@@ -29,7 +29,13 @@ from actors.backends.job_supervisor.containers.meter import Meter
 from actors.backends.job_supervisor.containers.shell import stop_signal
 from actors.backends.job_supervisor.containers.shell_threads import run_shell
 from actors.backends.job_supervisor.containers.strays import Strays
-from actors.backends.job_supervisor.containers.upkeep import insist, remove, remove_leftovers, tidy
+from actors.backends.job_supervisor.containers.upkeep import (
+    hand_over_folder,
+    insist,
+    remove,
+    remove_leftovers,
+    tidy,
+)
 from actors.backends.job_supervisor.loop_calls import LoopCalls
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import Left
@@ -77,6 +83,9 @@ class Containers:
     def recover(self, left: Sequence[Left]) -> Collection[str]:
         """Keep what `start` can continue, and have all else removed once the engine answers."""
         self._left = {each.attempt: each for each in left if not each.was_restarted}
+        for attempt, _, was_restarted in left:
+            if was_restarted:  # the node looks for its files as soon as it hears of the loss
+                insist(partial(hand_over_folder, self._engine, attempt, self._work))
         _in_thread(partial(remove_leftovers, self._engine, self._is_known, self._work))
         _in_thread(partial(self._engine.watch, self._noticed))
         _in_thread(partial(tidy, self._images))
@@ -100,6 +109,7 @@ class Containers:
             self,
             self._on_loop,
             left,
+            self._work,
         )
         self._running[attempt.key] = container
         try:

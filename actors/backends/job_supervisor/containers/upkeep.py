@@ -26,6 +26,15 @@ def remove(engine: Engine, attempt: str) -> None:
     insist(lambda: engine.clear(attempt))
 
 
+def hand_over_folder(engine: Engine, attempt: str, work: Path) -> bool:
+    """Keep an attempt's working directory if the node has its directory in `work`.
+
+    Returns whether the container may be removed. Raises EngineAwayError.
+    """
+    directory = work / directory_name(attempt)
+    return not directory.exists() or engine.keep_folder(attempt, directory)
+
+
 def remove_leftovers(engine: Engine, is_known: Callable[[str], bool], work: Path) -> None:
     """End and remove the containers of unknown attempts, now and from time to time.
 
@@ -54,9 +63,10 @@ def tidy(images: Images) -> None:
         time.sleep(CONTAINER_UPKEEP_S)
 
 
-def insist(action: Callable[[], None]) -> None:
+def insist(action: Callable[[], object]) -> None:
     """Repeat an action until the engine responds."""
     while True:
         with suppress(EngineAwayError, OSError):
-            return action()
+            action()
+            return
         time.sleep(_AGAIN_S)

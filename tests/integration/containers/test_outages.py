@@ -1,0 +1,48 @@
+"""A container that is lost with its machine keeps its files, and outlives a dead supervisor."""
+
+from __future__ import annotations
+
+import os
+import signal
+
+import pytest
+
+from tests.integration.containers.jobs import IMAGE
+from tests.integration.job_files import outages
+
+CONTAINER = {"type": "container", "image": IMAGE, "command": ["sh", "-c", outages.TRAINING]}
+
+
+@pytest.fixture(scope="module")
+def pc(engine, tmp_path_factory):
+    with outages.gaming_pc(tmp_path_factory.mktemp("pc"), environment=engine.environment) as node:
+        yield node
+
+
+@pytest.fixture
+def jobs(pc):
+    """Running containers of each variant that has a folder."""
+    variants = [keys for keys in outages.variants(pc) if keys.keys() & {"files", "artifacts"}]
+    return outages.start_training(pc, [CONTAINER | keys for keys in variants])
+
+
+def test_the_files_outlast_a_power_cut(engine, pc, jobs):
+    outages.cut_power(pc)
+    for name in engine.containers():
+        if any(job_id in name for job_id in jobs):
+            os.kill(engine.process(name), signal.SIGKILL)
+    pc.start()
+    for job_id, spec in jobs.items():
+        outages.check_download(pc, job_id, spec, ["best.pt"])
+        outages.check_date(pc, job_id)
+
+
+def test_a_container_outlives_its_supervisor_and_saves_at_a_shutdown(pc, jobs):
+    outages.kill_supervisors(pc)
+    assert pc.ended(pc.submit(**CONTAINER | {"command": ["true"]}, idempotent=True))
+    assert {pc.job(job_id)["state"] for job_id in jobs} == {"running"}
+    outages.shut_down(pc)
+    pc.start()
+    for job_id, spec in jobs.items():
+        outages.check_download(pc, job_id, spec, ["best.pt", "last.pt"])
+        outages.check_date(pc, job_id)
