@@ -51,6 +51,7 @@ _PAIR: Final = re.compile(
     r"([-+]?(?>\d+(?:\.\d+)?(?:e[-+]?\d+)?|\.\d+|nan|infinity|inf))(?![\w/]|\.\w|[:,-]\d|\.?\*{3})",
     re.IGNORECASE | re.ASCII,
 )
+_THRESHOLDS: Final = frozenset(("iou", "iou_t", "iou_thres", "iou_threshold"))  # among settings
 _STEPS: Final = ("step", "global_step", "iter", "iteration")
 _OF: Final = r"(?P<number>\d{1,9})(?: ?(?:/|of) *+(?P<last>\d{1,9}))?(?![\w%]|\.\d)"
 _EPOCH: Final = re.compile(
@@ -161,11 +162,19 @@ def guessed(line: bytes, *, is_training: bool = False) -> Reading:
         named = _EPOCH.search(label) or _ROUND.match(label)
         epoch = _epoch(named) if named else None
         return Reading(values, _completion(bar), step, True, CURSOR_UP in line, epoch)
-    if not any(better_end(n.name) or (is_training and is_held_out(n.name)) for n in values):
+    names = {value.name for value in values}
+    if step is None and not names.isdisjoint(_THRESHOLDS) and _lists_settings(text):
+        names -= _THRESHOLDS
+    if not any(better_end(name) or (is_training and is_held_out(name)) for name in names):
         values = []
     reading = Reading(values, step=step, is_bar=text.startswith(_RICH_COLUMN))
     reading = _with_steps(reading, text) if values else reading
     return _with_epochs(reading, text) if "epoch" in text.lower() else reading
+
+
+def _lists_settings(text: str) -> bool:
+    """Return whether a line has the planned number of epochs, but no current epoch."""
+    return bool(_EPOCHS.search(text)) and not _EPOCH.search(text)
 
 
 def _numbers(text: str, *, is_bar: bool) -> tuple[list[Printed], float | None]:

@@ -58,6 +58,12 @@ def test_nothing_is_found_in_other_logs(text):
     assert summarized(text) == AttemptMetrics()
 
 
+def test_a_threshold_among_the_settings_is_no_result():
+    found = summarized("batch=4, epochs=4, iou=0.7\niou=0.3\nepochs=4 accuracy=0.9\n")
+    assert "batch" not in values(found)
+    assert (values(found)["iou"], values(found)["accuracy"]) == ([0.3], [0.9])
+
+
 @pytest.mark.parametrize(
     ("line", "expected"),
     [
