@@ -24,6 +24,7 @@ from actors.core.job.artifacts import (
     how_to_fetch,
     is_uncollected,
     may_forget_artifacts,
+    may_return_its_input,
     with_artifacts,
     works_in_node_folder,
 )
@@ -259,6 +260,8 @@ class AttemptFiles:
         if self._is_kept:
             return False
         if self._spec.checkpoint is not None or may_forget_artifacts(self._spec, ending):
+            return True
+        if may_return_its_input(self._spec, ending):
             return True
         return bool(exit_.warning) or folder_fate(self._spec, exit_, ending) is not None
 

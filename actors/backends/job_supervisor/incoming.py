@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import io
+import tarfile
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 from typing import Any, BinaryIO
 
 from actors.backends.disk import check_room
+from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE, PARTIAL
 from actors.core.supervisor.launch import Work
 
@@ -58,3 +60,20 @@ def incoming(path: Path, *, keeps_reserve: bool = False) -> Iterator[BinaryIO]:
 def incoming_artifacts(work: Work) -> AbstractContextManager[BinaryIO]:
     """Return `incoming` for an attempt's archive, which must leave the disk's reserve alone."""
     return incoming(Path(work.directory, ARCHIVE), keeps_reserve=True)
+
+
+def has_unmatched(work: Work) -> bool:
+    """Return whether a pattern matches no file in the artifacts that have come in.
+
+    A folder doesn't count, because the job may have been sent an empty one for its artifacts.
+    """
+    unmatched = work.artifacts
+    with (
+        suppress(OSError, tarfile.TarError),
+        tarfile.open(Path(work.directory, ARCHIVE), "r:") as tar,
+    ):
+        while unmatched and (member := tar.next()) is not None:
+            if not member.isdir():
+                unmatched = Patterns(unmatched).unmatched([member.name])
+            tar.members.clear()  # type: ignore[attr-defined]
+    return bool(unmatched)

@@ -193,6 +193,14 @@ def may_forget_artifacts(spec: JobSpec, ending: Ending) -> bool:
     return is_program and is_one_way and ending.outcome == "succeeded" and has_own_folder(spec)
 
 
+def may_return_its_input(spec: JobSpec, ending: Ending) -> bool:
+    """Return whether an attempt has artifacts that may be only the files that it was given."""
+    if spec.artifacts is None or ending.artifacts is None:
+        return False
+    has_matches = len(ending.artifacts.unmatched) < len(set(spec.artifacts.paths))
+    return has_matches and bool(spec.files) and "function" not in spec.backend
+
+
 def secret_places(spec: JobSpec) -> tuple[str, ...]:
     """Return the paths of a job's secret files. A container leaves an empty file at each."""
     return tuple(e.secret_path.removeprefix(f"/{CONTAINER_WORK}/") for e in spec.secret_files)

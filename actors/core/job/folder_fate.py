@@ -71,7 +71,11 @@ def _needs_a_look(spec: JobSpec, ending: Ending) -> bool:
     if is_unmet_check(spec, ending.reason, ending.exit_code):  # they would displace real failures
         return False
     if ending.outcome == "succeeded":
-        return ending.artifacts is not None and bool(ending.artifacts.unmatched)
+        if ending.artifacts is None:
+            return False
+        # An output folder that was sent matches its pattern, even if the job wrote elsewhere.
+        has_only_folders = bool(spec.files) and not ending.artifacts.files
+        return has_only_folders or bool(ending.artifacts.unmatched)
     return ending.outcome in ("failed", "lost") or ending.reason == TOTAL_TIMEOUT
 
 

@@ -18,6 +18,9 @@ from actors.model.job import Job, Task
 from actors.model.leftovers import LEFTOVERS_SCHEMA, UNSAVED_SCHEMA, LeftFiles, Leftovers
 from actors.model.spec import JobSpec
 
+UNWRITTEN_WARNING: Final = (
+    "the job wrote none of its artifacts, so they contain only what it was given"
+)
 _NAMED: Final = 5  # files
 _PATH_CHARS: Final = 120
 _ENTRIES: Final = 4  # in a record

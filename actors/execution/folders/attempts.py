@@ -25,6 +25,7 @@ from actors.core.job.artifacts import (
     has_own_folder,
     inherited,
     may_forget_artifacts,
+    may_return_its_input,
     own_files,
     secret_places,
     work_of,
@@ -41,6 +42,7 @@ from actors.core.job.folder_fate import (
 )
 from actors.core.job.folders import job_folder_of, user_of
 from actors.core.job.leftovers import (
+    UNWRITTEN_WARNING,
     Tally,
     discarded_warning,
     stranded_warning,
@@ -235,7 +237,22 @@ class AttemptFolders:
         left = await self._keep_folders(attempt, spec, exit_, ending)
         if unsaved := await self._unsaved(attempt, spec, ending):
             left = replace(left or Leftovers(), unsaved=unsaved)
+        if may_return_its_input(spec, ending):
+            left = left or Leftovers()  # which replaces the warning of an earlier attempt
+            if not await self._has_written_artifacts(attempt, spec):
+                left = replace(left, warnings=(*left.warnings, UNWRITTEN_WARNING))
         return left
+
+    async def _has_written_artifacts(self, attempt: str, spec: JobSpec) -> bool:
+        """Return whether an attempt, or one that it continues, may have written an artifact."""
+        assert spec.artifacts is not None, "only such a job has artifacts"
+        folders = [attempt] if spec.checkpoint is None else [attempt, self.job_folder_of(attempt)]
+        paths = spec.artifacts.paths
+        files = self._search(*(Selection(folder, paths, is_artifacts=True) for folder in folders))
+        try:
+            return await self._threads.run_long("check", lambda _: any(files))
+        except JobdError:
+            return True
 
     async def _keep_folders(
         self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending

@@ -71,6 +71,19 @@ class FolderScenarios:
             written = [path for each in node.job(job_id)["left_files"] for path in each["paths"]]
             assert written == ["now"]
 
+    def test_a_job_that_writes_none_of_its_artifacts_has_a_warning(self, node):
+        spec = {"files": [upload(node, {"model/w": b"old\n"})], "artifacts": ["model"]}
+        (warning,) = node.ended(self.submit(node, "false", **spec))["file_warnings"]
+        assert "wrote none of its artifacts" in warning
+        rewrites = "test $JOBD_ATTEMPT = 2 && echo old >model/w"
+        job_id = self.submit(node, rewrites, retry={"max_attempts": 2, "delay": "1ms"}, **spec)
+        assert not node.job(succeeded(node, job_id))["file_warnings"]
+
+    def test_an_empty_output_folder_does_not_cost_the_files_beside_it(self, node):
+        spec = {"files": [upload(node, {"model/w": b""})], "artifacts": ["model"]}
+        job_id = succeeded(node, self.submit(node, "rm model/w; echo new >w", **spec))
+        assert kept_files(node, job_id) == {"w": b"new\n"}
+
     def test_artifacts_of_a_failed_attempt_stay_in_its_folder(self, node):
         script = "mkdir m; echo $JOBD_ATTEMPT >m/last; test $JOBD_ATTEMPT = 2 || ! echo x >m/best"
         retry = {"max_attempts": 2, "delay": "1ms"}

@@ -196,12 +196,6 @@ def test_only_the_outermost_matches_are_packed():
     assert (len(matches.names), matches.unpackable) == (2, ["a\nb.pt"])
 
 
-def test_a_pattern_inside_another_match_counts_as_matched():
-    matches = Matches(["out", "out/*.pt", "modle"])
-    matches.feed(b"./out\0./out/a.pt\0./model\0")
-    assert matches.unmatched == ("modle",)
-
-
 def test_the_guides_role_has_exactly_the_permissions_that_are_checked():
     (role,) = (each for each in yaml.safe_load_all(guide_block("yaml")) if each["kind"] == "Role")
     granted = {

@@ -51,7 +51,8 @@ from actors.backends.job_supervisor.containers.resumable import with_start_kept
 from actors.backends.job_supervisor.containers.strays import Strays
 from actors.backends.job_supervisor.containers.upkeep import hand_over_folder, remove
 from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
-from actors.backends.job_supervisor.containers.work import copy_out, has_unmatched
+from actors.backends.job_supervisor.containers.work import copy_out
+from actors.backends.job_supervisor.incoming import has_unmatched
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.memory_controller import (
     CGROUP_ROOT,

@@ -6,8 +6,6 @@ The artifacts become a tar archive, which the node reads into a file set.
 from __future__ import annotations
 
 import tarfile
-from contextlib import suppress
-from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.containers.engine import CopyError, Handle, Image
@@ -17,7 +15,6 @@ from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import ARCHIVE
 from actors.core.supervisor.launch import Launch, Work
 
 WORK: Final = f"/{CONTAINER_WORK}"
@@ -54,16 +51,3 @@ def copy_out(handle: Handle, work: Work) -> str:
         why = getattr(error, "strerror", None) or error
         return f"its artifacts can't be copied out of the container ({why})"
     return ""
-
-
-def has_unmatched(work: Work) -> bool:
-    """Return whether a pattern matches nothing in the archive that `copy_out` has written."""
-    unmatched = work.artifacts
-    with (
-        suppress(OSError, tarfile.TarError),
-        tarfile.open(Path(work.directory, ARCHIVE), "r:") as tar,
-    ):
-        while unmatched and (member := tar.next()) is not None:
-            unmatched = Patterns(unmatched).unmatched([member.name])
-            tar.members.clear()  # type: ignore[attr-defined]
-    return bool(unmatched)

@@ -87,7 +87,7 @@ def extract(
 async def send_matches(
     channel: Channel, part: str, wanted: Mapping[Path, Sequence[str]]
 ) -> list[str]:
-    """Send the matches in each folder, and return their paths. Raises OSError and TarError."""
+    """Send the matches in each folder, and return the files' paths. Raises OSError, TarError."""
     return await asyncio.to_thread(_pack, _Stream(channel, part), wanted)
 
 
@@ -96,7 +96,7 @@ def _pack(stream: _Stream, wanted: Mapping[Path, Sequence[str]]) -> list[str]:
         for top, patterns in wanted.items():
             if top.is_dir() and not top.is_symlink():  # else the job has removed its own directory
                 _add_matches(archive, top, Patterns(patterns))
-        return archive.getnames()
+        return [member.name for member in archive.getmembers() if not member.isdir()]
 
 
 def _add_matches(archive: tarfile.TarFile, top: Path, patterns: Patterns) -> None:

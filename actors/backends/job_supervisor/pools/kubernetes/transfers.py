@@ -15,7 +15,7 @@ from typing import BinaryIO, Final
 
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.incoming import incoming, incoming_artifacts
+from actors.backends.job_supervisor.incoming import has_unmatched, incoming, incoming_artifacts
 from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
@@ -113,7 +113,7 @@ class Transfers:
             for path in matches.unpackable:
                 archive.write(stand_in(path).tobuf())
             archive.write(TAR_END)
-        return not matches.unmatched
+        return not await asyncio.to_thread(has_unmatched, work)
 
     async def fetch_folder(self, pod: Pod, path: Path) -> None:
         """Copy the whole working directory into an archive. Raises CopyError, OSError."""
@@ -183,8 +183,7 @@ class Matches:
     def __init__(self, patterns: Iterable[str]) -> None:
         self.names: list[bytes] = []
         self.unpackable: list[str] = []  # the script reads one name a line
-        self.unmatched = tuple(patterns)
-        self._patterns = Patterns(self.unmatched)
+        self._patterns = Patterns(patterns)
         self._last = b""
         self._rest = b""
 
@@ -192,7 +191,6 @@ class Matches:
         """Take the next piece of the listing. Raises CopyError."""
         *names, self._rest = (self._rest + data).split(b"\0")
         paths = [name.decode(errors="replace").removeprefix("./") for name in names]
-        self.unmatched = Patterns(self.unmatched).unmatched(paths)
         for name, path in zip(names, paths, strict=True):
             if self._last and name.startswith(self._last + b"/"):
                 continue
