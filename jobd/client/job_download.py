@@ -44,6 +44,12 @@ def open_folder(
             progress("reading", found["read_bytes"], 0)
 
 
+def read_listing_chunk(call: Call, digest: str, chunk: str) -> bytes:
+    """Return a chunk of the listing of a set that was sent."""
+    data: bytes = call(Ops.get_listing_chunk(digest, chunk).reading(body_of))
+    return data
+
+
 def _is_resumable(job: dict[str, Any]) -> bool:
     return bool(job["spec"].get("checkpoint", {}).get("folder"))
 
@@ -146,7 +152,7 @@ class JobDownload:
         return Sent(
             None if self.checkpoint else job["spec"],
             folder,
-            self._read_listing,
+            partial(read_listing_chunk, self.call),
             is_retry=bool(job.get("retry_of")),
             continues=cache(partial(self._continues, job)),
         )
@@ -226,7 +232,3 @@ class JobDownload:
 
     def _reader(self, chunks: Callable[..., Operation[Any]]) -> ReadChunks:
         return lambda wanted: self.call(chunks(body={"digests": wanted}).reading(body_of))
-
-    def _read_listing(self, digest: str, chunk: str) -> bytes:
-        data: bytes = self.call(Ops.get_listing_chunk(digest, chunk).reading(body_of))
-        return data

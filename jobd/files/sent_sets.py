@@ -39,6 +39,16 @@ class Tree:
         paths = (entry.path, self._links.resolve(entry.path) or "")
         return any(_contents(self.entries.get(path)) == _contents(entry) for path in paths)
 
+    def changes_from(self, other: Tree) -> set[str]:
+        """Return the files in which two trees differ, or none if a listing is unknown."""
+        if self._unknown or other._unknown:
+            return set()
+        return {path for path, _ in self._files() ^ other._files()}
+
+    def _files(self) -> set[tuple[str, object]]:
+        files = (entry for entry in self.entries.values() if entry.kind != "directory")
+        return {(entry.path, _contents(entry)) for entry in files}
+
     def may_have(self, entry: FileEntry) -> bool:
         """Return whether an artifact may have come from a set whose listing is unknown."""
         return entry.path.startswith(self._unknown)

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import shlex
 import sys
+from functools import partial
+from operator import itemgetter
+from pathlib import Path
 from typing import Any
 
 import click
 
-from actors.errors import InvalidInput
+from actors.errors import InvalidInput, JobdError
+from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import too_old
 from jobd.cli.base.output import (
@@ -23,6 +27,7 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
+from jobd.files.sizes import some_of
 
 
 @click.command()
@@ -50,7 +55,8 @@ def compare(
     result, which is a validation metric if there is one. Failed jobs come last. `--sort` chooses
     another result. The top job is marked `best`, or `lowest` or `highest` if the result's name
     doesn't show which direction is better. `-o wide` shows all results, with each metric's best
-    value in the column NAME.best.
+    value in the column NAME.best. The column `files` numbers the versions of the sent files, and
+    names the files that differ from the first version.
 
     A fan-out has a row for each task. For the items of a Python map, use `--label map=ID`. A name
     means the newest job with that name.
@@ -66,6 +72,8 @@ def compare(
         raise
     # An older node doesn't choose the main metrics.
     results = body.get("main_metrics", body["results"]) if form == "table" else body["results"]
+    if form in ("table", "wide") and "files" in body["parameters"]:
+        _name_changed_files(session.client, body["items"])
     print_items(form, body, kind="job", columns=_columns(body, results))
     if results != body["results"] and sys.stdout.isatty():
         note("jobctl: `-o wide` shows all results")
@@ -76,6 +84,33 @@ def compare(
         )
     for warning in body["warnings"]:
         warn(warning)
+
+
+def _name_changed_files(client: Client, rows: list[dict[str, Any]]) -> None:
+    """Replace the digests in the column `files` with the paths that differ from the oldest job."""
+    from jobd.client.job_download import read_listing_chunk
+    from jobd.files.sent_sets import Sent, Tree
+
+    trees: dict[str | None, Tree] = {}  # by the column's value, oldest first
+    try:
+        for row in sorted(rows, key=itemgetter("id")):
+            if (files := row["parameters"].get("files")) not in trees:
+                spec = client.call(Ops.get_job(row["id"]))["spec"]
+                trees[files] = Sent(
+                    spec, Path(), partial(read_listing_chunk, client.call)
+                ).everything
+    except JobdError:  # the digests still show which jobs differ
+        return
+    (oldest, base), *later = trees.items()
+    texts = {files: some_of(tree.changes_from(base)) for files, tree in later}
+    if not all(texts.values()):  # a listing has expired, or the jobs differ in a dataset
+        return
+    numbers = {files: number for number, files in enumerate(trees, 1)}
+    for row in rows:
+        files = row["parameters"].get("files")
+        row["parameters"]["files"] = (
+            "v1" if files == oldest else f"v{numbers[files]}: {texts[files]}"
+        )
 
 
 def _columns(body: dict[str, Any], results: list[str]) -> list[Column]:

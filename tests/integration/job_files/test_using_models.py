@@ -165,3 +165,19 @@ def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp
     night('[ "$JOBD_TASK_INDEX" = 0 ] || echo one > backup', tasks=2)
     for _ in range(2):  # the second download finds its files in place
         assert "no artifacts" not in jobctl("job", "download", "nightly", code=0).err
+
+
+def test_a_comparison_names_the_files_that_were_edited(jobctl, tmp_path):
+    jobs = []
+    for rate in ("0.1", "0.02"):
+        write(tmp_path, {"train.py": rate, "data": "same"})
+        jobs.append(jobctl("run", "-d", "--send", ".", "true", code=0).text.strip())
+    _, first, second = jobctl("job", "compare", *jobs, code=0).text.splitlines()
+    assert first.endswith("v1") and second.endswith("v2: train.py")
+
+
+def test_a_command_finds_my_output_folder_and_may_create_its_own_twice(jobctl, tmp_path):
+    (tmp_path / "mine").mkdir()
+    for _ in range(2):
+        jobctl("run", "--get=mine/", "--get=its/", "mkdir its && touch mine/w its/w", code=0)
+    assert "no file that matches 'mine/'" in jobctl("run", "--get=mine/", "true", code=0).err
