@@ -67,8 +67,14 @@ class Judge:
 
     def check(self, job_type: str, *, interrupted: bool) -> None:
         references = [*self._undisturbed, *([self._interrupted] if interrupted else [])]
-        expected = references[-1]
         actual = self._run(self._jobs[job_type], job_type, interrupted=interrupted)
+        self._compare(actual, references)
+
+    def check_second_run(self, job_type: str) -> None:
+        self._compare(self._run_twice(self._jobs[job_type], job_type), self._repeated)
+
+    def _compare(self, actual: Result, references: list[Result]) -> None:
+        expected = references[-1]
         unmatched = actual.files.keys() ^ expected.files.keys()
         assert not unmatched, f"only the shell or only the job has {sorted(unmatched)}"
         agreed = set.intersection(*(set(each.files.items()) for each in references))
@@ -97,6 +103,17 @@ class Judge:
     @cached_property
     def _interrupted(self) -> Result:
         return self._run(self._shell, "shell", interrupted=True)
+
+    @cached_property
+    def _repeated(self) -> list[Result]:
+        return [self._run_twice(self._shell, name) for name in ("shell", "shell-2")]
+
+    def _run_twice(self, way: Shell | Jobs, name: str) -> Result:
+        folder = self._folder / f"{name}-twice"
+        self._run(way, folder.name, interrupted=False)
+        self._shell.call(self._program.change, folder)
+        way.run(self._program, folder)
+        return Result(self._files(folder), self._shell.call(self._program.load, folder))
 
     def _run(self, way: Shell | Jobs, name: str, *, interrupted: bool) -> Result:
         folder = self._folder / (f"{name}-interrupted" if interrupted else name)

@@ -23,6 +23,7 @@ class Program:
     start: str  # a command without shell syntax
     interrupt_at: str = HALFWAY  # a regular expression for its output
     resume: str = ""  # the command after an interruption, if `start` won't do
+    change: str  # a shell command that changes the data before a second new run
     proof: str  # a regular expression that matches only if it has stopped and continued properly
     load: str = ""  # a shell command that prints the results whose bytes differ from run to run
     varying: tuple[str, ...] = ()  # patterns of files whose names, number or contents are random
@@ -45,12 +46,14 @@ QUICK = (
         debian=("make",),
         prepare="seq 1000 > numbers.txt",
         start="make",
+        change="seq 2000 > numbers.txt",
         proof="Deleting file 'out/both.txt'",
     ),
     Program(
         name="sqlite3",
         debian=("sqlite3",),
         start="sqlite3 -bail squares.db '.read load.sql'",
+        change="sqlite3 squares.db 'DELETE FROM squares WHERE n > 500'",
         proof="found 1000 rows",
         load="sqlite3 squares.db 'PRAGMA integrity_check; SELECT sum(square) FROM squares'",
     ),
@@ -64,6 +67,7 @@ PROGRAMS = (
         "echo new > input; echo old > output; touch -d yesterday output",
         start="make",
         load="cat output",
+        change="echo newer > input",
         proof="Terminated|No child processes",  # make may reap its child just before the signal
     ),
     Program(
@@ -73,6 +77,7 @@ PROGRAMS = (
         start=f"ffmpeg {_ENCODE}",
         interrupt_at="Output #0",
         resume=f"ffmpeg -y {_ENCODE}",
+        change="rm output.mp4; ffmpeg -y -f lavfi -i testsrc=duration=2:size=160x120 input.avi",
         proof="Exiting normally, received signal 15",
     ),
     Program(
@@ -82,6 +87,7 @@ PROGRAMS = (
         "restic -r repo -p phrase init",
         start="restic -r repo -p phrase backup --verbose --limit-upload 100 photo",
         interrupt_at="start backup on",
+        change="seq 10000 > photo",
         proof="(?s)start backup on.*start backup on",
         load="restic -r repo -p phrase --no-lock dump latest photo | cmp - photo",
         varying=("repo/data/*", "repo/index/*", "repo/snapshots/*", "repo/locks/*"),
@@ -91,6 +97,7 @@ PROGRAMS = (
         python=_SCIENCE,
         prepare="seq 1000 > numbers.txt",
         start="snakemake --cores 1 --rerun-incomplete",
+        change="seq 2000 > numbers.txt; rm -f results/reversed.txt",
         proof=r"1 of 1 steps \(100%\) done",
         varying=(".snakemake/log/*",),
     ),
@@ -99,6 +106,7 @@ PROGRAMS = (
         python=_SCIENCE,
         prepare="python prepare.py",
         start="papermill input.ipynb output.ipynb -p count 3 --log-output",
+        change="sed -i 's/seq {count}/seq 0 {count}/' input.ipynb",
         proof="start number 2",
         load="""python -c 'import nbformat
 print("".join(each.text for each in nbformat.read("output.ipynb", 4).cells[-1].outputs))'""",
@@ -107,6 +115,7 @@ print("".join(each.text for each in nbformat.read("output.ipynb", 4).cells[-1].o
         name="xgboost",
         python=_SCIENCE,
         start="python train.py",
+        change="sed -i 's/rng(1)/rng(2)/' train.py",
         proof="found 11 rounds",
     ),
     Program(
@@ -116,6 +125,7 @@ print("".join(each.text for each in nbformat.read("output.ipynb", 4).cells[-1].o
         start="python -m spacy train config.cfg --output output --paths.train train.spacy "
         "--paths.dev train.spacy --training.max_steps 400 --training.eval_frequency 40",
         interrupt_at=r"\d +40 +\d",
+        change="sed -i 's/range(40)/range(60)/' prepare.py; python prepare.py",
         proof="(?s)Initialized pipeline.*Initialized pipeline",
         load="""python -c 'import spacy; print(spacy.load("output/model-best")("failed").cats)'""",
     ),
@@ -123,6 +133,7 @@ print("".join(each.text for each in nbformat.read("output.ipynb", 4).cells[-1].o
         name="dbt",
         python=_DBT,
         start="dbt build",
+        change="echo 3,8 >> seeds/orders.csv",
         proof="(?s)OK loaded seed.*OK loaded seed",
         load="""python -c 'import duckdb
 print(duckdb.connect("shop.duckdb").sql("FROM totals ORDER BY ALL"))'""",
@@ -132,6 +143,7 @@ print(duckdb.connect("shop.duckdb").sql("FROM totals ORDER BY ALL"))'""",
         python=training_python,
         start="torchrun --nproc-per-node 2 train.py",
         interrupt_at="finished step 2",
+        change="sed -i 's/rand(40/rand(20/' train.py",
         proof="resuming from the snapshot",
         varying=("snapshot.pt",),
     ),
@@ -141,6 +153,7 @@ print(duckdb.connect("shop.duckdb").sql("FROM totals ORDER BY ALL"))'""",
         python=training_python,
         start="make train",
         interrupt_at="starting epoch 2",
+        change="sed -i 's/batches: 4/batches: 6/; s/epochs: 10/epochs: 12/' config.yaml",
         proof="(?s)Received SIGTERM.*Restored all states",
         load="""python -c 'import torch; print(torch.load("checkpoints/last.ckpt")["epoch"])'""",
     ),
@@ -148,6 +161,7 @@ print(duckdb.connect("shop.duckdb").sql("FROM totals ORDER BY ALL"))'""",
         name="keras",
         python=training_python,
         start="python train.py",
+        change="sed -i 's/rng(1)/rng(2)/' train.py",
         proof=r"starting to fit\s+Epoch 4/6",
         load="""python -c 'import glob, keras
 for file in sorted(glob.glob("model/*")): print(keras.saving.load_model(file).get_weights())'""",
@@ -159,6 +173,7 @@ for file in sorted(glob.glob("model/*")): print(keras.saving.load_model(file).ge
         start="trl sft --config sft.yaml",
         interrupt_at=r"'epoch': '?11\b",
         resume="trl sft --config sft.yaml --resume_from_checkpoint model/checkpoint-100",
+        change="sed -i 's/=/==/' texts/train.txt",
         proof=r"(?s)'epoch': '?11\b(?!.*'epoch': '?5\b).*'epoch': '?11\b",
     ),
 )

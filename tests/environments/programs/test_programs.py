@@ -32,3 +32,9 @@ def judge(request, engine, tmp_path_factory):
 @pytest.mark.timeout(1800)
 def test_a_job_ends_with_the_files_that_the_shell_has(judge, job_type, interrupted):
     judge.check(job_type, interrupted=interrupted)
+
+
+@pytest.mark.parametrize("job_type", ["command", "isolated", "container"])
+@pytest.mark.timeout(1800)
+def test_a_second_run_with_changed_data_ends_as_in_the_shell(judge, job_type):
+    judge.check_second_run(job_type)

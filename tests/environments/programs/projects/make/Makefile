@@ -3,5 +3,5 @@ out/both.txt: out/reversed.txt
 	cat numbers.txt > $@ && ./halfway && cat $< >> $@
 
 out/reversed.txt: numbers.txt
-	mkdir out
+	mkdir -p out
 	sort -rn $< > $@
