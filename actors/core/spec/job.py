@@ -63,6 +63,8 @@ from actors.model.spec import SAVE_GRACE_MS, Concurrency, JobSpec, NodeLost, Tri
 
 _KEYS: Final = {type_: COMMON | own.form for type_, own in JOB_TYPES.items()}
 _ALL: Final = {key: field for keys in _KEYS.values() for key, field in keys.items()}
+# A spec that has volumes and lacks its type is most likely that of a container.
+_ALL["volumes"] = _KEYS["container"]["volumes"]
 _OWNERS: Final = {
     key: " and ".join(", ".join(t for t in _KEYS if key in _KEYS[t]).rsplit(", ", 1))
     for key in _ALL
