@@ -6,6 +6,7 @@
             files/           a resumable job's working directory, else the attempts' artifacts
             image            the image whose directory a container's `files/` began with
             abandoned-*/     a state that a move has set aside (M4 in `core/job/moves.py`)
+            stray-*/         files that other jobs wrote to its path while it was renamed
             sent, secrets/, *-until-*    as below
         <job>.<task>.<n>/    the folder of one attempt
             files/           the working directory, unless the job runs in a container
@@ -19,6 +20,7 @@
             mounted/         for containerd: the container's files, if they are kept
             in-engine        for Docker and Podman: says that the engine keeps the work volume
             *-until-*        the deadline of a kept folder; see `folders/kept.py`
+        *.finished/          either kind, of a project that isn't running; see `folders/paths.py`
         .arriving/           job folders that are being fetched from other nodes
         .trash/              directories that are being deleted
     <data>/checkpoints/<job>/<task>/     a job folder's checkpoint in the layout of 0.4.0
@@ -60,6 +62,7 @@ from actors.core.files.work_port import (
     BUILD_ENTRIES,
     ENTRIES,
     FILES,
+    FINISHED,
     FOR_WORKER,
     LEFT_FOLDER,
     Check,
@@ -92,8 +95,17 @@ class WorkDirectories:
         self._boot_id = boot_id()
 
     def path(self, attempt: str) -> Path:
-        """Return an attempt's directory."""
+        """Return an attempt's directory, under its present name."""
+        finished = self.finished_path(attempt)
+        return finished if os.path.lexists(finished) else self.running_path(attempt)
+
+    def running_path(self, attempt: str) -> Path:
+        """Return the path at which a job sees a directory."""
         return self._root / directory_name(attempt)
+
+    def finished_path(self, attempt: str) -> Path:
+        """Return the path of a directory that has been retired."""
+        return self._root / (directory_name(attempt) + FINISHED)
 
     def checkpoint(self, folder: str, may_roll_back: bool = False) -> Path:
         """Return a job folder's checkpoint. A node that `may_roll_back` uses the old layout."""
@@ -300,7 +312,8 @@ class WorkDirectories:
         """Return the names of all folders."""
         old = (each.parts[-2:] for each in self._old_checkpoints.glob("*/*"))
         names = {job_folder(job, int(task)) for job, task in old if is_id(job) and task.isdecimal()}
-        names.update(filter(None, (attempt_of(each.name) for each in self._root.glob("*"))))
+        directories = (path.name.removesuffix(FINISHED) for path in self._root.glob("*"))
+        names.update(filter(None, map(attempt_of, directories)))
         return sorted(names)
 
     @refusing(_WHAT)

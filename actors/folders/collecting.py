@@ -24,7 +24,7 @@ from actors import limits
 from actors.core.files.links import Links
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import Check
+from actors.core.files.work_port import FINISHED, Check
 from actors.errors import InvalidInput
 from actors.folders.packing import SPECIAL, Found, Packed, Skipped, is_folder, link_of, walk
 
@@ -67,6 +67,11 @@ def artifacts_in(
         is_whole = end is not None and (end in entries or _contains(end, each.path))
         artifacts += [each] if is_whole else copier.contents_of(each) or [each]
     return artifacts
+
+
+def as_seen_by_job(top: Path) -> Path:
+    """Return the path that a part of a folder had while its job was running."""
+    return Path(str(top.parent).removesuffix(FINISHED), top.name)
 
 
 def dangling_links(packed: Packed) -> list[Skipped]:
@@ -147,10 +152,17 @@ class _Copier:
         self._skipped += skipped
         return contents
 
+    def _rebased(self, link: str) -> Path:
+        """Follow a link. An absolute link may name the folder by the path that its job saw."""
+        target, former = Path(os.path.realpath(link)), as_seen_by_job(self._top)
+        if former == self._top or not target.is_relative_to(former):
+            return Path(link)
+        return self._top / target.relative_to(former)
+
     def _target_of(self, link: Found, above: tuple[Path, ...]) -> Path | None:
         """Return a link's real target, unless that is outside, missing or a folder around it."""
         try:
-            target = Path(os.path.realpath(link.source, strict=True))
+            target = Path(os.path.realpath(self._rebased(link.source), strict=True))
         except (OSError, RecursionError):
             return None
         is_loop = any(folder.is_relative_to(target) for folder in above)

@@ -155,7 +155,7 @@ class FolderContents:
 
     def path_warnings(self, folder: str) -> tuple[str, ...]:
         """Return warnings about the files in a job folder that need its former path."""
-        return moved_warnings(self._work.path(folder) / FILES)
+        return moved_warnings(self._work.running_path(folder) / FILES)
 
     def report(self, folder: str) -> CopyReport | None:
         """Return the latest report on the copies that a pool sends to a job folder."""

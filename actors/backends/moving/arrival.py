@@ -97,7 +97,7 @@ class ArrivingFolder:
             if self._recipient.is_container and path.parent == self._top:
                 keep_deletable(str(path))
         elif stat.S_ISLNK(row.mode):
-            base = bytes(self._work.path(self._folder).absolute()) + b"/"
+            base = bytes(self._work.running_path(self._folder).absolute()) + b"/"
             path.symlink_to(base + row.target if row.is_rebased else row.target)
         elif row.target:
             path.hardlink_to(self._path(row.target))

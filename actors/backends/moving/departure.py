@@ -24,6 +24,7 @@ from actors.core.files.saved_state import ASIDE, CHECKPOINT, MANIFEST, EarlierCo
 from actors.core.files.settling import Cut, Stamps, folders_of, is_log
 from actors.core.files.work_port import FILES, FROM_IMAGE, Check
 from actors.errors import InvalidInput, Unavailable
+from actors.folders.collecting import as_seen_by_job
 from actors.folders.in_place import ArchiveInPlace, is_inside
 from actors.folders.packing import (
     READ_FLAGS,
@@ -216,7 +217,8 @@ class Departure:
         self._sent = replace(self._sent, sources="")
 
     def _link(self, row: Row, target: str) -> Row:
-        inside = path_inside(target, self._parts)
+        parts = {name: as_seen_by_job(top) for name, top in self._parts.items()}
+        inside = path_inside(target, parts)
         return replace(row, target=os.fsencode(inside or target), is_rebased=bool(inside))
 
     def _held(self, name: str, data: bytes) -> FileEntry:

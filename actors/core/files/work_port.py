@@ -8,6 +8,7 @@ from typing import Final, Literal, NamedTuple
 from actors import limits
 
 WORK_ROOT: Final = "work"  # in the data directory
+FINISHED: Final = ".finished"  # follows the name of a project's folder while no attempt uses it
 # The names in an attempt's directory, which the node shares with the job supervisor.
 FILES: Final = "files"
 FOR_WORKER: Final = "worker"

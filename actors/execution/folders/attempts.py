@@ -57,6 +57,7 @@ from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import AskTimeout, JobdError, ReadOnly
 from actors.execution.folders.kept import KeptFolders
+from actors.execution.folders.old_paths import OldPaths
 from actors.execution.moves import Moves
 from actors.execution.state_copies import StateCopies
 from actors.files.threads import FileThreads, Worker
@@ -127,6 +128,7 @@ class AttemptFolders:
         store: JobFolderStore,
         contents: ContentStore,
         kept: KeptFolders,
+        old_paths: OldPaths,
         moves: Moves,
         copies: StateCopies,
         view: View,
@@ -136,6 +138,7 @@ class AttemptFolders:
         self.store = store
         self.contents = contents
         self.kept = kept
+        self.old_paths = old_paths
         self.moves = moves
         self.copies = copies
         self._view = view
@@ -150,6 +153,7 @@ class AttemptFolders:
         job_id, index, n = keys.attempt_parts(attempt)
         folder, work = self.job_folder_of(attempt), load(self._view, job_id, index)
         await self.kept.hand_over(folder)
+        await self.old_paths.restore(folder)
         if work is not None and resumed_on(self._view, work.job, index) and not may_have_started:
             if awaited_by(self._view, attempt):  # from a node that has been removed
                 return ""
@@ -241,6 +245,7 @@ class AttemptFolders:
             left = left or Leftovers()  # which replaces the warning of an earlier attempt
             if not await self._has_written_artifacts(attempt, spec):
                 left = replace(left, warnings=(*left.warnings, UNWRITTEN_WARNING))
+        await self.old_paths.retire_after(attempt, spec)
         return left
 
     async def _has_written_artifacts(self, attempt: str, spec: JobSpec) -> bool:
@@ -290,6 +295,7 @@ class AttemptFolders:
         if was_given_up(self._view, attempt) and not spec.is_resumable:
             exit_ = with_recorded_times(self._view, attempt, exit_)
             await self._leave_own(attempt, spec, exit_, LOST)
+        await self.old_paths.retire_after(attempt, spec)
 
     async def _leave_own(
         self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending

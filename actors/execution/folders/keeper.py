@@ -16,6 +16,7 @@ import msgspec
 from actors import addresses
 from actors.core.files.kept import KeptFolder, Selection
 from actors.execution.folders.kept import KeptFolders
+from actors.execution.folders.old_paths import OldPaths
 from actors.execution.folders.readings import FolderSet
 from actors.execution.keep_awake import StayAwake
 from actors.files.keeper import RunFileTask
@@ -88,9 +89,10 @@ class FolderKeeper(LoopActor):
 
     mailbox_limit = 10_000
 
-    def __init__(self, folders: KeptFolders) -> None:
+    def __init__(self, folders: KeptFolders, old_paths: OldPaths) -> None:
         super().__init__()
         self._folders = folders
+        self._old_paths = old_paths
         self._readings = folders.readings
         self._was_asked = False  # for files, since the last tidying
 
@@ -150,8 +152,13 @@ class FolderKeeper(LoopActor):
 
     @handles(_Sweep)
     def sweep(self, message: _Sweep, context: Context) -> Effects:
-        """Delete the folders that have expired."""
-        return [Ask(addresses.FILES, self._task(self._folders.sweep), None, timeout_s=None)]
+        """Delete the folders that have expired, and rename those that have finished."""
+
+        async def work() -> None:
+            await self._folders.sweep()
+            await self._old_paths.sweep()
+
+        return [Ask(addresses.FILES, self._task(work), None, timeout_s=None)]
 
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Effects:

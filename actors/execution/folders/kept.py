@@ -153,6 +153,17 @@ class KeptFolders:
             raise Busy("an earlier attempt is still using the job's folder")
 
     @asynccontextmanager
+    async def at_rest(self, name: str, apart_from: str = "") -> AsyncIterator[None]:
+        """Guard a folder that no client reads and no other attempt uses. Raises Busy."""
+        async with self._lock(name):
+            self._check_at_rest(name, apart_from)
+            has_other_user = user_of(self._view, self.node, name) not in ("", apart_from)
+            if has_other_user or self.readings.is_read(name):
+                raise Busy("the job's folder is in use")
+            self.readings.close(name)
+            yield
+
+    @asynccontextmanager
     async def replacing(
         self, name: str, attempt: str, install: Callable[[bool], Awaitable[None]]
     ) -> AsyncIterator[None]:

@@ -36,6 +36,10 @@ def mention_leftovers(
         if job["state"] != "succeeded" and has_checkpoint(job):
             flags = "".join(f" {shlex.quote(word)}" for word in sent)
             note(f"jobctl: to continue from the checkpoint: jobctl run --resume {job_id}{flags}")
+        if is_unmatched or job["state"] == "failed":
+            from jobd.cli.jobs.old_paths import mention_old_path
+
+            mention_old_path(client, job)
 
 
 def _mention_empty_start(spec: dict[str, Any]) -> None:

@@ -45,7 +45,7 @@ def explain_missing_packages(client: Client, ended: dict[str, Any], typed: Seque
 def _hint(client: Client, ended: dict[str, Any], typed: Sequence[str]) -> tuple[str, ...]:
     from jobd.files.project import requirements_file
 
-    log = _end_of_log(client, ended["id"]) if ended.get("reason") == "exit" else ""
+    log = end_of_log(client, ended["id"]) if ended.get("reason") == "exit" else ""
     if remedy := library_remedy(log):
         return (f"jobctl: {remedy}",)
     if ended["type"] != "command" or (file := requirements_file(Path())) is None:
@@ -62,7 +62,8 @@ def _hint(client: Client, ended: dict[str, Any], typed: Sequence[str]) -> tuple[
     return f"jobctl: to give the job Python and the packages in {file}, use --project:", f"  {line}"
 
 
-def _end_of_log(client: Client, job_id: str) -> str:
+def end_of_log(client: Client, job_id: str) -> str:
+    """Return the last lines of a job's log."""
     page = client.call(Ops.read_logs(job_id, tail=_LINES))
     return "\n".join(each.get("text", "") for each in page["items"])
 

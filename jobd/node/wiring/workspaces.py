@@ -20,6 +20,7 @@ from actors.backends.fetch.git import fetch_commit, resolve_ref
 from actors.backends.fetch.session import Allowed
 from actors.backends.folders.contents import FolderContents
 from actors.backends.folders.kept import KeptDirectories
+from actors.backends.folders.paths import FolderPaths
 from actors.backends.folders.shared import JobDirectories
 from actors.backends.home_volumes import HomeVolumes
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals, fill_copy
@@ -36,6 +37,7 @@ from actors.errors import InvalidInput, NotFound, Unavailable
 from actors.execution.folders.attempts import AttemptFolders
 from actors.execution.folders.keeper import FolderKeeper
 from actors.execution.folders.kept import KeptFolders, Membership
+from actors.execution.folders.old_paths import OldPaths
 from actors.execution.folders.remote import JobFolders
 from actors.execution.git_files import GitFiles
 from actors.execution.move_keeper import MoveKeeper
@@ -94,8 +96,9 @@ def open_folders(
     writers = partial(ArrivingFolder, work), partial(fill_copy, work)
     moves = Moves(*writers, others, kept, membership, files, clock)
     copies = StateCopies(copy_regularly, contents, others, membership, peers, clock)
+    old_paths = OldPaths(FolderPaths(work), kept, membership.view, files.threads)
     return AttemptFolders(
-        shared, contents, kept, moves, copies, membership.view, files.threads, clock
+        shared, contents, kept, old_paths, moves, copies, membership.view, files.threads, clock
     )
 
 
@@ -124,7 +127,7 @@ def start_workspaces(
     """Spawn the actors that delete old records and directories, and return the slots' service."""
     directories = WorkDirectories(data / WORK_ROOT)
     actors.spawn(addresses.EXPIRY, lambda: ExpiryHome(view, peers))
-    actors.spawn(addresses.FOLDERS, lambda: FolderKeeper(folders.kept))
+    actors.spawn(addresses.FOLDERS, lambda: FolderKeeper(folders.kept, folders.old_paths))
     actors.spawn(addresses.MOVES, lambda: MoveKeeper(folders.moves))
     allowed = Allowed(parse_networks(settings.download_networks), _KEY)
     open_objects = partial(_open_objects, settings.s3, vault)

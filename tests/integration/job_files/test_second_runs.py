@@ -8,7 +8,8 @@ import shlex
 import pytest
 
 from tests.integration.gpu.downloads import REACH
-from tests.integration.node_process import running
+from tests.integration.job_files.conftest import artifacts, kept_files, succeeded
+from tests.integration.node_process import NodeProcess, running, until
 from tests.support.jobctl import Jobctl
 from tests.support.small_disk import mounted_disk
 
@@ -41,6 +42,72 @@ class Project:
 @pytest.fixture
 def project(node, tmp_path):
     return Project(node, tmp_path)
+
+
+@pytest.mark.parametrize("flag", ["--resumable", ""])
+def test_a_remembered_path_does_not_lead_to_an_earlier_run(project, flag):
+    project.write({"train.sh": _REMEMBER + 'ls "$data" && ls "$PWD/missing"'})
+    first = project.run(f"{flag} -- sh train.sh", code=2)
+    first_id = project.newest_job()
+    assert first.text == "a\n"
+    assert "earlier run" not in first.err
+    second = project.run(f"{flag} -- sh train.sh", code=2)
+    assert second.text == ""
+    assert f"the folder of an earlier run, job {first_id}" in second.err
+    assert "data/a" in kept_files(project.node, first_id)
+
+
+def test_a_resume_gets_its_path_back_and_nothing_is_removed(project):
+    save = 'mkdir -p "$data"; echo $1 > "$data/$1"; ln -sf "$data/$1" last'
+    project.write({"train.sh": _REMEMBER + save})
+    project.run("--resumable -- sh train.sh first")
+    first_id = project.newest_job()
+    project.run("--resumable -- sh train.sh second")
+    assert kept_files(project.node, first_id)["last"] == b"first\n"
+    resumed = project.run(f"--resume {first_id} 'cat last; ls data $PWD/missing'", code=2)
+    assert resumed.text.split() == ["first", "data:", "a", "first"]
+    assert "earlier run" not in resumed.err
+    assert list(project.node.data.glob(f"work/{first_id}.*/stray-*/files/data/second"))
+
+
+_CRASH_AFTER = """
+import os
+from actors.backends.folders.paths import FolderPaths
+from actors.execution.folders import keeper
+keeper._SWEEP_EVERY_S = 0.2
+def crash_once_after(step):
+    def crashing(self, name):
+        before = self._work.path(name)
+        step(self, name)
+        marker = before.parents[2] / step.__name__
+        if self._work.path(name) != before and not marker.exists():
+            marker.touch()
+            os._exit(9)
+    setattr(FolderPaths, step.__name__, crashing)
+crash_once_after(FolderPaths.retire)
+crash_once_after(FolderPaths.restore)
+"""
+
+
+def test_a_node_may_crash_at_either_rename_and_catches_up_on_older_folders(tmp_path):
+    node = NodeProcess(tmp_path / "data").patch(_CRASH_AFTER)
+    try:
+        project = Project(node.start(), tmp_path)
+        first = "--name fit --resumable --get last 'pwd >> paths; ln -sf $PWD/paths last'"
+        for line in (first, "--resume fit"):
+            job_id = project.run(f"-d {line}").text.strip()
+            assert node.exit_code() == 9
+            succeeded(node.start(), job_id)
+            paths = artifacts(node, job_id)["last"].decode().split()
+        assert paths == [paths[0]] * 2
+
+        (finished,) = node.data.glob("work/*.0000.finished")
+        node.kill()
+        finished.rename(finished.with_suffix(""))  # as release 0.6.0 leaves it
+        node.start()
+        until(finished.exists)
+    finally:
+        node.end()
 
 
 def test_a_name_resumes_the_newest_job_that_has_saved_something(project):

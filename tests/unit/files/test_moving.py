@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+from actors.backends.folders.paths import FolderPaths
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals
 from actors.backends.moving.departure import Departure, Snapshot, stamps_of
 from actors.backends.secret_files import write_secret_files
@@ -71,6 +72,17 @@ def test_times_modes_links_and_names_survive(disks):
     assert (new / "LATEST").readlink() == new / "step-10"
     assert str((new / "python").readlink()) == "/usr/bin/env"
     assert {(new / e).read_text() for e in ("best", "LATEST/w")} == {(old / "best").read_text()}
+
+
+def test_an_absolute_link_moves_between_folders_that_have_been_renamed(disks):
+    for disk in disks:
+        top = write(disk, 'echo "$PWD" > model; ln -s "$PWD/model" last')
+        note_sent(top.parent, bool)
+        FolderPaths(disk).retire(FOLDER)
+        assert not top.exists()
+    move(*disks)
+    FolderPaths(disks[1]).restore(FOLDER)
+    assert (top / "last").read_text() == f"{disks[0].running_path(FOLDER)}/files\n"
 
 
 def test_secrets_and_datasets_stay_but_not_what_the_job_wrote_there(disks):
