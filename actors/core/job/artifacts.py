@@ -29,6 +29,7 @@ from actors.core.files.work_port import is_costly
 from actors.core.job import launch
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.poll import is_unmet_check
+from actors.core.job.saves import is_bytecode_or_metadata
 from actors.core.job.work import brief, load, put
 from actors.core.python.variables import RESULT_FILES
 from actors.core.spec.job_types import JOB_TYPES
@@ -213,10 +214,10 @@ def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:
             *(spec.artifacts.paths if spec.artifacts is not None and is_saved else ()),
             *secret_places(spec),
             RESULT_FILES,
-            *(f"**/{name}" for name in ("__pycache__", ".venv", "venv", "node_modules")),
+            *(f"**/{name}" for name in (".venv", "venv", "node_modules")),
         )
     )
-    return lambda path: not elsewhere.covers(path)
+    return lambda path: not (elsewhere.covers(path) or is_bytecode_or_metadata(path))
 
 
 def is_uncollected(view: View, attempt: str, spec: JobSpec, exit_: ExitRecord | None) -> bool:

@@ -7,13 +7,14 @@ import pytest
 
 from actors.core import job
 from actors.core.files.kept import KeptFolder, job_folder
+from actors.core.job.artifacts import own_files
 from actors.core.job.checkpoint import give_up
 from actors.core.job.saves import unsaved_after
 from actors.core.retention.folders import FolderAge, groups_of
 from actors.errors import Conflict
 from actors.model import keys
 from actors.model.leftovers import Leftovers, Unsaved
-from actors.model.spec import Checkpoint
+from actors.model.spec import Checkpoint, JobSpec
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST, resume
 
@@ -22,6 +23,8 @@ _DERIVED = ["a/__pycache__/b.cpython-311.pyc", "src/shop.egg-info/SOURCES.txt", 
 
 def test_bytecode_and_build_metadata_leave_a_folder_cheap():
     assert unsaved_after(1, _DERIVED) == Unsaved(1, has_by_products=False)
+    is_own = own_files(JobSpec(name="a", type="command"), is_saved=False)
+    assert list(filter(is_own, [*_DERIVED, "last.pt"])) == ["last.pt"]
 
 
 @pytest.mark.parametrize(
