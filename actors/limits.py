@@ -181,6 +181,10 @@ SHELL_COMMAND_BYTES: Final = 7_500
 SHELL_WAIT_S: Final = 60
 # An image pull that makes no progress for this long fails.
 PULL_SILENT_S: Final = 600
+# A job waits this long for a registry to say whether it has a newer `latest`.
+TAG_CHECK_S: Final = 2
+# Unchanged work that nobody has started by hand asks the registry at most this often.
+TAG_CHECK_EVERY_S: Final = 3600
 # containerd reports no progress, so an image pull that takes this long fails.
 CRI_PULL_S: Final = 2 * 3600
 # A container's output on containerd that JobD hasn't read yet. Older lines are skipped.

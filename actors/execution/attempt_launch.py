@@ -11,6 +11,7 @@ from actors import limits
 from actors.core import job
 from actors.core.consumer.input import BatchInput
 from actors.core.gpu.cards import cuda_indexes
+from actors.core.health.unattended import definition_revision
 from actors.core.job.launch import launch, with_calls
 from actors.core.job.reuse import with_reuse
 from actors.core.job.run_date import date_of
@@ -57,6 +58,7 @@ class LaunchBuilder:
         can: frozenset[str],
         adopts: bool,
         waited_s: float,
+        now_ms: int,
     ) -> Launch:
         """Return the launch. Raises Unavailable while the encryption key is on its way."""
         job_id, index, n = keys.attempt_parts(attempt)
@@ -85,6 +87,13 @@ class LaunchBuilder:
         )
         if entry is not None and entry.record.timeout_ms:
             made = replace(made, timeout_ms=entry.record.timeout_ms)
+        if entry is not None and made.container is not None:
+            container = replace(
+                made.container,
+                waited_ms=max(now_ms - entry.record.submitted_ms, 0),
+                definition=definition_revision(self._view, job_id, entry.record),
+            )
+            made = replace(made, container=container)
         if self._job_types[spec.type].has_token:
             made = replace(
                 made, token=job_token(self._view, attempt, is_isolated=bool(made.isolation))

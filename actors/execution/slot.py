@@ -366,6 +366,7 @@ class ExecutorSlot(LoopActor):
             self._input,
             can=self._can,
             adopts=adopts,
+            now_ms=self.clock.now_ms(),
             waited_s=self.clock.monotonic_s() - self._began_s,
         )
         return made if self._files is None or made.refusal else self._files.given_to(made)

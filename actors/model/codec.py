@@ -56,6 +56,7 @@ from actors.model.spec_needs import schema_of_spec
 from actors.model.token import REVOKED_SCHEMA, RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRecord
+from actors.model.used_image import USED_IMAGE_SCHEMA
 
 SCHEMA: Final = 10  # the newest that this node reads
 
@@ -77,11 +78,16 @@ _JOB_FIELDS_OF_7: Final = attrgetter(
     "undone_n",
 )
 _CAUSE: Final = attrgetter("cause")
+_IMAGE: Final = attrgetter("image")
 _LACKS_STATE: Final = attrgetter("lacks_state")
 
 
 def _has_shared_fields_of_8(record: Job | Task) -> bool:
     return bool(record.last) and (record.left is not None or any(map(_CAUSE, record.last)))
+
+
+def _has_image(record: Job | Task) -> bool:
+    return bool(record.last) and any(map(_IMAGE, record.last))
 
 
 def _has_losses_of_9(record: Job | Task, start: FreshStart | None = None) -> bool:
@@ -153,7 +159,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         SEPARATE_SCHEMA if hook.failed_events else HEALTH_SCHEMA if hook.alert else 1
     ),
     Job: lambda job: (
-        UNSAVED_SCHEMA
+        USED_IMAGE_SCHEMA
+        if _has_image(job)
+        else UNSAVED_SCHEMA
         if _is_unsaved(job)
         else 9
         if job.unused_gpu or job.date or _has_losses_of_9(job, job.fresh_start)
@@ -216,7 +224,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         WAIT_SCHEMA if step.wait else WARNINGS_SCHEMA if step.warnings else 8 if step.retries else 1
     ),
     Task: lambda task: (
-        UNSAVED_SCHEMA
+        USED_IMAGE_SCHEMA
+        if _has_image(task)
+        else UNSAVED_SCHEMA
         if _is_unsaved(task)
         else 9
         if _has_losses_of_9(task)

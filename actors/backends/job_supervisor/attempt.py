@@ -346,6 +346,7 @@ class Attempt:
             kill_reason=self.kill_reason,
             obstacle=obstacle if self.cause is None else "",
             image=image,
+            used_image=self.container.image if self.container else None,
             artifacts_error=artifacts_error,
             left_in=left_in,
             has_saved=self._has_saved(),

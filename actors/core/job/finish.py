@@ -70,6 +70,7 @@ from actors.model.keys import Key
 from actors.model.leftovers import Leftovers
 from actors.model.metric import METRICS_SCHEMA, Metric
 from actors.model.spec import JobSpec
+from actors.model.used_image import USED_IMAGE_SCHEMA, UsedImage
 
 _OUTCOMES = frozenset(row.target for row in ATTEMPT if row.source == "running")
 _UNSTARTED_PAUSE_MS: Final = 1000  # it doubles, because a machine may reject work for a while
@@ -80,7 +81,7 @@ class Ending(msgspec.Struct, frozen=True):
 
     The outcome `cancelled` means that it was killed on request. `preempted` means that it was
     killed to make room: it starts again, and no failure is counted. `data` is an output that is too
-    large for a record but is needed in the store. `image` is the digest of a container's image.
+    large for a record but is needed in the store.
     """
 
     outcome: Outcome
@@ -92,7 +93,7 @@ class Ending(msgspec.Struct, frozen=True):
     max_rss_bytes: int = 0
     output: Output | None = None
     data: bytes = b""
-    image: str = ""
+    image: UsedImage | None = None
     artifacts: ArtifactRecord | None = None
     ran_ms: int | None = None  # in a pool, where an attempt starts long after its claim
     awaits: int = 0  # the call for which a durable function has preempted itself
@@ -427,6 +428,7 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
         cause=(cause := storable(view, ending.cause)),
         percent=ending.percent if cause else 0,
         lacks_state=ending.lacks_state and level_of(view) >= PARTIAL_SCHEMA,
+        image=ending.image if level_of(view) >= USED_IMAGE_SCHEMA else None,
     )
 
 
@@ -435,7 +437,7 @@ def _event(work: Work, record: Job | Task, n: int, ending: Ending) -> EventDraft
     if ending.exit_code is not None:
         data["exit_code"] = ending.exit_code
     if ending.image:
-        data["image"] = ending.image
+        data["image"] = ending.image.digest
     if record.state in TERMINAL:
         return work.ended(record, **data)
     if ending.awaits:

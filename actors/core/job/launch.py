@@ -49,6 +49,7 @@ from actors.model.job import Output
 from actors.model.spec import Checkpoint, JobSpec
 from actors.model.spec_needs import capabilities_of_spec
 from actors.model.trace import SpanContext
+from actors.model.used_image import UsedImage
 
 _ENCODER: Final = msgspec.json.Encoder()
 
@@ -305,7 +306,7 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
         detail=exit_.detail,
         cpu_ms=exit_.cpu_ms,
         max_rss_bytes=exit_.max_rss_bytes,
-        image=exit_.image,
+        image=(exit_.used_image or UsedImage(exit_.image)) if exit_.image else None,
         has_saved=exit_.has_saved,
         ran_ms=max(exit_.ended_ms - exit_.started_ms, 0) if spec.placement.pool else None,
     )

@@ -95,6 +95,8 @@ class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     devices: tuple[str, ...] = ()  # SOURCE[:TARGET][:PERMISSIONS]
     has_shm_size: bool = True  # the job chose `shm_bytes`, so the machine's memory doesn't count
     build: Build | None = None  # the node builds `image` instead of pulling it
+    waited_ms: int = 0  # since the job's submission; the engine doesn't have the cluster's clock
+    definition: int | None = None  # the revision of the job's definition, unless it ran by hand
 
 
 class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -38,6 +38,7 @@ from actors.errors import InvalidInput, TooLarge
 from actors.limits import ENVELOPE_BYTES
 from actors.model.end_cause import CTRL_C_TEXT
 from actors.model.gpu import GpuWorker
+from actors.model.used_image import UsedImage
 
 VERSION: Final = 1
 # What a job supervisor can do. One that lacks any of these is outdated, so a release that corrects
@@ -123,6 +124,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     may_have_metrics: bool = False  # in its log
     lacks_state: bool = False  # its pool hasn't returned its last checkpoint
     warning: str = ""  # from its pool, about its job folder
+    used_image: UsedImage | None = None  # more about `image`, if that is known
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):
@@ -130,6 +132,7 @@ class RunningContainer(msgspec.Struct, frozen=True, array_like=True):
 
     id: str
     ports: tuple[str, ...]
+    image: UsedImage | None = None
 
 
 class Held(msgspec.Struct, frozen=True, array_like=True):

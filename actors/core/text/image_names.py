@@ -17,3 +17,8 @@ def registry_of(image: str) -> str:
     first, slash, _ = image.partition("/")
     is_host = slash and (first == "localhost" or "." in first or ":" in first)
     return first if is_host and first != "docker.io" else DOCKER_HUB
+
+
+def is_latest(image: str) -> bool:
+    """Return whether an image has the tag `latest`, or neither a tag nor a digest."""
+    return ":" not in image.removesuffix(":latest").rpartition("/")[2]

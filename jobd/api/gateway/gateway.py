@@ -139,6 +139,7 @@ class Gateway:
         self.pools = own.pools
         self.pool_waits = own.pool_waits
         self.files = own.files
+        self.image_of = own.image_of
         self.usage_of = own.usage_of
         self.gpu_meter = own.gpu_meter
         self.resolve_refs = own.resolve_refs

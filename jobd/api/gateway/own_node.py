@@ -17,6 +17,7 @@ from actors.core.sso.port import ProviderPorts
 from actors.files.node_files import NodeFiles
 from actors.model.certificate import Authority
 from actors.model.spec import JobSpec
+from actors.model.used_image import UsedImage
 from jobd.api.base.event_tail import EventTail
 from jobd.api.gateway import StagedBackup
 from jobd.api.views.backup_views import BackupListing
@@ -97,6 +98,7 @@ class OwnNode(NamedTuple):
     load: Callable[[], Load]
     pools: Callable[[], list[PoolReport]]
     pool_waits: Callable[[str], Iterable[tuple[str, str]]]
+    image_of: Callable[[str], UsedImage | None]  # of an attempt that runs here
     usage_of: Callable[[str], tuple[int, int] | None]
     gpu_meter: Callable[[], GpuMeter]
     join_keys: Callable[[str], tuple[bytes, str]]

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final, get_args
 
+from msgspec.structs import replace
+
 from actors import limits
 from actors.core.gpu.meter import Metered
 from actors.core.metrics.summary import ReadMetrics
@@ -17,7 +19,7 @@ from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery, TaskIndex
 from jobd.api.routing.route import Route
-from jobd.api.view_builders.jobs import job_with_task, last_attempt_of
+from jobd.api.view_builders.jobs import image_view, job_with_task, last_attempt_of
 from jobd.api.views.gpu_views import GpuUse
 from jobd.api.views.job_views import Usage, UsageSeries
 
@@ -48,7 +50,8 @@ async def get_usage(call: Call[UsageQuery, None]) -> Reply:
         used = await asyncio.to_thread(gateway.usage_of, attempt) if is_running else None
         history = await _history(gateway, attempt, last.node)
         gpus = gateway.gpu_meter().uses_of(mark_of(attempt))
-        return Reply(_usage(last.attempt, history, used, gpus))
+        image = image_view(gateway.image_of(attempt)) if is_running else last.image
+        return Reply(replace(_usage(last.attempt, history, used, gpus), image=image))
     # A node that lags could take the attempt for this one's, and ask back.
     query = (("task", str(task)), ("min_revision", str(last.fence or view.revision)))
     try:

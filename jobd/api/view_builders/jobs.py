@@ -42,6 +42,7 @@ from actors.model.origin import Origin
 from actors.model.spec import JobSpec
 from actors.model.topic import Batch
 from actors.model.trigger import ServeSource
+from actors.model.used_image import UsedImage
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.view_builders.metrics import metric_views
 from jobd.api.views.job_views import (
@@ -51,6 +52,7 @@ from jobd.api.views.job_views import (
     CauseView,
     CheckpointCopyView,
     CheckpointView,
+    ImageView,
     JobDetail,
     JobView,
     LeftFilesView,
@@ -89,6 +91,7 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
         ],
         file_warnings=[text for work in with_files for text in _file_warnings(work)],
         commits=job.commits or {},
+        image=image_view(_last_image(view, job_id, job)),
         **(_copies(view, job_id, job, spec.record) if spec and spec.record.checkpoint else {}),
         task_states=dict(Counter(states)) if states else {},
         failed_task=_failed_task(states) if job.state in ("failed", "expired") else None,
@@ -99,6 +102,22 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
 def _has_saved(view: View, job_id: str) -> bool:
     work = load_job(view, job_id)
     return work is not None and has_saved(view, work)
+
+
+def _last_image(view: View, job_id: str, job: Job) -> UsedImage | None:
+    """Return the image of the last finished attempt. Among tasks, a warning takes precedence."""
+    if job.type != "container":
+        return None
+    attempts = (task.last[-1] for _, task in _progresses(view, job_id, job, 0) if task.last)
+    images = (attempt.image for attempt in attempts if attempt.image)
+    return max(images, key=lambda image: image.warning, default=None)
+
+
+def image_view(image: UsedImage | None) -> ImageView | None:
+    """Return an attempt's image as the API shows it."""
+    if image is None:
+        return None
+    return ImageView(image.digest, stamp_or_none(image.created_ms), image.warning or None)
 
 
 def _copies(view: View, job_id: str, job: Job, spec: JobSpec) -> dict[str, Any]:
@@ -258,6 +277,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
         unused_gpu_warning(view, job_id, job),
         checkpoint_warning(job),
         copy_warning(view, job_id, job),
+        last.image.warning if last and last.image else "",
     )
     return {
         "id": job_id,
@@ -363,6 +383,7 @@ def _ended(task: int, summary: Summary) -> AttemptView:
         cpu_ms=summary.cpu_ms,
         max_rss_bytes=summary.max_rss_bytes,
         fence=None,
+        image=image_view(summary.image),
     )
 
 

@@ -46,6 +46,17 @@ class OriginView(msgspec.Struct, frozen=True, kw_only=True):
     has_edits: bool
 
 
+class ImageView(msgspec.Struct, frozen=True):
+    """The image of an attempt. `digest` is the image's id if it didn't come from a registry.
+
+    `warning` says if its tag had moved since the submission, or if the registry had a newer image.
+    """
+
+    digest: str
+    created_at: Stamp | None
+    warning: str | None
+
+
 class JobView(msgspec.Struct, frozen=True, kw_only=True):
     """A job, as it appears in a list. Times are RFC 3339, or null if they haven't happened yet.
 
@@ -53,7 +64,7 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     `pool_wait` says what it is waiting for there. An `archived` job is only in the history, and
     can't be retried. A `held` job doesn't start until it is released. If you have changed a job's
     timeout, `timeout` has the new value. `warning` says if interruptions have discarded its work,
-    or if it doesn't use its GPU.
+    if it doesn't use its GPU, or if it ran an unexpected image.
     `metrics` and, while the job runs, `progress` come from its log. A fan-out has no `metrics`,
     and its `progress` counts the finished tasks, once there are any.
 
@@ -207,6 +218,8 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     A call by name has its newest retry in `retried_by`. `output_has_bytes` says that its function
     is annotated to return bytes, which JSON holds as base64.
 
+    `image` is that of the last finished attempt. `GET /jobs/{id}/usage` has a running attempt's.
+
     `outdated` means that the job's definition has changed, so a retry with `latest` would differ.
     """
 
@@ -230,6 +243,7 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     retried_by: str | None = None
     output_has_bytes: bool = False
     has_saved: bool = False
+    image: ImageView | None = None
 
 
 class AttemptView(msgspec.Struct, frozen=True, kw_only=True):
@@ -248,6 +262,7 @@ class AttemptView(msgspec.Struct, frozen=True, kw_only=True):
     cpu_ms: int
     max_rss_bytes: int
     fence: int | None
+    image: ImageView | None = None
 
 
 class ArtifactView(msgspec.Struct, frozen=True, kw_only=True):
@@ -375,13 +390,14 @@ class UsageSeries(msgspec.Struct, frozen=True):
 
 
 class Usage(msgspec.Struct, frozen=True):
-    """An attempt's CPU time so far, resident memory and use of GPUs; null if unknown."""
+    """An attempt's CPU time so far, resident memory, use of GPUs and image; null if unknown."""
 
     attempt: int
     cpu_ms: int | None = None
     memory_bytes: int | None = None
     gpus: list[GpuUse] = []
     series: list[UsageSeries] = []
+    image: ImageView | None = None
 
 
 class Source(msgspec.Struct, frozen=True):

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from actors.core.text.image_names import is_latest
 from jobd.cli.importers.imported import Imported
 from jobd.cli.importers.k8s_volumes import Objects, mounts_of, secret_for
 from jobd.cli.importers.keys import Keys, noted, refused, same
@@ -135,11 +136,6 @@ def container_spec(
         **mounts,
         "resources": resources,
     }
-
-
-def is_latest(image: str) -> bool:
-    """Return whether an image has the tag latest, or none: others pull that one each time."""
-    return "@" not in image and image.rpartition("/")[2].partition(":")[2] in ("", "latest")
 
 
 def user_of(security: dict[str, Any]) -> str | None:

@@ -8,8 +8,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from actors.core.supervisor.volume import is_relative, volume_of
+from actors.core.text.image_names import is_latest
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.importers.container import is_latest
 from jobd.cli.importers.imported import ANY_DELAY, USER_NOTE, Imported
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import (

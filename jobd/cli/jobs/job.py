@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from contextlib import suppress
 from datetime import datetime
 from typing import Any, Final
 
 import click
 
 from actors.core.text.commits import commit_text
+from actors.errors import JobdError
 from jobd.cli.base.complete import JOB, RUN
 from jobd.cli.base.gpu_text import use_text
 from jobd.cli.base.job_text import beyond_state, display_name
@@ -114,9 +116,26 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     if "gpu" in job.get("spec", ()) and job["node"]:
         uses = session.client.call(Ops.get_usage(job["id"])).get("gpus", ())
         names["gpu"] = "; ".join(map(use_text, uses))
+    names |= _image_rows(session, job)
     apart = ("left_files", "file_warnings", "kept", "deleted")
     shown = {key: each for key, each in job.items() if key not in apart}
     return shown | names | kept_rows(session, job) | {"output": shown_output(session.client, job)}
+
+
+def _image_rows(session: Session, job: dict[str, Any]) -> dict[str, str]:
+    """Return the digest and the age of a container's image, with its warning."""
+    image = job.get("image")
+    if job["type"] == "container" and job["state"] == "running":
+        with suppress(JobdError):  # a narrow token may not read the usage
+            image = session.client.call(Ops.get_usage(job["id"])).get("image") or image
+    if not image:
+        return {}
+    rows = {"image": image["digest"]}
+    if image["created_at"]:
+        rows["image"] += f", built {age(image['created_at'])} ago"
+    if image["warning"] and not job["warning"]:
+        rows["warning"] = image["warning"]
+    return rows
 
 
 @click.group()

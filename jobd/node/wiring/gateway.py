@@ -17,7 +17,7 @@ from jobd.node.wiring.diagnostics import NodeDiagnostics
 from jobd.node.wiring.local_stops import has_ended_unrecorded, local_stops
 from jobd.node.wiring.parts import NodeParts
 from jobd.node.wiring.port_keys import join_keys
-from jobd.node.wiring.tunnels import open_tunnels
+from jobd.node.wiring.tunnels import open_tunnels, running_image
 from jobd.node.wiring.workspaces import ref_resolver
 from jobd.release.installed import own_release
 from jobd.tunnel.tunnels import Tunnels
@@ -69,6 +69,7 @@ def _own_node(parts: NodeParts, tunnels: Tunnels) -> OwnNode:
         load=inspector.load,
         pools=inspector.pools,
         pool_waits=inspector.pool_waits,
+        image_of=partial(running_image, parts.actors),
         usage_of=usage_of,
         gpu_meter=lambda: parts.gpus.meter,
         local_stops=partial(local_stops, parts.actors),

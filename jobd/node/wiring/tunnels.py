@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 
 from actors import addresses
@@ -14,6 +15,7 @@ from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import Held
 from actors.core.tunnel import Port, ServerPort, Shell, Target
 from actors.execution.supervisor_link import SupervisorLink
+from actors.model.used_image import UsedImage
 from actors.runtime import LoopHost
 from jobd.api.gateway.gateway import Gateway
 from jobd.config_sections.cluster import from_this_machine
@@ -54,9 +56,15 @@ def open_tunnels(
 
 def job_ports(actors: PinnedActors, view: View) -> JobPorts:
     """Return what connects to the ports of this node's jobs."""
+    return JobPorts(view, ProcListeners(), partial(_held_container, actors))
 
-    def container(attempt: str) -> Held | None:
-        link = addresses.supervisor("container")
-        return actors.get(link, SupervisorLink).held(attempt) if link in actors else None
 
-    return JobPorts(view, ProcListeners(), container)
+def running_image(actors: PinnedActors, attempt: str) -> UsedImage | None:
+    """Return the image of an attempt whose container has started on this node."""
+    held = _held_container(actors, attempt)
+    return held.container.image if held and held.container else None
+
+
+def _held_container(actors: PinnedActors, attempt: str) -> Held | None:
+    link = addresses.supervisor("container")
+    return actors.get(link, SupervisorLink).held(attempt) if link in actors else None

@@ -49,6 +49,16 @@ GAPS = {
     },
 }
 
+for _engine in ("podman", "containerd"):
+    GAPS[_engine] |= dict.fromkeys(
+        (
+            "test_a_tag_that_moves_to_an_older_image_is_noticed",
+            "test_a_newer_latest_gets_a_warning_and_only_pull_always_fetches_it",
+            "test_a_silent_registry_fails_no_job_and_a_schedule_asks_only_once",
+        ),
+        "can't ask a registry without pulling, and doesn't say when it has tagged an image",
+    )
+
 if 0 < resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 2**20:
     GAPS["podman"] |= dict.fromkeys(
         ("test_limits_and_no_network_hold_inside", "test_ulimits_hold_inside"),

@@ -94,6 +94,7 @@ class Door:
                 pools=inspector.pools,
                 pool_waits=inspector.pool_waits,
                 tunnels=cast(Any, None),
+                image_of=lambda _: None,
                 usage_of=lambda _: None,
                 gpu_meter=GpuMeter,
                 local_stops=local_stops,

@@ -248,6 +248,7 @@ class MemoryNode:
                 load=self._load,
                 pools=lambda: report_pools(self.state, self._now()[0], ()),
                 pool_waits=lambda _: self.pool_waits.items(),
+                image_of=lambda _: None,
                 usage_of=lambda _: None,
                 gpu_meter=lambda: self.gpu_meter,
                 join_keys=lambda _: (b"", ""),

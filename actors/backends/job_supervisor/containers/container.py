@@ -42,7 +42,7 @@ from actors.backends.job_supervisor.containers.advice import (
     complaints_in,
     exit_code,
 )
-from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError, Found
+from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError, Found, Image
 from actors.backends.job_supervisor.containers.images import Images
 from actors.backends.job_supervisor.containers.meter import Meter, Usage
 from actors.backends.job_supervisor.containers.output_queue import OutputQueue
@@ -62,6 +62,7 @@ from actors.backends.memory_controller import (
 from actors.core.supervisor.log_record import STDERR
 from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, ExitReason
 from actors.limits import OUTPUT_BYTES
+from actors.model.used_image import UsedImage
 
 _ENGINE_AWAY_S: Final = 60.0  # a start waits so long for an engine that doesn't answer
 _AGAIN_S: Final = 0.5
@@ -140,6 +141,7 @@ class Container:
     ) -> None:
         self.attempt = attempt
         self.id = ""
+        self.image: UsedImage | None = None  # unknown if an earlier instance has started it
         self.stage: Literal["unknown", "preparing", "starting", "running", "over"]
         self.stage = "preparing" if left is None else "unknown"
         self.is_given_up = False  # it must never start
@@ -265,11 +267,7 @@ class Container:
         if not self._is_new:  # an earlier try may have left parts of it
             self._engine.clear(self.attempt.key)
         self._is_new = False  # there may be one from now on
-        assert launch.container is not None, "what this runner starts is a container"
-        if launch.container.build is not None:
-            image = self._images.build(launch.container, self, lambda: self.is_given_up)
-        else:
-            image = self._images.get(launch.container, self.note, lambda: self.is_given_up)
+        image = self._get_image()
         if self.is_given_up:
             return False
         launch = with_volumes_ready(launch, self.note)
@@ -285,6 +283,18 @@ class Container:
         self._handle.start()
         self._follow(self.id, time.time_ns() // 1_000_000)
         return True
+
+    def _get_image(self) -> Image:
+        wanted, warning = self.attempt.launch.container, ""
+        assert wanted is not None, "what this runner starts is a container"
+        if wanted.build is not None:
+            image = self._images.build(wanted, self, lambda: self.is_given_up)
+        else:
+            image, warning = self._images.get(wanted, self.note, lambda: self.is_given_up)
+        if warning:
+            self.note(f"warning: {warning}")
+        self.image = UsedImage(image.digest, image.created_ms, warning)
+        return image
 
     def _follow(self, container: str, started_ms: int) -> None:
         """Measure a container that runs and read its output, until it ends."""

@@ -31,6 +31,10 @@ class CopyError(Exception):
     """The engine responds, but files can't be copied out of a container. The text says why."""
 
 
+class NoDigestError(Exception):
+    """The engine can't learn which image a registry has. The text says why."""
+
+
 class Image(NamedTuple):
     """An image that the engine has."""
 
@@ -45,6 +49,9 @@ class Image(NamedTuple):
     stop_signal: str = ""
     variables: frozenset[str] = frozenset()  # the names of those that it sets
     user: str = ""
+    digests: tuple[str, ...] = ()  # all by which registries know it
+    created_ms: int = 0
+    tagged_ms: int = 0  # when it last got a tag, if the engine says so
 
 
 NO_IMAGE: Final = Image()  # sets nothing
@@ -187,6 +194,12 @@ class Engine(Protocol):
 
         `goes_on` is given the progress from time to time, and ends the pull by returning False.
         """
+
+    def registry_digest(self, container: Container) -> str:
+        """Ask the registry which digest a job's image has there. Raises NoDigestError."""
+
+    def was_pulled_since(self, name: str, since_ms: int) -> bool:
+        """Return whether the engine remembers a pull of this name since then."""
 
     def remove_image(self, image: Image, name: str) -> bool:
         """Take a name from an image, and remove the image if it has no other name.

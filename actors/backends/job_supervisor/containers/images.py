@@ -12,13 +12,16 @@ import os
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
 
 from actors.backends.job_supervisor.containers.builds import Builds
 from actors.backends.job_supervisor.containers.engine import NO_IMAGE, Engine, Image, Log
 from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.job_supervisor.containers.tags import Tags
 from actors.core.supervisor.launch import Container
+from actors.core.text.image_names import short_name
 from actors.limits import IMAGE_KEEP_S
 
 _TELL_S: Final = 5.0  # between two words on a pull; of a long one, a quarter of its time
@@ -31,6 +34,7 @@ def image_of(
     return Image(
         id=image_id,
         digest=next(iter(digests), image_id).rpartition("@")[2],
+        digests=tuple(digest.rpartition("@")[2] for digest in digests),
         directory=config.get("WorkingDir", ""),
         volumes=tuple(config.get("Volumes") or ()),
         names=names,
@@ -43,12 +47,22 @@ def image_of(
     )
 
 
+def time_ms(text: str | None) -> int:
+    """Read a time of the engine or of an image. Return 0 if it is missing, or in the year 1."""
+    try:
+        moment = datetime.fromisoformat(text or "").astimezone(UTC)
+    except (ValueError, OverflowError):
+        return 0
+    return max(0, int(moment.timestamp() * 1000))
+
+
 class Images:
     """The images of one data directory. Its methods raise EngineAwayError."""
 
     def __init__(self, engine: Engine, directory: Path) -> None:
         self._engine = engine
         self._directory = directory
+        self._tags = Tags(engine, directory.with_name("tags"))
         self._builds = Builds(engine)
 
     def build(self, container: Container, log: Log, is_given_up: Callable[[], bool]) -> Image:
@@ -64,30 +78,39 @@ class Images:
 
     def get(
         self, container: Container, note: Callable[[str], None], is_given_up: Callable[[], bool]
-    ) -> Image:
-        """Return a job's image, and pull it if need be. Raises CannotStartError.
+    ) -> tuple[Image, str]:
+        """Return a job's image with a warning or "", and pull the image if need be.
 
-        `note` gets a sentence for the log.
+        `note` gets a sentence for the log. Raises CannotStartError.
         """
+        before = self._engine.find_image(container.image)
+        if before is not None and container.pull != "always":
+            is_pulled = self._use(before) == short_name(container.image)
+            return before, self._tags.warning(container, before, note, is_pulled=is_pulled)
+        if container.pull == "never":
+            raise CannotStartError(
+                f"the image {container.image} is not on this node; pull it there, or leave out"
+                " `pull: never`",
+                "image",
+            )
+        self._pull(container, note, is_given_up)
         image = self._engine.find_image(container.image)
-        if image is None or container.pull == "always":
-            if container.pull == "never":
-                raise CannotStartError(
-                    f"the image {container.image} is not on this node; pull it there, or leave out"
-                    " `pull: never`",
-                    "image",
-                )
-            self._pull(container, note, is_given_up)
-            before, image = image, self._engine.find_image(container.image)
-            if image is None:
-                return NO_IMAGE
-            if not is_given_up():
-                note(f"pulled {container.image}: {image.digest}")
-            if before is None or before.id != image.id:
-                self._remember(image, container.image)
+        if image is None:
+            return NO_IMAGE, ""
+        if not is_given_up():
+            note(f"pulled {container.image}: {image.digest}")
+            self._tags.note_pull(container, before, image)
+        if before is None or before.id != image.id:
+            self._remember(image, container.image)
+        self._use(image)
+        return image, ""
+
+    def _use(self, image: Image) -> str:
+        """Record a use of an image. Return the name that JobD gave it, or "" for another image."""
         with suppress(FileNotFoundError):
             os.utime(self._file(image))
-        return image
+            return short_name(self._file(image).read_text())
+        return ""
 
     def _pull(
         self, container: Container, note: Callable[[str], None], is_given_up: Callable[[], bool]
@@ -110,6 +133,7 @@ class Images:
 
     def remove_unused(self) -> None:
         """Remove the images that no job has used for long, unless others use or have named them."""
+        self._tags.forget_unused()
         for file in list(self._directory.glob("*")):
             is_old = time.time() - file.stat().st_mtime >= IMAGE_KEEP_S
             if is_old and self._remove(f"sha256:{file.name}", file.read_text()):

@@ -280,7 +280,7 @@ class Containers:
     def started(self, container: Container, started_ms: int, ports: tuple[str, ...]) -> None:
         """Note that it runs, and ask it to end if that was wanted meanwhile."""
         container.stage = "running"
-        container.attempt.container = RunningContainer(container.id, ports)
+        container.attempt.container = RunningContainer(container.id, ports, container.image)
         container.attempt.started(_SPAWNED, started_ms)
         if container.kill_at != NEVER:
             self._ask_to_end(container)

@@ -31,10 +31,11 @@ from actors.backends.job_supervisor.containers.engine import (
     Handle,
     Image,
     Log,
+    NoDigestError,
     OnPause,
     is_same_directory,
 )
-from actors.backends.job_supervisor.containers.images import image_of
+from actors.backends.job_supervisor.containers.images import image_of, time_ms
 from actors.backends.job_supervisor.containers.problems import NOT_STARTED
 from actors.backends.job_supervisor.containers.saving import ContainerStop, stop_inside
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, sending
@@ -144,7 +145,8 @@ class CriEngine:
             return None
         spec = info_of(status.info, "info", "imageSpec") or {}
         processor, config = spec.get("architecture", ""), spec.get("config") or {}
-        return image_of(found.id, list(found.digests), len(found.tags), processor, config)
+        image = image_of(found.id, list(found.digests), len(found.tags), processor, config)
+        return image._replace(created_ms=time_ms(spec.get("created")))
 
     def pull(self, container: Container, goes_on: Callable[[object], bool]) -> None:
         """Pull an image."""
@@ -154,6 +156,14 @@ class CriEngine:
         )
         with refusing(f"the image {container.image} can't be pulled"):
             self._client.pull(request, lambda: goes_on("not finished yet"), CRI_PULL_S)
+
+    def registry_digest(self, container: Container) -> str:
+        """Ask the registry which digest a job's image has there. Raises NoDigestError."""
+        raise NoDigestError("containerd can only find that out with `pull: always`")
+
+    def was_pulled_since(self, name: str, since_ms: int) -> bool:
+        """Return whether the engine remembers a pull of this name since then."""
+        return False
 
     def remove_image(self, image: Image, name: str) -> bool:
         """Remove an image, unless it has a second name: CRI can't remove just one of them."""

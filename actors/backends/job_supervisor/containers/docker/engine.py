@@ -16,7 +16,12 @@ from actors.backends.job_supervisor.containers.docker.builder import Builder
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
 from actors.backends.job_supervisor.containers.docker.execution import DockerExecution
 from actors.backends.job_supervisor.containers.docker.handle import DockerHandle
-from actors.backends.job_supervisor.containers.docker.images import find_image, pull
+from actors.backends.job_supervisor.containers.docker.images import (
+    find_image,
+    pull,
+    registry_digest,
+    was_pulled_since,
+)
 from actors.backends.job_supervisor.containers.docker.kept_volumes import (
     drop_volume,
     keep_volume,
@@ -33,6 +38,7 @@ from actors.backends.job_supervisor.containers.engine import (
     Handle,
     Image,
     Log,
+    NoDigestError,
     OnPause,
     is_same_directory,
 )
@@ -176,6 +182,19 @@ class DockerEngine:
         with self._client() as client:
             traits = self._daemon.traits(client)
         self._builder.build(traits, container, files, log, check)
+
+    def registry_digest(self, container: Container) -> str:
+        """Ask the registry which digest a job's image has there. Raises NoDigestError."""
+        with self._client() as client:
+            if self._daemon.traits(client).podman:  # it lacks this part of Docker's API
+                raise NoDigestError("Podman can only find that out with `pull: always`")
+            return registry_digest(client, container)
+
+    def was_pulled_since(self, name: str, since_ms: int) -> bool:
+        """Return whether the engine remembers a pull of this name since then."""
+        with self._client() as client:
+            is_docker = not self._daemon.traits(client).podman
+            return is_docker and was_pulled_since(client, name, since_ms)
 
     def remove_image(self, image: Image, name: str) -> bool:
         """Take a name from an image, and remove the image if it has no other name."""

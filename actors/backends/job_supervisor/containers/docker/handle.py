@@ -9,7 +9,6 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
-from datetime import datetime
 from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any, BinaryIO, Final
@@ -39,6 +38,7 @@ from actors.backends.job_supervisor.containers.engine import (
     Image,
     Log,
 )
+from actors.backends.job_supervisor.containers.images import time_ms
 from actors.backends.job_supervisor.containers.problems import (
     DISPLACED,
     ENGINE_STOPPED,
@@ -98,8 +98,8 @@ class DockerHandle:
         return Found(
             id=self._id,
             is_running=state["Running"] or state["Status"] in ("paused", "stopping"),  # in Podman
-            started_ms=_ms(state["StartedAt"]),
-            ended_ms=_ms(state["FinishedAt"]),
+            started_ms=time_ms(state["StartedAt"]),
+            ended_ms=time_ms(state["FinishedAt"]),
             code=state["ExitCode"],
             out_of_memory=state["OOMKilled"],
             image=labels.get(IMAGE_LABEL, ""),
@@ -213,8 +213,8 @@ class DockerHandle:
         One that handles TERM often ends with 0 then. An engine that leaves its containers running
         ends some all the same that have just begun, and says 255 of those that it lost sight of.
         """
-        state, made_ms = self._found["State"], _ms(self._found["Created"])
-        if not _ms(state["FinishedAt"]):  # it lost sight of it, and knows no code either
+        state, made_ms = self._found["State"], time_ms(self._found["Created"])
+        if not time_ms(state["FinishedAt"]):  # it lost sight of it, and knows no code either
             return True
         traits = self._daemon.traits(client)
         if traits.podman:  # each container has a monitor of its own, which outlives the service
@@ -262,18 +262,13 @@ class DockerHandle:
         raise failure
 
 
-def _ms(text: str) -> int:
-    """Return a time of the engine; that of what hasn't happened is in the year 1."""
-    return max(0, int(datetime.fromisoformat(text).timestamp() * 1000))
-
-
 def _has_restarted(client: APIClient, since_ms: int) -> bool:
     """Return whether the engine may have begun after a time.
 
     It makes its network `bridge` again when it starts, unless containers run on meanwhile.
     """
     try:
-        return since_ms < _ms(client.inspect_network("bridge")["Created"])
+        return since_ms < time_ms(client.inspect_network("bridge")["Created"])
     except APIError as error:
         if error.status_code == 404:
             return False

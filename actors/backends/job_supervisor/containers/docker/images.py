@@ -6,22 +6,25 @@ it waits forever for a silent registry, and it treats an error during a pull as 
 
 from __future__ import annotations
 
+import json
+import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from docker.api.client import APIClient
 from docker.auth import encode_header
-from docker.errors import NotFound
+from docker.errors import APIError, NotFound
 from docker.utils import parse_repository_tag
 from requests.exceptions import ReadTimeout
 from urllib3.exceptions import ReadTimeoutError
 
-from actors.backends.job_supervisor.containers.docker.daemon import refusing
-from actors.backends.job_supervisor.containers.engine import Image
-from actors.backends.job_supervisor.containers.images import image_of
+from actors.backends.job_supervisor.containers.docker.daemon import HTTP_ERRORS, refusing
+from actors.backends.job_supervisor.containers.engine import Image, NoDigestError
+from actors.backends.job_supervisor.containers.images import image_of, time_ms
 from actors.backends.job_supervisor.containers.problems import NOT_STARTED, cannot
 from actors.core.supervisor.launch import Container
-from actors.limits import PULL_SILENT_S
+from actors.core.text.image_names import short_name
+from actors.limits import PULL_SILENT_S, TAG_CHECK_S
 
 
 class Progress:
@@ -55,7 +58,38 @@ def find_image(client: APIClient, name: str) -> Image | None:
         except NotFound:
             return None
     digests, names = found["RepoDigests"] or [], len(found["RepoTags"] or ())
-    return image_of(found["Id"], digests, names, found["Architecture"], found["Config"] or {})
+    image = image_of(found["Id"], digests, names, found["Architecture"], found["Config"] or {})
+    tagged = (found.get("Metadata") or {}).get("LastTagTime")
+    return image._replace(created_ms=time_ms(found.get("Created")), tagged_ms=time_ms(tagged))
+
+
+def registry_digest(client: APIClient, container: Container) -> str:
+    """Ask the registry which digest a job's image has there. Raises NoDigestError."""
+    try:
+        answer = client._get(
+            client._url("/distribution/{0}/json", container.image),
+            headers=_login(container),
+            timeout=TAG_CHECK_S,
+        )
+        return str(client._result(answer, json=True)["Descriptor"]["digest"])
+    except APIError as error:
+        raise NoDigestError(" ".join(str(error.explanation or error).split())) from None
+    except (*HTTP_ERRORS, KeyError):
+        raise NoDigestError(f"it didn't answer within {TAG_CHECK_S} s") from None
+
+
+def was_pulled_since(client: APIClient, name: str, since_ms: int) -> bool:
+    """Search Docker's recent events for a pull, which doesn't set an image's `LastTagTime`."""
+    since, until = f"{since_ms / 1000:.3f}", f"{time.time():.3f}"
+    query = {"since": since, "until": until, "filters": json.dumps({"event": ["pull"]})}
+    events = client._result(client._get(client._url("/events"), params=query, timeout=TAG_CHECK_S))
+    pulled = (json.loads(event)["Actor"]["ID"] for event in events.split("\n") if event)
+    return short_name(name) in map(short_name, pulled)
+
+
+def _login(container: Container) -> dict[str, bytes]:
+    """Return the header with a job's login. An empty login keeps out that of the node's user."""
+    return {"X-Registry-Auth": encode_header(container.login.by_variable)}
 
 
 def pull(client: APIClient, container: Container, goes_on: Callable[[object], bool]) -> None:
@@ -80,8 +114,7 @@ def _steps(client: APIClient, container: Container) -> Iterator[dict[str, Any]]:
     answer = client._post(
         client._url("/images/create"),
         params={"fromImage": name, "tag": tag or "latest"},
-        # An empty login: not the node's own.
-        headers={"X-Registry-Auth": encode_header(container.login.by_variable)},
+        headers=_login(container),
         stream=True,
         timeout=PULL_SILENT_S,
     )

@@ -72,6 +72,7 @@ function Actions({ job }: { job: JobDetail }) {
 function JobFacts({ job }: { job: JobDetail }) {
   const runsHere = job.state === "running" && !job.pool;
   const usage = useUsage(job);
+  const image = usage?.image ?? job.image;
   const namesakes = useApi("/jobs/summary", { name: job.name, since: "30d" }).data?.groups[0];
   const nodeName = useNodeName();
   const map = mapOf(job);
@@ -105,6 +106,8 @@ function JobFacts({ job }: { job: JobDetail }) {
         Results: job.tasks > 1 && (
           <Link href={pageOfComparison({ job: [job.id] })}>Compare the tasks</Link>
         ),
+        Image: image?.digest,
+        "Image built": image?.created_at && <Time at={image.created_at} />,
         "Sent from": job.origin?.folder,
         Commit:
           job.origin?.commit &&

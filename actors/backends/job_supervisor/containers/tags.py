@@ -1,0 +1,134 @@
+"""Warn a job whose tag names another image than its author expects.
+
+Each tag has a file with its `TagRecord`, because a job supervisor exits when it is idle. The file's
+lock makes concurrent tasks share one request to the registry. No failure here fails a job.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import hashlib
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import BinaryIO, Final
+
+import msgspec
+from msgspec.structs import replace
+
+from actors import limits
+from actors.backends.job_supervisor.containers.engine import (
+    Engine,
+    EngineAwayError,
+    Image,
+    NoDigestError,
+)
+from actors.core.supervisor.launch import Container
+from actors.core.supervisor.tag_record import TagRecord, has_moved, seen, should_ask, used_by
+from actors.core.text.image_names import is_latest, short_name
+
+_SHORT_ID_DIGITS: Final = 12
+
+
+class Tags:
+    """The tags that the jobs of one data directory have used."""
+
+    def __init__(self, engine: Engine, directory: Path) -> None:
+        self._engine = engine
+        self._directory = directory
+
+    def note_pull(self, container: Container, before: Image | None, image: Image) -> None:
+        """Record that JobD has just pulled a tag."""
+        with suppress(OSError), self._locked(container.image) as file:
+            record, now_ms = _read(file), _now_ms()
+            if before is not None:
+                record = seen(record, before.id, now_ms)
+            record = used_by(seen(record, image.id, now_ms), container.definition)
+            _write(file, replace(record, is_pulled=True, asked_ms=now_ms, registry_digest=""))
+
+    def warning(
+        self, container: Container, image: Image, note: Callable[[str], None], *, is_pulled: bool
+    ) -> str:
+        """Return the warning for an image that the node already had, or ""."""
+        name, submitted_ms = container.image, _now_ms() - container.waited_ms
+        if "@" in name or _is_id_of(image, name):
+            return ""  # a digest or an id can't move
+        with suppress(OSError, EngineAwayError), self._locked(name) as file:
+            record = seen(_read(file), image.id, _now_ms())
+            is_jobds = is_pulled or record.is_pulled
+            follows_registry = is_jobds and is_latest(name) and container.pull != "never"
+            if follows_registry and should_ask(
+                record, container.definition, submitted_ms, _now_ms()
+            ):
+                record = self._after_asking(record, container, note)
+            _write(file, used_by(record, container.definition))
+            if self._has_moved(record, name, image, submitted_ms):
+                return (
+                    f"the image {name} was built, pulled or tagged after the job was submitted, so "
+                    "it may have other code; a job keeps its code if you use `build` or a digest"
+                )
+            if follows_registry and record.registry_digest not in ("", *image.digests):
+                return (
+                    f"the registry has a newer {name} than the copy that this job uses; to get it, "
+                    "set `pull: always`, or add `--pull always` to `jobctl run`"
+                )
+        return ""
+
+    def _after_asking(
+        self, record: TagRecord, container: Container, note: Callable[[str], None]
+    ) -> TagRecord:
+        try:
+            record = replace(record, registry_digest=self._engine.registry_digest(container))
+        except NoDigestError as error:
+            note(
+                f"using this node's copy of {container.image}; JobD can't tell whether the "
+                f"registry has a newer image: {error}"
+            )
+        return replace(record, asked_ms=_now_ms())
+
+    def _has_moved(self, record: TagRecord, name: str, image: Image, submitted_ms: int) -> bool:
+        if (known := has_moved(record, submitted_ms)) is not None:
+            return known
+        # An image from a machine with a wrong clock can have a date in the future.
+        if any(submitted_ms < at_ms <= _now_ms() for at_ms in (image.created_ms, image.tagged_ms)):
+            return True
+        had_other_image = record.other_seen_ms > 0
+        return had_other_image and self._engine.was_pulled_since(name, submitted_ms)
+
+    def forget_unused(self) -> None:
+        """Delete the records of the tags that no job has used for long."""
+        for path in list(self._directory.glob("*")):
+            if time.time() - path.stat().st_mtime >= limits.IMAGE_KEEP_S:
+                path.unlink(missing_ok=True)
+
+    @contextmanager
+    def _locked(self, name: str) -> Iterator[BinaryIO]:
+        self._directory.mkdir(exist_ok=True)
+        path = self._directory / hashlib.sha256(short_name(name).encode()).hexdigest()
+        path.touch()
+        with path.open("r+b") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            yield file
+
+
+def _is_id_of(image: Image, name: str) -> bool:
+    digits = name.removeprefix("sha256:")
+    return len(digits) >= _SHORT_ID_DIGITS and image.id.startswith(f"sha256:{digits}")
+
+
+def _read(file: BinaryIO) -> TagRecord:
+    try:
+        return msgspec.json.decode(file.read(), type=TagRecord)
+    except msgspec.DecodeError:  # it is new, or a crash has cut it short
+        return TagRecord()
+
+
+def _write(file: BinaryIO, record: TagRecord) -> None:
+    file.seek(0)
+    file.write(msgspec.json.encode(record))
+    file.truncate()
+
+
+def _now_ms() -> int:
+    return time.time_ns() // 1_000_000
