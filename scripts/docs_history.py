@@ -20,6 +20,22 @@ A query is a single SELECT, `describe` or `show tables`, and needs a token with 
 It can read only these tables: it has no access to files, the network or settings, and can use only
 table functions such as `range` and `unnest`. A query is interrupted at its timeout. A result that
 exceeds `max_rows` or `QUERY_BYTES` is cut off and has `truncated` set.
+
+To see who ran which jobs, group by `principal`, which is an id from `jobctl token list`. A job that
+a schedule, a trigger or a narrow token starts counts under the token that defined the schedule,
+trigger or pipeline. `jobctl why run RUN` names the narrow token.
+"""
+
+TAIL = """
+## If jobs are missing
+
+A separate process owns the database, and the node restarts that process after a failure. Jobs keep
+running while the history is down, but `jobd_history_lag_seconds` grows and the node's log gives the
+reason. Finished jobs wait to be recorded, up to [a limit](limits.md). Beyond that limit, the oldest
+are dropped without being recorded, and counted in `jobd_history_unrecorded_total`.
+
+If the file is damaged, or comes from a newer version or another store, the node renames it to
+`jobd.duckdb.aside-<time>`, and starts a new history.
 """
 
 
@@ -31,4 +47,4 @@ def history_page() -> str:
         page += f"\n## {table.name}\n\n{table.doc}\n\n| column | type | is |\n|---|---|---|\n"
         for column in table.columns:
             page += f"| `{column.name}` | `{column.type}` | {column.doc} |\n"
-    return page
+    return page + TAIL
