@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from actors.core.job.keeping import kept_until_ms, record_deletion
 from actors.core.records.retention_policy import policy_of
-from actors.core.retention.logs import log_result, surplus_logs
+from actors.core.retention.logs import log_result, surplus_logs, with_superseded
 from actors.core.storage.disk_users import DiskItem
 from actors.core.storage.ports import StoredLog
 from actors.core.store.txn import Committed
@@ -54,7 +54,8 @@ class KeptLogs:
     async def results(self) -> list[DiskItem]:
         """List the logs and segments. Without a session, the view may lack their jobs."""
         stored = await self._ask(ListStored()) if self._has_session() else ()
-        return list(map(_item, await self._appraised(stored)))
+        logs = await self._appraised(stored)
+        return list(map(_item, with_superseded(logs, self._max_bytes, self._ageing.now_ms())))
 
     async def trim(self) -> None:
         """Delete the logs that have expired, or that exceed the size limit."""
@@ -70,6 +71,8 @@ class KeptLogs:
 
     async def release(self, items: Sequence[DiskItem], reason: Reason) -> None:
         """Delete listed logs. A costly log stays until its deletion has been recorded."""
+        if reason == "replaced":  # that would blame a later run of the same job
+            reason = "disk"
         results = [item.result for item in items if item.result]
         costly: dict[str, list[Result]] = defaultdict(list)
         for result in results:

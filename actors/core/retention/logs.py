@@ -7,6 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from msgspec.structs import replace
+
+from actors import limits
 from actors.core.job.artifacts import recorded_work
 from actors.core.job.keeping import kept_until_ms
 from actors.core.job.work import load
@@ -43,6 +46,15 @@ def surplus_logs(
 ) -> dict[Reason, list[Result]]:
     """Return the logs that have expired, and those beyond the node's size limit."""
     worths = {each: worth_of(each, now_ms) for each in results}
-    counted = (each for each, worth in worths.items() if Worth.EXPIRED < worth < Worth.KEPT)
-    expired = [each for each, worth in worths.items() if worth == Worth.EXPIRED]
+    # Only a size that an admin has chosen takes promised logs from a disk that has room.
+    spared = Worth.PROMISED if size_bytes == limits.LOG_KEEP_BYTES else Worth.KEPT
+    counted = (log for log, worth in worths.items() if Worth.EXPIRED < worth < spared)
+    expired = [log for log, worth in worths.items() if worth == Worth.EXPIRED]
     return {"age": expired, "limit": beyond(counted, now_ms, size_bytes=size_bytes)}
+
+
+def with_superseded(logs: Collection[Result], size_bytes: int, now_ms: int) -> list[Result]:
+    """Mark the promised logs beyond the size limit, so that they give way on a low disk."""
+    promised = (log for log in logs if worth_of(log, now_ms) == Worth.PROMISED)
+    excess = set(beyond(promised, now_ms, size_bytes=size_bytes))
+    return [replace(log, is_superseded=log in excess) for log in logs]

@@ -6,12 +6,16 @@ from functools import partial
 import pytest
 from msgspec.structs import replace
 
+from actors import limits
 from actors.backends.job_logs import JobLogs
 from actors.backends.output_files import OutputFiles
 from actors.core.job.keeping import why_deleted
 from actors.core.job.work import put
 from actors.core.records.retention_policy import default_policy
+from actors.core.storage.disk_users import Disks
+from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
+from actors.execution.disk_cleaner import DiskCleaner
 from actors.execution.folders.kept import Membership
 from actors.execution.kept_logs import KeptLogs
 from actors.execution.run_log import RunLog
@@ -75,6 +79,18 @@ async def test_the_size_limit_takes_the_logs_of_cheap_work_first(tmp_path):
     async with logs_in(tmp_path, len(LARGE) * 5 // 2) as logs:
         costly, _, newest = (logs.add(days, LARGE, is_costly=days == 3) for days in (3, 2, 1))
         assert await logs.trimmed() == {costly, newest}
+
+
+@pytest.mark.limits(LOG_KEEP_BYTES=len(LARGE) * 3 // 2)
+@on_loop
+async def test_the_default_size_leaves_promised_logs_to_a_low_disk(tmp_path):
+    async with logs_in(tmp_path, limits.LOG_KEEP_BYTES) as logs:
+        oldest, costly, cheap = (logs.add(days, LARGE, is_costly=days > 1) for days in (3, 2, 1))
+        assert await logs.trimmed() == {oldest, costly, cheap}
+        full = Disks(DiskUsage(10 * len(LARGE), 10 * len(LARGE)))
+        await DiskCleaner(logs.host.clock, lambda: full, [], [], [logs.kept]).clean()
+        assert await logs.trimmed() == {costly}
+        assert "short of disk space" in why_deleted(logs.state, oldest, "logs")
 
 
 @on_loop
