@@ -768,6 +768,7 @@ USAGE_AFTER_S: Final = 10.0
 # The time between the samples of those charts. A shorter spike may be missed.
 USAGE_SAMPLE_S: Final = 5.0
 # The default of `storage.logs.max_size`. Beyond that, logs are deleted, those of cheap work first.
+# With this default, promised logs are counted separately, and go only if the disk is low.
 LOG_KEEP_BYTES: Final = 4 * 1024 * 1024 * 1024
 # Older job logs are deleted, unless `jobctl cluster retention` sets another age.
 LOG_KEEP_S: Final = 7 * 24 * 3600
@@ -865,8 +866,10 @@ FILE_BUSY_WAIT_S: Final = 3600
 FILE_SET_KEEP_S: Final = 24 * 3600
 # How long the chunks of an interrupted transfer are kept, so that it can resume.
 FILE_UPLOAD_KEEP_S: Final = 3600
-# A set that was stored or fetched this recently isn't deleted to make room.
+# A set that was stored or fetched this recently isn't deleted to make room, unless it is a cache.
 FILE_PIN_S: Final = 600
+# The part of its share for files that a voter leaves free for uploads when it copies artifacts.
+FILES_UPLOAD_PERCENT: Final = 25
 # Unfinished transfers on one node. Further transfers get Busy (429).
 FILE_PINS: Final = 10_000
 # Tar archives that one node receives at once. Further uploads get Busy (429).

@@ -13,9 +13,6 @@ W4  Under a limit, the least worth goes first. Within a worth, the name that tak
 W5  A short disk takes cheap results. It takes overdue results, and then superseded ones, only if
     together they end a shortage. So it does with cheap file sets. It breaks no other promise.
 W6  No result goes if the others of its worth that have to go make enough room without it.
-W7  The files that were sent to costly work can go only with its record, and thus with its folder
-    and its log. They are the last of their worth, and don't count towards the overdue share.
-W8  The record of a cheap failure is the last of its worth too, because you may want to retry it.
 """
 
 from __future__ import annotations
@@ -46,7 +43,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The facts about something that a job has left. `key` identifies it to its owner.
 
     The owner postpones a default `until_ms` by the time in which nobody could fetch the result.
-    Only a folder or a checkpoint `is_superseded`, by a later costly run of the same definition.
+    A folder or a checkpoint `is_superseded` by a later costly run of the same definition, and a
+    log by the logs that fill their size limit.
     """
 
     key: str
@@ -60,8 +58,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     is_needed: bool = False  # by unfinished work
     is_superseded: bool = False
     is_file_set: bool = False
-    is_input: bool = False  # of costly work (W7)
-    is_failure: bool = False  # only for the record of a job or run (W8)
+    is_second_copy: bool = False  # neither the original nor the last copy
+    is_failure: bool = False  # only for the record of a job or run
     kept_until_ms: int = 0  # by `jobctl job keep`
 
     @property
@@ -89,10 +87,11 @@ def breaks_promise(result: Result, now_ms: int) -> bool:
 
 
 class Tier(NamedTuple):
-    """A worth, and whether a result is among the last of that worth."""
+    """A worth, and a place among the results of that worth."""
 
     worth: Worth
     is_last: bool = False
+    is_main_copy: bool = True
 
 
 class Rank(NamedTuple):
@@ -105,9 +104,10 @@ class Rank(NamedTuple):
 
 
 def tier_of(result: Result, now_ms: int) -> Tier:
-    """Return the tier of a result (W7, W8)."""
+    """Return the tier of a result."""
     worth = worth_of(result, now_ms)
-    return Tier(worth, result.is_input or (result.is_failure and worth == Worth.CHEAP))
+    may_be_retried = result.is_failure and worth == Worth.CHEAP
+    return Tier(worth, is_last=may_be_retried, is_main_copy=not result.is_second_copy)
 
 
 def rank_of(tier: Tier, oldest: tuple[int, str], count: int, size_bytes: int | None) -> Rank:

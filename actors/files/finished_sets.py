@@ -17,7 +17,7 @@ class FinishedSets:
         self._holdings = holdings
 
     async def results(self) -> list[DiskItem]:
-        """List the sets that only finished work holds, and that no promise covers."""
+        """List the artifacts that no promise covers."""
         return [
             DiskItem(kind="artifacts", name=each.key, size_bytes=each.size_bytes, result=each)
             for each in await self._holdings.results()
@@ -26,5 +26,5 @@ class FinishedSets:
     async def release(self, items: Sequence[DiskItem], reason: Reason) -> None:
         """Release listed sets, and delete their chunks."""
         for item in items:
-            await self._holdings.free_result(item.name, reason)
+            await self._holdings.free_set(item.name, reason)
         await self._holdings.sweep(limits.FILE_PIN_S)

@@ -8,10 +8,10 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
 from contextlib import contextmanager
 from functools import partial
-from typing import Any, Final, Literal, TypeVar
+from typing import Any, Final, Literal, NamedTuple, TypeVar
 
 from actors import addresses, limits
 from actors.core.cluster.node_names import name_of
@@ -19,10 +19,10 @@ from actors.core.cluster.peers import Peers
 from actors.core.files import holders
 from actors.core.files.bundle import Chunk
 from actors.core.files.listing import Summary
+from actors.core.files.originals import is_cache
 from actors.core.files.port import ChunkStore, ChunkUsage
 from actors.core.retention.future_work import backup_worker, is_backed_up_by
 from actors.core.retention.room import Room
-from actors.core.retention.usage import GetUsage, Usage
 from actors.core.store.level import too_new
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
@@ -39,6 +39,11 @@ T = TypeVar("T")
 Guard = Callable[[Txn], Txn]  # adds checks of the uploader's token, or raises if that has ended
 _PAUSE_S: Final = 0.05
 _SWEEP_EVERY: Final = 64  # evicted sets
+
+
+class _Refusal(NamedTuple):
+    size_bytes: int = 0
+    at_ms: int = 0
 
 
 class Holdings:
@@ -58,6 +63,8 @@ class Holdings:
         self._evicting = asyncio.Lock()
         self._sweeping = asyncio.Lock()
         self._is_loaded = False
+        self._refusal = _Refusal()  # the latest
+        self.optional: dict[str, int] = {}  # the sizes of the caches and backups that are arriving
         self.marked: set[str] = set()
         self.evictions = 0
 
@@ -104,7 +111,7 @@ class Holdings:
             return has_room
 
         if not await self._threads.run(store_if_room, self._now_ms()):
-            await self.make_room(size_bytes)
+            await self.make_room(size_bytes, digest)
             await self._threads.run(store, self._now_ms())
 
     def is_held(self, digest: str) -> bool:
@@ -164,6 +171,9 @@ class Holdings:
                 view, digest, peers.node, peers.voters(), now_ms, is_damaged=is_damaged
             )
 
+        return await self._release(digest, decide)
+
+    async def _release(self, digest: str, decide: Callable[[int], Txn | None]) -> bool:
         async def change() -> bool:
             if not await self.commit(decide):
                 return False
@@ -237,8 +247,11 @@ class Holdings:
             before_ms = self._now_ms() - int(idle_s * 1000)
             await self._threads.run(self._store.sweep, before_ms, set(self._in_use))
 
-    async def make_room(self, size_bytes: int) -> None:
-        """Evict sets until this many more bytes fit. Raises TooLarge, ReadOnly."""
+    async def make_room(self, size_bytes: int, digest: str = "", *, stored_bytes: int = 0) -> None:
+        """Delete sets until this many more bytes of a set fit. Raises TooLarge, ReadOnly.
+
+        A set whose size isn't known in advance has already got room for `stored_bytes`.
+        """
         usage, node = await self._usage(), name_of(self._view, self._peers.node)
         if size_bytes > usage.budget_bytes:
             raise TooLarge(
@@ -254,30 +267,61 @@ class Holdings:
                 remedy="Free some space in Windows.",
             )
         if size_bytes and size_bytes > usage.room_bytes:
+            if digest in self.optional:  # other files have taken its room, and it displaces nothing
+                raise _no_room(node, size_bytes, usage)
             await self._free(size_bytes - usage.room_bytes)
             await self._clean_for(size_bytes)
             usage = await self._usage()
             if size_bytes > usage.room_bytes:
-                rule = (
-                    "leave 1.2 times storage.min_free on its disk"
-                    if usage.room_bytes == usage.spare_bytes
-                    else "stay within storage.files.max_percent of its disk"
-                )
-                raise ReadOnly(
-                    f"the files need another {size_text(size_bytes)}, but node {node} has room for "
-                    f"only {size_text(max(0, usage.room_bytes))}, because files must {rule}",
-                    remedy=f"Free some space on its disk (see `jobctl node disk {node}`), or "
-                    "delete jobs that have large artifacts.",
-                )
+                self._refusal = _Refusal(stored_bytes + size_bytes, self._now_ms())
+                raise _no_room(node, size_bytes, usage)
+        if stored_bytes + size_bytes >= self._refusal.size_bytes:
+            self._refusal = _Refusal()
 
-    async def find_room(self, digest: str) -> bool:
-        """Return whether a recorded set fits, once spare sets have made way for it."""
-        record, usage = holders.record_of(self._view, digest), await self._usage()
-        if record is None or record.size_bytes > usage.room_bytes + usage.used_bytes:
+    def refused_bytes(self) -> int:
+        """Return the size of recently refused files that still don't fit, or 0. This blocks."""
+        size_bytes, at_ms = self._refusal
+        if not size_bytes or self._now_ms() >= at_ms + limits.ATTENTION_S * 1000:
+            return 0
+        return size_bytes if size_bytes > self._store.usage().room_bytes else 0
+
+    async def reserve(self, digest: str, size_bytes: int) -> bool:
+        """Add a set to the `optional` ones if it fits. Spare sets make way if that is enough."""
+        if size_bytes > await self._optional_room():
+            await self.sweep(limits.FILE_PIN_S)
+            lacking_bytes = size_bytes - await self._optional_room()
+            spare = [held async for held, used_ms in self._sets() if self.is_spare(held, used_ms)]
+            if await self._threads.run(self._store.freed_by, spare) < lacking_bytes:
+                return False
+            await self.evict(lacking_bytes)
+            if size_bytes > await self._optional_room():
+                return False
+        self.optional[digest] = size_bytes
+        return True
+
+    async def _optional_room(self) -> int:
+        usage = await self._usage()
+        room_bytes = usage.room_bytes if self._peers.is_worker() else usage.cache_room_bytes
+        return room_bytes - sum(self.optional.values())
+
+    def is_spare(self, digest: str, used_ms: int, *, with_backups: bool = False) -> bool:
+        """Return whether a set that was last used at this time may be evicted."""
+        view, node = self._view, self._peers.node
+        if self._is_recent(used_ms) and not is_cache(view, digest, node):
             return False
-        if record.size_bytes > usage.room_bytes:
-            await self.evict(record.size_bytes - usage.room_bytes)
-        return record.size_bytes <= (await self._usage()).room_bytes
+        if not with_backups and self.is_backup(digest):
+            return False
+        return bool(holders.release(view, digest, node, self._peers.voters(), self._now_ms()))
+
+    def _is_recent(self, used_ms: int) -> bool:
+        return used_ms >= self._now_ms() - limits.FILE_PIN_S * 1000
+
+    async def _sets(self) -> AsyncIterator[tuple[str, int]]:
+        """Yield the sets that nothing is reading or writing, and their last use, oldest first."""
+        for digest, used_ms in (await self._threads.run(self._store.marked)).items():
+            if not self._in_use[digest]:
+                yield digest, used_ms
+            await asyncio.sleep(0)
 
     def is_backup(self, digest: str) -> bool:
         """Return whether this node keeps a set for a recovery."""
@@ -301,15 +345,16 @@ class Holdings:
         async with self._evicting:
             before = (await self._usage()).used_bytes
             freed = await self._sweep_all(before)
-            recent_ms = self._now_ms() - limits.FILE_PIN_S * 1000
             expected, unswept = freed, 0
-            for digest, used_ms in (await self._threads.run(self._store.marked)).items():
-                if freed >= size_bytes or used_ms >= recent_ms or not self._peers.in_contact:
+            async for digest, used_ms in self._sets():
+                if freed >= size_bytes or not self._peers.in_contact:
                     break
-                if not with_backups and self.is_backup(digest):
+                if not self.is_spare(digest, used_ms, with_backups=with_backups):
                     continue
                 record = holders.record_of(self._view, digest)
                 if await self.release(digest, "room"):
+                    if not self._in_use[digest]:  # a recent pin would keep the chunks of a cache
+                        await self._threads.run(self._store.unpin, digest)
                     self.evictions += 1
                     unswept += 1
                     expected += record.size_bytes if record is not None else 0
@@ -319,10 +364,7 @@ class Holdings:
             return await self._sweep_all(before) if unswept else freed
 
     async def _free(self, size_bytes: int) -> None:
-        """Evict spare sets, then backups, and then finished work if it makes up the rest.
-
-        On a short disk, overdue sets are left to the cleaner, which has cheaper things too.
-        """
+        """Evict spare sets and backups. Old inputs and results follow if they make up the rest."""
         size_bytes -= await self.evict(size_bytes)
         if size_bytes > 0 and self._peers.node == backup_worker(self._view, self._peers.voters()):
             size_bytes -= await self.evict(size_bytes, with_backups=True)
@@ -330,37 +372,51 @@ class Holdings:
             return
         async with self._evicting:
             usage = await self._usage()
-            results = await self.results(overdue=usage.room_bytes < usage.spare_bytes)
-            before = usage.used_bytes
-            if min(sum(e.size_bytes for e in results), before) < size_bytes:  # sets share chunks
+            going = await self._finished_sets(size_bytes, usage)
+            if await self._threads.run(self._store.freed_by, going) < size_bytes:
                 return
-            now_ms = self._now_ms()
-            chosen = for_room(results, now_ms, size_bytes)
-            for result in dict.fromkeys((*chosen, *in_order(results, now_ms, by_size=True))):
-                is_free = await self.free_result(result.key, "disk")
-                if is_free and await self._sweep_all(before) >= size_bytes:
+            for digest in going:
+                is_free = await self.free_set(digest, "disk")
+                if is_free and await self._sweep_all(usage.used_bytes) >= size_bytes:
                     return
 
-    async def results(self, *, overdue: bool = True) -> list[Result]:
-        """Return the sets on this disk that only finished work holds, and that may go."""
-        results, now_ms = [], self._now_ms()
-        room = Room(self._view, self._view.revision + 1, now_ms, self._peers.node)
-        for digest, used_ms in (await self._threads.run(self._store.marked)).items():
-            is_idle = used_ms < now_ms - limits.FILE_PIN_S * 1000 and not self._in_use[digest]
-            if is_idle and (result := room.result(digest)) and (overdue or not result.is_costly):
-                results.append(result)
-            await asyncio.sleep(0)
-        return results
+    async def _finished_sets(self, size_bytes: int, usage: ChunkUsage) -> list[str]:
+        """Return the old inputs and then the results, in the order in which they free bytes."""
+        now_ms, results = self._now_ms(), await self.results()
+        if usage.room_bytes == usage.spare_bytes:
+            # The disk itself is short, and its cleaner has cheaper things than overdue results.
+            results = [result for result in results if not result.is_costly]
+        room = self._room(now_ms)
+        inputs = [digest async for digest in self._idle_sets() if room.is_old_input(digest)]
+        size_bytes -= await self._threads.run(self._store.freed_by, inputs)
+        # Sets share chunks, so the chosen results may free too little.
+        ordered = [*for_room(results, now_ms, size_bytes), *in_order(results, now_ms, by_size=True)]
+        return [*inputs, *dict.fromkeys(result.key for result in ordered)]
 
-    async def free_result(self, digest: str, reason: Reason) -> bool:
-        """Release one of the `results`, unless it is needed by now. A sweep then frees the room."""
+    def _idle_sets(self) -> AsyncIterator[str]:
+        return (digest async for digest, used_ms in self._sets() if not self._is_recent(used_ms))
+
+    def _room(self, now_ms: int) -> Room:
+        return Room(self._view, self._peers.node, now_ms)
+
+    async def results(self) -> list[Result]:
+        """Return the artifacts on this disk that may go, apart from caches."""
+        room = self._room(self._now_ms())
+        return [result async for digest in self._idle_sets() if (result := room.result(digest))]
+
+    async def free_set(self, digest: str, reason: Reason) -> bool:
+        """Release a result or an old input, unless it is needed by now. A sweep frees the room."""
+
+        def release(now_ms: int) -> Txn | None:
+            if self._in_use[digest]:
+                return None
+            return self._room(now_ms).release(digest, self._peers.voters())
+
         if self._in_use[digest] or not self._peers.in_contact:
             return False
-        usage: Usage = await self._host.ask(addresses.EVICTOR, GetUsage())
-        room = partial(Room, self._view, usage.recorded, node=self._peers.node, reason=reason)
-        while await self.commit(lambda now_ms: room(now_ms).free(digest)):
+        while await self.commit(lambda now_ms: self._room(now_ms).free(digest, reason)):
             pass
-        if not await self.release(digest, "room"):
+        if not await self._release(digest, release):
             return False
         self.evictions += 1
         _log.warning("made room by deleting the file set %s of finished jobs or runs", digest)
@@ -375,3 +431,15 @@ class Holdings:
 
     def _now_ms(self) -> int:
         return self._host.clock.now_ms()
+
+
+def _no_room(node: str, size_bytes: int, usage: ChunkUsage) -> ReadOnly:
+    rule = "stay within storage.files.max_percent of its disk"
+    if usage.room_bytes == usage.spare_bytes:
+        rule = "leave 1.2 times storage.min_free on its disk"
+    return ReadOnly(
+        f"the files need another {size_text(size_bytes)}, but node {node} has room for "
+        f"only {size_text(max(0, usage.room_bytes))}, because files must {rule}",
+        remedy=f"Free some space on its disk. `jobctl node disk {node}` lists the jobs that have "
+        "large inputs or artifacts.",
+    )

@@ -142,7 +142,7 @@ class NodeFiles:
                         self.store.missing, digest, limits.FILE_MISSING
                     )
                     if missing.digests:
-                        await self.holdings.make_room(missing.size_bytes)
+                        await self.holdings.make_room(missing.size_bytes, digest)
                         return missing
                     if rereads and _is_small(missing.summary):
                         rereads = False
@@ -235,7 +235,7 @@ class NodeFiles:
             async for data in _in_chunks(pieces):
                 note(size_bytes := size_bytes + len(data), "")
                 self.uploaded_bytes += len(data)
-                await self.holdings.make_room(len(data))
+                await self.holdings.make_room(len(data), stored_bytes=size_bytes - len(data))
                 digests.append(digest := await self.threads.run(digest_of, data))
                 await self.threads.run(self.store.collect, name, [(digest, data)])
             path = f"{digest_of(''.join(digests).encode())}/{file_name}"
@@ -280,7 +280,7 @@ class NodeFiles:
         self, name: str, make: Callable[[Store, Worker], Packed], worker: Worker
     ) -> Packed:
         batch: list[Chunk] = []
-        size_bytes = 0
+        size_bytes = stored_bytes = 0
 
         def store(digest: str, data: bytes) -> None:
             nonlocal size_bytes
@@ -291,10 +291,11 @@ class NodeFiles:
                 write()
 
         def write() -> None:
-            nonlocal size_bytes
-            worker.call(self.holdings.make_room(size_bytes))
+            nonlocal size_bytes, stored_bytes
+            worker.call(self.holdings.make_room(size_bytes, stored_bytes=stored_bytes))
             self.store.collect(name, batch)
             batch.clear()
+            stored_bytes += size_bytes
             size_bytes = 0
 
         packed = make(store, worker)

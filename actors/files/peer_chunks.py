@@ -147,7 +147,8 @@ class PeerChunks:
         error = NodeUnreachable.at(node, f"the only copy of the file set {digest}")
         error.remedy = (
             "Try again when that node is back. A voter copies a worker's artifacts in the "
-            "background, but only up to the worker's `node.copy_artifacts_up_to`."
+            "background, but only up to the worker's `node.copy_artifacts_up_to`, and only "
+            "while it has room."
         )
         return error
 

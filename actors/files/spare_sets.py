@@ -6,57 +6,51 @@ import asyncio
 from collections import Counter
 from typing import Final
 
-from actors import limits
-from actors.core.cluster.peers import Peers
 from actors.core.files import holders
+from actors.core.files.datasets import dataset_of
+from actors.core.files.originals import makers_of
 from actors.core.storage.disk_users import DiskItem
 from actors.core.store.view import View
 from actors.files.node_files import NodeFiles
 from actors.model import keys
-from actors.runtime import Clock
 
 _SETS_PER_STEP: Final = 200
 _LISTINGS_BYTES: Final = 2**20
-_NAMED_JOBS: Final = 20  # with the largest artifacts
+_NAMED_JOBS: Final = 20  # with the largest artifacts or inputs
 _NAMED_BYTES: Final = 2**20  # at least
 
 
 class SpareSets:
     """Implements `DiskUser`. Sets share chunks, so the split between the items is an estimate."""
 
-    def __init__(self, view: View, peers: Peers, files: NodeFiles, clock: Clock) -> None:
+    def __init__(self, view: View, files: NodeFiles) -> None:
         self._view = view
-        self._peers = peers
         self._files = files
-        self._clock = clock
 
     async def items(self) -> list[DiskItem]:
-        """List the sets that may be evicted as one item, large artifacts by job, and the rest."""
-        view, peers, files, now_ms = self._view, self._peers, self._files, self._clock.now_ms()
+        """List the sets that may be evicted as one item, large sets by job, and the rest."""
+        view, files = self._view, self._files
         marked = await files.threads.run(files.store.marked)
         spare = needed = 0
-        by_job = Counter[str]()
+        by_job = Counter[tuple[str, str]]()
         for number, (digest, used_ms) in enumerate(marked.items()):
             if number % _SETS_PER_STEP == 0:
                 await asyncio.sleep(0)
             if (record := holders.record_of(view, digest)) is None:
                 continue
-            is_idle = now_ms - used_ms > limits.FILE_PIN_S * 1000
-            is_spare = is_idle and not files.holdings.is_backup(digest)
-            if is_spare and holders.release(view, digest, peers.node, peers.voters(), now_ms):
+            if files.holdings.is_spare(digest, used_ms):
                 spare += record.size_bytes
             else:
                 needed += record.size_bytes
-                prefix = keys.file_reference(digest, keys.ARTIFACTS)
-                if first := next(iter(view.scan(prefix)), None):
-                    by_job[first[0].removeprefix(prefix).partition("/")[0]] += record.size_bytes
+                if owner := self._owner(digest):
+                    by_job[owner] += record.size_bytes
         used = (await files.threads.run(files.store.usage)).used_bytes
         unlisted = used - spare - needed  # interrupted uploads, and the listings of the sets
         spare += unlisted if unlisted > _LISTINGS_BYTES else 0
         kept = used * needed // max(spare + needed, 1)
         named = [
-            DiskItem(kind="artifacts", name=job_id, size_bytes=kept * size_bytes // needed)
-            for job_id, size_bytes in by_job.most_common(_NAMED_JOBS)
+            DiskItem(kind=kind, name=job_id, size_bytes=kept * size_bytes // needed)
+            for (kind, job_id), size_bytes in by_job.most_common(_NAMED_JOBS)
             if size_bytes >= _NAMED_BYTES
         ]
         rest = kept - sum(each.size_bytes for each in named)
@@ -66,6 +60,16 @@ class SpareSets:
             *named,
         )
         return [item for item in found if item.size_bytes]
+
+    def _owner(self, digest: str) -> tuple[str, str] | None:
+        """Return the kind of a set's item, and the first job that has left or got the set."""
+        if dataset_of(self._view, digest) and not makers_of(self._view, digest):
+            return None  # deleting a job that has read the dataset would free nothing
+        for kind, records in (("artifacts", keys.ARTIFACTS), ("inputs", keys.SPECS)):
+            prefix = keys.file_reference(digest, records)
+            for key, _ in self._view.scan(prefix):
+                return kind, key.removeprefix(prefix).partition("/")[0]
+        return None
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
         """Evict the least recently used sets."""

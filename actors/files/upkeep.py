@@ -10,12 +10,21 @@ import asyncio
 import logging
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from itertools import islice
 from typing import Final
 
 from actors import limits
 from actors.core.cluster.peers import Peers
-from actors.core.files.holders import awaits_copy, duty, repair_delay_ms
+from actors.core.files.holders import (
+    awaits_copy,
+    candidates,
+    duty,
+    forgo_copy,
+    record_of,
+    repair_delay_ms,
+)
+from actors.core.files.originals import keepers_of
 from actors.core.files.references import holders_of
 from actors.core.retention.future_work import is_backed_up_by
 from actors.core.store.view import View
@@ -158,22 +167,47 @@ class Upkeep:
         is_held = digest in self._files.holdings.marked
         return not is_held and is_backed_up_by(self._view, digest, node, voters)
 
-    async def _has_room(self, digest: str) -> bool:
-        """A voter makes room at any cost, but a worker's copy is only a precaution (F3)."""
-        if self._peers.node in self._peers.voters():
-            return True
-        return self._lacks_backup(digest) and await self._files.holdings.find_room(digest)
-
     async def _repair(self, digest: str) -> None:
         try:
             async with self._repairing:
                 holders = holders_of(self._view, digest)
                 if digest in self._short_since_ms and self._peers.reachable().intersection(holders):
                     with _logging(f"the copy of the file set {digest}"):
-                        if await self._has_room(digest):
-                            await self._files.fetch(digest)
+                        await self._copy(digest)
         finally:
             del self._repairs[digest]
+
+    async def _copy(self, digest: str) -> None:
+        if self._peers.is_worker():
+            if self._lacks_backup(digest):
+                await self._copy_if_room(digest)
+        elif not keepers_of(self._view, digest):  # the set isn't safe without this copy
+            await self._files.fetch(digest)
+        elif not await self._copy_if_room(digest):
+            await self._forgo(digest)
+
+    async def _copy_if_room(self, digest: str) -> bool:
+        """Fetch a cache or a backup at the cost of spare sets only. Return whether it fitted."""
+        holdings, record = self._files.holdings, record_of(self._view, digest)
+        if record is None:
+            return False
+        if not await holdings.reserve(digest, record.size_bytes):
+            return False
+        try:
+            await self._files.fetch(digest)
+            return True
+        finally:
+            del holdings.optional[digest]
+
+    async def _forgo(self, digest: str) -> None:
+        """Stop trying to cache a set, unless it has another chance."""
+        holdings, peers = self._files.holdings, self._peers
+        if holdings.optional:  # the set may fit once the other copy has arrived
+            return
+        if candidates(self._view, digest, peers.voters(), peers.alive())[-1:] != [peers.node]:
+            return  # the next voter will try
+        if await holdings.commit(partial(forgo_copy, self._view, digest)):
+            _log.warning("there is no room for a copy of the artifacts in the file set %s", digest)
 
 
 @contextmanager

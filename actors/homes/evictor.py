@@ -140,7 +140,7 @@ class Evictor(StoreActor):
 
     def _answer(self) -> Iterator[Effect]:
         while self._askers:
-            usage = Usage(self._finished.used_bytes, self.gates["job"].watermark())
+            usage = Usage(self._finished.used_bytes)
             yield Reply(self._askers.pop(), usage)
 
 

@@ -64,6 +64,15 @@ WITH RECURSIVE broken (digest) AS (
 SELECT digest FROM pin WHERE is_marked AND digest IN broken
 """
 
+# The parameter is a JSON array of the digests of sets.
+FREED_BY: Final = """
+WITH RECURSIVE kept (digest) AS (
+    SELECT digest FROM pin WHERE lower(hex(digest)) NOT IN (SELECT value FROM json_each(?))
+    UNION SELECT child FROM edge JOIN kept ON parent = kept.digest
+)
+SELECT total(size_bytes) FROM chunk WHERE digest NOT IN kept
+"""
+
 # Each run removes one level of the edges that no pin reaches.
 DELETE_LOOSE_EDGES: Final = """
 DELETE FROM edge WHERE parent IN (

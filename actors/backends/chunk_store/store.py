@@ -20,6 +20,7 @@ two groups of large chunks, which are then sent again.
 
 from __future__ import annotations
 
+import json
 import logging
 import os
 import sqlite3
@@ -428,6 +429,13 @@ class DiskChunks:
         return ChunkUsage(self._used_bytes, budget_bytes, disk.spare_bytes, disk.is_windows_drive)
 
     # -- deleting
+
+    def freed_by(self, digests: Collection[str]) -> int:
+        """Return the size of the chunks that nothing but these sets keeps."""
+        if not digests:
+            return 0
+        with self._locked() as db:
+            return int(db.execute(index.FREED_BY, (json.dumps(list(digests)),)).fetchone()[0])
 
     def sweep(self, before_ms: int, keep: Collection[str]) -> None:
         """Remove pins last used before a time, and then all chunks that nothing keeps."""

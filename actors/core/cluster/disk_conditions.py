@@ -30,6 +30,9 @@ def disk_conditions(disks: Disks, node: str) -> dict[str, str]:
             items = ", ".join(map(_described, disks.deletable))
             advice = f"you could delete {items}" if items else "free some space"
             found.setdefault(DISK_SHORT, f"{fact}, which leaves no room for files; {advice}")
+    if disks.refused_bytes and disks.has_room:  # a short disk has its own message
+        size = size_text(disks.refused_bytes)
+        found[DISK_SHORT] = f"it has refused {size} of files, for which it can't make room"
     return {name: f"{text}; see `jobctl node disk {node}`" for name, text in found.items()}
 
 

@@ -11,9 +11,10 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.dag.carried import whole
-from actors.core.dag.definition import current_plan, plan_of
+from actors.core.dag.definition import Plan, current_plan, plan_of
 from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.dag.states import first_run
+from actors.core.dag.step_files import sets_of
 from actors.core.dag.trigger import NotBegun, begin, inputs_of, is_closed, runs_to_reuse
 from actors.core.job.commits import commits_of_run
 from actors.core.store.txn import Txn, at, with_checks
@@ -84,6 +85,9 @@ def repeat_of(
     plan = plan_of(view, old.definition)
     if plan is None:
         return NotBegun("pipeline", f"the definition of {old.pipeline} no longer exists")
+    if _has_lost_files(view, old.definition, plan):
+        why = "the files of the run's definition were deleted to make room for newer files"
+        return NotBegun("rerun", f"{why}; add --latest, or `jobctl apply` the old files again")
     if since not in ("failed", "start") and since not in plan.graph.nodes:
         return NotBegun("rerun", f"{old.pipeline} has no step {since!r}")
     reuses = () if since == "start" else runs_to_reuse(view, old_id)
@@ -108,6 +112,12 @@ def repeat_of(
         latest=latest,
         commits=(commits or {}) if latest else commits_of_run(view, old),
     )
+
+
+def _has_lost_files(view: View, definition: str, plan: Plan) -> bool:
+    owner = keys.definition(definition)
+    references = (keys.file_reference(digest, owner) for digest in sets_of(plan.spec))
+    return any(view.get(reference) is None for reference in references)
 
 
 def is_outdated(view: View, run: Run) -> bool:

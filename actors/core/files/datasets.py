@@ -109,9 +109,7 @@ def dataset_of(view: View, digest: str) -> str:
 
 
 def needs_only(view: View, digest: str, nodes: Container[str]) -> bool:
-    """Return whether a set's datasets are all expired artifacts of jobs that these nodes ran."""
-    if any(view.scan(keys.file_reference(digest, keys.ARTIFACTS))):
-        return False
+    """Return whether a set's datasets, if any, are all artifacts of jobs that these nodes ran."""
     references = view.scan(keys.file_reference(digest, keys.DATASETS))
     named = (find(view, keys.last(key)).record for key, _ in references)
     return all(each.is_from_job and each.node in nodes for each in named)

@@ -9,11 +9,8 @@ H2  A node removes its mark only after a transaction has committed that leaves i
     holders. Its view may be old, and a `hold` of its previous session may still be on its way, so
     the view alone doesn't tell. A node has at most one undecided transaction for each set.
 H3  A set is promised to be on a majority of the voters only when the record shows that it is.
-H4  While a set is in use, a node doesn't release the last copy, a copy that the voters need, or
-    a copy of a dataset, because jobs run only where their datasets are. However, once the
-    artifacts behind a dataset have expired, only the node that made them must keep its copy.
-    Releasing a copy of an idle set takes back the promise, so the set must be uploaded again.
-    A copy on a drained node doesn't count, because that node may be about to go.
+H4  A node releases only a *spare* copy: that of an idle set, a cache (`originals.py`), or a copy
+    of other files than artifacts that neither the voters nor a dataset need.
 H5  Every transaction checks the revision of the set's record.
 H6  If a set in use has too few copies, the voters that lack it copy it, in the order of their rank.
 
@@ -31,6 +28,7 @@ from actors import limits
 from actors.core.cluster.node_state import is_draining
 from actors.core.files.datasets import dataset_of, needs_only
 from actors.core.files.listing import Summary
+from actors.core.files.originals import is_cache, makers_of
 from actors.core.files.references import holders_of, is_in_use, no_such_set
 from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import View
@@ -125,18 +123,42 @@ def release(
     if record is None:
         return _write(view, digest, None, now_ms)  # H2
     others = tuple(holder for holder in record.holders if holder != node)
-    is_short = lacking(record.copies, others, voters) > 0
-    if is_in_use(view, digest, record):
-        staying = [each for each in others if not is_draining(view, each)]
-        is_dataset = bool(dataset_of(view, digest))
-        if is_dataset and record.copies != "majority" and needs_only(view, digest, staying):
-            return _write(view, digest, replace(record, holders=others, copies="none"), now_ms)
-        is_needed = is_short or is_dataset or not staying
-        if node in record.holders and (not others or (is_needed and not is_damaged)):
-            return None
+    if not is_in_use(view, digest, record):
+        return leave(view, digest, node, voters, now_ms)
+    if node not in record.holders or (is_damaged and others):
         return _write(view, digest, replace(record, holders=others), now_ms)
-    rest = replace(record, holders=others, copies="none" if is_short else record.copies)
-    return _write(view, digest, rest if others else None, now_ms)
+    if _is_spare(view, digest, record, node, voters):
+        return leave(view, digest, node, voters, now_ms)
+    return None
+
+
+def _is_spare(view: View, digest: str, record: FileSet, node: str, voters: Sequence[str]) -> bool:
+    """Return whether a set in use can do without a node's copy."""
+    others = [holder for holder in record.holders if holder != node]
+    staying = [holder for holder in others if not is_draining(view, holder)]
+    if not staying:  # a drained node may be about to go
+        return False
+    if not needs_only(view, digest, staying):  # jobs run only where their datasets are
+        return False
+    if makers_of(view, digest):
+        return is_cache(view, digest, node)
+    if dataset_of(view, digest):  # the artifacts behind it have expired
+        return record.copies != "majority"
+    return not lacking(record.copies, others, voters)
+
+
+def leave(view: View, digest: str, node: str, voters: Sequence[str], now_ms: int) -> Txn:
+    """Return the transaction that removes a holder, whose copy no voter is to replace.
+
+    If that leaves too few copies of sent files, they must be uploaded again.
+    """
+    record = record_of(view, digest)
+    assert record is not None, "the caller has read it"
+    others = tuple(holder for holder in record.holders if holder != node)
+    if not others:
+        return _write(view, digest, None, now_ms)
+    copies = "none" if lacking(record.copies, others, voters) else record.copies
+    return _write(view, digest, replace(record, holders=others, copies=copies), now_ms)
 
 
 def has_other_holder(view: View, digest: str, node: str) -> bool:
@@ -144,10 +166,10 @@ def has_other_holder(view: View, digest: str, node: str) -> bool:
     return any(e != node and not is_draining(view, e) for e in holders_of(view, digest))
 
 
-def need_no_copies(view: View, digest: str, now_ms: int) -> Txn | None:
-    """Return the transaction that lets the voters release a set, or None if they already may."""
+def forgo_copy(view: View, digest: str, now_ms: int) -> Txn | None:
+    """Return the transaction that ends the wait for a cache for which no voter has room."""
     record = record_of(view, digest)
-    if record is None or record.copies == "none":
+    if record is None or record.copies != "one":
         return None
     return _write(view, digest, replace(record, copies="none"), now_ms)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import NamedTuple, Protocol
 
+from actors import limits
 from actors.core.files.bundle import Chunk
 from actors.core.files.listing import Summary
 
@@ -34,6 +35,12 @@ class ChunkUsage(NamedTuple):
     def room_bytes(self) -> int:
         """How many more bytes fit. It is negative when a limit has been exceeded."""
         return min(self.budget_bytes - self.used_bytes, self.spare_bytes)
+
+    @property
+    def cache_room_bytes(self) -> int:
+        """How many more bytes of caches fit. They leave a part of the share free for uploads."""
+        share_bytes = self.used_bytes + self.room_bytes
+        return self.room_bytes - share_bytes * limits.FILES_UPLOAD_PERCENT // 100
 
 
 class ChunkStore(Protocol):
@@ -86,6 +93,9 @@ class ChunkStore(Protocol):
 
     def sweep(self, before_ms: int, keep: Collection[str]) -> None:
         """Remove pins last used before a time, and then all chunks that nothing keeps."""
+
+    def freed_by(self, digests: Collection[str]) -> int:
+        """Return the size of the chunks that nothing but these sets keeps."""
 
     def usage(self) -> ChunkUsage:
         """Return how much space the chunks take, and how much they may take."""

@@ -33,7 +33,8 @@ from actors.model.file_set import TIMES_SCHEMA, FileSet, FileTimes
 
 def no_such_set(digest: str) -> NotFound:
     """Return the error for a set that the cluster doesn't have, or has lost."""
-    return NotFound(f"there is no file set {digest}", remedy="Upload the files again.")
+    remedy = "Upload the files again, for example with `jobctl run --send PATH`."
+    return NotFound(f"there is no file set {digest}", remedy=remedy)
 
 
 def lost_set(view: View, digest: str) -> NotFound:
@@ -59,13 +60,21 @@ def gain(view: View, owner: str, digests: Iterable[str], *, sent: bool = False) 
         entry = view.get(key)
         if entry is None:
             raise no_such_set(digest)
-        if sent and (entry.record.copies != "majority" or not holders_of(view, digest)):
+        if sent and not is_sent(view, digest):
             raise no_such_set(digest)
         checks.append(at(key, entry.revision))
         if entry.record.idle_since_ms:
             ops.append((key, encode(replace(entry.record, idle_since_ms=0))))
         ops.append((keys.file_reference(digest, owner), encode(True)))
     return Change(tuple(checks), tuple(ops))
+
+
+def is_sent(view: View, digest: str) -> bool:
+    """Return whether a set has reached a majority of the voters, and is still there."""
+    entry = view.get(keys.file_set(digest))
+    if entry is None or entry.record.copies != "majority":
+        return False
+    return bool(holders_of(view, digest))
 
 
 def drop(owner: str, digests: Iterable[str]) -> tuple[Op, ...]:

@@ -26,6 +26,7 @@ from actors.core.job.deployed import as_deployed
 from actors.core.job.files import keep_files
 from actors.core.job.input import keep_input
 from actors.core.job.latest import latest_spec
+from actors.core.job.lost_inputs import check_inputs
 from actors.core.job.modules import keep_module
 from actors.core.job.resume import resumed_spec, take_checkpoint
 from actors.core.job.shared_code import share_code
@@ -89,8 +90,7 @@ def accept(
         app, old = view.get(keys.app(spec.app_call.app)), view.get(keys.job(retry_of or job_id))
         caller = (old and old.record.caller) or principal  # a site can read the retry of its call
         principal = principal if app is None else app.record.principal
-        with suppress(JobdError):  # A6
-            spec = spec if resumes else as_deployed(view, spec)
+        spec = spec if resumes else with_current_version(view, spec)
     if busy := rates.lack_of_permits(view, spec):
         raise busy
     code = spec.shareable_code
@@ -196,6 +196,13 @@ def _through_cache(
     return spec, record, combined(held, reused)
 
 
+def with_current_version(view: View, spec: JobSpec) -> JobSpec:
+    """Return a call with its app's current version, if that version can run it (A6)."""
+    with suppress(JobdError):
+        return as_deployed(view, spec)
+    return spec
+
+
 def keep_content(
     view: View, job_id: str, spec: JobSpec, *, is_step: bool = False
 ) -> tuple[JobSpec, Change]:
@@ -239,6 +246,10 @@ def retry_job(
     again = (
         latest_spec(view, job_id, old.record, spec.record, given_input) if latest else spec.record
     )
+    if not latest:
+        check_inputs(
+            view, job_id, old.record, again if resume else with_current_version(view, again)
+        )
     resumed = resumed_spec(view, job_id) if resume and not latest else None
     txn = accept(
         view,

@@ -8,21 +8,19 @@ from typing import Final
 import msgspec
 
 from actors.core.dag.reuses import Reuses
-from actors.core.job.artifacts import is_costly_run, recorded_work
+from actors.core.job.artifacts import recorded_work
 from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.leftovers import left_files
-from actors.core.job.work import load, load_job
-from actors.core.records.retention_policy import policy_of
+from actors.core.job.work import load
 from actors.core.retention.artifacts import result_of
 from actors.core.retention.uptime import promised_ms
 from actors.core.store.state import State
 from actors.core.store.view import View, walk
-from actors.core.worth import Result, Tier, Worth, worth_of
+from actors.core.worth import Tier, Worth, worth_of
 from actors.model import keys
 
 # A record's cost beyond its value: its key, its entries in indexes, and its decoded copy.
 RECORD_BYTES: Final = 1024
-_SAMPLED_TASKS: Final = 16  # of a fan-out; reading all of them would stall the loop
 
 
 class Unit(msgspec.Struct, gc=False):
@@ -52,27 +50,6 @@ def has_costly_files(view: View, job_id: str, index: int, now_ms: int) -> bool:
     if work is None or work.record.left is None:
         return False
     return any(each.stays_longer for each, _ in left_files(view, work))
-
-
-def costly_results(view: View, key: str, now_ms: int) -> Iterator[Result]:
-    """Yield the finished costly tasks of a job or a run, each dated by its last promise."""
-    kind, _, id_ = key.partition("/")
-    if kind == "run":
-        for _, entry in view.scan(keys.steps_of(id_)):
-            if not (step := entry.record).reused and (step.job or step.run):
-                part = keys.job(step.job) if step.job else keys.run(step.run)
-                yield from costly_results(view, part, now_ms)
-    elif (work := load_job(view, id_)) is not None:
-        job = work.job
-        sampled = range(min(job.tasks, _SAMPLED_TASKS))
-        dates = [_last_promise_ms(view, id_, index, now_ms) for index in sampled]
-        may_be_costly = is_costly_run(work.spec, job.since_ms - job.submitted_ms)
-        if job.tasks > _SAMPLED_TASKS and may_be_costly:  # in one of the other tasks
-            dates.append(job.since_ms + policy_of(view).finished_ms)
-        for until_ms in filter(None, dates):
-            yield Result(
-                key=key, name=job.name, ended_ms=job.since_ms, until_ms=until_ms, is_costly=True
-            )
 
 
 def _last_promise_ms(view: View, job_id: str, index: int, now_ms: int) -> int:

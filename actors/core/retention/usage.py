@@ -10,7 +10,6 @@ class GetUsage(msgspec.Struct, frozen=True):
 
 
 class Usage(msgspec.Struct, frozen=True):
-    """How much of the budget is in use, and the revision below which the history has everything."""
+    """How much of the budget is in use."""
 
     used_bytes: int
-    recorded: int

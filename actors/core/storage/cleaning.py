@@ -9,7 +9,7 @@ from actors import limits
 from actors.core.storage.disk_users import BUILD_CACHE, DiskItem, Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.text.image_names import short_name
-from actors.core.worth import Worth, beyond, for_room, worth_of
+from actors.core.worth import Worth, beyond, breaks_promise, for_room, worth_of
 from actors.model.keeping import Reason
 
 CLEANING_ORDER: Final = ("tree", "files", "environment", "image")
@@ -70,7 +70,7 @@ def results_to_delete(
         if disk.spare_bytes <= 0 or sum(each.size_bytes for each in chosen) >= low_bytes:
             for each in chosen:
                 if not _is_deferred(here[each].used_ms, disk, now_ms):
-                    is_early = worth_of(each, now_ms) > Worth.OVERDUE
+                    is_early = breaks_promise(each, now_ms)
                     going["replaced" if is_early else "disk"].append(here[each])
     return going
 
@@ -84,7 +84,7 @@ def can_make_room(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> bool:
 
 def beyond_share(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> list[DiskItem]:
     """Return the overdue results that exceed their share of a node."""
-    results = {each.result: each for each in items if each.result and not each.result.is_input}
+    results = {each.result: each for each in items if each.result}
     overdue = (each for each in results if worth_of(each, now_ms) == Worth.OVERDUE)
     size_bytes = disks.data.total * limits.OVERDUE_DISK_PERCENT // 100
     going = beyond(overdue, now_ms, count=limits.OVERDUE_RESULTS, size_bytes=size_bytes)

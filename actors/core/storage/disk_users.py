@@ -49,12 +49,14 @@ class Disks(NamedTuple):
     An engine that neither has its own disk nor `is_shared` keeps its data out of the node's sight.
     If both apply, its images are on the data directory's disk, and its volumes are on its own.
     `deletable` are the largest items that only an admin may delete, if cleaning has left no room.
+    `refused_bytes` is the size of files that the node has refused, while they still don't fit.
     """
 
     data: DiskUsage
     engine: DiskUsage | None = None
     is_shared: bool = False
     deletable: tuple[DiskItem, ...] | None = None
+    refused_bytes: int = 0
 
     @property
     def is_low(self) -> bool:

@@ -10,6 +10,7 @@ import msgspec
 
 from actors.core.attention.seen import mark_seen
 from actors.core.job import KeyUse, accept, cancel, evict, held_by, retry_job, within
+from actors.core.job.accept import with_current_version
 from actors.core.job.cache import forget
 from actors.core.job.calls import record_call
 from actors.core.job.deployed import as_deployed
@@ -164,7 +165,7 @@ class Jobs:
                 )
             if latest:
                 return latest_spec(self._state, job_id, job.record, spec.record, given_input), txn
-            return spec.record, txn
+            return spec.record if resume else with_current_version(self._state, spec.record), txn
 
         return await self._once(make, known_as, principal, body_hash, now_ms)
 

@@ -37,7 +37,7 @@ def disk_report(
 
 def _item_view(item: DiskItem, view: View | None) -> DiskItemView:
     used_at, user = stamp_or_none(item.used_ms), item.kept_for or None
-    is_of_job = item.kind in ("artifacts", "checkpoint", "folder")
+    is_of_job = item.kind in ("artifacts", "checkpoint", "folder", "inputs")
     job = view.get(keys.job(item.name)) if view is not None and is_of_job else None
     job_name = display_name(job.record) if job else None
     return DiskItemView(

@@ -123,7 +123,7 @@ def _deleted_with(item: dict[str, Any]) -> str:
         return ""
     if item["spare"]:
         return "prune"
-    if item["kind"] == "artifacts":
+    if item["kind"] in ("artifacts", "inputs"):
         return "job delete"
     if (item["kind"], item["name"]) == ("cache", "build"):
         return "prune --build-cache"

@@ -29,6 +29,7 @@ from actors.errors import AskTimeout, Busy, ConfigError, JobdError
 from actors.execution.disk_cleaner import DiskCleaner, Outcome
 from actors.execution.disk_watch import DiskWatch
 from actors.execution.kept_logs import KeptLogs
+from actors.files.holdings import Holdings
 from actors.model import keys
 from actors.model.spec import JobSpec
 from actors.runtime import LoopHost
@@ -113,10 +114,15 @@ class DiskSpace:
         caches = ModelCaches(homes, _own_home(), self._running)
         self._manual: list[DiskUser] = [OtherData(data, covered), caches]
         self._cleaner = DiskCleaner(host.clock, self._measure, users, self._manual, self.owners)
-        self.make_room = self._cleaner.make_room
+        self._refused_bytes: Callable[[], int] = lambda: 0
         self._engine_roots: list[Path] = []
         self._tasks: dict[str, asyncio.Task[Any]] = {}  # at most one of each kind runs
         self._is_open = False
+
+    def serve(self, holdings: Holdings) -> None:
+        """Clean the disk for arriving files, and report the files that are still refused."""
+        holdings.clean_disk = self._cleaner.make_room
+        self._refused_bytes = holdings.refused_bytes
 
     def start(
         self, actors: PinnedActors, logs: KeptLogs, engine: str, on_gone: Callable[[], None]
@@ -166,7 +172,9 @@ class DiskSpace:
         self._directory.check_in_place()
         data = self._directory.path
         disks = with_engine(disk_usage(data), data, self._engine_roots)
-        return disks._replace(deletable=self._cleaner.deletable)
+        return disks._replace(
+            deletable=self._cleaner.deletable, refused_bytes=self._refused_bytes()
+        )
 
     def _measured(self, disks: Disks) -> None:
         self._reserve.adjust(disks.data)

@@ -211,7 +211,7 @@ class Node(NodeParts):
         )
         self._start_topics()
         start_files(actors, self.host, state, self.peers, self.files)
-        self.disk_users.append(SpareSets(self.state, self.peers, self.files, self.clock))
+        self.disk_users.append(SpareSets(self.state, self.files))
         self.space.owners.append(FinishedSets(self.files.holdings))
         start_pipelines(actors, self.host, state, self.peers, homes)
         start_hooks(

@@ -135,7 +135,7 @@ class NodeParts:
         self.switch = ClusterSwitch(config, directory, self.state, self.group, self.links, logs)
         isolates_all = config.execution.isolate
         self.space = DiskSpace(self.host, self.state, directory, self.disk_users, isolates_all)
-        self.files.holdings.clean_disk = self.space.make_room
+        self.space.serve(self.files.holdings)
         self.history = HistoryProcess(self.host, directory, config, disk_usage)
         self.served: dict[str, Served] = {}
         self.inspector = self._make_inspector()

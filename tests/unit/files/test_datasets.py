@@ -279,8 +279,9 @@ async def test_empty_or_lost_artifacts_do_not_replace_a_dataset(world, files, me
     assert (await world.shown()).set == good.set
 
 
+@pytest.mark.parametrize("has_expired", [False, True])
 @on_two_nodes
-async def test_the_voters_copy_of_named_artifacts_is_spare_once_they_have_expired(world):
+async def test_only_the_voters_copy_of_named_artifacts_is_spare(world, has_expired):
     voter, pc, key = world.voter, world.pc, keys.artifacts("0" * 26, 0)
     packed = await pc.files.take(lambda store: pack(walk(world.folder), store=store), "one")
     digest = packed.summary.digest
@@ -289,8 +290,8 @@ async def test_the_voters_copy_of_named_artifacts_is_spare_once_they_have_expire
     record = ArtifactRecord(set=digest, files=1, size_bytes=1, node="n2")
     voter.commit(Txn(checks, (*ops, (key, encode(record)))))
     await voter.ask("put_dataset", {"job": "0" * 26}, name="photos")
-    assert not await voter.files.holdings.release(digest, "room")
-    voter.commit(Txn((), ((key, None), *references.drop(key, [digest]))))
+    if has_expired:
+        voter.commit(Txn((), ((key, None), *references.drop(key, [digest]))))
     assert (await world.shown()).nodes == ["n1", "n2"]
     assert not await pc.files.holdings.release(digest, "room")
     assert await voter.files.holdings.release(digest, "room")

@@ -404,7 +404,7 @@ async def test_a_filling_disk_evicts_spare_copies_but_none_that_the_voters_need(
 @on_loop
 async def test_only_sets_that_can_be_evicted_are_listed_as_spare(make):
     async with cluster(1) as (node,):
-        sets = SpareSets(node.state, node.peers, node.files, node.host.clock)
+        sets = SpareSets(node.state, node.files)
         for packed in (make(1), used := make(2)):
             await node.upload(packed)
         node.refer(used.summary.digest)

@@ -3,20 +3,16 @@
 from __future__ import annotations
 
 import random
-from functools import partial
 
 import msgspec
 import pytest
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.files import holders
-from actors.core.job import task_set
 from actors.core.job.keeping import record_deletion, why_deleted
 from actors.core.records.retention_policy import default_policy
 from actors.core.retention.kept import Kept
 from actors.core.retention.logs import log_result
-from actors.core.retention.room import Room
 from actors.core.retention.unit import Unit, has_costly_files, measure_job
 from actors.core.retention.uptime import HOUR_MS, add_hours
 from actors.core.storage.ports import StoredLog
@@ -26,9 +22,8 @@ from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.keeping import FOREVER_MS, Deletion, Keep
 from actors.model.leftovers import LeftFiles, Leftovers
-from actors.model.node import NodeRecord
 from actors.model.spec import Checkpoint
-from tests.unit.jobs.file_sets import KEPT, PC, A, evict, leave, sent, store
+from tests.unit.jobs.file_sets import KEPT, A, evict, leave
 from tests.unit.jobs.given import NODE, Given
 
 
@@ -76,20 +71,6 @@ def test_the_earliest_deletion_is_forgotten(given, monkeypatch):
     assert [bool(why_deleted(given.state, each, "folder")) for each in jobs] == [True, True, False]
 
 
-def test_a_full_voter_gives_up_only_its_own_copy_of_overdue_artifacts(given):
-    given.commit(Txn((), ((keys.node(PC), encode(NodeRecord(name="pc"))),)))
-    leave(given, job_id := given.accept(artifacts=KEPT, checkpoint=Checkpoint()), A)
-    store(given, A, holders=(PC, NODE), copies="one")
-    given.now += 8 * 24 * HOUR_MS
-    assert not Room(given.state, 0, given.now).can_free(A), "neither node has been up"
-    for node, remains in ((NODE, True), (PC, False)):
-        given.commit(add_hours(given.state, node, 8 * 24, given.now))
-        while txn := Room(given.state, 0, given.now, node).free(A):
-            given.commit(txn)
-        given.commit(holders.release(given.state, A, node, [NODE], given.now))
-        assert (given.state.get(keys.artifacts(job_id, 0)) is not None) == remains
-
-
 @pytest.mark.parametrize("stays_longer", [True, False])
 def test_a_record_stays_for_a_folder_until_its_node_has_deleted_that(given, stays_longer):
     files = LeftFiles("folder", 1, NODE, ("model",), 1, 1, given.now, stays_longer)
@@ -101,22 +82,6 @@ def test_a_record_stays_for_a_folder_until_its_node_has_deleted_that(given, stay
 
 def test_the_left_files_of_0_5_0_open():
     assert not msgspec.convert(["folder", 1, NODE, [], 1, 1, 5], LeftFiles).stays_longer
-
-
-def test_a_full_voter_gives_up_only_its_own_copy_of_sent_files(given):
-    given.commit(Txn((), ((keys.node(PC), encode(NodeRecord(name="pc"))),)))
-    store(given, A, holders=(PC, NODE))
-    given.finish(given.claim(job_id := given.accept(files=sent(A), checkpoint=Checkpoint())))
-    given.now += 24 * HOUR_MS
-    for node, goes in ((NODE, True), (PC, False)):
-        room = partial(Room, given.state, given.state.revision + 1, given.now, node)
-        assert (room().result(A) is not None) == goes
-        while txn := room().free(A):
-            given.commit(txn)
-        if txn := holders.release(given.state, A, node, [NODE], given.now):
-            given.commit(txn)
-    assert holders.record_of(given.state, A).holders == (PC,)
-    assert given.state.get(keys.job(job_id)) is not None
 
 
 def test_a_holiday_uses_up_neither_the_log_nor_the_record_of_costly_work(given):
@@ -135,21 +100,6 @@ def test_a_holiday_uses_up_neither_the_log_nor_the_record_of_costly_work(given):
         given.now += 8 * 24 * HOUR_MS
         given.commit(add_hours(given.state, NODE, 8 * 24, given.now))
         assert worths() == (Worth.OVERDUE, expected)
-
-
-@pytest.mark.parametrize("last_task_s", [1, 3600])
-def test_the_sent_files_of_a_fan_out_stay_if_only_its_last_task_was_costly(given, last_task_s):
-    store(given, A)
-    job_id = given.accept(files=sent(A), tasks=17)
-    given.commit(task_set.advance(given.state, job_id, given.now))
-    for index in range(17):
-        attempt = given.claim(job_id, index)
-        given.now += last_task_s * 1000 * (index == 16)
-        given.finish(attempt)
-    given.commit(task_set.advance(given.state, job_id, given.now))
-    given.now += 24 * HOUR_MS
-    room = Room(given.state, given.state.revision + 1, given.now, NODE)
-    assert (room.result(A) is None) == (last_task_s == 3600)
 
 
 @pytest.mark.parametrize("seed", range(5))

@@ -122,8 +122,8 @@ def test_a_job_with_a_checkpoint_is_evicted_last(given):
 def test_no_checkpoint_is_lost_to_free_the_files_of_its_job(given, checkpoint):
     store(given, A)
     failed(given, checkpoint=checkpoint, files=(FileSource(set=A),))
-    room = Room(given.state, given.state.revision + 1, given.now + 86_400_000)
-    assert room.can_free(A) == (checkpoint is None)
+    room = Room(given.state, NODE, given.now + 15 * 86_400_000)
+    assert room.is_old_input(A) == (checkpoint is None)
 
 
 def test_a_reboot_costs_no_retry_unless_it_keeps_happening(given):

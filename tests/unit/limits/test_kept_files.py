@@ -22,26 +22,50 @@ def settings(node, **changes: str) -> dict:
 
 
 @pytest.mark.slow
-def test_a_kept_job_makes_room_but_a_recent_job_does_not(small) -> None:
+def test_the_files_of_a_success_make_room_after_an_hour(small) -> None:
     large, tiny = (ran(small, files=[{"set": send(small, size)}]) for size in (600_000, 10))
     small.pass_time(HOUR_S / 2)
     with pytest.raises(Refused, match="room"):
         send(small)
     small.pass_time(DAY_S)
-    assert small.stored("job") == [large, tiny]
     send(small)
-    assert small.stored("job") == [tiny]
+    assert small.stored("job") == [large, tiny]
+    small.call("POST", f"/jobs/{tiny}/retry")
+    with pytest.raises(Refused, match=r"deleted to make room.*--send PATH"):
+        small.call("POST", f"/jobs/{large}/retry")
+    small.call("DELETE", f"/jobs/{large}")
 
 
 @pytest.mark.slow
-def test_kept_jobs_stay_if_even_deleting_all_files_would_not_make_room(node) -> None:
+def test_files_stay_for_a_failure_that_shares_them(small) -> None:
+    files = [{"set": send(small)}]
+    ran(small, files=files)
+    ran(small, 1, files=files)
+    small.pass_time(13 * DAY_S)
+    with pytest.raises(Refused, match="room"):
+        send(small)
+
+
+@pytest.mark.slow
+def test_old_files_stay_if_a_waiting_job_has_the_same_chunks(small) -> None:
+    shared = os.urandom(400_000)
+    old = ran(small, files=[{"set": send_file(small, "a", shared)}])
+    small.pass_time(DAY_S)
+    small.submit(files=[{"set": send_file(small, "b", shared)}])
+    with pytest.raises(Refused, match="room"):
+        send(small, 700_000)
+    small.call("POST", f"/jobs/{old}/retry")
+
+
+@pytest.mark.slow
+def test_old_files_stay_if_even_deleting_all_files_would_not_make_room(node) -> None:
     shared = os.urandom(200_000)
     jobs = [ran(node, files=[{"set": send_file(node, name, shared)}]) for name in "abcde"]
     node.pass_time(DAY_S)
     node.node.files.holdings._store._disk = lambda _: DiskUsage(2_000_000, 2_000_000)
     with pytest.raises(Refused, match="room"):
         send(node)
-    assert node.stored("job") == jobs
+    node.call("POST", f"/jobs/{jobs[0]}/retry")
 
 
 @pytest.mark.slow
@@ -54,7 +78,9 @@ def test_a_kept_run_makes_room_once_its_pipeline_has_other_files(small) -> None:
     assert small.stored("run") == [run_id]
     put(small, "p", a=STEP)
     send(small)
-    assert small.stored("run") == []
+    with pytest.raises(Refused, match="add --latest"):
+        small.call("POST", f"/runs/{run_id}/rerun", {"from": "start"})
+    small.call("POST", f"/runs/{run_id}/rerun", {"from": "start", "latest": True})
 
 
 @pytest.mark.slow
@@ -144,12 +170,12 @@ def test_the_jobs_of_a_deleted_run_leave_each_history_together(node) -> None:
     assert list(map(len, node.node.past.deletions)) == [3, 1, 4, 2]
 
 
-def test_kept_jobs_stay_if_the_windows_drive_lacks_the_room(node) -> None:
+def test_old_files_stay_if_the_windows_drive_lacks_the_room(node) -> None:
     job = ran(node, files=[{"set": send(node, 600_000)}])
     node.pass_time(DAY_S)
     drive = DiskUsage(9_900_000, 10_000_000, 0, is_windows_drive=True)
     node.node.files.holdings._store._disk = lambda _: drive
     with pytest.raises(Refused) as refusal:
         send(node, 200_000)
-    assert node.stored("job") == [job]
+    node.call("POST", f"/jobs/{job}/retry")
     assert "Windows" in str(refusal.value.body)

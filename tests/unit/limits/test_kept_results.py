@@ -348,7 +348,7 @@ def test_a_game_spares_cheap_artifacts_that_are_small_or_recent(node, size_bytes
 
 
 @pytest.mark.parametrize("is_step", [False, True])
-def test_sent_files_do_not_take_the_record_of_a_promised_result(small, is_step) -> None:
+def test_sent_files_go_without_their_job_and_its_results(small, is_step) -> None:
     files = [{"set": send(small)}]
     if is_step:
         put(small, "p", a=STEP | {"files": files, "artifacts": ["out"]})
@@ -359,24 +359,26 @@ def test_sent_files_do_not_take_the_record_of_a_promised_result(small, is_step) 
     else:
         model = trained(small, files=files)
     small.pass_time(DAY_S)
+    send(small)
+    assert small.stored("job") == results(small) == [model]
+
+
+def test_sent_files_go_only_for_new_files_and_before_any_result(small) -> None:
+    model = trained(small, files=[{"set": send(small, 400_000)}], size_bytes=150_000)
+    small.pass_time(3 * WEEK_S)
+    before = small.node.files.store.usage().used_bytes
+    small.wait(cleaner_of(small, 0).trim())
+    small.wait(cleaner_of(small, 1_870_000).clean())
+    assert small.node.files.store.usage().used_bytes == before
+    send(small, 500_000)
+    assert small.stored("job") == results(small) == [model]
+
+
+def test_a_kept_job_keeps_its_sent_files(small) -> None:
+    keep(small, ran(small, files=[{"set": send(small)}]))
+    small.pass_time(4 * WEEK_S)
     with pytest.raises(Refused, match="room"):
         send(small)
-    assert small.stored("job") == [model]
-    small.pass_time(2 * WEEK_S)
-    send(small)
-    assert (small.stored("job"), results(small)) == ([], [model])
-
-
-def test_the_sent_files_of_an_overdue_result_go_last_and_have_no_share(node) -> None:
-    model = trained(node, files=[{"set": send(node, 900_000)}])
-    node.pass_time(3 * WEEK_S)
-    ran(node, files=[{"set": send(node, 300_000)}])
-    node.pass_time(DAY_S)
-    node.wait(cleaner_of(node, 0).trim())
-    node.wait(cleaner_of(node, 1_950_000).clean())
-    assert node.stored("job") == results(node) == [model]
-    node.wait(cleaner_of(node, 1_950_000).clean())
-    assert (node.stored("job"), results(node)) == ([], [model])
 
 
 # -- what users are told
@@ -385,7 +387,7 @@ def test_the_sent_files_of_an_overdue_result_go_last_and_have_no_share(node) -> 
 def test_the_largest_artifacts_are_listed_by_their_jobs(node) -> None:
     model, _ = trained(node, size_bytes=1_100_000), left(node)
     memory = node.node
-    items = node.wait(SpareSets(memory.state, memory.peers, memory.files, memory.clock).items())
+    items = node.wait(SpareSets(memory.state, memory.files).items())
     sizes = {(each.kind, each.name): each.size_bytes for each in items}
     assert set(sizes) == {("artifacts", model), ("files", "needed")}
     assert sizes["artifacts", model] > 1_000_000

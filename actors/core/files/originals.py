@@ -1,0 +1,61 @@
+"""Tell the original of a job's artifacts from the copies on other nodes.
+
+The node that made the artifacts has the *original*. Another node's copy is a *cache* while that
+node is up and holds the original. Only a cache may be deleted because another node has the files,
+so two nodes never rely on each other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import islice
+from typing import Final
+
+from actors.core.cluster.node_state import is_draining
+from actors.core.files.references import holders_of
+from actors.core.store.view import View
+from actors.model import keys
+
+_MOST_RECORDS: Final = 64  # thousands of jobs may leave the same files
+
+
+def makers_of(view: View, digest: str) -> set[str]:
+    """Return the nodes on which jobs have left a set as their artifacts."""
+    entries = (view.get(keys.artifacts(*task)) for task in _tasks(view, digest))
+    return {entry.record.node for entry in entries if entry is not None}
+
+
+def is_cache(view: View, digest: str, node: str) -> bool:
+    """Return whether a node's copy of a set is a cache."""
+    if node in makers_of(view, digest):
+        return False
+    sessions = (view.get(keys.session(keeper)) for keeper in keepers_of(view, digest))
+    return any(session is not None and session.record.state == "up" for session in sessions)
+
+
+def keepers_of(view: View, digest: str) -> list[str]:
+    """Return the nodes whose original is safe enough to make all other copies optional."""
+    entry = view.get(keys.file_set(digest))
+    if entry is None or entry.record.copies == "majority":  # a user has sent these files
+        return []
+    if any(_may_lose_its_machine(view, job_id) for job_id, _ in _tasks(view, digest)):
+        return []
+    holding = makers_of(view, digest).intersection(holders_of(view, digest))
+    return [node for node in holding if not is_draining(view, node)]
+
+
+def _may_lose_its_machine(view: View, job_id: str) -> bool:
+    entry = view.get(keys.spec(job_id))
+    if entry is None:
+        return False
+    spec = entry.record
+    if spec.placement.pool:
+        return True
+    return spec.checkpoint is not None and bool(spec.checkpoint.copy_every_ms)
+
+
+def _tasks(view: View, digest: str) -> Iterator[tuple[str, int]]:
+    """Yield the job and the index of the first tasks whose artifacts are a set."""
+    references = view.scan(keys.file_reference(digest, keys.ARTIFACTS))
+    for key, _ in islice(references, _MOST_RECORDS):
+        yield keys.task_parts(key.removeprefix(keys.file_references_of(digest)))

@@ -1,0 +1,98 @@
+"""The node that made some artifacts keeps them, and a voter's copy is usually a cache."""
+
+import pytest
+
+from actors.core.cluster.node_state import drain
+from actors.core.cluster.session import open_session
+from actors.core.files import holders
+from actors.core.files.port import ChunkUsage
+from actors.core.job.work import put
+from actors.core.retention.room import Room
+from actors.core.retention.uptime import HOUR_MS, add_hours
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.node import NodeRecord
+from actors.model.spec import Checkpoint, JobSpec, Placement
+from tests.unit.jobs.file_sets import KEPT, A, leave, store
+from tests.unit.jobs.given import NODE, Given
+from tests.unit.jobs.resuming import NEWEST
+
+VOTER = "cloud"
+
+
+class Copied(Given):
+    """The worker `NODE` has trained a model, and the voter has copied it."""
+
+    def __init__(self):
+        super().__init__()
+        self.commit(NEWEST)
+        self.commit(open_session(self.state, VOTER, 1, VOTER, self.now))
+        self.commit(Txn((), tuple(put(keys.node(n), NodeRecord(n)) for n in (NODE, VOTER))))
+        self.job_id = self.accept(artifacts=KEPT, checkpoint=Checkpoint())
+        leave(self, self.job_id, A)
+        store(self, A, holders=(VOTER, NODE), copies="one")
+
+    def release(self, node):
+        return Room(self.state, node, self.now).release(A, [VOTER])
+
+    def set_spec(self, **fields):
+        spec = JobSpec(name="work", type="command", **fields)
+        self.commit(Txn((), (put(keys.spec(self.job_id), spec),)))
+
+    def outlast_promise(self):
+        self.now += 8 * 24 * HOUR_MS
+        for node in (NODE, VOTER):
+            self.commit(add_hours(self.state, node, 8 * 24, self.now))
+
+
+def test_the_original_stays_and_a_deleted_cache_is_not_fetched_again():
+    given = Copied()
+    assert given.release(NODE) is None
+    given.commit(given.release(VOTER))
+    assert holders.repair_delay_ms(given.state, A, VOTER, [VOTER], {VOTER}) is None
+
+
+PROTECTIONS = {
+    "away": Copied.lose_node,
+    "drained": lambda given: given.commit(drain(given.state, NODE, "finish", by_ms=0, now_ms=1)),
+    "dropped by 0.6.0": lambda given: store(given, A, holders=(VOTER,), copies="one"),
+    "sent": lambda given: store(given, A, holders=(VOTER, NODE), copies="majority"),
+    "copy_every": lambda given: given.set_spec(checkpoint=Checkpoint(copy_every_ms=60_000)),
+    "pool": lambda given: given.set_spec(placement=Placement(pool="ray")),
+}
+
+
+@pytest.mark.parametrize("case", PROTECTIONS)
+def test_any_other_copy_is_protected(case):
+    given = Copied()
+    PROTECTIONS[case](given)
+    assert given.release(VOTER) is None
+    assert Room(given.state, VOTER, given.now).free(A, "disk") is None
+
+
+@pytest.mark.parametrize(("first", "second"), [(NODE, VOTER), (VOTER, NODE)])
+def test_two_nodes_never_rely_on_each_other(first, second):
+    given = Copied()
+    given.outlast_promise()
+    txns = given.release(first), given.release(second)
+    given.commit(txns[0])
+    assert given.conflicts(txns[1])
+    assert given.release(second) is None
+    last = Room(given.state, second, given.now).free(A, "disk")
+    assert given.commit(last) == ["jobd:job:result_deleted"]
+
+
+def test_a_voter_deletes_only_its_own_overdue_copy_while_the_worker_is_away():
+    given = Copied()
+    given.lose_node()
+    given.outlast_promise()
+    room = Room(given.state, VOTER, given.now)
+    assert room.result(A).is_second_copy and room.free(A, "disk") is None
+    given.commit(given.release(VOTER))
+    assert holders.record_of(given.state, A).holders == (NODE,)
+
+
+@pytest.mark.limits("FILES_UPLOAD_PERCENT")
+def test_caches_leave_a_quarter_of_the_share_that_the_disk_really_offers():
+    assert ChunkUsage(used_bytes=10, budget_bytes=100, spare_bytes=500).cache_room_bytes == 65
+    assert ChunkUsage(used_bytes=10, budget_bytes=100, spare_bytes=10).cache_room_bytes == 5
