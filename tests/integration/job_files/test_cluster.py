@@ -5,9 +5,11 @@ from __future__ import annotations
 import pytest
 
 from tests.integration.cluster.three import Three
+from tests.integration.isolation.conftest import need_isolation
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.job_files.contents import LARGE
 from tests.integration.job_files.pipelines import command, run
+from tests.integration.job_files.project import Project
 from tests.integration.node_process import until
 
 
@@ -34,6 +36,15 @@ def test_steps_on_different_nodes_pass_files_and_any_node_serves_the_result(thre
     }
     steps = run(three.nodes[1], "apart", files=[upload(three.nodes[1], {"data": LARGE})], jobs=jobs)
     assert artifacts(three.nodes[3], steps["test"]["job"]) == {"both": LARGE * 2}
+
+
+def test_a_finished_project_moves_and_gets_the_volume_of_each_node(three, tmp_path):
+    need_isolation()  # which gives each node a home of its own
+    project = Project(three.nodes[1], tmp_path)
+    script = "'echo run | tee -a model >> cache/runs; wc -l < model; wc -l < cache/runs'"
+    project.run(f"--name moving --node n4 --isolated --resumable -v runs:cache {script}")
+    assert project.jobctl("run --resume moving --node n2").text.split() == ["2", "1"]
+    assert project.jobctl("run --resume moving --node n4").text.split() == ["3", "2"]
 
 
 def test_any_node_reuses_a_result_that_a_worker_has_cached(three):

@@ -3,40 +3,16 @@
 from __future__ import annotations
 
 import random
-import shlex
 
 import pytest
 
-from tests.integration.gpu.downloads import REACH
 from tests.integration.job_files.conftest import artifacts, kept_files, succeeded
+from tests.integration.job_files.project import Project
 from tests.integration.node_process import NodeProcess, running, until
-from tests.support.jobctl import Jobctl
 from tests.support.small_disk import mounted_disk
 
 _TRAIN = "print('epoch', file=open('model.txt', 'a'), flush=True); print(open('model.txt').read())"
 _REMEMBER = 'test -e "$SETTINGS" || echo "$PWD/data" > "$SETTINGS"; data=$(cat "$SETTINGS")\n'
-
-
-class Project:
-    def __init__(self, node, top):
-        self.node, self.folder = node, top / "project"
-        self.write({"requirements.txt": "", "helper.py": "", "data/a": ""})
-        variables = REACH | {"UV_PYTHON_DOWNLOADS": "never", "SETTINGS": top / "settings"}
-        self._flags = shlex.join(f"--env={name}={value}" for name, value in variables.items())
-
-    def write(self, files):
-        for name, text in files.items():
-            (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
-            (self.folder / name).write_text(text)
-
-    def jobctl(self, line, code=0):
-        return Jobctl(self.node.data, self.folder)(*shlex.split(line), code=code)
-
-    def run(self, line, code=0):
-        return self.jobctl(f"run --project . {self._flags} {line}", code)
-
-    def newest_job(self):
-        return self.node.call("GET", "/jobs?limit=1")["items"][0]["id"]
 
 
 @pytest.fixture
