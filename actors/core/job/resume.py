@@ -72,7 +72,9 @@ def take_checkpoint(
 
 def _has_lost_only_sent_files(view: View, old: Work) -> bool:
     """Return whether a node has deleted a job's folder, but a new folder would be the same."""
-    if not old.spec.is_resumable or resumed_by(view, old.job_id, old.job):
+    # The resume of any other job fails on an empty checkpoint, whether or not that is deleted.
+    may_be_empty = old.spec.is_resumable or old.spec.fanned_out or old.job.run
+    if not may_be_empty or resumed_by(view, old.job_id, old.job):
         return False
     return bool(has_given_up(view, old)) and has_only_sent_files(view, old)
 

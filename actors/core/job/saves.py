@@ -16,7 +16,7 @@ from typing import Final
 from actors.core.files.kept import KeptFolder, is_job_folder
 from actors.core.files.settling import is_log
 from actors.core.job.checkpoint import custody_of, directory_of
-from actors.core.job.work import Work, load
+from actors.core.job.work import Work, load, load_job
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.leftovers import Unsaved
@@ -61,27 +61,30 @@ def has_saved(view: View, job: Work) -> bool:
 
 def has_only_sent_files(view: View, job: Work) -> bool:
     """Return whether a new run would recreate all the job folders of a job."""
-    return all(_is_as_sent(view, job, index) for index in range(job.spec.tasks))
-
-
-def is_cheap(view: View, owner: Work, folder: KeptFolder) -> bool:
-    """Return whether a new run would recreate this node's copy of a job folder."""
-    if not is_job_folder(folder.attempt) or folder.is_uncollected:
-        return False
-    index = keys.attempt_parts(folder.attempt)[1]
-    task = load(view, owner.job_id, index)
-    if task is None or folder.used_by != keys.attempt(owner.job_id, index, task.record.n):
-        return False  # the task's record describes the folder of another node
-    return _is_as_sent(view, owner, index)
-
-
-def _is_as_sent(view: View, job: Work, index: int) -> bool:
     custody = custody_of(view, directory_of(job.job_id, job.job))
     has_earlier_states = custody.abandoned or custody.aside or custody.copies.kept
     if has_earlier_states:  # they would be deleted with the folder
         return False
-    unsaved = _unsaved(view, job, index)
-    return unsaved is not None and not unsaved.has_by_products
+    reports = (_unsaved(view, job, index) for index in range(job.spec.tasks))
+    return all(report is not None and not report.has_by_products for report in reports)
+
+
+def are_cheap(view: View, job_id: str, folders: Iterable[KeptFolder]) -> bool:
+    """Return whether a job can do without its job folders on one node."""
+    if not all(_is_as_reported(view, job_id, folder) for folder in folders):
+        return False
+    # The tasks on other nodes count too, because a fan-out is resumed whole or not at all.
+    job = load_job(view, job_id)
+    return job is not None and has_only_sent_files(view, job)
+
+
+def _is_as_reported(view: View, job_id: str, folder: KeptFolder) -> bool:
+    """Return whether a task's record describes this folder, and not that of another node."""
+    if not is_job_folder(folder.attempt) or folder.is_uncollected:
+        return False
+    index = keys.attempt_parts(folder.attempt)[1]
+    task = load(view, job_id, index)
+    return task is not None and folder.used_by == keys.attempt(job_id, index, task.record.n)
 
 
 def _unsaved(view: View, job: Work, index: int) -> Unsaved | None:

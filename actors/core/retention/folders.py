@@ -19,7 +19,7 @@ from actors.core.job.artifacts import is_costly_run
 from actors.core.job.checkpoint import give_up, is_promised, lineage_of
 from actors.core.job.folders import is_needed, kept_until, owner_of, work_in
 from actors.core.job.keeping import kept_until_ms, record_deletion
-from actors.core.job.saves import is_cheap
+from actors.core.job.saves import are_cheap
 from actors.core.job.work import Work, load_job
 from actors.core.records.retention_policy import policy_of
 from actors.core.store.txn import Txn, merged
@@ -81,7 +81,7 @@ def _group(
     job = _job(view, job_id)
     ended_ms = max(folder.until_ms - age.lifetime_ms(folder.is_uncollected) for folder in folders)
     until_ms = _last_date_ms(view, node, folders, age)
-    are_cheap = not must_stay and _are_cheap(view, job_id, folders)
+    is_cheap = not must_stay and are_cheap(view, job_id, folders)
     result = Result(
         key=first.attempt,
         name=job_id if job is None else job.name,
@@ -89,13 +89,13 @@ def _group(
         until_ms=until_ms,
         expires_on_time=_expires_on_time(job, until_ms, age),
         size_bytes=sum(folder.size_bytes for folder in folders),
-        is_costly=not are_cheap and any(work_in(view, folder) for folder in folders),
+        is_costly=not is_cheap and any(work_in(view, folder) for folder in folders),
         is_needed=must_stay,
         kept_until_ms=folders_kept_until_ms(view, job_id),
     )
     if until_ms == FOREVER_MS and is_job_folder(first.attempt):
         checkpoint = _awaiting_resume(view, job, result)
-        if are_cheap:  # a resume can do without them
+        if is_cheap:  # a resume can do without the folders
             return FolderGroup(folders, job_id, replace(checkpoint, is_costly=False), "failed")
         return FolderGroup(folders, job_id, checkpoint, "")
     if any(folder.is_uncollected for folder in folders):
@@ -104,11 +104,6 @@ def _group(
     if result.is_costly or first.is_left:
         return FolderGroup(folders, job_id, result, "left")
     return FolderGroup(folders, job_id, result, "failed")
-
-
-def _are_cheap(view: View, job_id: str, folders: list[KeptFolder]) -> bool:
-    owner = load_job(view, job_id)
-    return owner is not None and all(is_cheap(view, owner, folder) for folder in folders)
 
 
 def _job(view: View, job_id: str) -> Job | None:

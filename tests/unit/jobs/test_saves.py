@@ -10,6 +10,7 @@ from actors.core.files.kept import KeptFolder, job_folder
 from actors.core.job.artifacts import own_files
 from actors.core.job.checkpoint import give_up
 from actors.core.job.saves import unsaved_after
+from actors.core.job.task_set import advance
 from actors.core.retention.folders import FolderAge, groups_of
 from actors.errors import Conflict
 from actors.model import keys
@@ -77,6 +78,20 @@ def test_a_folder_with_saves_logs_or_an_outdated_report_is_costly(given, unsaved
     given.commit(give_up(given.state, job_id, NODE, 1, given.now))
     with pytest.raises(Conflict, match="can't be resumed"):
         resume(given, job_id)
+
+
+@pytest.mark.parametrize("of_other_task", [None, Unsaved(1)])
+def test_a_folder_of_a_fan_out_is_cheap_only_if_no_task_has_saved(given, of_other_task):
+    job_id = given.accept(checkpoint=Checkpoint(), tasks=2)
+    given.commit(advance(given.state, job_id, given.now))
+    for index, unsaved in enumerate([Unsaved(1), of_other_task]):
+        given.finish(given.claim(job_id, index), "failed", left=Leftovers(unsaved=unsaved))
+    given.commit(advance(given.state, job_id, given.now))
+    is_costly = group_of(given, job_id, keys.attempt(job_id, 0, 1)).result.is_costly
+    assert is_costly == (of_other_task is None)
+    if not is_costly:
+        given.commit(give_up(given.state, job_id, NODE, 1, given.now))
+    resume(given, job_id)
 
 
 def test_a_record_of_an_earlier_release_counts_as_saved():
