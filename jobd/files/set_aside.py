@@ -32,11 +32,7 @@ def setting_aside(
     try:
         yield
     except BaseException:
-        # Otherwise, each new try would add a copy, and push out an older download.
-        for path, version in versions.items():
-            if (status := status_of(folder / path)) and version_of(status) == version:
-                _delete(folder, f"{place}/{path}")
-        _delete_if_unused(folder / REPLACED)
+        _undo_unreplaced(folder, place, versions)
         raise
     finally:
         kept = [path for path in versions if status_of(folder / place / path)]
@@ -98,7 +94,13 @@ def _rotate(received: Received, place: str, jobs: Mapping[str, str]) -> None:
             received.forget(copy)
 
 
-def _delete_if_unused(top: Path) -> None:
+def _undo_unreplaced(folder: Path, place: str, versions: Mapping[str, Version]) -> None:
+    """Delete the copies of files that have stayed, or each try would push out an older download."""
+    for path, version in versions.items():
+        status = status_of(folder / path)
+        if status is not None and version_of(status) == version:
+            _delete(folder, f"{place}/{path}")
+    top = folder / REPLACED
     with suppress(OSError):
         if list(top.iterdir()) == [top / ".gitignore"]:
             shutil.rmtree(top)
