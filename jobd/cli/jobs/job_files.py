@@ -344,7 +344,9 @@ def _fetch(
         except FilesDiffer as error:
             error.remedy = "Add --force to replace local files, or choose another folder with --to."
             raise
-    if done.files:
+    if before is not None and done.size_bytes and not done.received_bytes:
+        note(f"jobctl: you already have the job's {files_text(done.files, done.size_bytes)}")
+    elif done.files:
         note(f"jobctl: downloaded {files_text(done.files, done.size_bytes)} to {folder.absolute()}")
         warn_of_edits(edited)
     if events := list(filter(is_event_file, wanted.written)):

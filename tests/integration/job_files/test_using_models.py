@@ -181,3 +181,12 @@ def test_a_command_finds_my_output_folder_and_may_create_its_own_twice(jobctl, t
     for _ in range(2):
         jobctl("run", "--get=mine/", "--get=its/", "mkdir its && touch mine/w its/w", code=0)
     assert "no file that matches 'mine/'" in jobctl("run", "--get=mine/", "true", code=0).err
+
+
+def test_the_previous_model_does_not_pass_for_that_of_a_failure(jobctl):
+    train = ("run", "--name=typo-after-model", "--send=.", "--get=w")
+    jobctl(*train, "echo weights > w", code=0)
+    failed = jobctl(*train, "false", code=1)
+    assert "you already have" in failed.err and "downloaded" not in failed.err
+    evaluated = jobctl("run", "--from-job=typo-after-model", "--send=.", "true", code=0)
+    assert "wrote none of its artifacts" in evaluated.err
