@@ -401,6 +401,8 @@ PYTHON_ENVIRONMENT_KEEP_S: Final = 30 * 24 * 3600
 # Environments and downloads of one user on a node. The next installation deletes the least recently
 # used environments, but none that is running a job or was used within the last hour.
 PYTHON_ENVIRONMENTS_BYTES: Final = 20 * 2**30
+# On a large disk, the environments of one user may take this share instead.
+PYTHON_ENVIRONMENTS_DISK_PERCENT: Final = 10
 # An array or another binary value of a Python function. A larger value travels as a file.
 INLINE_VALUE_BYTES: Final = 16 * 1024
 # Children, steps and sleeps of a durable function. A further call fails its job.

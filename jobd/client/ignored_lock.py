@@ -1,21 +1,26 @@
-"""Warn if a lock goes to a node from before 0.4.0. Newer nodes name such nodes themselves."""
+"""Warn if a node is too old for a lock or uv's settings. Newer nodes name such nodes themselves."""
 
 from __future__ import annotations
 
-from contextlib import suppress
+from itertools import product
 from typing import Any, Final
 
-from actors.core.python.variables import PYLOCK
+from actors.core.python.variables import PYLOCK, SETTINGS
 from actors.errors import JobdError
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call
 from jobd.files.local_paths import map_jobs
 
-_OLDER: Final = ("0.1.", "0.2.", "0.3.")
+_BEFORE_LOCKS: Final = ("0.1.", "0.2.", "0.3.")
+_BEFORE_SETTINGS: Final = (*_BEFORE_LOCKS, "0.4.", "0.5.", "0.6.")
+_PARTS: Final = {
+    PYLOCK: (_BEFORE_LOCKS, "may install other builds or more packages than your lock file names"),
+    SETTINGS: (_BEFORE_SETTINGS, "ignores the project's settings for uv"),
+}
 
 
 def ignored_lock_warning(spec: Any, call: Call) -> str:
-    """Return a warning if a spec has a lock that the responding node would ignore, or ""."""
+    """Return a warning if a spec has a file that the responding node would ignore, or ""."""
     variables: list[Any] = []
 
     def look(job: dict[str, Any]) -> dict[str, Any]:
@@ -23,14 +28,17 @@ def ignored_lock_warning(spec: Any, call: Call) -> str:
         return job
 
     map_jobs(spec, look)
-    if not any(isinstance(each, dict) and each.get(PYLOCK) for each in variables):
+    environments = [given for given in variables if isinstance(given, dict)]
+    parts = [part for name, part in _PARTS.items() if any(env.get(name) for env in environments)]
+    if not parts:
         return ""
-    with suppress(JobdError):  # a token may be allowed to submit, but not to read
+    try:
         cluster = call(Ops.get_cluster())
-        for node in cluster["members"]:
-            if node["id"] == cluster["node"] and node["version"].startswith(_OLDER):
-                return (
-                    f"the node {node['name']} has JobD {node['version']}, so it may install other "
-                    "builds or more packages than your lock file names; upgrade the node"
-                )
+    except JobdError:
+        return ""  # a token may be allowed to submit, but not to read
+    responding = [node for node in cluster["members"] if node["id"] == cluster["node"]]
+    for node, (older, effect) in product(responding, parts):
+        if node["version"].startswith(older):
+            release = f"the node {node['name']} has JobD {node['version']}"
+            return f"{release}, so it {effect}; upgrade the node"
     return ""

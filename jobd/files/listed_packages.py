@@ -6,18 +6,18 @@ that a job can replace. All functions raise InvalidInput.
 
 from __future__ import annotations
 
-import codecs
 import logging
 import re
-import tomllib
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import unquote, urlsplit
 
 from actors.core.python.distributions import OWN_DISTRIBUTIONS, name_of
+from actors.core.python.install_settings import InstallSettings
 from actors.errors import InvalidInput
 from jobd.files.package_indexes import Indexes
+from jobd.files.project_files import project_name, read_text
 
 _log: Final = logging.getLogger("jobd.client")
 _CONSTRAINT: Final = ("-c", "--constraint")
@@ -25,6 +25,9 @@ _FOLDER_OPTIONS: Final = ("", "-e", "--editable")
 _NAMED_FILE: Final = re.compile(r"([\w.-]+)\s*(\[[^\]]*\])?\s*@\s*(file:[^\s;]+)")
 _OPTION: Final = re.compile(r"(--[\w-]+|-\w)?[\s=]*(.*)")
 _HASH: Final = re.compile(r"\s+--hash[=\s]\S+")
+_BUILD_OPTION: Final = re.compile(
+    r"""\s+(?:-C\s*|--config-settings?[=\s]+)((?:"[^"]*"|'[^']*'|\S)+)"""
+)
 _NAMED: Final = re.compile(r"\w[\w.-]*+(?<!\.whl)(?<!\.zip)(?<!\.gz)\s*(\[.*?\])?\s*($|[(<>=!~;@])")
 _URL: Final = re.compile(r"(?!file:)[\w+]{2,}:")
 _PATH: Final = re.compile(r"(?:file:(?://)?)?([^;]*?)(?:#egg=[\w.-]+)?(\[[^\]]*\])?\s*(?:;|$)")
@@ -47,50 +50,7 @@ class Packages(NamedTuple):
     implied: tuple[Path, ...] = ()  # those of the `folders` that no line names
     has_jobd: bool = False  # it is required, but not among the `requirements`
     is_locked: bool = False
-
-
-def read_text(file: Path) -> str:
-    """Return the text of a file in UTF-8 or UTF-16."""
-    try:
-        data = file.read_bytes()
-        is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))  # from PowerShell
-        return data.decode("utf-16" if is_wide else "utf-8-sig")
-    except (OSError, UnicodeDecodeError) as error:
-        raise InvalidInput(f"{file} can't be read: {error}") from None
-
-
-def read_toml(file: Path) -> dict[str, Any]:
-    """Return the tables of a file."""
-    try:
-        return tomllib.loads(read_text(file))
-    except tomllib.TOMLDecodeError as error:
-        raise InvalidInput(f"{file} is not TOML: {error}") from None
-
-
-def listed_packages(file: Path) -> Packages:
-    """Return the packages of a `requirements.txt`, and those that its local projects require."""
-    return _with_required(packages_in(read_text(file), file))
-
-
-def with_own_packages(folder: Path, extras: Sequence[str]) -> Packages:
-    """Return the packages of a project's `requirements.txt`, if it has one, and of the project."""
-    file = folder / "requirements.txt"
-    packages = packages_in(read_text(file) if file.is_file() else "", file)
-    chosen = {**packages.extras, folder: [*packages.extras.get(folder, ()), *map(name_of, extras)]}
-    implied = () if folder in packages.folders else (folder,)
-    return _with_required(packages._replace(folders=tuple(chosen), extras=chosen, implied=implied))
-
-
-def _with_required(packages: Packages) -> Packages:
-    """Add the requirements of the local projects, except for packages that are listed anyway."""
-    local = {name_of(_about(folder).get("name", "")) for folder in packages.folders}
-    known = {*map(name_of, packages.requirements), *local, *OWN_DISTRIBUTIONS}
-    required = [each for item in packages.extras.items() for each in _required(*item)]
-    added = dict.fromkeys(each for each in required if name_of(each) not in known)
-    return packages._replace(
-        other_lines="\n".join((*packages.other_lines.splitlines(), *added)),
-        has_jobd=packages.has_jobd or any(name_of(e) in OWN_DISTRIBUTIONS for e in required),
-    )
+    settings: InstallSettings = InstallSettings()
 
 
 def packages_in(text: str, file: Path) -> Packages:
@@ -98,7 +58,9 @@ def packages_in(text: str, file: Path) -> Packages:
     requirements, extra, links, hashed, constraints, others = [], [], [], [], [], []
     folders: dict[Path, list[str]] = {}
     default, has_prereleases, has_jobd = "", False, False
-    for option, line in _lines(text, (file,)):
+    builds: dict[str, dict[str, Any]] = {}
+    for option, written in _lines(text, (file,)):
+        line = _take_build_options(written, builds) if not option else written
         value = _as_folder(_HASH.sub("", line), file) if option in _FOLDER_OPTIONS else line
         if option in ("-i", "--index-url"):
             default = value
@@ -122,14 +84,29 @@ def packages_in(text: str, file: Path) -> Packages:
             others.append(line)  # without -e, which uv allows only for folders
         else:
             folder, chosen = _local_project(value, file)
-            if name_of(_about(folder).get("name", "")) in OWN_DISTRIBUTIONS:
+            if project_name(folder) in OWN_DISTRIBUTIONS:
                 has_jobd = True
             else:
                 folders.setdefault(folder, []).extend(chosen)
     indexes = Indexes(tuple(extra), default, tuple(links))
     hashes, limits, rest = map("\n".join, (hashed, constraints, others))
     found = Packages(tuple(requirements), tuple(folders), indexes, hashes, limits, rest)
+    if builds:
+        found = found._replace(settings=InstallSettings({"config-settings-package": builds}))
     return found._replace(has_prereleases=has_prereleases, extras=folders, has_jobd=has_jobd)
+
+
+def _take_build_options(line: str, builds: dict[str, dict[str, Any]]) -> str:
+    """Move pip's `-C KEY=VALUE` from a requirement to `builds`, where uv expects such settings."""
+    requirement = _BUILD_OPTION.sub("", line)
+    if requirement == line or not (name := _name_in(_HASH.sub("", requirement))):
+        return line
+    values: dict[str, list[str]] = {}
+    for option in _BUILD_OPTION.findall(line):
+        key, _, value = re.sub(r"""(["'])(.*?)\1""", r"\2", option).partition("=")
+        values.setdefault(key, []).append(value)
+    builds[name] = {key: given if len(given) > 1 else given[0] for key, given in values.items()}
+    return requirement
 
 
 def _lines(text: str, files: tuple[Path, ...], plain: str = "") -> Iterator[tuple[str, str]]:
@@ -186,51 +163,10 @@ def _local_project(requirement: str, file: Path) -> tuple[Path, list[str]]:
             f"a node can't install `{requirement}` from {file}, because that is no local folder",
             remedy="Use a package from an index, a URL, or the folder of a project.",
         )
-    return folder.resolve(), _extras_of(extras)
+    return folder.resolve(), extras_of(extras)
 
 
-def _extras_of(requirement: str) -> list[str]:
+def extras_of(requirement: str) -> list[str]:
+    """Return the extras that a requirement asks for."""
     listed = re.match(r"[\w.\s-]*\[(.*?)\]", requirement)
     return [name_of(each) for each in listed[1].split(",") if each.strip()] if listed else []
-
-
-def tables_of(folder: Path) -> dict[str, Any]:
-    """Return the tables of a folder's `pyproject.toml`, which may be missing."""
-    file = folder / "pyproject.toml"
-    return read_toml(file) if file.is_file() else {}
-
-
-def _about(folder: Path) -> dict[str, Any]:
-    return dict(tables_of(folder).get("project", {}))
-
-
-def file_to_build(folder: Path) -> str:
-    """Return the file from which only uv can tell a project's dependencies, or ""."""
-    tables = tables_of(folder)
-    about, tools = tables.get("project"), tables.get("tool", {})
-    if about is not None:
-        is_dynamic = {"dependencies", "optional-dependencies"} & set(about.get("dynamic", ()))
-        return "pyproject.toml" if is_dynamic or tools.get("uv", {}).get("sources") else ""
-    if tools.get("poetry", {}).get("package-mode") is False:
-        return ""  # Poetry refuses to build it
-    if (folder / "setup.py").is_file():
-        return "setup.py"
-    return "pyproject.toml" if "build-system" in tables else ""
-
-
-def _required(folder: Path, extras: Sequence[str]) -> Iterator[str]:
-    """Yield the requirements that a project's `pyproject.toml` lists."""
-    about = _about(folder)
-    optional = {name_of(key): each for key, each in about.get("optional-dependencies", {}).items()}
-    yield from about.get("dependencies", ())
-    for extra in (pending := list(dict.fromkeys(extras))):
-        if extra not in optional and not file_to_build(folder):
-            _log.warning(
-                "the job doesn't get the extra %s of %s, because no pyproject.toml lists its "
-                "packages; add them to requirements.txt",
-                *(extra, folder),
-            )
-        for each in optional.get(extra, ()):
-            if name_of(each) == name_of(about.get("name", "")):  # it includes other extras
-                pending += [inner for inner in _extras_of(each) if inner not in pending]
-            yield each

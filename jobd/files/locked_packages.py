@@ -18,11 +18,14 @@ from tempfile import TemporaryDirectory
 from typing import Any, Final
 
 from actors.core.python.distributions import OWN_DISTRIBUTIONS
+from actors.core.python.install_settings import InstallSettings
 from actors.core.python.pylock import without_hashes
 from actors.errors import InvalidInput
 from actors.folders.uv_program import find_uv
-from jobd.files.listed_packages import Packages, packages_in, read_text, read_toml
+from jobd.files.listed_packages import Packages, packages_in
 from jobd.files.package_indexes import locked_indexes
+from jobd.files.project_files import read_text, read_toml
+from jobd.files.uv_settings import locked_settings
 
 _log: Final = logging.getLogger("jobd.client")
 _EXPORT: Final = (
@@ -30,9 +33,6 @@ _EXPORT: Final = (
     *(f"--prune={name}" for name in OWN_DISTRIBUTIONS),
 )
 _LOCAL_SOURCES: Final = frozenset(("directory", "editable", "virtual"))
-_BUILD_SETTING: Final = re.compile(
-    r"no-binary|no-build-isolation|extra-build|config-settings|build-constraint"
-)
 _UNHASHED_FILE: Final = re.compile(r'(?m)^(?: +|sdist = )\{ url = "[^"]+"(?!.*\bhash = )')
 _LOCAL_REGISTRY: Final = re.compile(r'(?<=\{ registry = )"(?!\w+://)([^"]*)"')
 _PLACEHOLDER: Final = "0" * 64
@@ -47,7 +47,9 @@ def locked_packages(
     """
     if not (has_default_groups or "--group=dev" in choices):
         choices += ("--no-dev",)
-    return _locked(lock, owner, choices, (lock.stat().st_mtime_ns, owner.stat().st_mtime_ns))
+    packages = _locked(lock, owner, choices, (lock.stat().st_mtime_ns, owner.stat().st_mtime_ns))
+    table = _settings(lock.parent) if owner.name == "pyproject.toml" else _script_settings(owner)
+    return packages._replace(settings=InstallSettings(locked_settings(table)))
 
 
 @lru_cache(maxsize=16)
@@ -64,8 +66,6 @@ def _locked(lock: Path, owner: Path, choices: tuple[str, ...], _version: object)
     ]
     own = _script_settings(owner) if is_script else _settings(owner.parent)
     workspace = own if is_script else _settings(lock.parent)
-    if unused := sorted(filter(_BUILD_SETTING.match, workspace)):
-        _log.warning("nodes build packages without these settings of uv: %s", ", ".join(unused))
     local = [each["name"] for each in entries if _LOCAL_SOURCES & each["source"].keys()]
     options += tuple(f"--no-emit-package={name}" for name in local)  # they are sent as files
     return packages._replace(

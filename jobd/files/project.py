@@ -8,15 +8,13 @@ Python job gets the folders from which modules are imported. All functions raise
 from __future__ import annotations
 
 import hashlib
-import logging
 import os
-import re
 from collections.abc import Callable
-from functools import lru_cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
+from actors.core.python.install_settings import settings_text
 from actors.core.python.pylock import LockSettings, with_settings
 from actors.core.python.variables import (
     CONSTRAINTS,
@@ -25,23 +23,22 @@ from actors.core.python.variables import (
     INSTALLER_FILES,
     PROJECT,
     PROJECT_CHOICES,
+    PROJECT_PYTHON,
     PYLOCK,
     REQUIREMENTS,
+    SETTINGS,
 )
 from actors.errors import InvalidInput
 from jobd.files.cache_files import cache_of, save
 from jobd.files.command_project import command_keys, without_copy
-from jobd.files.listed_packages import (
-    Packages,
-    file_to_build,
-    listed_packages,
-    tables_of,
-    with_own_packages,
-)
+from jobd.files.declared_packages import file_to_build, listed_packages, with_own_packages
+from jobd.files.listed_packages import Packages
 from jobd.files.locked_packages import locked_packages
+from jobd.files.project_files import tables_of, workspace_root
 from jobd.files.project_marks import marks_of
+from jobd.files.project_python import python_of
+from jobd.files.project_warnings import warn_of_foreign_indexes, warn_of_own_index, warn_once
 
-_log: Final = logging.getLogger("jobd.client")
 _PYPROJECT: Final = "pyproject.toml"
 _REQUIREMENTS: Final = "requirements.txt"
 LOCK_LABEL: Final = "the list of its packages"
@@ -116,11 +113,13 @@ def with_project(
     has_chosen = job.get("extras") is not None
     choices = take_choices(job)
     packages = _packages_of(folder, choices, is_command=is_command)
+    if not packages.is_locked and _CHOSEN_INDEX.isdisjoint(_variables_of(job)):
+        warn_of_foreign_indexes(folder, packages)
     tables = tables_of(folder)
     conflicts = tables.get("tool", {}).get("uv", {}).get("conflicts", ())
     variants = sorted({each["extra"] for among in conflicts for each in among if "extra" in each})
     if variants and not has_chosen:
-        _warn_once(
+        warn_once(
             f"the job gets none of the project's extras {', '.join(variants)}. Choose with "
             "`extras` or --extra, or set `extras` to []."
         )
@@ -133,19 +132,39 @@ def with_project(
     keys = _keys_of(packages, job, send)
     keys["files"][:0] = files
     keys["environment"] |= variables | ({PROJECT_CHOICES: " ".join(choices)} if choices else {})
-    keys["python"] = _python_of(folder, tables.get("project", {}))
+    job, resumed_python = _without_variable(job, PROJECT_PYTHON)
+    local_python = ""
+    keys["python"] = None
+    if job.get("python") is None:
+        keys["python"], local_python = python_of(folder, resumed_python)
     if job.get("checkpoint") is not None:  # other jobs can't be resumed
         keys["environment"][FROM_PROJECT] = marks_of(job, keys)
+    if local_python:  # it gets no mark, so that a resume keeps it
+        keys["environment"][PROJECT_PYTHON] = local_python
     if is_command and job.get("dependencies") is None:
         job["dependencies"] = []  # even without packages, it has an environment
     return with_defaults(job, keys)
+
+
+def _variables_of(job: dict[str, Any]) -> dict[str, Any]:
+    """Return a job's own variables. The node refuses a malformed `environment`."""
+    return job["environment"] if isinstance(job.get("environment"), dict) else {}
+
+
+def _without_variable(job: dict[str, Any], name: str) -> tuple[dict[str, Any], str | None]:
+    """Return a job without a variable, and the value that it had."""
+    variables = dict(_variables_of(job))
+    if name not in variables:
+        return job, None
+    value = str(variables.pop(name))
+    return job | {"environment": variables}, value
 
 
 def _with_imported_module(job: dict[str, Any], start: Path, folder: Path) -> dict[str, Any]:
     """Return a Python job in which src/shop/a.py is the module shop.a."""
     module, code = (start / str(job.get("module"))).resolve(), code_folder(folder)
     if code != folder and not job.get("function"):
-        _warn_once(
+        warn_once(
             "a Python job gets only the contents of src/, as its working directory. To keep the "
             "project's layout, run a command instead: `jobctl run --project . -- python SCRIPT`."
         )
@@ -158,7 +177,7 @@ def _python_keys(packages: Packages, folder: Path) -> tuple[list[dict[str, str]]
     """Return the entries of `files` and the variables for a Python job's project."""
     for each in () if packages.is_locked else packages.folders:
         if file := file_to_build(each):
-            _warn_once(
+            warn_once(
                 f"a Python job may lack dependencies of {each / file}, because its project isn't "
                 f"built. Add them to {_REQUIREMENTS}, or run `uv lock`."
             )
@@ -191,7 +210,7 @@ def with_script_lock(job: dict[str, Any], script: Path) -> dict[str, Any]:
     try:
         keys |= _script_keys(packages, job) if packages.requirements else {}
     except InvalidInput as error:
-        _warn_once(f"the job gets the versions in {lock}, but maybe other builds: {error.message}")
+        warn_once(f"the job gets the versions in {lock}, but maybe other builds: {error.message}")
     return with_defaults(job, keys)
 
 
@@ -210,17 +229,14 @@ def _script_keys(packages: Packages, job: dict[str, Any]) -> dict[str, Any]:
 
 
 def _warn_of_unlocked(cause: str) -> None:
-    _warn_once(f"the script's locked versions are not used, because {cause}")
-
-
-@lru_cache(maxsize=16)
-def _warn_once(message: str) -> None:
-    _log.warning("%s", message)
+    warn_once(f"the script's locked versions are not used, because {cause}")
 
 
 def with_defaults(job: dict[str, Any], keys: dict[str, Any]) -> dict[str, Any]:
     """Return a job whose own values extend or replace these. The node refuses malformed values."""
     merged = dict(job)
+    if job.get("python") is not None:  # it replaces the project's preference too
+        keys, _ = _without_variable(keys, PROJECT_PYTHON)
     for key, value in keys.items():
         if not value:
             continue
@@ -238,7 +254,10 @@ def _packages_of(folder: Path, choices: tuple[str, ...], *, is_command: bool) ->
         raise InvalidInput(f"the project {folder} is not a folder", remedy="Use `.` for this one.")
     is_listed = (folder / _REQUIREMENTS).is_file()
     if (owner := folder / _PYPROJECT).is_file():
-        for root in (folder, *(() if is_listed else folder.parents)):  # a workspace has one lock
+        for root in (
+            folder,
+            *(() if is_listed else [workspace_root(folder)]),
+        ):  # a workspace has one lock
             if (lock := root / "uv.lock").is_file():
                 return locked_packages(lock, owner, choices, has_default_groups=is_command)
     extras = [each.removeprefix("--extra=") for each in choices if each.startswith("--extra=")]
@@ -253,7 +272,7 @@ def _packages_of(folder: Path, choices: tuple[str, ...], *, is_command: bool) ->
     elif not is_listed and (
         other := next(filter(Path.is_file, map(folder.joinpath, _OTHER_LOCKS)), None)
     ):
-        _warn_once(
+        warn_once(
             f"the job doesn't get the versions in {other.name}; export them to {_REQUIREMENTS}"
         )
     if is_listed and not (is_command or extras):
@@ -280,13 +299,7 @@ def _check_no_other_list(folder: Path, *, is_command: bool) -> None:
             raise InvalidInput(problem, remedy=f'{remedy}, or see "{recipe}" in the manual.')
     if not is_command:
         raise InvalidInput(problem, remedy=f"{remedy}, or run `uv lock`.")
-    _warn_once(f"{problem}, so the job gets only Python. {remedy}.")
-
-
-def _python_of(folder: Path, about: dict[str, Any]) -> Any:
-    file = folder / ".python-version"
-    pinned = file.is_file() and re.search(r"(?m)^3\.\d+", file.read_text("utf-8", "replace"))
-    return pinned[0] if pinned else about.get("requires-python")
+    warn_once(f"{problem}, so the job gets only Python. {remedy}.")
 
 
 def _keys_of(
@@ -307,7 +320,7 @@ def _installer_inputs(
     packages: Packages, job: dict[str, Any]
 ) -> tuple[dict[str, str], dict[str, bytes]]:
     """Return the variables for the node's installer, and the contents of the files they name."""
-    own = job["environment"] if isinstance(job.get("environment"), dict) else {}
+    own = _variables_of(job)
     has_index = not _CHOSEN_INDEX.isdisjoint(own)
     if not has_index and (unsendable := packages.indexes.unsendable()):
         raise InvalidInput(
@@ -315,12 +328,17 @@ def _installer_inputs(
             remedy="Set UV_INDEX or UV_FIND_LINKS in the job's `environment`.",
         )
     variables = {} if has_index else packages.indexes.variables()
+    if has_index:
+        warn_of_own_index(packages, own)
+    if "index-strategy" in packages.settings.uv:  # the variable would replace the project's choice
+        variables.pop("UV_INDEX_STRATEGY", None)
     if packages.constraints:  # an older node then fails, instead of ignoring them
         variables["UV_CONSTRAINT"] = INSTALLER_FILES[CONSTRAINTS]
     if packages.has_prereleases:
         variables["UV_PRERELEASE"] = "allow"
     texts = {HASHES: packages.hashes, CONSTRAINTS: packages.constraints}  # too large for a spec
     texts[REQUIREMENTS] = packages.other_lines
+    texts[SETTINGS] = settings_text(packages.settings)
     if packages.pylock and not own.get(HASHES):  # a job's own hashes replace those of the lock
         settings = LockSettings(packages.requirements, packages.overrides, has_index)
         texts[PYLOCK] = with_settings(packages.pylock, settings)

@@ -10,7 +10,13 @@ import zlib
 from contextlib import suppress
 from typing import Any, Final
 
-from actors.core.python.variables import FROM_PROJECT, INSTALLER_FILES, PROJECT, PROJECT_CHOICES
+from actors.core.python.variables import (
+    FROM_PROJECT,
+    INSTALLER_FILES,
+    PROJECT,
+    PROJECT_CHOICES,
+    PROJECT_PYTHON,
+)
 
 _log: Final = logging.getLogger("jobd.client")
 
@@ -33,6 +39,7 @@ def own_values(spec: dict[str, Any]) -> dict[str, Any]:
     """Return the keys that a stored spec shares with its project, without the project's values."""
     variables, listed = dict(spec["environment"]), spec.get("dependencies", ())
     marks = set(variables.pop(FROM_PROJECT, "").split()) or _guessed_marks(spec)
+    variables.setdefault(PROJECT_PYTHON, "")  # even without a version, the job keeps its Python
     return {
         "dependencies": [each for each in listed if _mark(each) not in marks],
         "environment": dict(each for each in variables.items() if _mark(*each) not in marks),

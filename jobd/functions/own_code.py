@@ -85,10 +85,16 @@ def _project_of_job(job_id: str) -> dict[str, Any]:
         "environment": {
             name: os.environ[name]
             for name in spec.get("environment", ())
-            if name in os.environ
-            and name.startswith(("UV_", "SSL_CERT_", PROJECT, *INSTALLER_FILES))
+            if name in os.environ and _shapes_packages(name)
         },
     }
+
+
+def _shapes_packages(variable: str) -> bool:
+    from actors.core.supervisor.build_variables import is_for_compilers
+
+    prefixes = ("UV_", "SSL_CERT_", PROJECT, *INSTALLER_FILES)
+    return variable.startswith(prefixes) or is_for_compilers(variable)
 
 
 def _is_chosen(package: str, files: Any) -> bool:

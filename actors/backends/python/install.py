@@ -10,40 +10,58 @@ told never to install it, not even for a package that requires it.
 
 from __future__ import annotations
 
-import fcntl
 import importlib.metadata
 import importlib.util
 import os
-import re
 import shutil
 import sys
-from collections.abc import Iterable
-from contextlib import suppress
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
+from shlex import quote
 from typing import Final
 
 from actors.backends.python import READY
-from actors.backends.python.environments.local_builds import install_local
-from actors.backends.python.environments.retention import remove, remove_unused
+from actors.backends.python.environments import skipped
+from actors.backends.python.environments.declared import install_with_declared, retry_declared
+from actors.backends.python.environments.resolution import (
+    WITH_HASHES,
+    Request,
+    add_to_locked,
+    install,
+    install_locked,
+    pins_of,
+    resolve,
+)
+from actors.backends.python.environments.retention import installing, is_held, make_room, remove
 from actors.backends.python.environments.uv import (
-    BUILD_TOOLS,
     UvError,
     configure_uv,
     python_version,
     run_uv,
+    uv_program,
 )
+from actors.backends.python.environments.versions import installed_versions
 from actors.backends.syncfs import sync_file_system
-from actors.core.python.distributions import OWN_DISTRIBUTIONS, name_of, own_metadata
-from actors.core.python.local_projects import LocalProject, projects_in
-from actors.core.python.pylock import LockSettings, settings_of, without_hashes
+from actors.core.python.distributions import name_of, own_metadata
+from actors.core.python.install_settings import (
+    INDEX_SETTINGS,
+    InstallSettings,
+    Table,
+    settings_in,
+    toml_text,
+)
+from actors.core.python.pylock import settings_of, without_hashes
 from actors.core.python.variables import (
     CALLER_PACKAGES,
     HASHES,
     INSTALLER_FILES,
     LOCAL_PROJECTS,
-    PROJECT_FOLDER,
+    PREFERRED_PYTHON,
+    PREVIOUS_ENVIRONMENTS,
     PYLOCK,
     REQUIREMENTS,
+    SETTINGS,
     WITH_CLIENT,
 )
 
@@ -67,26 +85,41 @@ _CALLER: Final = (
     *("aiohappyeyeballs", "aiohttp", "aiosignal", "attr", "click"),
     *("frozenlist", "idna", "multidict", "propcache", "yarl"),
 )
-_WITH_HASHES: Final = ("--requirement", INSTALLER_FILES[HASHES])
-_NEVER: Final = ("jobd", *OWN_DISTRIBUTIONS)
+_CALLER_DISTRIBUTIONS: Final = ("aiohttp", "click")
+# Without this program, a job would find the pip of another environment on its PATH.
+_LATE_PIP: Final = """\
+#!/bin/sh
+python={python}
+{uv} pip install --quiet --python "$python" pip && exec "$python" -m pip "$@"; exit 1
+"""
 
 
 def main(path: Path, python: str, requirements: list[str]) -> None:
-    """Build the environment unless it exists. Raises SystemExit with the reason for a failure."""
-    configure_uv(path)
-    with path.with_suffix(".lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # an installer may have outlived its job supervisor
-        if (path / READY).exists() and (path / "bin/python").exists():
-            return
-        try:
-            make_room(path.parent)
-            shutil.rmtree(path, ignore_errors=True)
-            _build(path, python, requirements)
-        except UvError as error:
-            raise SystemExit(error.reason(path)) from None
-        finally:
-            if not (path / READY).exists():
-                remove(path)
+    """Build or complete the environment. Raises SystemExit with the reason for a failure."""
+    with ExitStack() as afterwards, installing(path):  # an installer may outlive its job supervisor
+        configure_uv(path)
+        if not ((path / READY).exists() and (path / "bin/python").exists()):
+            # This comes last, so that the new environment can use the downloads of an expired one.
+            afterwards.callback(_tidy, path.parent)
+            _build_or_remove(path, python, requirements)
+        elif LOCAL_PROJECTS in os.environ and not (path / skipped.SETTLED).exists():
+            _complete(path, requirements)
+
+
+def _tidy(folder: Path) -> None:
+    with suppress(OSError):  # the job doesn't depend on it
+        make_room(folder)
+
+
+def _build_or_remove(path: Path, python: str, requirements: list[str]) -> None:
+    try:
+        shutil.rmtree(path, ignore_errors=True)
+        _build(path, python, requirements)
+    except UvError as error:
+        raise SystemExit(error.reason(path)) from None
+    finally:
+        if not (path / READY).exists():
+            remove(path)
 
 
 def _build(path: Path, python: str, requirements: list[str]) -> None:
@@ -95,50 +128,70 @@ def _build(path: Path, python: str, requirements: list[str]) -> None:
         for variable, name in INSTALLER_FILES.items()
         if (file := os.environ.get(variable))
     }
-    is_own, is_command = python == sys.executable, LOCAL_PROJECTS in os.environ
+    is_command = LOCAL_PROJECTS in os.environ
     has_client = not is_command or bool(os.environ.get(WITH_CLIENT))
-    _create(path, python, ">=3.11" if has_client else "")
-    if has_client and not is_own:  # the node's compiled packages don't fit another Python
-        requirements = [*requirements, *CLIENT_PACKAGES.values()]
+    is_own = _create(path, python, ">=3.11" if has_client else "")
     os.chdir(path)  # uv splits the paths in its options at spaces
     for name, data in files.items():
         Path(name).write_bytes(data)
-    hashes = files.get(INSTALLER_FILES[HASHES], b"").decode(errors="replace")
-    if pylock := files.get(INSTALLER_FILES[PYLOCK], b"").decode():
-        if os.environ.get(HASHES) == "":  # --no-verify-hashes has no effect on this format
-            Path(INSTALLER_FILES[PYLOCK]).write_text(without_hashes(pylock), "utf-8")
-        settings = settings_of(pylock)
-        _install_locked(settings, hashes)
-        _add_to_locked(settings, requirements)
-    elif hashes:
-        _resolve_hashed(requirements, hashes.splitlines())
-    elif requirements or os.getenv(REQUIREMENTS):
-        _resolve(requirements, ())
-    (packages,) = path.glob("lib/*/site-packages")
+    _configure_project(_settings().uv)
+    if pylock := _text_of(PYLOCK):
+        _install_lock(pylock, requirements)
+    else:
+        request = _listed(requirements)._replace(preferred=_previous_pins(path))
+        install_with_declared(request, _settings())
     if is_command:
-        for project in projects_in(os.environ[LOCAL_PROJECTS]):
-            _add_declared(project, requirements)
-        _add_pip(packages)
+        _add_pip(path)
     if has_client:
-        _add_own(packages)
-    if has_client and is_own:
-        (path / CALLER_PACKAGES).mkdir()
-        _link(_CALLER, path / CALLER_PACKAGES)
-    sync_file_system(path)  # or after a power loss, the mark could be there without the packages
+        _add_client(path, is_own=is_own)
+    _finish(path)
+
+
+def _complete(path: Path, requirements: list[str]) -> None:
+    """Try the skipped steps again. Jobs have run without them, so a failure is only recorded."""
+    os.chdir(path)
+    request = _listed(requirements)
+    if is_held(path):  # a running job must keep its packages
+        request = request._replace(constraints=pins_of(installed_versions([path])))
+    retry_declared(request, _settings())
+    if not (path / "bin/pip").exists():  # an earlier release has failed to install it
+        _add_pip(path)
+    if not (path / skipped.DEPENDENCIES).exists():
+        _finish(path)
+
+
+def _finish(path: Path) -> None:
+    sync_file_system(path)  # or after a power loss, the marks could be there without the packages
+    if not (path / skipped.DEPENDENCIES).exists():
+        (path / skipped.SETTLED).touch()
     (path / READY).touch()
 
 
-def _create(path: Path, python: str, floor: str) -> None:
+def _create(path: Path, python: str, floor: str) -> bool:
+    """Create an empty environment, and return whether it has the node's own interpreter."""
+    if preferred := os.environ.get(PREFERRED_PYTHON):
+        try:
+            _create_with_other(path, f"{preferred},{floor}", is_silent=True)
+        except UvError as error:
+            sys.stderr.write(f"The node can't get your project's Python: {error}\n")
+        else:
+            sys.stderr.write(f"Using Python {python_version(path)}, as your project does\n")
+            return False
     if python == sys.executable:
         run_uv("venv", "--no-project", "--python", python, str(path))
-        return
+        return True
     try:
-        run_uv("venv", "--no-project", "--python", f"{python},{floor}".rstrip(","), str(path))
+        _create_with_other(path, f"{python},{floor}")
     except UvError as error:
         raise SystemExit(  # the remedy comes first, because a long detail is cut off
             f"the job needs Python {python}; install it on the node and put it first on the "
             f"node's PATH, or let uv download it. uv failed: {error}"
         ) from None
+    return False
+
+
+def _create_with_other(path: Path, versions: str, *, is_silent: bool = False) -> None:
+    run_uv("venv", "--no-project", "--python", versions.rstrip(","), str(path), is_silent=is_silent)
     _pin_interpreter(path / "bin/python")
 
 
@@ -149,131 +202,97 @@ def _pin_interpreter(link: Path) -> None:
     link.symlink_to(interpreter)
 
 
-def _install_locked(settings: LockSettings, hashes: str) -> None:
-    """Install the files of a lock, from their own addresses or from a mirror."""
-    pins, has_own_index = settings.pins, settings.has_own_index
-    from_lock = ["--requirement", INSTALLER_FILES[PYLOCK]]
-    from_indexes = ["--no-deps", *(_WITH_HASHES if hashes else ()), "--", *pins]
-    first, second = (from_indexes, from_lock) if has_own_index else (from_lock, from_indexes)
+def _text_of(variable: str) -> str:
+    """Return the environment's copy of the file that a variable names, or ""."""
+    if not os.environ.get(variable):
+        return ""
+    return Path(INSTALLER_FILES[variable]).read_text("utf-8", "replace")
+
+
+def _settings() -> InstallSettings:
+    return settings_in(_text_of(SETTINGS))
+
+
+def _configure_project(table: Table) -> None:
+    """Put settings where uv finds them, and combines them with those of the machine."""
+    if table:
+        Path("uv.toml").write_text(toml_text(table), "utf-8")
+    else:
+        Path("uv.toml").unlink(missing_ok=True)
+    if table and (os.getenv("UV_CONFIG_FILE") or os.getenv("UV_NO_CONFIG") in ("1", "true")):
+        Path(skipped.SETTINGS).touch()
+
+
+def _install_lock(pylock: str, requirements: list[str]) -> None:
+    if os.environ.get(HASHES) == "":  # --no-verify-hashes has no effect on this format
+        Path(INSTALLER_FILES[PYLOCK]).write_text(without_hashes(pylock), "utf-8")
+    settings = settings_of(pylock)
+    install_locked(settings, _text_of(HASHES))
+    add_to_locked(settings, requirements)
+
+
+def _listed(requirements: list[str]) -> Request:
+    request = Request(tuple(requirements), left_out=tuple(_settings().local_names))
+    if os.environ.get(REQUIREMENTS):
+        request = request.with_options(("--requirement", INSTALLER_FILES[REQUIREMENTS]))
+    if hashes := _text_of(HASHES):
+        request = request.with_options(WITH_HASHES)._replace(hashed=tuple(hashes.splitlines()))
+    return request
+
+
+def _previous_pins(path: Path) -> tuple[str, ...]:
+    """Return the project's earlier versions. Those for another Python may lack wheels."""
+    previous = map(path.with_name, os.environ.get(PREVIOUS_ENVIRONMENTS, "").split())
+    alike = [other for other in previous if python_version(other) == python_version(path)]
+    return pins_of(installed_versions(alike))
+
+
+@contextmanager
+def _with_only_indexes() -> Iterator[None]:
+    """Keep a project's settings, such as `resolution = "lowest"`, from choosing JobD's tools."""
+    table = _settings().uv
+    merged = {**table, **table.get("pip", {})}
+    _configure_project({key: value for key, value in merged.items() if key in INDEX_SETTINGS})
     try:
-        _install(*first)
-    except UvError as failure:
-        hashed = {line.partition("--hash")[0].strip() for line in hashes.splitlines()}
-        if not has_own_index and not all(pin in hashed or " @ " in pin for pin in pins):
-            raise  # an index could supply another build unnoticed
-        place = "at their locked addresses" if has_own_index else "on the indexes"
-        sys.stderr.write(f"Looking for the packages {place} instead\n")
-        try:
-            _install(*second)
-        except UvError:
-            raise failure from None
+        yield
+    finally:
+        _configure_project(table)
 
 
-def _add_to_locked(settings: LockSettings, requirements: list[str]) -> None:
-    """Install the requirements that aren't from the lock, without changing a locked package."""
-    if added := [each for each in requirements if each not in settings.pins]:
-        names = set(map(name_of, added))  # an override would silently replace these requirements
-        kept = [each for each in settings.overrides if name_of(each) not in names]
-        Path("pins.txt").write_text("\n".join(settings.pins), "utf-8")
-        own = os.environ.get("UV_CONSTRAINT", "").split()  # the option replaces this variable
-        _resolve(added, [f"--constraint={file}" for file in ("pins.txt", *own)], kept)
-
-
-def _resolve_hashed(requirements: list[str], hashed: list[str]) -> None:
-    """Take each package from an index whose file has its hash, as pip does. uv tries only one."""
-    while True:
-        try:
-            _resolve(requirements, _WITH_HASHES)
-        except UvError as failure:
-            names = re.findall(r"Hash mismatch for `([\w.-]+)==", str(failure))
-            lines = [line for line in hashed if name_of(line) in names]
-            if not (lines and _install_from_any_index(lines)):
-                raise
-            hashed = [line for line in hashed if line not in lines]
-        else:
-            return
-
-
-def _install_from_any_index(lines: list[str]) -> bool:
-    """Try the default index, and then each other source, for a hashed requirement."""
-    Path("rebuilt.txt").write_text("\n".join(lines), "utf-8")
-    variables = os.environ | {"UV_INDEX_STRATEGY": "first-index"}
-    others = [{"UV_INDEX": url} for url in variables.pop("UV_INDEX", "").split()]
-    links = variables.pop("UV_FIND_LINKS", "").split(",")
-    others += [{"UV_FIND_LINKS": url} for url in links if url]
-    for source in ({}, *others) if others else ():
-        sys.stderr.write(f"Looking for {name_of(lines[0])} on another index\n")
-        with suppress(UvError):
-            _install("--no-deps", "--requirement", "rebuilt.txt", variables=variables | source)
-            return True
-    return False
-
-
-def _resolve(
-    requirements: list[str], options: Iterable[str], overrides: Iterable[str] = ()
-) -> None:
-    """Install requirements. A package that imports others while it builds comes after those."""
-    options, overrides, late = tuple(options), tuple(overrides), list[str]()
-    while True:
-        try:
-            tools = BUILD_TOOLS if late else ()
-            _install(*_arguments([*requirements, *tools], options, overrides, late))
-            break
-        except UvError as error:
-            if not error.lacks_module or error.built_package in ("", *late):
-                raise
-            late.append(error.built_package)
-            sys.stderr.write(f"Building {late[-1]} after the other packages instead\n")
-    if late:
-        options += tuple(f"--no-build-isolation-package={name}" for name in late)
-        _install(*_arguments(requirements, options, overrides))
-
-
-def _arguments(
-    requirements: list[str],
-    options: Iterable[str],
-    overrides: Iterable[str] = (),
-    left_out: Iterable[str] = (),
-) -> list[str]:
-    """Return uv's arguments for these requirements and the job's listed ones."""
-    never = [f"{name}; sys_platform == 'never'" for name in (*_NEVER, *left_out)]
-    Path("overrides.txt").write_text("\n".join((*never, *overrides)), "utf-8")
-    listed = ("--requirement", INSTALLER_FILES[REQUIREMENTS]) if os.getenv(REQUIREMENTS) else ()
-    return ["--override", "overrides.txt", *listed, *options, "--", *requirements]
-
-
-def _add_declared(project: LocalProject, requirements: list[str]) -> None:
-    """Install the dependencies of a local project, if only its build can list them."""
-    if not project.declared_in:
-        return
-    folder = Path(os.environ[PROJECT_FOLDER], project.path)
-    options = [f"--requirement={folder / project.declared_in}"]
-    options += [f"--extra={name}" for name in project.extras]
-    try:
-        install_local(Path.cwd(), folder, _arguments(requirements, options))
-    except UvError:
-        if not project.is_optional:
-            raise
-        sys.stderr.write(
-            f"warning: the dependencies in {project.declared_in} can't be installed, so jobs get "
-            "only the packages in requirements.txt\n"
-        )
-
-
-def _add_pip(packages: Path) -> None:
+def _add_pip(path: Path) -> None:
     """Add the tools that `python -m venv` would, without changing a package of the project."""
-    tools = ["pip"]
-    if python_version(Path.cwd()) in ("3.8", "3.9", "3.10", "3.11"):
-        tools.append("setuptools<81")  # later versions lack pkg_resources
-    if missing := [each for each in tools if not (packages / name_of(each)).exists()]:
+    (packages,) = path.glob("lib/*/site-packages")
+    tools = {"pip": skipped.PIP}
+    if python_version(path) in ("3.8", "3.9", "3.10", "3.11"):
+        tools["setuptools<81"] = skipped.SETUPTOOLS  # later versions lack pkg_resources
+    for tool, record in tools.items():
+        if (packages / name_of(tool)).exists():
+            continue
         try:
-            _install("--quiet", *missing)
+            with _with_only_indexes():
+                install(tool, is_silent=True)
         except UvError:
-            sys.stderr.write("warning: pip isn't on the job's indexes, so use `uv pip` instead\n")
+            (path / record).touch()
+    if (path / skipped.PIP).exists():
+        script = _LATE_PIP.format(python=quote(f"{path}/bin/python"), uv=quote(uv_program()))
+        for name in "pip", "pip3", f"pip{python_version(path)}":
+            (path / "bin" / name).write_text(script, "utf-8")
+            (path / "bin" / name).chmod(0o700)
 
 
-def _install(*arguments: str, variables: dict[str, str] | None = None) -> None:
-    run_uv("pip", "install", "--python", str(Path.cwd()), *arguments, variables=variables)
+def _add_client(path: Path, *, is_own: bool) -> None:
+    """Add JobD and its client's packages. The node's compiled packages fit only its own Python."""
+    (packages,) = path.glob("lib/*/site-packages")
+    if is_own:
+        (path / CALLER_PACKAGES).mkdir()
+        _link(_CALLER, path / CALLER_PACKAGES)
+    else:
+        pins = pins_of(installed_versions([path]))
+        with _with_only_indexes():
+            resolve(Request(tuple(CLIENT_PACKAGES.values()), constraints=pins))
+            with suppress(UvError):  # only a call to a warm class misses them, and names them
+                install(f"--target={CALLER_PACKAGES}", *_CALLER_DISTRIBUTIONS, is_silent=True)
+    _add_own(packages)
 
 
 def _link(names: Iterable[str], packages: Path) -> None:
@@ -290,13 +309,6 @@ def _add_own(packages: Path) -> None:
     for name, text in own_metadata(importlib.metadata.version("jobd-cluster")).items():
         (packages / name).parent.mkdir()
         (packages / name).write_text(text)
-
-
-def make_room(folder: Path) -> None:
-    """Delete unused environments, and uv's cache, which holds links to the same files."""
-    cache = folder / "cache"
-    if remove_unused(folder, cache) and os.environ["UV_CACHE_DIR"] == str(cache):
-        run_uv("cache", "clean")
 
 
 if __name__ == "__main__":

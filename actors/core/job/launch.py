@@ -5,6 +5,7 @@ These functions are pure: the slot actor supplies the inputs and sends the resul
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
@@ -29,6 +30,7 @@ from actors.core.job.stop_reasons import (
 from actors.core.job.work import load, waits_since_ms
 from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS, TIMEOUT_IS_FINAL
 from actors.core.python.failures import split_reason
+from actors.core.python.variables import LOCAL_PROJECTS, PROJECT, PROJECT_ORIGIN
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
@@ -128,6 +130,19 @@ def launch(
             raise
         waited = f"{error.message} after {limits.SECRETS_WAIT_S:g} s (SECRETS_WAIT_S)"
         return Launch(argv=("",), refusal="; ".join(filter(None, (waited, error.remedy))))
+
+
+def _project_origin(spec: JobSpec) -> dict[str, str]:
+    """Identify a job's project by its folder on the sender's machine."""
+    if PROJECT not in spec.environment and LOCAL_PROJECTS not in spec.environment:
+        return {}
+    if spec.origin is not None:
+        origin = spec.origin.folder
+    elif PROJECT in spec.environment and spec.files:  # a function's code has an absolute path
+        origin = spec.files[0].source
+    else:
+        origin = spec.name
+    return {PROJECT_ORIGIN: f"{zlib.crc32(origin.encode()):08x}"}
 
 
 def _input_and_output(spec: JobSpec) -> dict[str, Any]:
@@ -256,7 +271,8 @@ def _environment(
 
     Cloud Run's variables are set too, so that its images work unchanged. It counts attempts from 0.
     """
-    return spec.environment | {
+    own = spec.environment | _project_origin(spec)
+    return own | {
         "JOBD_JOB_ID": job_id,
         "JOBD_ATTEMPT": str(n),
         "JOBD_FENCE": str(fence),

@@ -10,13 +10,22 @@ HASHES: Final = "JOBD_HASHES"  # a variable with a file of hashed pins, named af
 PYLOCK: Final = "JOBD_PYLOCK"  # likewise, with a `pylock.toml`
 CONSTRAINTS: Final = "JOBD_CONSTRAINTS"  # likewise, with the constraints of a `requirements.txt`
 REQUIREMENTS: Final = "JOBD_REQUIREMENTS"  # likewise, with its lines that no key can express
+SETTINGS: Final = "JOBD_UV_SETTINGS"  # likewise; see `install_settings.py`
 # The installer copies the files of those variables into the environment, where uv runs.
 INSTALLER_FILES: Final = {
     HASHES: "hashes.txt",
     PYLOCK: "pylock.toml",
     CONSTRAINTS: "constraints.txt",
     REQUIREMENTS: "requirements.txt",
+    SETTINGS: "settings.json",
 }
+PROJECT_PYTHON: Final = "JOBD_PROJECT_PYTHON"  # a variable with the sender's version, such as 3.12
+PROJECT_ORIGIN: Final = "JOBD_ORIGIN_ID"  # a variable by which a node recognizes a project
+# The installer's variables with a specifier to try first, the names of the environments whose
+# versions it should keep, and a digest of the variables that shape its builds.
+PREFERRED_PYTHON: Final = "JOBD_PREFERRED_PYTHON"
+PREVIOUS_ENVIRONMENTS: Final = "JOBD_PREVIOUS_ENVIRONMENTS"
+BUILD_VARIANT: Final = "JOBD_BUILD_VARIANT"
 PROJECT_CHOICES: Final = "JOBD_PROJECT_CHOICES"  # a variable with uv's --extra and --group options
 FROM_PROJECT: Final = "JOBD_FROM_PROJECT"  # a variable that marks the values from `project`
 LOCAL_PROJECTS: Final = "JOBD_LOCAL_PROJECTS"  # a variable of a command; see `local_projects.py`

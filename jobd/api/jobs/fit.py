@@ -9,7 +9,7 @@ from actors.core.alert.announce import destinations
 from actors.core.cluster.absence import recorded_room
 from actors.core.cluster.node_names import is_known
 from actors.core.gpu.admission import lack
-from actors.core.python.variables import PYLOCK
+from actors.core.python.variables import PROJECT_PYTHON, PYLOCK, SETTINGS
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.store.view import View
 from actors.errors import Problem
@@ -19,7 +19,12 @@ from actors.model.spec import JobSpec
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
 
-_PYLOCK_SCHEMA: Final = 7
+# For each variable of a project: the schema of the nodes that read it, and its fate on older nodes.
+_PROJECT_PARTS: Final = {
+    PYLOCK: (7, "may install other builds or more packages than uv.lock names"),
+    SETTINGS: (10, "ignore the project's settings for uv, and may install other packages"),
+    PROJECT_PYTHON: (10, "may use another Python than your project does"),
+}
 
 
 def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
@@ -33,7 +38,7 @@ def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
 
 def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
     if spec.placement.pool is None:
-        found = _gpu_warnings(gateway, spec) + _lock_warnings(gateway.view, spec)
+        found = _gpu_warnings(gateway, spec) + _project_warnings(gateway.view, spec)
         return found + list(_checkpoint_warnings(gateway.view, spec))
     return [
         Problem("$.placement.pool", 0, 0, f"the job will wait: {reason['message']}")
@@ -57,17 +62,17 @@ def _checkpoint_warnings(view: View, spec: JobSpec) -> Iterator[Problem]:
         yield Problem("$.checkpoint.copy_every", 0, 0, text)
 
 
-def _lock_warnings(view: View, spec: JobSpec) -> list[Problem]:
-    """Return a warning if some nodes would resolve a project's locked versions again."""
-    if not spec.environment.get(PYLOCK):
-        return []
-    nodes = view.scan(keys.NODES)
-    older = sorted(entry.record.name for _, entry in nodes if entry.record.level < _PYLOCK_SCHEMA)
-    text = (
-        "these nodes may install other builds or more packages than uv.lock names, until you "
-        f"upgrade them: {', '.join(older)}"
-    )
-    return [Problem("$.project", 0, 0, text)] if older else []
+def _project_warnings(view: View, spec: JobSpec) -> list[Problem]:
+    """Return a warning for each part of a project that some nodes are too old to follow."""
+    warnings = []
+    for variable, (schema, effect) in _PROJECT_PARTS.items():
+        if not spec.environment.get(variable):
+            continue
+        nodes = [entry.record for _, entry in view.scan(keys.NODES)]
+        if older := sorted(node.name for node in nodes if node.level < schema):
+            text = f"these nodes {effect}, until you upgrade them: {', '.join(older)}"
+            warnings.append(Problem("$.project", 0, 0, text))
+    return warnings
 
 
 def _gpu_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import zipfile
 
 import pytest
@@ -20,6 +21,8 @@ def write_wheel(
 ):
     fields = ["Metadata-Version: 2.1", f"Name: {name}", f"Version: {version}"]
     fields += [f"Requires-Dist: {each}" for each in requires]
+    extras = re.findall(r"extra == .(\w+)", " ".join(requires))
+    fields += [f"Provides-Extra: {extra}" for extra in extras]
     with zipfile.ZipFile(folder / f"{name}-{version}-{tag}.whl", "w") as wheel:
         wheel.writestr(f"{name}/__init__.py", code)
         if hook:

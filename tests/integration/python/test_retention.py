@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 import time
@@ -10,7 +11,8 @@ import time
 import pytest
 
 from actors import limits
-from actors.backends.python import READY, install
+from actors.backends.python import READY
+from actors.backends.python.environments.retention import make_room
 from tests.integration.node_process import until
 
 DAY_S = 24 * 3600
@@ -51,18 +53,26 @@ def environment(tmp_path, monkeypatch):
 
 
 def left_after_cleaning(folder):
-    install.make_room(folder)
+    make_room(folder)
     return sorted(path.parent.name for path in folder.glob("*/pyvenv.cfg"))
 
 
-@pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=250_000)
+@pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=250_000, PYTHON_ENVIRONMENTS_DISK_PERCENT=0)
 def test_the_least_recently_used_environments_make_room(tmp_path, environment):
     for name, days in {"a": 3, "b": 1, "c": 4, "d": 2}.items():
         environment(name, days * DAY_S)
     assert left_after_cleaning(tmp_path) == ["b", "d"]
 
 
-@pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=150_000)
+@pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=0, PYTHON_ENVIRONMENTS_DISK_PERCENT=1)
+def test_a_large_disk_has_room_for_more(tmp_path, environment):
+    for name, days in {"a": 1, "b": 2, "c": 3}.items():
+        sparse = environment(name, days * DAY_S) / "pyvenv.cfg"
+        os.truncate(sparse, shutil.disk_usage(tmp_path).total // 250)
+    assert left_after_cleaning(tmp_path) == ["a", "b"]
+
+
+@pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=150_000, PYTHON_ENVIRONMENTS_DISK_PERCENT=0)
 def test_shared_packages_count_once(tmp_path, environment):
     first, second = environment("a", DAY_S), environment("b", 2 * DAY_S)
     (second / "pyvenv.cfg").unlink()
@@ -70,15 +80,15 @@ def test_shared_packages_count_once(tmp_path, environment):
     assert left_after_cleaning(tmp_path) == ["a", "b"]
 
 
-@pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=50_000)
+@pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=50_000, PYTHON_ENVIRONMENTS_DISK_PERCENT=0)
 def test_downloads_count_too(tmp_path, environment):
     (tmp_path / "cache").mkdir()
     (tmp_path / "cache/download").write_bytes(os.urandom(100_000))
-    install.make_room(tmp_path)
+    make_room(tmp_path)
     assert not (tmp_path / "cache/download").exists()
 
 
-@pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=0)
+@pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=0, PYTHON_ENVIRONMENTS_DISK_PERCENT=0)
 def test_environments_in_use_stay_beyond_the_limit(tmp_path, environment):
     environment("unused", DAY_S)
     environment("about-to-start", 1)

@@ -68,3 +68,18 @@ def test_a_job_keeps_no_environment_that_it_cannot_have(root, isolated, is_force
     items = asyncio.run(Environments(root, python_job(isolated), is_forced).items())
     kept = [item.name for item in items if item.kept_for]
     assert kept == ["isolated/a" if isolated or is_forced else "0/a"]
+
+
+@pytest.mark.slow
+def test_a_download_goes_with_the_last_environment_that_uses_it(root):
+    for folder in (
+        "a/lib/python3/site-packages/big-1",
+        "cache/archive-v0/x/big-1",
+        "cache/archive-v0/y/big-2",
+    ):
+        (root / f"0/{folder}.dist-info").mkdir(parents=True)
+    (root / "0/a/pyvenv.cfg").touch()
+    delete(root, listed(root)["0/cache"])
+    assert [wheel.name for wheel in root.glob("0/cache/archive-v0/*")] == ["x"]
+    delete(root, listed(root)["0/a"])
+    assert not listed(root)

@@ -16,7 +16,8 @@ from actors.errors import InvalidInput, InvalidSpec
 from actors.folders.uv_program import find_uv
 from jobd.cli.specs.module_files import with_module_files
 from jobd.files import project
-from jobd.files.listed_packages import Packages, listed_packages
+from jobd.files.declared_packages import listed_packages
+from jobd.files.listed_packages import Packages
 from jobd.files.sources import Source, prepare
 from tests.docs.pages import ROOT
 from tests.integration.python.conftest import write_wheel
@@ -211,12 +212,12 @@ def test_settings_that_a_job_does_not_get_are_named(tmp_path, write, offline, ca
     tables = """optional-dependencies = {old = ['one'], new = ['two']}
 [tool.uv]
 conflicts = [[{extra = 'old'}, {extra = 'new'}]]
-no-build-isolation-package = ['one']"""
+keyring-provider = 'disabled'"""
     write({"pyproject.toml": _project("app") + tables})
     subprocess.run([find_uv(), "lock"], cwd=tmp_path, check=True)
     job = {"project": ".", "environment": offline}
     assert with_project(job | {"extras": ["new"]}, tmp_path)["dependencies"] == ["two==1.0"]
-    assert "no-build-isolation-package" in caplog.text and "extras" not in caplog.text
+    assert "keyring-provider" in caplog.text and "extras" not in caplog.text
     with_project(job, tmp_path)
     assert "none of the project's extras new, old" in caplog.text
 

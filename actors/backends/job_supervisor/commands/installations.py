@@ -23,7 +23,13 @@ from actors.backends.job_supervisor.commands.spawn import SpawnError
 from actors.backends.job_supervisor.commands.waiting import Waiting
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.spool import PASSABLE
-from actors.backends.python.environments.choice import Environment, Needs, Step, environment_of
+from actors.backends.python.environments.choice import (
+    Environment,
+    Needs,
+    Step,
+    enter,
+    environment_of,
+)
 from actors.core.supervisor.launch import Isolation, Volume
 from actors.core.supervisor.log_record import STDERR
 from actors.limits import PYTHON_INSTALL_S
@@ -65,6 +71,12 @@ class Installations:
         folder = data / _FOLDER / str(user.pw_uid if user is not None else os.geteuid())
         if isolation is not None:
             folder = Path(isolated_environments(isolation).source)
+
+        def start() -> None:
+            for note in enter(needs, environment):
+                waiting.attempt.log_note(note)
+            then(environment)
+
         try:
             environment = environment_of(needs, folder, __file__)
             if environment is not None and not environment.use():
@@ -73,12 +85,12 @@ class Installations:
                     os.chown(folder, user.pw_uid, user.pw_gid)
                     for parent in folder.parents[:2]:
                         parent.chmod(PASSABLE)
-                self.run(waiting, environment.installation(), partial(then, environment))
+                self.run(waiting, environment.installation(), start)
                 return
         except (OSError, ValueError) as error:
             self.refuse(waiting, error)
         else:
-            self._proceed(waiting, partial(then, environment))
+            self._proceed(waiting, start)
 
     def run(self, waiting: Waiting, step: Step, then: _Then) -> None:
         """Call `then` once a step has succeeded, or refuse the attempt."""

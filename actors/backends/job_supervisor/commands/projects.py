@@ -48,7 +48,15 @@ class ProjectCommands(Delaying):
         attempt, plan, _ = waiting
         packages = attempt.launch.packages
         assert packages is not None, "other commands don't wait"
-        needs = Needs(packages.dependencies, packages.versions, plan.environment, plan.cwd, True)
+        needs = Needs(
+            packages.dependencies,
+            packages.versions,
+            plan.environment,
+            plan.cwd,
+            is_command=True,
+            inherited=self._environment,
+            secrets=attempt.launch.secrets.by_variable,
+        )
         data = Path(attempt.directory).parents[1]
         self._installations.provide(waiting, needs, data, partial(self._add_thin, waiting))
 

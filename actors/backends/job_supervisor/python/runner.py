@@ -63,7 +63,15 @@ class Pythons(Forked):
         attempt, plan, _ = waiting
         python = attempt.launch.python
         assert python is not None, "only Python jobs come here"
-        needs = Needs(python.dependencies, python.versions, plan.environment, plan.cwd, False)
+        needs = Needs(
+            python.dependencies,
+            python.versions,
+            plan.environment,
+            plan.cwd,
+            is_command=False,
+            inherited=self._environment,
+            secrets=attempt.launch.secrets.by_variable,
+        )
         data = Path(attempt.directory).parents[2]
         self._installations.provide(waiting, needs, data, partial(self._run_in, waiting))
 

@@ -5,24 +5,42 @@ from __future__ import annotations
 import fcntl
 import os
 import sys
-from collections.abc import Mapping, Sequence
-from functools import lru_cache
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.backends.python import READY
+from actors.backends.python.environments.interpreters import (
+    is_own_version,
+    preferred_versions,
+    python_warnings,
+)
+from actors.backends.python.environments.skipped import SETTLED, skipped_warnings
+from actors.backends.python.environments.versions import (
+    changed_versions,
+    previous_environments,
+    record_use,
+)
 from actors.core.python.local_projects import projects_in
 from actors.core.python.variables import (
+    BUILD_VARIANT,
     CONSTRAINTS,
     DEPLOYER_PYTHON,
     INSTALLER_FILES,
     LOCAL_PROJECTS,
+    PREFERRED_PYTHON,
+    PREVIOUS_ENVIRONMENTS,
     PROJECT_FOLDER,
+    PROJECT_ORIGIN,
+    PROJECT_PYTHON,
+    PYLOCK,
     REQUIREMENTS,
     WITH_CLIENT,
 )
+from actors.core.supervisor.build_variables import build_variables, shapes_builds
 
 THIN: Final = "environment"  # the folder of a command's thin environment, in its attempt's folder
+_PREVIOUS: Final = 20  # a new environment takes its versions from this many earlier ones
 _OF_SYSTEM: Final = ("PATH", "HOME", "LANG", "SSL_CERT_FILE", "SSL_CERT_DIR")
 _PASSED: Final = (*_OF_SYSTEM, *INSTALLER_FILES, DEPLOYER_PYTHON)
 
@@ -35,6 +53,8 @@ class Needs(NamedTuple):
     variables: Mapping[str, str]
     cwd: str
     is_command: bool
+    inherited: Collection[str] = ()  # the names of the variables from its node
+    secrets: Collection[str] = ()  # the names of the variables with secrets
 
 
 class Step(NamedTuple):
@@ -53,6 +73,7 @@ class Environment(NamedTuple):
     python: str  # an interpreter, or the versions that uv may choose from
     packages: tuple[str, ...]
     variables: dict[str, str]
+    project: str = ""  # identifies the project of the job that needs it
 
     @property
     def interpreter(self) -> str:
@@ -65,6 +86,8 @@ class Environment(NamedTuple):
             os.utime(self.path / READY, follow_symlinks=False)
         except FileNotFoundError:
             return False
+        if LOCAL_PROJECTS in self.variables and not (self.path / SETTLED).exists():
+            return False  # a command can afford another try, unlike each call of a function
         return os.path.exists(self.interpreter)  # noqa: PTH110 - it is a link to another Python
 
     def hold(self) -> int:
@@ -79,7 +102,10 @@ class Environment(NamedTuple):
     def installation(self) -> Step:
         """Return the step that builds it."""
         arguments = (self.python, *self.packages)
-        return Step("actors.backends.python.install", self.path, arguments, self.variables)
+        variables = dict(self.variables)
+        if self.project and (previous := previous_environments(self.path.parent, self.project)):
+            variables[PREVIOUS_ENVIRONMENTS] = " ".join(path.name for path in previous[-_PREVIOUS:])
+        return Step("actors.backends.python.install", self.path, arguments, variables)
 
     def thin(self, path: Path) -> Step:
         """Return the step that builds a command's own environment over it."""
@@ -107,14 +133,16 @@ def environment_of(needs: Needs, folder: Path, installation: str = "") -> Enviro
     An environment with links to JobD lasts only as long as that `installation`.
     """
     is_own = is_own_version(needs.versions)
+    preferred = preferred_versions(needs.variables.get(PROJECT_PYTHON, ""), needs.versions)
     has_packages = needs.dependencies or needs.variables.get(REQUIREMENTS)
-    if is_own and not (has_packages or needs.is_command):
+    if is_own and not (has_packages or preferred or needs.is_command):
         return None
-    import hashlib  # it loads OpenSSL, which most job supervisors never need
-
     variables = installer_variables(needs.variables)
     python, packages = sys.executable if is_own else needs.versions, sorted(needs.dependencies)
     settings = sorted(e for e in variables.items() if e[0].startswith(("UV_", *INSTALLER_FILES)))
+    if preferred:
+        variables[PREFERRED_PYTHON] = preferred
+        settings.append((PREFERRED_PYTHON, preferred))
     owner: object = (installation, python)
     if needs.is_command:
         projects = variables[LOCAL_PROJECTS] = needs.variables.get(LOCAL_PROJECTS) or "[]"
@@ -123,10 +151,59 @@ def environment_of(needs: Needs, folder: Path, installation: str = "") -> Enviro
         variables[WITH_CLIENT] = needs.variables.get(WITH_CLIENT, "")
         real = os.path.realpath(python) if is_own else python
         owner = ("command", owner if variables[WITH_CLIENT] else real)
-    digest = hashlib.sha256(repr((sys.version, owner, packages, settings)).encode()).hexdigest()
     for name in filter(variables.get, INSTALLER_FILES):  # the installer runs in another directory
         variables[name] = str(Path(needs.cwd, variables[name]))
-    return Environment(folder / digest[:32], python, tuple(packages), variables)
+    path = folder / _digest(sys.version, owner, packages, settings)
+    plain = Environment(path, python, tuple(packages), variables)
+    return _for_project(_with_builds(plain, needs), needs.variables.get(PROJECT_ORIGIN, ""))
+
+
+def _with_builds(plain: Environment, needs: Needs) -> Environment:
+    """Return the environment whose packages are built with a job's variables."""
+    passed = build_variables(needs.variables, needs.inherited, needs.secrets)
+    variables = passed | plain.variables
+    shaping = sorted(filter(shapes_builds, passed.keys() - plain.variables.keys()))
+    if not shaping:
+        return plain._replace(variables=variables)
+    variables[BUILD_VARIANT] = _digest([(name, passed[name]) for name in shaping])
+    variables[PREVIOUS_ENVIRONMENTS] = plain.path.name  # other builds, but the same versions
+    path = plain.path.with_name(_digest(plain.path.name, variables[BUILD_VARIANT]))
+    return plain._replace(path=path, variables=variables)
+
+
+def _for_project(shared: Environment, project: str) -> Environment:
+    """Give a project its own environment if sharing would change any project's versions."""
+    if not project.isalnum():
+        return shared
+    shared = shared._replace(project=project)
+    if shared.variables.get(PYLOCK):
+        return shared
+    own = shared._replace(path=shared.path.with_name(_digest(shared.path.name, project)))
+    if own.path.exists():
+        return own
+    if (shared.path / READY).exists():
+        return own if changed_versions(shared.path, project) else shared
+    # The new environment would have this project's earlier versions.
+    return own if previous_environments(shared.path.parent, project) else shared
+
+
+def _digest(*parts: object) -> str:
+    import hashlib  # it loads OpenSSL, which most job supervisors never need
+
+    return hashlib.sha256(repr(parts).encode()).hexdigest()[:32]
+
+
+def enter(needs: Needs, environment: Environment | None) -> list[str]:
+    """Record that a job gets an installed environment. Return notes for its log. Raises OSError."""
+    local_python = needs.variables.get(PROJECT_PYTHON, "")
+    if environment is None:
+        return python_warnings(local_python, None)
+    notes = python_warnings(local_python, environment.path) + skipped_warnings(environment.path)
+    if environment.project:
+        if changes := changed_versions(environment.path, environment.project):
+            notes.append(f"these packages of the project have changed: {', '.join(changes)}")
+        record_use(environment.path, environment.project)
+    return notes
 
 
 def installer_variables(environment: Mapping[str, str]) -> dict[str, str]:
@@ -136,15 +213,3 @@ def installer_variables(environment: Mapping[str, str]) -> dict[str, str]:
         for name, value in environment.items()
         if name in _PASSED or name.startswith("UV_") or name.upper().endswith("_PROXY")
     }
-
-
-@lru_cache(maxsize=64)
-def is_own_version(versions: str) -> bool:
-    """Return whether this interpreter fits a specifier, which may be empty."""
-    if not versions:
-        return True
-    import platform
-
-    from packaging.specifiers import SpecifierSet  # Ray depends on it too
-
-    return SpecifierSet(versions).contains(platform.python_version().rstrip("+"), prereleases=True)

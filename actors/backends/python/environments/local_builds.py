@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
@@ -26,25 +26,34 @@ def install_local(environment: Path, project: Path, arguments: Sequence[str]) ->
 
     Raises UvError.
     """
-    variables = os.environ | {"PYTHONDONTWRITEBYTECODE": "1"}
+    variables = dict(os.environ)
     if "--no-deps" in arguments and not (project / ".git").exists():
-        variables |= dict.fromkeys(_VERSION_VARIABLES, "0.0.0")
+        variables = dict.fromkeys(_VERSION_VARIABLES, "0.0.0") | variables
     install, before = ("pip", "install", "--python", str(environment)), _times(project)
-    try:
-        run_uv(*install, *arguments, variables=variables)
-    except UvError as error:
-        if not error.lacks_module:
-            raise
-        run_uv(*install, *BUILD_TOOLS)
-        run_uv(*install, "--no-build-isolation", *arguments, variables=variables)
-    finally:
-        for path in _times(project).keys() - before.keys():
-            if path.endswith(".egg-info/PKG-INFO"):  # it would count as a file that the job wrote
-                shutil.rmtree(Path(path).parent, ignore_errors=True)
+    with without_egg_info(project):
+        try:
+            run_uv(*install, *arguments, variables=variables)
+        except UvError as error:
+            if not error.lacks_module:
+                raise
+            run_uv(*install, *BUILD_TOOLS)
+            run_uv(*install, "--no-build-isolation", *arguments, variables=variables)
     return any(
         before.get(path) != time_ns and ".egg-info/" not in path
         for path, time_ns in _times(project).items()
     )
+
+
+@contextmanager
+def without_egg_info(project: Path) -> Iterator[None]:
+    """Delete the metadata that a build leaves, because it would count as written by the job."""
+    before = _times(project)
+    try:
+        yield
+    finally:
+        for path in _times(project).keys() - before.keys():
+            if path.endswith(".egg-info/PKG-INFO"):
+                shutil.rmtree(Path(path).parent, ignore_errors=True)
 
 
 def _times(top: Path) -> dict[str, int]:

@@ -11,12 +11,19 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from actors.backends.python.environments.cache import CACHE, variant_of
 from actors.core.python.app_check import other_python
-from actors.core.python.variables import DEPLOYER_PYTHON
+from actors.core.python.variables import BUILD_VARIANT, DEPLOYER_PYTHON
 from actors.folders.system_authorities import system_authorities
 from actors.folders.uv_program import find_uv
 
 BUILD_TOOLS: Final = ("setuptools", "wheel")  # for a build that runs among the installed packages
+_EMPTY_WHEEL: Final = {
+    "METADATA": "Metadata-Version: 2.1\nName: empty\nVersion: 0",
+    "WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true",
+    "RECORD": "",
+}
+_FOR_BUCKETS: Final = ("UV_CACHE_DIR", "LD_LIBRARY_PATH")  # other variables could reject that wheel
 _REASON_CHARS: Final = 400
 _OTHER_PYTHON: Final = "set the job's `python` to a version that its packages support"
 # The remedy for each of uv's errors, of which the first that fits applies.
@@ -26,6 +33,7 @@ _REMEDIES: Final = {
         "remove the package that isn't made for this node, or mark it as in "
         "`pywin32; sys_platform == 'win32'`"
     ),
+    r"--index-strategy": "to search all indexes, set UV_INDEX_STRATEGY=unsafe-best-match",
     r"Distribution not found at": "list the package by its name and version, or as a local folder",
     r"Failed to (download and )?build": (
         f"{_OTHER_PYTHON} with wheels, or install the tools for building them on the node"
@@ -69,14 +77,35 @@ def python_version(environment: Path) -> str:
 
 def configure_uv(environment: Path) -> None:
     """Set uv's variables for an environment, unless the job has set them."""
-    os.environ.setdefault("UV_CACHE_DIR", str(environment.with_name("cache")))
+    os.environ.setdefault("UV_CACHE_DIR", str(environment.with_name(CACHE)))
     os.environ.setdefault("UV_PYTHON_INSTALL_DIR", str(environment.with_name("interpreters")))
     os.environ.setdefault("UV_PREVIEW_FEATURES", "pylock")  # or uv warns in the job's log
     if certificates := system_authorities():  # uv ignores the system's by default
         os.environ.setdefault("SSL_CERT_FILE", certificates)
+    os.environ["PYTHONDONTWRITEBYTECODE"] = "1"  # a build may import from the job's folder
+    if build := os.environ.pop(BUILD_VARIANT, ""):
+        with suppress(UvError):  # then the variant downloads its own wheels
+            _create_buckets()
+        os.environ["UV_CACHE_DIR"] = str(variant_of(Path(os.environ["UV_CACHE_DIR"]), build))
 
 
-def run_uv(*arguments: str, variables: Mapping[str, str] | None = None) -> None:
+def _create_buckets() -> None:
+    """Install an empty wheel, because only uv knows the names of its cache's buckets."""
+    from tempfile import TemporaryDirectory
+    from zipfile import ZipFile
+
+    with TemporaryDirectory() as folder:
+        with ZipFile(file := f"{folder}/empty-0-py3-none-any.whl", "w") as wheel:
+            for name, text in _EMPTY_WHEEL.items():
+                wheel.writestr(f"empty-0.dist-info/{name}", text)
+        options = ("--no-config", "--offline", f"--python={sys.executable}", f"--target={folder}")
+        variables = {name: os.environ[name] for name in _FOR_BUCKETS if name in os.environ}
+        run_uv("pip", "install", *options, file, variables=variables, is_silent=True)
+
+
+def run_uv(
+    *arguments: str, variables: Mapping[str, str] | None = None, is_silent: bool = False
+) -> None:
     """Run uv, and pass on its output. Raises UvError."""
     command = (uv_program(), "--color", "never", *arguments)
     lines: list[str] = []
@@ -84,7 +113,7 @@ def run_uv(*arguments: str, variables: Mapping[str, str] | None = None) -> None:
         command, env=variables, stderr=subprocess.PIPE, encoding="utf-8", errors="replace"
     ) as uv:
         for line in uv.stderr or ():
-            if not line.startswith("Activate with"):
+            if not (is_silent or line.startswith("Activate with")):
                 sys.stderr.write(line)
             if lines or line.lstrip().startswith(("error", "\u00d7")):
                 lines.append(line.strip(" \n\u00d7\u2502\u251c\u2570\u2500\u25b6"))

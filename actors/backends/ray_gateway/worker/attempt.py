@@ -28,10 +28,11 @@ from actors.backends.python.environments.choice import (
     Environment,
     Needs,
     Step,
+    enter,
     environment_of,
     installer_variables,
-    is_own_version,
 )
+from actors.backends.python.environments.interpreters import is_own_version
 from actors.backends.ray_gateway.wire import (
     NOT_A_FILE,
     PIECE_BYTES,
@@ -249,13 +250,23 @@ class Attempt:
         """Return the job's environment once it is installed, or None if Ray's own will do."""
         variables, is_command = {**os.environ, **self._environment}, not self._launch["python"]
         cwd, folder = str(self._home.cwd), cache_folder("environments")
-        needs = Needs(wanted["dependencies"], wanted["versions"], variables, cwd, is_command)
+        needs = Needs(
+            wanted["dependencies"],
+            wanted["versions"],
+            variables,
+            cwd,
+            is_command,
+            inherited=machine_variables(os.environ),
+            secrets=self._launch["secrets"],
+        )
         environment = environment_of(needs, folder)
         if environment is not None and not environment.use():
             if not find_uv():
                 raise _CannotStart(_NO_UV, "install")
             folder.mkdir(0o700, parents=True, exist_ok=True)
             await self._take(environment.installation())
+        for note in enter(needs, environment):
+            await self._wrote(_STDERR, f"jobd: {note}\n".encode())
         return environment
 
     async def _take(self, step: Step) -> None:

@@ -1,0 +1,59 @@
+"""Compare the Python in which a project works on its sender's machine with the job's Python."""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from functools import lru_cache
+from pathlib import Path
+from typing import Final
+
+_CONFIG_BYTES: Final = 8192
+
+
+@lru_cache(maxsize=64)
+def is_own_version(versions: str) -> bool:
+    """Return whether this interpreter fits a specifier, which may be empty."""
+    if not versions:
+        return True
+    import platform
+
+    from packaging.specifiers import SpecifierSet  # Ray depends on it too
+
+    return SpecifierSet(versions).contains(platform.python_version().rstrip("+"), prereleases=True)
+
+
+def preferred_versions(local: str, versions: str) -> str:
+    """Return a specifier to try before the job's own `versions`, or "" if that changes nothing."""
+    minor = re.match(r"3\.\d+", local)
+    if minor is None:
+        return ""
+    preferred = f"=={minor[0]}.*"
+    if preferred == versions:
+        return ""
+    both = f"{preferred},{versions}".rstrip(",")
+    return "" if is_own_version(both) else both
+
+
+def python_warnings(local: str, environment: Path | None) -> list[str]:
+    """Return a warning if an environment, or else this interpreter, isn't of the local version."""
+    if not local:
+        return []
+    actual = _version_of(environment) if environment else sys.version.partition(" ")[0]
+    if not actual or f"{actual}.".startswith(f"{local}."):
+        return []
+    if actual.split(".")[:2] == local.split(".")[:2]:
+        remedy = f"to require that release, set the job's `python` to {local}"
+    else:
+        remedy = f"to require that version, put {local} in .python-version"
+    return [f"warning: your project uses Python {local}, but the job gets {actual}; {remedy}"]
+
+
+def _version_of(environment: Path) -> str:
+    config = os.open(environment / "pyvenv.cfg", os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+    try:
+        found = re.search(rb"version_info = ([\d.]+)", os.read(config, _CONFIG_BYTES))
+    finally:
+        os.close(config)
+    return found[1].decode() if found else ""

@@ -1,0 +1,70 @@
+"""Find the version of Python in which a project works on this machine."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from jobd.files.project_files import read_text, table_of, workspace_root
+from jobd.files.project_warnings import warn_once
+
+_PIN: Final = re.compile(r"(?:c?python[-@]?|==)?(3\.\d+(?:\.\d+)?)(.*)")
+_HARMLESS_ENDING: Final = re.compile(r"|\.\*|-(linux|macos|windows)-.*|/envs/.*")
+_ENVIRONMENTS: Final = (".venv", "venv")
+
+
+class ProjectPython(NamedTuple):
+    """The job's key `python`, and the version that a node prefers within that key."""
+
+    required: Any
+    local: str
+
+
+def python_of(folder: Path, resumed: str | None) -> ProjectPython:
+    """Return a job's Python. `resumed` is the local version of the job that it resumes."""
+    if pinned := _pinned(folder):
+        return ProjectPython(_minor(pinned), pinned)
+    root = workspace_root(folder)
+    above = [parent for parent in folder.parents if parent.is_relative_to(root)]
+    pinned = next(filter(None, map(_pinned, above)), "")
+    local = pinned or _installed(folder) or _installed(root)
+    supported = table_of(folder, "project").get("requires-python")
+    if resumed is not None and resumed != local:
+        if local:
+            warn_once(
+                f"your project uses Python {local}, but a resumed job keeps its Python. To change "
+                f"that, put {local} in {folder / '.python-version'}."
+            )
+        return ProjectPython(supported, resumed)
+    return ProjectPython(_minor(pinned) or supported, local)
+
+
+def _minor(version: str) -> str:
+    return ".".join(version.split(".")[:2])
+
+
+def _pinned(folder: Path) -> str:
+    """Return the first version in a folder's `.python-version`, or ""."""
+    if not (file := folder / ".python-version").is_file():
+        return ""
+    for request in re.sub(r"#.*", "", read_text(file)).split():
+        found = _PIN.fullmatch(request)
+        if found is None:
+            warn_once(f"the job doesn't follow {request} in {file}. Use a version such as 3.12.")
+            continue
+        if not _HARMLESS_ENDING.fullmatch(found[2]):
+            warn_once(f"the job gets a standard Python {found[1]}, not {request} as in {file}.")
+        return found[1]
+    return ""
+
+
+def _installed(folder: Path) -> str:
+    """Return the version of a folder's virtual environment, or ""."""
+    for name in _ENVIRONMENTS:
+        with suppress(OSError):
+            config = (folder / name / "pyvenv.cfg").read_text("utf-8", "replace")
+            if found := re.search(r"(?m)^version(?:_info)? *= *(3\.\d+)", config):
+                return found[1]
+    return ""

@@ -1,0 +1,138 @@
+"""Choose the settings in a project's `uv.toml` or `[tool.uv]` that a node follows.
+
+Any other setting gets a warning, unless it has no effect on a job's packages.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from contextlib import suppress
+from datetime import date, time
+from pathlib import Path
+from typing import Any, Final
+
+from actors.core.python.install_settings import INDEX_SETTINGS
+from actors.core.supervisor.build_variables import is_credential
+from actors.errors import InvalidInput
+from jobd.files.project_files import read_toml, table_of, workspace_root
+from jobd.files.project_warnings import warn_once
+
+_BUILDING: Final = frozenset(
+    (
+        *("config-settings", "config-settings-package", "build-constraint-dependencies"),
+        *("extra-build-dependencies", "extra-build-variables", "compile-bytecode"),
+        *("no-build-isolation", "no-build-isolation-package", "allow-insecure-host"),
+        *("no-binary", "no-binary-package", "no-build", "no-build-package"),
+    )
+)
+_RESOLVING: Final = INDEX_SETTINGS | {
+    *("constraint-dependencies", "override-dependencies", "exclude-dependencies"),
+    *("dependency-metadata", "exclude-newer", "exclude-newer-package", "torch-backend"),
+    *("resolution", "prerelease", "prerelease-package", "fork-strategy"),
+    *("no-sources", "no-sources-package"),
+}
+_FOLLOWED: Final = _BUILDING | _RESOLVING
+_ONLY_FOR_PIP: Final = frozenset(("no-binary", "only-binary", "no-deps", "strict"))
+_GROUPS: Final = frozenset(("default-groups", "dev-dependencies", "dependency-groups"))
+# These describe the project itself, your own machine, or commands that install nothing.
+_UNRELATED: Final = re.compile(
+    r"sources|workspace|package|managed|conflicts|(required-)?environments|build-backend|pip"
+    r"|cache-.*|no-cache|link-mode|concurrent-.*|native-tls|system-certs|(break-)?system(-packages)?"
+    r"|add-bounds|audit|check-url|publish-url|trusted-publishing|preview(-features)?"
+    r"|(no-)?emit-.*|no-strip-.*|no-header|no-annotate|annotation-style|generate-hashes|universal"
+    r"|output-file|custom-compile-command"
+)
+_ADDRESSES: Final = ("index", "index-url", "extra-index-url", "find-links")
+_LOGIN: Final = re.compile(r"(https?://)[^/\s]*@([^/\s]*)")
+
+
+def locked_settings(table: dict[str, Any]) -> dict[str, Any]:
+    """Return the settings that still matter once a lock has chosen the packages."""
+    _warn_of_unfollowed(table.keys() - _FOLLOWED - _GROUPS)
+    return without_credentials({key: table[key] for key in table.keys() & _BUILDING})
+
+
+def listed_settings(folder: Path) -> dict[str, Any]:
+    """Return the settings with which `uv pip install` would run in a folder."""
+    table = _nearest_table(workspace_root(folder))
+    for_pip = table.get("pip", {})
+    if not isinstance(for_pip, dict):
+        raise InvalidInput(f"uv's setting `pip` for {folder} must be a table")
+    _warn_of_unfollowed((table.keys() | for_pip.keys()) - _FOLLOWED - _ONLY_FOR_PIP)
+    settings = _reachable({key: table[key] for key in table.keys() & _FOLLOWED})
+    if followed := for_pip.keys() & (_FOLLOWED | _ONLY_FOR_PIP):
+        settings["pip"] = _reachable({key: for_pip[key] for key in followed})
+    return without_credentials(settings)
+
+
+def _nearest_table(root: Path) -> dict[str, Any]:
+    for folder in (root, *root.parents):
+        table = {}
+        with suppress(InvalidInput):  # uv skips a broken file too
+            table = table_of(folder, "tool", "uv")
+        if (file := folder / "uv.toml").is_file():
+            if hidden := sorted(table.keys() & _FOLLOWED):
+                warn_once(f"{file} hides these settings in [tool.uv]: {', '.join(hidden)}")
+            return read_toml(file)
+        if table:
+            return table
+    return {}
+
+
+def _warn_of_unfollowed(keys: Iterable[str]) -> None:
+    if named := sorted(key for key in keys if not _UNRELATED.fullmatch(key)):
+        warn_once(f"nodes don't follow these settings of uv: {', '.join(named)}")
+
+
+def _reachable(table: dict[str, Any]) -> dict[str, Any]:
+    """Return settings without the indexes that can't be sent."""
+    kept = dict(table)
+    for key in table.keys() & _ADDRESSES:
+        indexes = table[key] if isinstance(table[key], list) else [table[key]]
+        sendable = [index for index in indexes if check_sendable(index)]
+        if sendable == indexes:
+            continue
+        kept.pop("no-index", None)  # or the node would have no source of packages
+        if sendable:
+            kept[key] = sendable
+        else:
+            del kept[key]
+    return kept
+
+
+def check_sendable(index: object) -> bool:
+    """Return whether an index, which is a URL or a table, can be sent. If not, log a warning."""
+    url = str(index.get("url") if isinstance(index, dict) else index)
+    address, has_query, _ = _LOGIN.sub(r"\1\2", url).partition("?")
+    if re.match(r"https?://", address) and not has_query:
+        return True
+    cause = "its URL may contain a token" if has_query else "it is a local folder"
+    warn_once(
+        f"nodes don't use the project's index {address}, because {cause}. To name an index that "
+        "they can read, set UV_INDEX or UV_FIND_LINKS in the job's `environment`."
+    )
+    return False
+
+
+def without_credentials(table: dict[str, Any]) -> dict[str, Any]:
+    """Return a TOML table as JSON values, without passwords and the logins in URLs."""
+    for name in filter(is_credential, table):
+        warn_once(f"builds don't get {name} from uv's settings; use `execution.inherit_env`")
+    return {key: _plain(value) for key, value in table.items() if not is_credential(key)}
+
+
+def _plain(value: object) -> object:
+    if isinstance(value, dict):
+        return without_credentials(value)
+    if isinstance(value, list):
+        return [_plain(item) for item in value]
+    if isinstance(value, date | time):
+        return value.isoformat()
+    if isinstance(value, str) and (login := _LOGIN.search(value)):
+        warn_once(
+            f"nodes don't use the login for {login[2]} in uv's settings. For the index NAME, give "
+            "the job UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD as secrets."
+        )
+        return _LOGIN.sub(r"\1\2", value)
+    return value

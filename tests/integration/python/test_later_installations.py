@@ -1,0 +1,167 @@
+"""A project's later jobs keep its versions and downloads, but never a wrong or partial build."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.integration.node_process import running
+from tests.integration.python.conftest import write_wheel
+from tests.integration.python.project_kinds import (
+    dynamic_package,
+    package,
+    publish,
+    write_all_indexes,
+)
+from tests.integration.python.uv_project import UvProject
+from tests.support.package_indexes import serving_indexes
+
+_OWN_PYTHON = f"3.{sys.version_info.minor}"
+
+
+@pytest.fixture
+def project(node, tmp_path, monkeypatch):
+    monkeypatch.setenv("JOBD_DATA", str(node.data))
+    write_all_indexes(root := tmp_path / "indexes")
+    with serving_indexes(root) as url:
+        yield UvProject(tmp_path / "app", root, url, node)
+
+
+def _with_list(project, lines, environment=None, **keys):
+    project.write({"requirements.txt": lines})
+    return project.in_job(environment, **keys)
+
+
+def _unpacked_at(project, name):
+    """Return the time at which uv unpacked the download from which a job gets a package."""
+    code = (
+        f"import os, {name}; s = os.stat({name}.__file__); print('{{\"at\": %d}}' % s.st_mtime_ns)"
+    )
+    return project.in_job(args=["-c", code])
+
+
+def test_a_new_requirement_changes_only_the_versions_that_no_longer_fit(project):
+    _with_list(project, "cv\nlib", checkpoint={"folder": True})
+    publish(project.root, "cv", "3")
+    project.write({"requirements.txt": "cv\nlib\ncapped"})
+    packages = project.resumed()
+    assert (packages["cv"], packages["tqdm"]) == ("2 pypi", "1 pypi")
+    assert "have changed: tqdm from 2 to 1\n" in project.log
+    assert _with_list(project, "cv>2") == {"cv": "3 pypi"}
+
+
+def test_projects_do_not_get_each_others_earlier_versions(project):
+    _with_list(project, "cv")
+    publish(project.root, "cv", "3")
+    project.write({"../other/requirements.txt": "cv\ntqdm"})
+    assert project.in_job(project="../other")["cv"] == "3 pypi"
+    assert _with_list(project, "cv\ntqdm")["cv"] == "2 pypi"
+    _with_list(project, "cv\nlib")
+    project.write({"../new/requirements.txt": "cv\nlib"})
+    assert project.in_job(project="../new")["cv"] == "3 pypi"
+
+
+def test_an_earlier_version_does_not_hide_the_build_of_a_new_index(project):
+    _with_list(project, "torch")
+    index = {"UV_INDEX": f"{project.url}/cu128", "UV_INDEX_STRATEGY": "unsafe-best-match"}
+    assert project.in_job(index)["torch"] == "2.8.0+cu128 cu128"
+
+
+def test_an_expired_environment_takes_only_its_own_downloads_with_it(project):
+    project.write({"requirements.txt": "cv\nheadless\nnative"})
+    unpacked = _unpacked_at(project, "cv")
+    (folder,) = project.node.data.glob("python/environments/*")
+    for mark in folder.glob("*/ready"):
+        os.utime(mark, (1, 1))
+    _with_list(project, "cv\ntqdm")
+    assert len(list(folder.glob("*/ready"))) == 1
+    assert not list(folder.glob("cache/archive-*/*/headless"))
+    assert set(_with_list(project, "cv\nnative\nheadless\ntqdm")) > {"headless", "native"}
+    assert _unpacked_at(project, "cv") == unpacked
+
+
+def test_other_compiler_variables_get_another_build_but_the_same_downloads(project, tmp_path):
+    project.variables |= {"UV_CACHE_DIR": str(tmp_path / "blank"), "CMAKE_ARGS": "cuda"}
+    assert _with_list(project, "native\ncv")["native"] == "built ['cuda']"
+    unpacked = _unpacked_at(project, "cv")
+    project.in_job({"MAX_JOBS": "2", "FLAVOR": "mint"})
+    assert "Installed" not in project.log
+    assert project.in_job({"CMAKE_ARGS": "rocm"})["native"] == "built ['rocm']"
+    del project.variables["CMAKE_ARGS"]
+    assert project.in_job()["native"] == "built []"
+    assert _unpacked_at(project, "cv") == unpacked
+
+
+def test_builds_get_the_variables_of_their_node_but_no_secret(project, tmp_path, monkeypatch):
+    data = tmp_path / "data"
+    (config := tmp_path / "node.yaml").write_text("execution: {inherit_env: [FLAVOR=mint]}")
+    monkeypatch.setenv("JOBD_DATA", str(data))
+    project.write(package("app", ["native"]))
+    with running(data, "--config", str(config)) as project.node:
+        project.node.call(
+            "PUT", "/secrets/flags", b"hidden", {"Content-Type": "application/octet-stream"}
+        )
+        built = project.in_job({"CMAKE_ARGS": {"secret": "flags"}})
+    assert built == dict.fromkeys(("app", "native"), "built ['mint']")
+
+
+def test_a_line_can_have_the_build_options_of_pip(project):
+    built = _with_list(project, 'native -C args="-a -b"')
+    assert built == {"native": "built [{'args': '-a -b'}]"}
+
+
+@pytest.mark.parametrize("files", [package, dynamic_package])
+def test_each_job_is_told_of_a_conflict_and_gets_the_listed_version(project, files):
+    project.write(files("app", ["cv<2"]))
+    for _ in range(2):
+        assert _with_list(project, "cv==2")["cv"] == "2 pypi"
+        assert "requirements.txt conflicts" in project.log
+    assert "No solution" not in project.log
+
+
+def test_a_dependency_that_was_unavailable_is_installed_later(project):
+    project.write(dynamic_package("app", ["late"]))
+    assert "late" not in _with_list(project, "cv")
+    assert "can't be installed" in project.log
+    publish(project.root, "late", "1")
+    assert "late" in project.in_job()
+    assert "can't be installed" not in project.log
+
+
+def test_a_pip_that_was_unavailable_is_installed_on_first_use(project):
+    _with_list(project, "cv")
+    (folder := project.root / "pypi/pip").mkdir()
+    write_wheel(
+        folder, "pip", 'import os, sys; print(\'{"prefix": "%s"}\' % sys.prefix); os._exit(0)'
+    )
+    found = project.in_job({"HOME": str(project.root)}, cmd="pip", args=["-V"])
+    assert Path(found["prefix"]).is_relative_to(project.node.data)
+    assert "pip couldn't be installed" in project.log
+
+
+def test_a_new_job_gets_the_python_of_the_local_environment(project, caplog):
+    found = [*Path("~/.pyenv/versions").expanduser().glob("3.9*/bin/python3.9")]
+    if not (python := next(iter(found), shutil.which("python3.9"))):
+        pytest.skip("this machine has no Python 3.9")
+    project.variables["PATH"] = f"{Path(python).parent}:/usr/bin:/bin"
+    _with_list(project, "cv", checkpoint={"folder": True})
+    project.write({".venv/.gitignore": "*", ".venv/pyvenv.cfg": "version = 3.9.1"})
+    project.resumed()
+    assert project.python == _OWN_PYTHON and "keeps its Python" in caplog.text
+    project.in_job(checkpoint={"folder": True})
+    assert project.python == "3.9"
+    shutil.rmtree(project.folder / ".venv")
+    project.resumed()
+    assert project.python == "3.9"
+
+
+@pytest.mark.parametrize("kind", ["command", "python"])
+def test_each_job_is_told_of_a_python_that_the_node_cannot_get(project, kind):
+    project.write({".venv/.gitignore": "*", ".venv/pyvenv.cfg": "version_info = 3.99.0"})
+    for _ in range(2):
+        assert _with_list(project, "cv", type=kind) == {"cv": "2 pypi"}
+        assert f"uses Python 3.99, but the job gets {_OWN_PYTHON}." in project.log

@@ -1,0 +1,101 @@
+"""A client passes on a project's settings and its Python, and names all that it leaves out."""
+
+from __future__ import annotations
+
+import tomllib
+
+import pytest
+
+from actors.core.python.install_settings import toml_text
+from actors.errors import InvalidInput
+from jobd.files.listed_packages import Packages
+from jobd.files.project import with_project
+from jobd.files.project_warnings import warn_of_own_index, warn_once
+
+_ABOUT = "[project]\nname = 'app'\nversion = '1'\ndependencies = ['lib']\n"
+_WORKSPACE = {"../pyproject.toml": "[tool.uv.workspace]\nmembers = ['*']"}
+
+
+@pytest.fixture
+def job_of(tmp_path):
+    """Return a function that makes a job, with the installer's files in place of their digest."""
+    warn_once.cache_clear()
+
+    def send(_label, folder):
+        return "\n".join(file.read_text() for file in folder.iterdir())
+
+    def make(files, **keys):
+        for name, text in ({"pyproject.toml": _ABOUT} | files).items():
+            (file := tmp_path / "app" / name).parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(text)
+        return with_project({"type": "command", "project": "app"} | keys, tmp_path, send)
+
+    return make
+
+
+@pytest.mark.parametrize(
+    ("tables", "warning"),
+    [
+        ("[tool.uv]\nindex-url = 'https://me:hush@example.com'", "login for example.com"),
+        ("[tool.uv]\nfind-links = ['https://example.com?t=hush']", "may contain a token"),
+        ("[tool.uv]\nextra-build-variables.lib.HF_TOKEN = 'hush'", "don't get HF_TOKEN"),
+        ("[tool.uv]\nhttps-proxy = 'http://me:hush@example.com'", "settings of uv: https-proxy"),
+        (
+            "[tool.uv]\nsources.lib.index = 'a'\nindex = [{name = 'a', url = 'https://hush@b'}]",
+            "login for b",
+        ),
+        ("[tool.uv]\nfind-links = ['wheels']", "it is a local folder"),
+        ("[tool.uv.pip]\ntarget = 'hush'", "settings of uv: target"),
+        ("[[tool.poetry.source]]\nname = 'cuda'\nurl = 'https://example.com'", "index cuda"),
+    ],
+)
+def test_a_setting_that_is_left_out_is_named(job_of, caplog, tables, warning):
+    job = job_of({"pyproject.toml": _ABOUT + tables})
+    assert warning in caplog.text
+    assert "hush" not in f"{job}{caplog.text}"
+
+
+def test_a_project_without_settings_keeps_the_environment_of_earlier_releases(job_of, caplog):
+    job = job_of({"pyproject.toml": _ABOUT + "[tool.uv]\npackage = false"})
+    assert set(job["environment"]) == {"JOBD_LOCAL_PROJECTS", "JOBD_REQUIREMENTS"}
+    assert not caplog.text
+
+
+@pytest.mark.parametrize("setting", ["sources = 1", "pip = 1", "sources.lib.path = 'gone'"])
+def test_a_wrong_setting_is_refused(job_of, setting):
+    with pytest.raises(InvalidInput):
+        job_of({"pyproject.toml": f"{_ABOUT}[tool.uv]\n{setting}"})
+
+
+def test_the_effects_of_a_jobs_index_are_named(job_of, caplog):
+    index = {"UV_INDEX": "https://example.com"}
+    job_of({}, environment=index | {"UV_INDEX_STRATEGY": "first-index"})
+    assert not caplog.text
+    job_of({}, environment=index)
+    assert "hides its newer versions" in caplog.text
+    warn_of_own_index(Packages((), is_locked=True), index)
+    assert "run `uv lock`" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("files", "required", "local", "warning"),
+    [
+        ({".python-version": "# old\ncpython@3.12.4"}, "3.12", "3.12.4", ""),
+        ({".python-version": "3.13t"}, "3.13", "3.13", "not 3.13t"),
+        ({".python-version": "pypy3.10"}, None, None, "doesn't follow pypy3.10"),
+        (_WORKSPACE | {"../.python-version": "3.12"}, "3.12", "3.12", ""),
+        (_WORKSPACE | {"../.venv/pyvenv.cfg": "version_info = 3.10"}, None, "3.10", ""),
+        ({"../.python-version": "3.12"}, None, None, ""),
+        ({".python-version": "3.12", ".venv/pyvenv.cfg": "version = 3.10.1"}, "3.12", "3.12", ""),
+    ],
+)
+def test_python_comes_from_a_pin_or_an_environment(job_of, caplog, files, required, local, warning):
+    job = job_of(files)
+    assert (job.get("python"), job["environment"].get("JOBD_PROJECT_PYTHON")) == (required, local)
+    assert warning in caplog.text if warning else not caplog.text
+    assert "JOBD_PROJECT_PYTHON" not in job_of(files, python="3.9")["environment"]
+
+
+def test_settings_arrive_unchanged():
+    table = {"a.b": [{"c": 'é"\\\n😀', "d": True}, {}], "e": {"f": [1]}}
+    assert tomllib.loads(toml_text(table)) == table
