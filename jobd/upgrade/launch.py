@@ -35,11 +35,19 @@ class Launch(msgspec.Struct, frozen=True):
         return Path(self.folder, name) if name else None
 
     @property
+    def program(self) -> str:
+        """The `jobd` of the state's setup."""
+        release = self.state.running.release
+        return str(Path(self.folder, release, "bin", "jobd")) if release else self.command[0]
+
+    @property
     def arguments(self) -> list[str]:
         """The command line that starts the node with the state's setup."""
-        release = self.state.running.release
-        program = Path(self.folder, release, "bin", "jobd") if release else self.command[0]
-        return [str(program), *self.command[1:]]
+        if not self.state.running.release:
+            return list(self.command)
+        # Up to 0.6.0, the script names its Python by a path that a move of the data outdates.
+        python = Path(self.program).with_name("python")
+        return [str(python), self.program, *self.command[1:]]
 
     @property
     def environment(self) -> dict[str, str]:

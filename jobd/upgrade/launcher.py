@@ -148,7 +148,7 @@ def _die_with(launcher: int) -> None:
 
 def _introduction(launch: Launch) -> str:
     state = launch.state
-    text = f"starting {launch.arguments[0]}"
+    text = f"starting {launch.program}"
     text += f" with the remote settings in {launch.overlay}" if launch.overlay else ""
     if state.trial is not None:
         return f"{text}, for a trial of {state.trial.seconds:g} s"

@@ -120,7 +120,7 @@ def _leave_foreign_home() -> None:
 
 def _carry_out(archive: Archive, options: argparse.Namespace, arguments: Sequence[str]) -> int:
     if options.environment:
-        build_environment(archive, options.environment.absolute(), options.extra)
+        build_environment(archive, options.environment.absolute(), options.extra, may_move=True)
         return 0
     runs_node = sys.platform == "linux" and options.login is None
     installation = SYSTEM if runs_node and is_root() else user_installation()

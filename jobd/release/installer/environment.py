@@ -29,10 +29,12 @@ def build_environment(
     *,
     is_shared: bool = False,
     is_service: bool = False,
+    may_move: bool = False,
 ) -> None:
     """Build an environment, unless the folder has it already. Raises InstallError and OSError.
 
-    Root builds a shared environment for the service's user, who can't write to it.
+    Root builds a shared environment for the service's user, who can't write to it. The environment
+    of a remote upgrade `may_move` with the data directory.
     """
     wanted = archive.manifest._replace(extras=archive.checked_extras(extras), digest=archive.digest)
     remedy = "Choose an empty folder."
@@ -46,14 +48,27 @@ def build_environment(
             return
         empty(folder)
         try:
-            _fill(archive, folder, wanted, is_shared=is_shared, is_service=is_service)
+            _fill(
+                archive,
+                folder,
+                wanted,
+                is_shared=is_shared,
+                is_service=is_service,
+                may_move=may_move,
+            )
         except BaseException:
             empty(folder)
             raise
 
 
 def _fill(
-    archive: Archive, folder: Path, wanted: Manifest, *, is_shared: bool, is_service: bool
+    archive: Archive,
+    folder: Path,
+    wanted: Manifest,
+    *,
+    is_shared: bool,
+    is_service: bool,
+    may_move: bool,
 ) -> None:
     # Not in the system's temporary folder: uv reads settings from every folder above its own.
     work = folder / ".work"
@@ -62,7 +77,13 @@ def _fill(
     locks = archive.save_requirements(wanted.extras, work)
     say("Downloading uv...")
     uv = Uv(download_uv(archive.read(BASE_LOCK).decode(), sources, work), sources)
-    uv.create(folder, folder.parent / _PYTHONS, is_shared=is_shared, is_service=is_service)
+    uv.create(
+        folder,
+        folder.parent / _PYTHONS,
+        is_shared=is_shared,
+        is_service=is_service,
+        may_move=may_move,
+    )
     with_extras = f" with {', '.join(wanted.extras)}" if wanted.extras else ""
     say(f"Installing JobD {wanted.version}{with_extras} in {folder}...")
     uv.install(folder, locks, compiles=is_shared)

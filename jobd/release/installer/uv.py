@@ -45,7 +45,13 @@ class Uv:
         self._environment = {"UV_CACHE_DIR": str(self._work / "cache")}
 
     def create(
-        self, folder: Path, pythons: Path, *, is_shared: bool, is_service: bool = False
+        self,
+        folder: Path,
+        pythons: Path,
+        *,
+        is_shared: bool,
+        is_service: bool = False,
+        may_move: bool = False,
     ) -> None:
         """Create an empty environment. If it needs its own Python, download that to `pythons`."""
         python = find_python(is_shared=is_shared)
@@ -53,8 +59,9 @@ class Uv:
             python = self._supply_python(pythons, SUPPLIED, compiles=is_shared)
         elif is_service:
             python = self._private_python(python, pythons, compiles=is_shared)
+        options = ["--relocatable"] if may_move else []
         self._run(
-            ["venv", "--no-project", "--allow-existing", "--python", python, folder],
+            ["venv", "--no-project", "--allow-existing", *options, "--python", python, folder],
             f"can't create an environment with {python}",
             "Repair that Python, and repeat the command.",
         )

@@ -147,3 +147,24 @@ def test_no_change_strands_the_node_or_its_job(tmp_path, monkeypatch, as_user):
     finally:
         go.touch()
         pc.end()
+
+
+def test_a_remote_release_moves_with_the_data_directory(tmp_path, monkeypatch, as_user):
+    monkeypatch.setenv("UV_CACHE_DIR", str(tmp_path / "uv"))
+    pc, moved = Pc(tmp_path / "data"), Pc(tmp_path / "larger disk")
+    first = archive(tmp_path, version="8.0")
+    pc.install(first, tmp_path / "first", as_user)
+    try:
+        pc.start()
+        assert pc.change("upgrade", "pc", archive(tmp_path, version="9.0")).state == "done"
+        pc.stop()
+        pc.data.rename(moved.data)
+        (script,) = releases_folder(moved.data).glob("9.0-*/bin/jobd")
+        subprocess.run([script, "--version"], check=True)  # as the launcher of 0.6.0 starts it
+        script.write_text(f"#!{pc.data}/python\n{script.read_text()}")  # as 0.6.0 has built it
+        moved.install(first, tmp_path / "first", as_user)
+        assert moved.start().version() == "9.0"
+        assert moved.ended(moved.submit(cmd="true"))["state"] == "succeeded"
+    finally:
+        pc.end()
+        moved.end()

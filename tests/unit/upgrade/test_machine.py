@@ -40,7 +40,7 @@ folder = pathlib.Path(sys.argv[2])
 (folder / "bin").mkdir(parents=True)
 {fault}
 (folder / "bin/jobd").write_text("#!/bin/sh\\n" + {check!r})
-(folder / "bin/jobd").chmod(0o700)
+(folder / "bin/python").symlink_to("/bin/sh")
 (folder / "release.zip").touch()
 about = dict(format=1, version="9.0", schema=99, digest="d", extras=sys.argv[4::2])
 (folder / "release.json").write_text(json.dumps(about))
