@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -91,7 +91,7 @@ def kill_job_supervisors(data: Path) -> None:
     """Kill the processes that hold the supervisors' locks, and everything that they started."""
     top = data.resolve()  # a remote release may have job types that this one doesn't know
     folders = [top, *top.glob("*/"), *top.glob("pools/*")]
-    locks = {str(lock) for folder in folders for lock in folder.glob("run/jobs*.lock")}
+    locks = {lock for folder in folders for lock in _locks_of(folder)}
     pids = [int(entry.name) for entry in Path("/proc").glob("[0-9]*")]
     deadline = time.monotonic() + _KILL_S
     supervisors = [pid for pid in pids if holds(pid, locks)]
@@ -105,6 +105,15 @@ def kill_job_supervisors(data: Path) -> None:
         _signal(supervisor, signal.SIGKILL)
     while any(holds(pid, locks) for pid in supervisors) and time.monotonic() < deadline:
         time.sleep(_LOOK_S)
+
+
+def _locks_of(folder: Path) -> Iterator[str]:
+    """Yield the paths of a folder's locks, also as they read after a move to another disk."""
+    for lock in folder.glob("run/jobs*.lock"):
+        yield str(lock)
+        with suppress(OSError):
+            former = os.fsdecode(lock.with_name("jobs.home").read_bytes())
+            yield f"{former}/run/{lock.name} (deleted)"
 
 
 def _signal(pid: int, number: int) -> None:

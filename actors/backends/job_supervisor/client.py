@@ -9,6 +9,7 @@ import socket
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
+from functools import partial
 from pathlib import Path
 from typing import Final, cast
 
@@ -21,6 +22,10 @@ from actors.backends.job_supervisor.endpoint import (
     used_seats,
 )
 from actors.backends.job_supervisor.environment import base_environment
+from actors.backends.job_supervisor.moved_data import (
+    stop_supervisors_left_behind,
+    with_present_paths,
+)
 from actors.backends.job_supervisor.origin import has_older_code, is_from_elsewhere
 from actors.backends.job_supervisor.predecessors import predecessors_of, record_home
 from actors.backends.job_supervisor.spool import seat_of
@@ -135,7 +140,8 @@ class SupervisorClient(asyncio.Protocol):
         version).
         """
         if not may_hold_attempts(self._data):
-            await self._outwait_predecessors()
+            await self._outwait(predecessors_of(self._data).stop)
+        await self._outwait(partial(stop_supervisors_left_behind, self._data))
         welcome = await self._connect_or_start()
         if self._transport is None:  # lost while a second start was awaited
             raise Unavailable("the job supervisor closed the connection")
@@ -177,11 +183,11 @@ class SupervisorClient(asyncio.Protocol):
         differs = not welcome.can.issuperset(CAPABILITIES) or welcome.engine != self._engine
         return differs or is_from_elsewhere(pid) or has_older_code(pid)
 
-    async def _outwait_predecessors(self) -> None:
-        """Wait for the jobs of an earlier node at this path. Raises Unavailable."""
+    async def _outwait(self, stop: Callable[[], list[int]]) -> None:
+        """Wait until `stop` finds no more processes of an earlier node. Raises Unavailable."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + _CONNECT_S
-        while pids := await asyncio.to_thread(predecessors_of(self._data).stop):
+        while pids := await asyncio.to_thread(stop):
             if loop.time() >= deadline:
                 raise Unavailable(
                     "the jobs of an earlier node that used this data directory are still "
@@ -272,7 +278,7 @@ class SupervisorClient(asyncio.Protocol):
                 self._welcome.set_exception(Conflict(frame.reason))
             return
         if isinstance(frame, Listing):
-            self._listed += frame.held
+            self._listed += (with_present_paths(held, self._data) for held in frame.held)
             if frame.more:
                 return
             frame, self._listed = Listing(tuple(self._listed)), []

@@ -58,7 +58,7 @@ class Predecessors:
         awaited, jobs = [], []
         left_to_strays = self.old_container_supervisors()
         for pid, spool in spools.items():
-            if pid in left_to_strays or not self._was_here(spool) or not self._sees_directory(pid):
+            if pid in left_to_strays or not self._was_here(spool) or not sees_path(pid, self._data):
                 continue
             is_removed = spool.name.endswith(DELETED)
             if is_removed:  # it exits after its last job
@@ -66,7 +66,7 @@ class Predecessors:
             if has_live_node(spool):
                 continue
             if catches(pid, MAKE_WAY):
-                _send(pid, MAKE_WAY)
+                send_signal(pid, MAKE_WAY)
                 awaited.append(pid)
             elif own := descendants_of(pid):
                 jobs += own
@@ -87,7 +87,7 @@ class Predecessors:
             pid: spool
             for pid, spool in supervisor_spools().items()
             if name_of(pid).startswith("jobd: container") and not catches(pid, MAKE_WAY)
-            if self._was_here(spool) and self._sees_directory(pid) and not has_live_node(spool)
+            if self._was_here(spool) and sees_path(pid, self._data) and not has_live_node(spool)
         }
 
     def _terminate(self, pids: set[int]) -> list[int]:
@@ -100,24 +100,17 @@ class Predecessors:
         self._kill_at |= dict.fromkeys(new, now + ORPHAN_GRACE_S)
         for pid, mark in jobs.items():
             if mark in new:
-                _send(pid, signal.SIGTERM)
+                send_signal(pid, signal.SIGTERM)
             elif now >= self._kill_at[mark]:
-                _send(pid, signal.SIGKILL)
+                send_signal(pid, signal.SIGKILL)
         return list(jobs)
 
     def _was_here(self, spool: Path) -> bool:
         if spool.name.endswith(DELETED):
             return self._data in spool.parents[:2]
-        homes = {directory: _home_of(directory) for directory in spool.parents[:2]}
+        homes = {directory: home_of(directory) for directory in spool.parents[:2]}
         is_settled = any(home == directory for directory, home in homes.items())
         return not is_settled and self._data in homes.values()
-
-    def _sees_directory(self, pid: int) -> bool:
-        """Return whether the path means the same to a process, which may be in a container."""
-        existing = next(each for each in (self._data, *self._data.parents) if each.exists())
-        with suppress(OSError):
-            return existing.samefile(f"/proc/{pid}/root{existing}")
-        return False
 
     def _is_job(self, pid: int) -> bool:
         mark = mark_of_process(pid)
@@ -132,7 +125,7 @@ class Predecessors:
             self._data in each.parents[:2] or self._was_here(each) for each in spools
         )
         # Only the bubblewrap around an isolated job sees the directory, and SIGTERM ends it.
-        return mark in self._kill_at or (is_from_here and self._sees_directory(pid))
+        return mark in self._kill_at or (is_from_here and sees_path(pid, self._data))
 
 
 _at: Final = lru_cache(Predecessors)
@@ -144,7 +137,7 @@ def predecessors_of(data: Path) -> Predecessors:
     return _at(data.parent if is_inside else data)
 
 
-def _home_of(data: Path) -> Path:
+def home_of(data: Path) -> Path:
     """Return the path at which a directory was last used. Release 0.3.0 only logged it."""
     run = run_directory(data)
     if recorded := read_proc(str(run / _HOME)):
@@ -153,6 +146,15 @@ def _home_of(data: Path) -> Path:
     return Path(os.fsdecode(logged[-1] if logged else b""))
 
 
-def _send(pid: int, number: int) -> None:
+def sees_path(pid: int, path: Path) -> bool:
+    """Return whether a path means the same to a process, which may be in a container."""
+    with suppress(OSError):
+        existing = next(folder for folder in (path, *path.parents) if folder.exists())
+        return existing.samefile(f"/proc/{pid}/root{existing}")
+    return False
+
+
+def send_signal(pid: int, number: int) -> None:
+    """Signal a process, unless it has exited or belongs to another user."""
     with suppress(ProcessLookupError, PermissionError):
         os.kill(pid, number)
