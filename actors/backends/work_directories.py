@@ -308,12 +308,20 @@ class WorkDirectories:
             _empty_out(trash, check)
 
     @refusing(_WHAT)
-    def folders(self) -> list[str]:
-        """Return the names of all folders."""
-        old = (each.parts[-2:] for each in self._old_checkpoints.glob("*/*"))
-        names = {job_folder(job, int(task)) for job, task in old if is_id(job) and task.isdecimal()}
-        directories = (path.name.removesuffix(FINISHED) for path in self._root.glob("*"))
-        names.update(filter(None, map(attempt_of, directories)))
+    def folders(self, *creators: str) -> list[str]:
+        """Return the names of all folders, or of those that some jobs have created."""
+        names = set()
+        for checkpoint in self._old_checkpoints.glob("*/*"):
+            job, task = checkpoint.parts[-2:]
+            if is_id(job) and task.isdecimal() and (job in creators or not creators):
+                names.add(job_folder(job, int(task)))
+        prefixes = tuple(f"{job}." for job in creators) or ""
+        with suppress(FileNotFoundError):
+            for entry in os.listdir(self._root):  # noqa: PTH208 - only the names
+                if entry.startswith(prefixes) and (
+                    name := attempt_of(entry.removesuffix(FINISHED))
+                ):
+                    names.add(name)
         return sorted(names)
 
     @refusing(_WHAT)

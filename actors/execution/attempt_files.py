@@ -288,7 +288,7 @@ class AttemptFiles:
                 await self._workspaces.leave_datasets(self._attempt, self._spec)
             await self._workspaces.discard(self._attempt, stays, files)
             if self._spec.checkpoint is not None:
-                await self._workspaces.folders.kept.trim()
+                await self._workspaces.folders.kept.trim_if_due()
 
         if self._spec.checkpoint is not None:
             self._workspaces.folders.kept.in_slots.pop(self._attempt, None)

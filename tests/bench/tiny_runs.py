@@ -17,6 +17,7 @@ TINY_RUNS = {
     "edit": "--files 20 --rounds 1",
     "events": "10",
     "files": "--gib 0.02 --files 20 --dataset-files 20",
+    "folders": "--few 2 --many 5 --rounds 1",
     "gpu": "",
     "gpu_queue": "--queued 5 --jobs 10",
     "headline": "start --rounds 1",

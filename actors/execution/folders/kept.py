@@ -28,6 +28,7 @@ from msgspec.structs import replace
 from actors.core.files.kept import FolderSize, KeptFolder, Selection, is_job_folder
 from actors.core.files.work_port import Check
 from actors.core.job.artifacts import has_record, works_in_node_folder
+from actors.core.job.checkpoint import directory_of
 from actors.core.job.folders import (
     is_needed,
     job_folder_of,
@@ -57,13 +58,14 @@ from actors.model.keeping import Reason
 from actors.runtime import Clock
 
 _log: Final = logging.getLogger(__name__)
+_READS_PER_ATTEMPT: Final = 25  # folders that the end of an attempt may read, on average
 
 
 class KeptStore(Protocol):
     """The directories that outlive their attempts. Methods block, and raise JobdError."""
 
-    def folders(self) -> list[str]:
-        """Return the names of all folders."""
+    def folders(self, *creators: str) -> list[str]:
+        """Return the names of all folders, or of those that some jobs have created."""
 
     def has_files(self, name: str) -> bool:
         """Return whether a folder has a working directory that can be read."""
@@ -130,6 +132,7 @@ class KeptFolders:
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         # The attempts with a job folder that slots hold. Even a superseded one may still be saving.
         self.in_slots: WeakValueDictionary[str, object] = WeakValueDictionary()
+        self._attempts_before_trim = 0
         self.readings = FolderReadings(open_, threads, clock)
 
     @cached_property
@@ -226,7 +229,7 @@ class KeptFolders:
         if not (stays and await self._threads.run(self._store.has_files, attempt)):
             await self._remove(attempt)
         else:
-            await self.trim()
+            await self.trim_if_due()
 
     # -- finding
 
@@ -244,10 +247,12 @@ class KeptFolders:
         folder = self._from_now(name, is_uncollected=not is_job_folder(name))
         return replace(folder, is_left=is_job_folder(name))
 
-    async def _all(self) -> list[KeptFolder]:
+    async def _all(self, *creators: str) -> list[KeptFolder]:
         """Return the job folders, and the folders of attempts that have a marker."""
         store = self._store
-        markers = await self._threads.run(lambda: {n: store.marker(n) for n in store.folders()})
+        markers = await self._threads.run(
+            lambda: {name: store.marker(name) for name in store.folders(*creators)}
+        )
         return [
             self._completed(name, marker)
             for name, marker in markers.items()
@@ -263,8 +268,15 @@ class KeptFolders:
 
     async def of_job(self, job_id: str, *, checkpoints: bool = False) -> list[KeptFolder]:
         """Return a job's folders that can be read, or its job folders even without files."""
-        found = {e.attempt: e for e in await self._all() if owner_of(self._view, e) == job_id}
-        for name in await self._threads.run(self._store.folders):
+        job = self._view.get(keys.job(job_id))
+        # Without the job's record, only a marker knows whose folder the job has resumed.
+        creators = () if job is None else (job_id, directory_of(job_id, job.record))
+        found = {
+            folder.attempt: folder
+            for folder in await self._all(*creators)
+            if owner_of(self._view, folder) == job_id
+        }
+        for name in await self._threads.run(self._store.folders, job_id):
             if _is_attempt_of(job_id, name) and self._is_idle(name):
                 found.setdefault(name, self._completed(name, None))
         is_wanted = is_job_folder if checkpoints else self._store.has_files
@@ -278,7 +290,7 @@ class KeptFolders:
 
     async def of_failures(self, job_ids: Collection[str], task: int) -> list[str]:
         """Return the failed or lost attempts of a task of these jobs that have a folder."""
-        kept = (e.attempt for e in await self._all() if e.job_id in job_ids and not e.is_left)
+        kept = (folder.attempt for folder in await self._all(*job_ids) if not folder.is_left)
         return [e for e in kept if keys.attempt_parts(e)[1] == task and not is_job_folder(e)]
 
     async def locate(self, selection: Selection) -> Selection:
@@ -420,6 +432,18 @@ class KeptFolders:
                     await self._threads.run(self._store.mark, folder)
             except JobdError as error:
                 _log.warning("the folder of %s can't be marked as kept: %s", name, error.message)
+
+    async def trim_if_due(self) -> None:
+        """Trim after an attempt. That reads every folder, so a node with many does it less often.
+
+        The limits are thus exceeded by a few folders, at most until the next sweep.
+        """
+        if self._attempts_before_trim and self.keep_ms:  # with an age of 0, a folder goes at once
+            self._attempts_before_trim -= 1
+            return
+        names = await self._threads.run(self._store.folders)
+        self._attempts_before_trim = len(names) // _READS_PER_ATTEMPT
+        await self.trim()
 
     async def trim(self) -> None:
         """Delete the folders that have expired, or that exceed the node's limits."""

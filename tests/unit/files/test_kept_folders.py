@@ -86,6 +86,20 @@ async def test_a_schedule_that_keeps_failing_displaces_only_its_own_folders(tmp_
         assert set(bench.directories.folders()) == {training, *pings[-2:]}
 
 
+@pytest.mark.slow
+@pytest.mark.limits(KEPT_FOLDERS=30)
+@on_loop
+async def test_a_node_with_many_folders_exceeds_its_limit_by_few_until_the_next_sweep(tmp_path):
+    async with bench_in(tmp_path) as bench:
+        counts = []
+        for task in range(40):
+            await fail(bench, "many", task)
+            counts.append(len(bench.directories.folders()))
+        assert set(counts[30:]) == {30, 31}
+        await bench.kept.sweep()
+        assert len(bench.directories.folders()) == 30
+
+
 @pytest.mark.limits("UNCOLLECTED_KEEP_S")
 @on_loop
 async def test_a_machine_that_sleeps_past_the_deadline_keeps_the_folder_for_a_day(tmp_path):
