@@ -23,7 +23,14 @@ from actors.folders.tar_reader import Readable
 _log: Final = logging.getLogger(__name__)
 
 
-class KeptVolumes(Protocol):
+class Unlocker(Protocol):
+    """Changes the modes of other users' folders."""
+
+    def unlock(self, directory: Path, folders: Mapping[str, int]) -> None:
+        """Open some folders below a directory to all users, and keep their times (in ns)."""
+
+
+class KeptVolumes(Unlocker, Protocol):
     """The container engine's access to folders. Methods raise JobdError."""
 
     def archive(self, attempt: str) -> AbstractContextManager[Readable]:
@@ -31,9 +38,6 @@ class KeptVolumes(Protocol):
 
     def directory_archive(self, directory: Path) -> AbstractContextManager[Readable]:
         """Open a tar archive of a directory that the node's user can't read."""
-
-    def unlock(self, directory: Path, folders: Mapping[str, int]) -> None:
-        """Open some folders below a directory to all users, and keep their times (in ns)."""
 
     def sizes(self, attempts: Collection[str]) -> Mapping[str, int]:
         """Return the size of each attempt's volume."""
@@ -54,7 +58,10 @@ def has_private_files(top: Path, patterns: Patterns, check: Check) -> bool:
 
 
 def unlock(
-    top: Path, connect: Connect, check: Check, is_wanted: Callable[[str], bool] = bool
+    top: Path,
+    connect: Callable[[], Unlocker],
+    check: Check,
+    is_wanted: Callable[[str], bool] = bool,
 ) -> None:
     """Let the node change the folders that a job has restricted below a directory."""
 

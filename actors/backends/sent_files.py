@@ -39,14 +39,23 @@ class Stamp(NamedTuple):
     version: str = ""
 
 
-_FOLDER: Final = Stamp(-1, 0, "folder")
+FOLDER: Final = Stamp(-1, 0, "folder")
 
 
 def stamp_of(status: os.stat_result, version: str = "") -> Stamp:
     """Return the stamp of a file on the disk. As in an archive, a link has no size."""
     if is_folder(status):
-        return _FOLDER
+        return FOLDER
     return Stamp(status.st_size if stat.S_ISREG(status.st_mode) else 0, status.st_mtime_ns, version)
+
+
+class ImageFiles(msgspec.Struct, frozen=True, array_like=True):
+    """The files that a working directory got from a `directory` of a container's image."""
+
+    id: str  # of the image; empty if the next attempt has to compare the files again
+    directory: str
+    files: dict[str, Stamp] = {}
+    arriving: frozenset[str] = frozenset()  # the paths of an update that hasn't completed
 
 
 class SentFiles(msgspec.Struct, frozen=True, array_like=True):
@@ -57,10 +66,13 @@ class SentFiles(msgspec.Struct, frozen=True, array_like=True):
     sources: str = ""  # identifies the spec's `files` of the last complete update
     job_id: str = ""  # of that update
     unreplaced: tuple[str, ...] = ()  # the written files that it left as they were
+    start: str = ""  # the directory in which the last container started
+    image: ImageFiles | None = None
 
     def find(self, path: str, found: Stamp) -> Stamp | None:
-        """Return the stamp with which a file was sent, or None if the job has written it."""
-        for each in [self.files.get(path), *self.arriving.get(path, [])]:
+        """Return the stamp with which a file arrived, or None if the job has written it."""
+        from_image = self.image.files.get(path) if self.image is not None else None
+        for each in [self.files.get(path), *self.arriving.get(path, []), from_image]:
             if each and each[:2] == found[:2]:
                 return each
         return None
@@ -92,31 +104,41 @@ def update(
     """
     new, sent, top = dict(_stamps(arrived, version_of, check)), read_sent(folder), folder / FILES
     sent = _expecting(sent, new)
-    _commit(folder, sent)
+    commit(folder, sent)
     unreplaced, new_folders = set(), {}
     for path in sorted({*sent.files, *sent.arriving}, reverse=True):
         check()
-        if (there := _stamp_at(top, path)) is None:
+        if (there := stamp_at(top, path)) is None:
             continue
         if sent.find(path, there) is None:
             unreplaced |= {path} if path not in new else set()
-        elif path not in new or (there == _FOLDER) != (new[path] == _FOLDER):
-            _remove(top / path, is_a_folder=there == _FOLDER)
+        elif path not in new or (there == FOLDER) != (new[path] == FOLDER):
+            remove_entry(top / path, is_a_folder=there == FOLDER)
     for path, stamp in sorted(new.items()):
         check()
-        there, earlier = _stamp_at(top, path), sent.files.get(path)
+        there, earlier = stamp_at(top, path), sent.files.get(path)
         as_sent = earlier if there is None else sent.find(path, there)
         if as_sent is not None and as_sent.version == stamp.version:
             new[path] = as_sent  # it keeps its time for `make`, or stays deleted
-        elif there is not None and (as_sent is None or there == _FOLDER):
+        elif there is not None and (as_sent is None or there == FOLDER):
             unreplaced |= set() if _is_same(arrived / path, top / path) else {path}
         elif not _move_in(arrived, top, path):
             unreplaced.add(path)
-        elif stamp == _FOLDER:
+        elif stamp == FOLDER:
             new_folders[path] = (arrived / path).lstat().st_mtime_ns
     for path, time_ns in new_folders.items():
         os.utime(top / path, ns=(time_ns, time_ns), follow_symlinks=False)
-    _commit(folder, replace(done, files=new, unreplaced=tuple(sorted(unreplaced))))
+    done = replace(done, start=sent.start, image=_uncovered(sent, new))
+    commit(folder, replace(done, files=new, unreplaced=tuple(sorted(unreplaced))))
+
+
+def _uncovered(sent: SentFiles, new: dict[str, Stamp]) -> ImageFiles | None:
+    """Let the next attempt restore the image's version of each file that is no longer sent."""
+    image, dropped = sent.image, {*sent.files, *sent.arriving} - new.keys()
+    if image is None or dropped.isdisjoint(image.files):
+        return image
+    files = {path: stamp for path, stamp in image.files.items() if path not in dropped}
+    return replace(image, id="", files=files)
 
 
 def _expecting(sent: SentFiles, new: dict[str, Stamp]) -> SentFiles:
@@ -129,7 +151,7 @@ def _expecting(sent: SentFiles, new: dict[str, Stamp]) -> SentFiles:
             arriving.setdefault(path, []).append(stamp)
     for path, stamp in new.items():
         arriving.setdefault(path, []).append(stamp)
-    return SentFiles(files, arriving)
+    return SentFiles(files, arriving, start=sent.start, image=sent.image)
 
 
 def _stamps(
@@ -140,7 +162,7 @@ def _stamps(
         yield found.path, stamp_of(found.stat, version_of(found.path))
 
 
-def _commit(folder: Path, sent: SentFiles) -> None:
+def commit(folder: Path, sent: SentFiles) -> None:
     """Replace the list once its files are durable. A truncated file would look written."""
     partial = folder / f"{SENT}{PARTIAL}"
     partial.write_bytes(msgspec.msgpack.encode(sent))
@@ -149,17 +171,18 @@ def _commit(folder: Path, sent: SentFiles) -> None:
     sync_path(folder)
 
 
-def _stamp_at(top: Path, path: str) -> Stamp | None:
+def stamp_at(top: Path, path: str) -> Stamp | None:
     """Return the stamp at a path, or None unless only real folders lead to a file there."""
     stamp = stamp_of(top.lstat())
     for name in path.split("/"):
-        if stamp != _FOLDER or not os.path.lexists(top := top / name):
+        if stamp != FOLDER or not os.path.lexists(top := top / name):
             return None
         stamp = stamp_of(top.lstat())
     return stamp
 
 
-def _remove(path: Path, *, is_a_folder: bool) -> None:
+def remove_entry(path: Path, *, is_a_folder: bool) -> None:
+    """Remove a file, or a folder that is empty."""
     if not is_a_folder:
         path.unlink()
     elif not any(path.iterdir()):

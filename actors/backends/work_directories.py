@@ -4,7 +4,7 @@
         <job>.<task>.0/      the job folder, which all attempts and resumes share
             checkpoint/      $JOBD_CHECKPOINT
             files/           a resumable job's working directory, else the attempts' artifacts
-            image            the image whose directory a container's `files/` began with
+            image            the image whose directory is in a container's `files/`
             abandoned-*/     a state that a move has set aside (M4 in `core/job/moves.py`)
             stray-*/         files that other jobs wrote to its path while it was renamed
             sent, secrets/, *-until-*    as below
@@ -15,10 +15,12 @@
             .jobd-arguments/ the large arguments of a Python function
             entries          for a container: the files that its job supervisor copies into it
             artifacts.tar    for a container: the files that its job supervisor has copied out
+            places           for a container: the folders in it that may have artifacts
             secrets/         see `secret_files.py`
             ready            the id of the boot in which the attempt was allowed to start
             mounted/         for containerd: the container's files, if they are kept
             in-engine        for Docker and Podman: says that the engine keeps the work volume
+            in-container     says that it keeps the whole container, because a copy has failed
             *-until-*        the deadline of a kept folder; see `folders/kept.py`
         *.finished/          either kind, of a project that isn't running; see `folders/paths.py`
         .arriving/           job folders that are being fetched from other nodes

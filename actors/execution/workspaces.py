@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import traceback
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from itertools import filterfalse
@@ -20,6 +20,7 @@ from typing import Final, Protocol, TypeVar
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.files.artifact_paths import all_as_collected, as_collected, relative_only
 from actors.core.files.kept import Selection
 from actors.core.files.layout import CONTAINER_WORK, Part, inside_work, lay_out, leaving_room
 from actors.core.files.listing import FileEntry, Read
@@ -335,26 +336,33 @@ class Workspaces:
             file = str(directory / SECRETS / source.secret)
             target = str(PurePosixPath("/", CONTAINER_WORK, source.secret_path))
             launch = with_own_volume(launch, Volume(file, target, read_only=True, is_own=True))
-        if spec.is_resumable:
-            spec = _of_each_attempt(spec)
-        if not (_has_volume(spec) or _copied(spec)):
-            return launch
-        first = CONTAINER_WORK if _has_volume(spec) else _copied(spec)[0].target.strip("/")
-        work = Work(
+        return replace(launch, work=self._work_of(directory, spec))
+
+    def _work_of(self, directory: Path, spec: JobSpec) -> Work | None:
+        """Return the files that a job supervisor has to copy for an attempt."""
+        artifacts = spec.artifacts.paths if spec.artifacts is not None else ()
+        if spec.is_resumable and spec.placement.pool is not None:
+            artifacts = ()  # they return with the job's folder
+        copied = _copied(_of_each_attempt(spec) if spec.is_resumable else spec)
+        if not (_has_volume(spec) or spec.starts_in_work or copied or artifacts):
+            return None
+        return Work(
             directory=str(directory),
             chunks=str(self._chunks),
             has_volume=_has_volume(spec),
-            first_folder=f"/{first}",
-            artifacts=spec.artifacts.paths if spec.artifacts is not None else (),
+            first_folder=f"/{copied[0].target.strip('/')}" if copied else "",
+            artifacts=artifacts,
+            has_relative_paths=spec.starts_in_work,
         )
-        return replace(launch, work=work)
 
     def _in_job_folder(self, launch: Launch, attempt: str, spec: JobSpec) -> Launch:
         top = str(self.store.path(self.folders.job_folder_of(attempt)) / FILES)
         launch = with_own_volume(launch, Volume(top, f"/{CONTAINER_WORK}", is_own=True))
         if not _runs_apart(spec):
             return replace(launch, cwd=launch.cwd or top, folder=launch.cwd or top)
-        start = f"/{CONTAINER_WORK}" if launch.container and spec.starts_in_work else None
+        # On a node, the job supervisor chooses a container's directory.
+        is_pod = launch.container is not None and spec.placement.pool is not None
+        start = f"/{CONTAINER_WORK}" if is_pod and spec.starts_in_work else None
         return replace(launch, cwd=launch.cwd or start, folder=top)
 
     async def check_datasets(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
@@ -460,8 +468,9 @@ class Workspaces:
         paths, check = spec.artifacts.paths, worker.check
         if works_in_job_folder(spec):
             self.folders.store.admit(folder, {}, None, check)  # which deletes its secret files
-            packed = self.folders.contents.pack(Selection(folder, paths), None, store, check)
-            if self.store.has_archive(attempt):  # the result of a function in a pool
+            in_folder = Selection(folder, relative_only(paths))
+            packed = self.folders.contents.pack(in_folder, None, store, check)
+            if self.store.has_archive(attempt):  # from elsewhere in a container, or a pool's result
                 return packed.overlaid(self.store.pack_archive(attempt, store, check))
             result = self.store.pack_directory(attempt, None, Patterns(()), store, check)
             return packed.overlaid(result)
@@ -471,7 +480,7 @@ class Workspaces:
             packed = self.store.pack_directory(attempt, spec.cwd, Patterns(paths), store, check)
         if not carries_artifacts(spec):
             return packed
-        own = Selection(attempt, paths, is_artifacts=True)
+        own = Selection(attempt, all_as_collected(paths), is_artifacts=True)
         return self.folders.with_carried(packed, own, folder, store, check)
 
     async def discard(self, attempt: str, is_uncollected: bool, files: NodeFiles) -> None:
@@ -572,7 +581,9 @@ def _of_each_attempt(spec: JobSpec) -> JobSpec:
 
 
 def _has_volume(spec: JobSpec) -> bool:
-    return spec.placement.pool is not None if spec.is_resumable else spec.starts_in_work
+    if spec.is_resumable:
+        return spec.placement.pool is not None
+    return spec.starts_in_work or spec.artifacts is not None
 
 
 def _record_of(packed: Packed, artifacts: Artifacts) -> ArtifactRecord:
@@ -582,7 +593,16 @@ def _record_of(packed: Packed, artifacts: Artifacts) -> ArtifactRecord:
         set=packed.summary.digest,
         files=packed.summary.files,
         size_bytes=packed.summary.size_bytes,
-        unmatched=Patterns(artifacts.paths).unmatched(paths),
+        unmatched=tuple(_unmatched(artifacts, packed, paths)),
         skipped=first_skipped(packed.skipped),
         has_result=any(path.startswith(f"{RESULT_FILES}/") for path in paths),
     )
+
+
+def _unmatched(artifacts: Artifacts, packed: Packed, paths: Sequence[str]) -> Iterator[str]:
+    """Yield the patterns without a match. An empty folder is no match for an upload."""
+    uploaded = {upload.path for upload in artifacts.uploads}
+    files = [entry.path for entry in packed.entries if entry.kind == "file"]
+    for pattern in artifacts.paths:
+        if Patterns([as_collected(pattern)]).unmatched(files if pattern in uploaded else paths):
+            yield pattern

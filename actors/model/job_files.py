@@ -84,6 +84,11 @@ class Artifacts(msgspec.Struct, frozen=True, array_like=True):
     uploads: tuple[Upload, ...] = ()  # each of their paths is also in `paths`
     keeps_a_week: bool = False
 
+    @property
+    def has_absolute_paths(self) -> bool:
+        """Whether a pattern names a path of a container, instead of the working directory."""
+        return any(map(posixpath.isabs, self.paths))
+
 
 class ArtifactRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """result/<job>/<task>: the artifacts of the last attempt that had them collected."""

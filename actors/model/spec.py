@@ -249,6 +249,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         Artifacts | None,
         Requires(5),
         Requires(5, "files", job_type="container"),
+        Requires(10, when=attrgetter("has_absolute_paths")),
         CachePart("artifacts", attrgetter("paths", "uploads")),
     ] = None
     # of a job that a request to a server has started
@@ -285,7 +286,10 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     @property
     def starts_in_work(self) -> bool:
         """Whether a container needs a working directory, and not only folders of its own."""
-        return self.artifacts is not None or any(each.target[:1] != "/" for each in self.files)
+        paths = [source.target for source in self.files]
+        if self.artifacts is not None:
+            paths += self.artifacts.paths
+        return not all(path.startswith("/") for path in paths)
 
     @property
     def is_resumable(self) -> bool:

@@ -6,6 +6,7 @@ import os
 from collections.abc import Callable
 from typing import Any
 
+from actors.core.files.artifact_paths import as_collected
 from jobd.files.large_script import large_modules
 
 _Change = Callable[[str, str | None], object]  # receives a source and its target
@@ -78,12 +79,12 @@ def unlisted_module(job: dict[str, Any]) -> str:
 
 
 def artifact_paths(job: dict[str, Any]) -> list[str]:
-    """Return the well-formed patterns of a job's artifacts, except for those that go to S3."""
+    """Return the patterns of a job's artifacts as they arrive, except for those that go to S3."""
     given = job.get("artifacts")
     paths = given.get("paths") if isinstance(given, dict) else given
     if not isinstance(paths, list | tuple):
         return []
-    return [path for path in paths if isinstance(path, str)]
+    return [as_collected(path) for path in paths if isinstance(path, str)]
 
 
 def jobs_in(spec: Any) -> list[dict[str, Any]]:

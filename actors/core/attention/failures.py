@@ -14,13 +14,14 @@ from actors.core.health.apps import app_of
 from actors.core.health.origin import origin_of
 from actors.core.health.results import is_inconclusive, result_of
 from actors.core.health.subjects import starter_of, subject_name
+from actors.core.health.uploads import empty_upload
 from actors.core.job.display_name import display_name
 from actors.core.python.map_progress import map_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthFinding, HealthRecord, shortened
 from actors.model.job import Job
-from actors.model.run import Run
+from actors.model.run import RUN_SUCCEEDED, Run
 from actors.model.spec import JobSpec
 
 
@@ -71,13 +72,28 @@ class PastFailures:
         for i, failure in enumerate(health.separate):
             if failure.finding.at_ms > self._from_ms:
                 key = failure.finding.work or f"{subject}/{i}"
-                same_work = (subject, failure.input) if failure.input else (key,)
+                same_input = (subject, failure.input) if failure.input else (key,)
+                same_work = self._same_as_success(key) or same_input
                 found = _Failure(subject, "", failure.input, failure.finding, same_work)
                 self._failures.setdefault(key, found)
 
+    def _same_as_success(self, key: str) -> tuple[object, ...]:
+        """Let a repeat repair work that has succeeded, but was recorded for its empty upload."""
+        entry = self._view.get(key)
+        work = entry.record if entry is not None else None
+        if not isinstance(work, Job | Run) or work.state not in RUN_SUCCEEDED:
+            return ()
+        if isinstance(work, Run):
+            return self._same_work(key, work, None)
+        self.job_names.add(work.name)
+        spec = self._view.get(keys.spec(keys.last(key)))
+        return self._same_work(key, work, spec.record if spec is not None else None)
+
     def add_success(self, key: str, work: Job | Run, spec: JobSpec | None = None) -> None:
         """Take a successful job with its spec, or a successful run."""
-        if work.since_ms > self._from_ms and not _is_part(work):
+        if work.since_ms <= self._from_ms or _is_part(work):
+            return
+        if not empty_upload(self._view, key):  # which its health record lists as a failure
             self._note_original(key, work)
             for each in self._first(key), self._same_work(key, work, spec):
                 self._successes[each] = max(work.since_ms, self._successes.get(each, 0))

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from msgspec.structs import replace
 
 from actors.core.dag.definition import plan_of
+from actors.core.files.artifact_paths import all_as_collected
 from actors.core.files.patterns import Patterns, names_of
 from actors.core.files.references import holders_of
 from actors.core.job.files import numbered
@@ -100,4 +101,4 @@ def _may_have(view: View, job_id: str, path: str) -> bool:
     spec, names = view.get(keys.spec(job_id)), names_of(path)
     if not names or spec is None or spec.record.artifacts is None:
         return True
-    return Patterns(spec.record.artifacts.paths).may_cover_inside("/".join(names))
+    return Patterns(all_as_collected(spec.record.artifacts.paths)).may_cover_inside("/".join(names))

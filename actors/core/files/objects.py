@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterable, Iterator
 from typing import Protocol
 
+from actors.core.files.artifact_paths import as_collected
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.text.object_url import ObjectUrl
@@ -19,7 +20,7 @@ def destinations(
     A file loses the leading names of the upload's path that have no wildcard, but never its own
     name. Each `task` of a fan-out gets a folder with its number.
     """
-    patterns, folder = Patterns([upload.path]), ObjectUrl.parse(upload.to)
+    patterns, folder = Patterns([as_collected(upload.path)]), ObjectUrl.parse(upload.to)
     if task is not None:
         folder = folder.child(f"{task}/")
     (root,) = patterns.roots()

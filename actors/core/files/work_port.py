@@ -19,8 +19,12 @@ ARCHIVE: Final = "artifacts.tar"
 LEFT_FOLDER: Final = "folder.tar"  # the working directory, from a pool's spool
 MOUNTED: Final = "mounted"  # the kept files of a container of containerd
 IN_ENGINE: Final = "in-engine"  # an empty file: Docker or Podman keeps the working directory
-FROM_IMAGE: Final = "image"  # the id of the image whose directory began `files`; empty meanwhile
+IN_CONTAINER: Final = "in-container"  # an empty file: only the exited container has some files
+FROM_IMAGE: Final = "image"  # the id of the image whose directory is in `files`
 PARTIAL: Final = ".part"  # follows the name of a file that is still arriving
+
+# The folders that a job may write without anyone missing them afterwards.
+REPLACEABLE: Final = ("**/__pycache__", "**/.venv", "**/venv", "**/node_modules")
 
 # new: the attempt has never run. restarted: it was made ready before the machine last started.
 Stage = Literal["new", "ready", "restarted"]

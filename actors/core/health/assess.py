@@ -35,6 +35,7 @@ from actors.core.health.delays import delay_of, has_slept, with_obstacle
 from actors.core.health.origin import REGULAR, Origin, origin_of
 from actors.core.health.results import is_inconclusive, listed, result_of, with_log
 from actors.core.health.setup import setup_problem
+from actors.core.health.uploads import empty_upload
 from actors.core.health.work_index import SubjectWork
 from actors.core.placement import NodeRoom
 from actors.core.recurrence.times import due_ms
@@ -176,7 +177,11 @@ def _result(view: View, subject: str, key: str, work: Job | Run) -> _Result | No
         return (finding, Origin(True, f"a call of {work.name}")) if finding else None
     if key != subject and is_inconclusive(view, key, work):
         return None
-    return result_of(view, key, work), origin_of(view, key, work.cause)
+    result = result_of(view, key, work)
+    is_saved_work = key != subject
+    if is_saved_work and result.state == "succeeded" and (problem := empty_upload(view, key)):
+        result = replace(result, state="failed", detail=problem)
+    return result, origin_of(view, key, work.cause)
 
 
 def _counted(

@@ -22,10 +22,11 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
+from actors.core.files.artifact_paths import all_as_collected
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import is_costly
+from actors.core.files.work_port import REPLACEABLE, is_costly
 from actors.core.job import launch
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.poll import is_unmet_check
@@ -211,10 +212,12 @@ def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:
     """Return the test for written files that exist nowhere else, unlike saved artifacts."""
     elsewhere = Patterns(
         (
-            *(spec.artifacts.paths if spec.artifacts is not None and is_saved else ()),
+            *all_as_collected(
+                spec.artifacts.paths if spec.artifacts is not None and is_saved else ()
+            ),
             *secret_places(spec),
             RESULT_FILES,
-            *(f"**/{name}" for name in (".venv", "venv", "node_modules")),
+            *REPLACEABLE,
         )
     )
     return lambda path: not (elsewhere.covers(path) or is_bytecode_or_metadata(path))

@@ -66,7 +66,8 @@ def _shown(path: str) -> str:
     return "".join(each if each.isprintable() else "?" for each in path)
 
 
-def _named(paths: Sequence[str], count: int = 0) -> str:
+def named_paths(paths: Sequence[str], count: int = 0) -> str:
+    """Name the first paths, and count the others."""
     others = (count or len(paths)) - _NAMED
     return ", ".join(map(_shown, sorted(paths)[:_NAMED])) + f" and {others:,} more" * (others > 0)
 
@@ -75,24 +76,24 @@ def discarded_warning(tally: Tally) -> str:
     """Return the warning about the written files of a short job."""
     return (
         "the job's temporary working directory was deleted with these files: "
-        f"{_named(tally.paths, tally.files)}; to keep them, use `artifacts` or --get"
+        f"{named_paths(tally.paths, tally.files)}; to keep them, use `artifacts` or --get"
     )
 
 
 def unreplaced_warning(paths: Sequence[str]) -> str:
     """Return the warning about sent files that the job had written itself."""
     return (
-        f"the resume kept the job's own {_named(paths)}, because sent files never replace files "
-        "that the job wrote"
+        f"the resume kept the job's own {named_paths(paths)}, because sent files never replace "
+        "files that the job wrote"
     )
 
 
 def stranded_warning(job_id: str, n: int, paths: Sequence[str]) -> str:
     """Return the warning about artifacts whose newest version is in an earlier attempt's folder."""
     return (
-        f"the artifacts lack {_named(paths)} as written by attempt {n}, which didn't end cleanly; "
-        f"these files may be partial, and `jobctl job download {job_id} --folder --attempt {n}` "
-        "gets them; with --resumable, all attempts share one folder"
+        f"the artifacts lack {named_paths(paths)} as written by attempt {n}, which didn't end "
+        f"cleanly; these files may be partial, and `jobctl job download {job_id} --folder "
+        f"--attempt {n}` gets them; with --resumable, all attempts share one folder"
     )
 
 

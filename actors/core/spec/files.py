@@ -9,6 +9,7 @@ from __future__ import annotations
 from pathlib import PurePosixPath
 from typing import Any, Final
 
+from actors.core.files.artifact_paths import as_collected, first_collision
 from actors.core.python.variables import ARGUMENT_FILES, OWN_PACKAGE
 from actors.core.security.git_url import parse_git_url
 from actors.core.security.url_policy import parse_url
@@ -39,6 +40,7 @@ _NO_PARENT: Final = r"(?!(.*/)?\.\.(/|$))"
 _RELATIVE: Final = text(
     rf"{_NO_PARENT}[^/].*", "a path inside the working directory, without `..`", most=_PATH_CHARS
 )
+_ANY_PATH: Final = text(rf"{_NO_PARENT}.+", "a path without `..`", most=_PATH_CHARS)
 _SOURCE: Final = {
     "source": Field("source", LINE, "a file or folder on your machine, which the client sends"),
     "set": Field("set", DIGEST, "the digest of a file set that was uploaded"),
@@ -74,7 +76,7 @@ _SOURCE: Final = {
     ),
     "target": Field(
         "target",
-        text(rf"{_NO_PARENT}.+", "a path without `..`", most=_PATH_CHARS),
+        _ANY_PATH,
         "where to put the files in the working directory; in a container, also an absolute path",
         "their own path",
     ),
@@ -159,7 +161,7 @@ def _read_destination(value: Any, path: Path, problems: Problems) -> str | None:
 
 
 _UPLOAD: Final = {
-    "path": Field("path", _RELATIVE, "a file, folder or glob pattern in the working directory"),
+    "path": Field("path", _ANY_PATH, "a file, folder or glob pattern, as in `artifacts`"),
     "to": Field(
         "to",
         Kind(LINE.schema, _read_destination),
@@ -169,13 +171,17 @@ _UPLOAD: Final = {
 }
 _PATTERNS: Final = list_of(
     either(
-        "a path, or {path, to}", {str: _RELATIVE, dict: record(_UPLOAD, upload_of, ("path", "to"))}
+        "a path, or {path, to}", {str: _ANY_PATH, dict: record(_UPLOAD, upload_of, ("path", "to"))}
     ),
     1,
     ARTIFACT_PATTERNS,
 )
 _ARTIFACTS: Final = {
-    "paths": Field("paths", _PATTERNS, "files, folders or glob patterns in the working directory"),
+    "paths": Field(
+        "paths",
+        _PATTERNS,
+        "files, folders or glob patterns in the working directory; in a container, also absolute",
+    ),
     **durations(
         "keep",
         "keep_ms",
@@ -258,6 +264,30 @@ def check_files(values: dict[str, Any], job_type: JobType[Any, Any], problems: P
                 "directory",
             )
     _check_datasets_and_secrets(values, job_type, problems)
+    if values.get("artifacts") and (problem := _absolute_artifact_problem(values, job_type)):
+        problems.add(("artifacts",), problem)
+
+
+def _absolute_artifact_problem(values: dict[str, Any], job_type: JobType[Any, Any]) -> str:
+    artifacts: Artifacts = values["artifacts"]
+    if not artifacts.has_absolute_paths:
+        return ""
+    if job_type.files != "container":
+        return (
+            "only a container can have an absolute artifact; give a path inside the working "
+            "directory"
+        )
+    if getattr(values.get("placement"), "pool", None):
+        return "a pool can collect only /jobd/work; write the files there, and give a relative path"
+    if not all(map(as_collected, artifacts.paths)):
+        return "an artifact can't be the whole container; name a folder, such as /app/model"
+    if collision := first_collision(artifacts.paths):
+        first, second = collision
+        return (
+            f"{first} and {second} would arrive as {as_collected(first)} and "
+            f"{as_collected(second)}, which may collide; leave one out, or name a folder above it"
+        )
+    return ""
 
 
 def _needs_folder(source: FileSource | None) -> bool:

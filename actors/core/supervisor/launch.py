@@ -151,6 +151,7 @@ class Work(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     has_volume: bool  # False if all files have absolute targets and there are no artifacts
     first_folder: str  # where the container starts if it has no volume and no directory of its own
     artifacts: tuple[str, ...] = ()  # patterns
+    has_relative_paths: bool = False  # among its files and artifacts
 
 
 class Wasm(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

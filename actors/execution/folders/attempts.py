@@ -15,6 +15,7 @@ from typing import Final, Protocol
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.files.artifact_paths import all_as_collected
 from actors.core.files.kept import Selection, WrittenFile
 from actors.core.files.listing import Read
 from actors.core.files.sending import Sending
@@ -252,7 +253,7 @@ class AttemptFolders:
         """Return whether an attempt, or one that it continues, may have written an artifact."""
         assert spec.artifacts is not None, "only such a job has artifacts"
         folders = [attempt] if spec.checkpoint is None else [attempt, self.job_folder_of(attempt)]
-        paths = spec.artifacts.paths
+        paths = all_as_collected(spec.artifacts.paths)
         files = self._search(*(Selection(folder, paths, is_artifacts=True) for folder in folders))
         try:
             return await self._threads.run_long("check", lambda _: any(files))
@@ -303,7 +304,7 @@ class AttemptFolders:
         await self.kept.take(attempt, exit_.left_in)
         warnings, is_carried = [], None
         if spec.artifacts is not None and carries_artifacts(spec) and work_of(spec, exit_, ending):
-            own = Selection(attempt, spec.artifacts.paths, is_artifacts=True)
+            own = Selection(attempt, all_as_collected(spec.artifacts.paths), is_artifacts=True)
             warnings = await self._stranded(own) if ending.artifacts is not None else []
             is_carried = has_ended_cleanly(ending) and await self._carry(own)
         fate = partial(folder_fate, spec, exit_, ending, is_carried=is_carried)
@@ -340,7 +341,9 @@ class AttemptFolders:
                 *await self.path_warnings(attempt, spec),
             ]
             if spec.artifacts and ending.artifacts:  # an earlier job may not have been resumable
-                warnings += await self._stranded(Selection(attempt, spec.artifacts.paths, True))
+                warnings += await self._stranded(
+                    Selection(attempt, all_as_collected(spec.artifacts.paths), True)
+                )
             left = Leftovers(warnings=tuple(warnings))
         if ending.outcome == "succeeded" and not self.kept.keep_ms:
             return left

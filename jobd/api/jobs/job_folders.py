@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.node_names import name_of
+from actors.core.files.artifact_paths import all_as_collected
 from actors.core.files.bundle import bundle
 from actors.core.files.kept import KeptFolder, Selection, Source, is_job_folder
 from actors.core.files.listing import FileEntry
@@ -203,7 +204,8 @@ async def _folder(call: Call[Any, Any], view: View, is_open: bool) -> Source:
         node, n = folders[-1].node, folders[-1].attempt
     attempt, artifacts = keys.attempt(job_id, query.task, n), spec_of(view, job_id).artifacts
     if query.artifacts and not query.path:
-        return Source(node, Selection(attempt, artifacts.paths if artifacts else (), True))
+        patterns = all_as_collected(artifacts.paths) if artifacts else ()
+        return Source(node, Selection(attempt, patterns, True))
     return Source(node, Selection(attempt, query.path or (".",)))
 
 

@@ -46,9 +46,9 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     gateway, now_ms = call.gateway, call.clock()
     from_ms = now_ms - limits.ATTENTION_S * 1000
     failures = PastFailures(gateway.view, from_ms)
+    items = [each async for each in _read_health(gateway, failures)]
     is_whole = await _read_jobs(gateway, failures, now_ms, from_ms)
     gates = [each async for each in _read_runs(gateway, failures)]
-    items = [each async for each in _read_health(gateway, failures)]
     is_whole &= await _read_history(gateway, failures, from_ms)
     failing = {each.subject for each in items if each.failures}
     items += (each for each in failures.items() if each.subject not in failing)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar
 
 import click
 
+from actors.core.files.artifact_paths import all_as_collected
 from actors.core.text.sizes import size_text
 from actors.core.text.tensorboard_names import is_event_file
 from actors.errors import JobdError, NotFound
@@ -226,7 +227,7 @@ def download(
     if running and not running[1]:
         if is_kept or checkpoint:
             raise _unwritten(job_id, paths)
-        note("jobctl: the running attempt has no such artifacts yet")
+        note("jobctl: the running attempt has no such artifacts yet in its working directory")
         running = None  # an earlier attempt may have left them
     done = _fetch(
         session.client,
@@ -281,7 +282,7 @@ def before_get(paths: Sequence[str]) -> Before | None:
         return None
     from jobd.files.merge import Before
 
-    return Before(Path(), paths)
+    return Before(Path(), all_as_collected(paths))
 
 
 def get_after_end(

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
+from actors.core.files.artifact_paths import relative_only
 from actors.core.text.tensorboard_names import EVENT_FILES, is_event_file
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
@@ -43,10 +44,17 @@ def mention_leftovers(
 
 
 def _mention_empty_start(spec: dict[str, Any]) -> None:
-    if spec["type"] == "container" and "artifacts" in spec and not {"files", "cwd"} & spec.keys():
+    # For the image's own command, the job's log has this advice.
+    keys = {*spec, *spec.get("backend", ())}
+    if spec["type"] != "container" or "command" not in keys:
+        return
+    if {"build", "cwd", "files"} & keys:
+        return
+    paths = spec.get("artifacts", {}).get("paths", ())
+    if relative_only(path if isinstance(path, str) else path["path"] for path in paths):
         note(
-            "jobctl: the job has artifacts, so it started in an empty working directory",
-            "  If it needs files from its image's directory, name them by their absolute paths.",
+            "jobctl: the job has artifacts, so it may have started in an empty working directory",
+            "  If it needs the files in its image's directory, name that directory with --cwd.",
         )
 
 

@@ -9,6 +9,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
+from actors.core.files.artifact_paths import all_as_collected
 from actors.core.files.patterns import Patterns
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
@@ -33,7 +34,7 @@ def edits_since_sending(client: Client, job_id: str, folder: Path) -> list[str]:
             sent_s = datetime.fromisoformat(job["submitted_at"]).timestamp()
             results = job["spec"].get("artifacts", {}).get("paths", ())
             newer = (e.path for e in select_folder(folder).found if e.stat.st_mtime > sent_s)
-            is_result = Patterns(results).covers
+            is_result = Patterns(all_as_collected(results)).covers
             return [path for path in newer if (folder / path).is_file() and not is_result(path)]
     return []
 

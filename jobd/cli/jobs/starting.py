@@ -8,7 +8,7 @@ import click
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import print_one
-from jobd.cli.jobs.follow import follow_log, report_end, wait_for
+from jobd.cli.jobs.follow import follow_log, note_unmatched, report_end, wait_for
 from jobd.cli.jobs.leaving import staying_with
 
 
@@ -25,6 +25,7 @@ def stay_with_job(client: Client, job_id: str, *, follow: bool, form: str = "tab
     """Wait for a job or stream its output, and return its exit code."""
     with staying_with(job_id):
         ended = follow_log(client, job_id, attempt=1) if follow else wait_for(client, job_id)
+    note_unmatched(ended)
     if form != "table" and not follow:
         print_one(form, ended, name=f"job/{job_id}")
     return report_end(ended, was_followed=follow)

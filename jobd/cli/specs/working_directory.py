@@ -159,7 +159,8 @@ def _with_volumes_as_files(spec: dict[str, Any], relative: dict[str, str]) -> di
         files.append({"source": volume["source"], "target": volume.get("target")})
         note(
             f"jobctl: the job won't run on this machine, so it gets a copy of {volume['source']} "
-            f"at {volume.get('target')}; changes to the copy don't come back"
+            f"at {volume.get('target')}; changes to the copy come back only if you name them, "
+            f"as in `--get {volume.get('target')}`"
         )
     others = [each for each in spec.get("files") or () if not _is_earlier_copy(each, files)]
     return spec | {"volumes": volumes, "files": [*files, *others]}

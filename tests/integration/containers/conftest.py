@@ -60,3 +60,17 @@ def node(
         tmp_path_factory.mktemp("node") / "data", "--slots=4", environment=environment
     ) as node:
         yield node
+
+
+@pytest.fixture(scope="module")
+def unprivileged_node(
+    engine: Engine, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[NodeProcess]:
+    node = NodeProcess(tmp_path_factory.mktemp("node") / "data")
+    if ENGINE != "containerd":  # which can't read private files for its node
+        node.patch(UNPRIVILEGED)
+    node.environment |= engine.environment
+    try:
+        yield node.start()
+    finally:
+        node.end()

@@ -27,6 +27,7 @@ GAPS = {
         "test_gpu_trial.py": _DOCKER_HOOK,
         "test_gpus.py": _DOCKER_HOOK,
         "test_builds.py": "builds no images",
+        "test_like_docker.py": "can neither build nor read an image",
         "test_shells.py": "has no shells",
         "test_private_files_are_downloaded_and_resumed": "can't read files for the node",
         "test_private_files_move_and_stay_writable": "can't copy a directory of the image",

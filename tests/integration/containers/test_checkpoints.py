@@ -6,7 +6,7 @@ from typing import ClassVar
 import pytest
 
 from tests.cluster.cluster import running
-from tests.integration.containers.conftest import ENGINE, UNPRIVILEGED
+from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE, submit
 from tests.integration.job_files.conftest import kept_files, succeeded
 from tests.integration.job_files.folder_scenarios import RESUMABLE, FolderScenarios
@@ -20,15 +20,8 @@ echo up; sleep 99 & wait"""
 
 
 @pytest.fixture(scope="module")
-def node(engine, tmp_path_factory):
-    node = NodeProcess(tmp_path_factory.mktemp("node") / "data")
-    if ENGINE != "containerd":  # which can't read private files for its node
-        node.patch(UNPRIVILEGED)
-    node.environment |= engine.environment
-    try:
-        yield node.start()
-    finally:
-        node.end()
+def node(unprivileged_node):
+    return unprivileged_node
 
 
 @pytest.mark.skipif(ENGINE != "docker", reason="other engines leave the folder to the node's user")

@@ -7,6 +7,8 @@ import signal
 
 import pytest
 
+from tests.integration.containers.builds import project
+from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE
 from tests.integration.job_files import outages
 
@@ -26,7 +28,13 @@ def jobs(pc):
     return outages.start_training(pc, [CONTAINER | keys for keys in variants])
 
 
-def test_the_files_outlast_a_power_cut(engine, pc, jobs):
+def test_the_files_outlast_a_power_cut(engine, pc, jobs, tmp_path):
+    if ENGINE != "containerd":  # which can't read the directory of an image
+        instructions = 'WORKDIR /app\nCOPY train.sh .\nCMD ["sh", "train.sh"]'
+        engine.build("trainer", project(tmp_path, instructions, {"train.sh": outages.TRAINING}))
+        spec = next(spec for spec in jobs.values() if "artifacts" in spec)
+        in_image = [spec | {"image": "trainer", "command": None}, spec | {"cwd": "/srv"}]
+        jobs |= outages.start_training(pc, in_image)
     outages.cut_power(pc)
     for name in engine.containers():
         if any(job_id in name for job_id in jobs):

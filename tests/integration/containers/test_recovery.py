@@ -248,7 +248,7 @@ def test_a_lost_response_to_the_start_does_not_block_the_output(engine: Engine, 
     container = Container(image=IMAGE, command=("sh", "-c", "yes $(seq 99) | head -c 30000000"))
     launch = Launch(argv=(), container=container)
     handle = opened.handle(key, launch, mock.Mock())
-    handle.create(launch, opened.find_image(IMAGE), bool)
+    handle.create(launch, opened.find_image(IMAGE), "/jobd/work", bool)
     handle.start()
     until(lambda: not handle.find().is_running)
     opened.clear(key)

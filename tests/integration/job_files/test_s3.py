@@ -1,6 +1,7 @@
 """Jobs read `files` from a real S3-compatible server, and write `artifacts` to it."""
 
 import hashlib
+import json
 import random
 from contextlib import closing
 
@@ -12,6 +13,7 @@ from actors.errors import Cancelled
 from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.job_files.seaweed import BUCKET, KEYS, WRITER_KEYS, running_s3
 from tests.integration.node_process import running, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -167,3 +169,28 @@ def test_an_interrupted_upload_leaves_no_parts(server, s3):
         store.write(ObjectUrl(BUCKET, "half/model"), 2 * len(WEIGHTS), pieces())
     assert not s3.list_multipart_uploads(Bucket=BUCKET).get("Uploads")
     assert objects(s3, "half/") == {}
+
+
+@pytest.mark.parametrize("kind", ["schedule", "saved", "pipeline"])
+def test_saved_work_whose_upload_matches_nothing_needs_attention(node, tmp_path, kind):
+    jobctl, source = Jobctl(node.data, tmp_path), tmp_path / "model"
+    job = {"type": "command", "shell": f"cp -r {source} .", "artifacts": upload("model/", "night/")}
+    spec, start = {
+        "schedule": (job | {"trigger": {"every": "24h"}}, ("trigger", "run")),
+        "saved": (job | {"trigger": "manual"}, ("trigger", "run")),
+        "pipeline": ({"jobs": {"train": job}}, ("pipeline", "trigger")),
+    }[kind]
+
+    def problems():
+        items = node.call("GET", "/attention")["items"]
+        return [item["detail"] for item in items if item["name"] == kind]
+
+    source.mkdir()
+    (tmp_path / "spec.json").write_text(json.dumps(spec | {"name": kind}))
+    jobctl("apply", "-f", "spec.json", code=0)
+    assert "no artifact matches model/" in jobctl(*start, kind, "--follow", code=0).both
+    until(problems)
+    assert f"nothing was uploaded to s3://{BUCKET}/night/" in problems()[0]
+    (source / "weights").touch()
+    jobctl(*start, kind, "--follow", code=0)
+    until(lambda: not problems())

@@ -115,6 +115,8 @@ def test_a_resumable_pod_that_starts_outside_its_folder_gets_a_warning(keys, war
     warnings = []
     spec = CONTAINER | {"checkpoint": {"folder": True}} | keys
     parsed(spec, partial(parse_job, warnings=warnings))
+    if {"cwd", "artifacts"} <= keys.keys():
+        assert "collects artifacts only from /jobd/work" in warnings.pop().message
     assert ["keeps only /jobd/work" in each.message for each in warnings] == [True] * warns
 
 

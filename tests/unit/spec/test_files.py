@@ -10,10 +10,12 @@ from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidSpec
 from actors.model.codec import decode, encode
 from actors.model.job_files import Artifacts, FileSource
+from actors.model.spec_needs import schema_of_spec
 from jobd.api.jobs.written_job import written_job
 
 SET = {"set": "a" * 64}
 COMMAND = {"type": "command", "cmd": "true"}
+CONTAINER = {"type": "container", "image": "a"}
 SCRIPT = {"type": "js", "code": "1"}
 
 
@@ -79,8 +81,13 @@ def test_older_nodes_never_see_a_spec_with_files():
         ),
         ({"artifacts": [{"path": "a", "to": "abc/d/"}]}, "$.artifacts[0].to: expected s3://"),
         ({"files": [7]}, "$.files[0]: expected a path or a mapping"),
-        ({"artifacts": ["/etc"]}, "$.artifacts[0]: expected a path inside"),
-        ({"artifacts": ["../a"]}, "$.artifacts[0]: expected a path inside"),
+        ({"artifacts": ["/etc"]}, "$.artifacts: only a container"),
+        (CONTAINER | {"artifacts": ["/"]}, "$.artifacts: an artifact can't be the whole"),
+        (CONTAINER | {"artifacts": ["/a/out", "/b/out/*"]}, "$.artifacts: /a/out and /b/out/*"),
+        (CONTAINER | {"artifacts": ["out/a", "/b/out"]}, "$.artifacts: out/a and /b/out would"),
+        (CONTAINER | {"artifacts": ["*.pt", "/a/b.pt"]}, "$.artifacts: *.pt and /a/b.pt would"),
+        (CONTAINER | {"artifacts": ["/a"], "placement": {"pool": "p"}}, "$.artifacts: a pool can"),
+        ({"artifacts": ["../a"]}, "$.artifacts[0]: expected a path without"),
         ({"artifacts": {"keep": "1d"}}, "$.artifacts.paths: paths is missing"),
     ],
 )
@@ -154,3 +161,8 @@ def test_a_script_gets_only_the_defaults_that_it_can_use(files, of_script):
 
 def test_files_that_no_step_would_get_are_a_mistake():
     assert "no step gets these files" in problems(pipeline, files=[SET], jobs={"a": SCRIPT})[0]
+
+
+def test_only_an_absolute_artifact_needs_the_newer_schema():
+    assert schema_of_spec(read(**CONTAINER, artifacts=["/app/model", "*.csv"])) == 10
+    assert schema_of_spec(read(**CONTAINER, artifacts=["model"])) < 10

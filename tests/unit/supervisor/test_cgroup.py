@@ -13,6 +13,7 @@ from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.commands import runner
 from actors.backends.job_supervisor.commands.cgroup import Cgroups, Group
 from actors.backends.job_supervisor.containers import container
+from actors.backends.job_supervisor.containers.engine import NO_IMAGE
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.spool import chunks_behind
 from actors.core.supervisor.launch import Container, Launch
@@ -127,7 +128,10 @@ def test_a_container_is_told_that_its_memory_has_no_limit(
     engine, listener = mock.Mock(), mock.Mock()
     engine.handle().create.side_effect = CannotStartError("the request is enough")
     images, strays = mock.Mock(), mock.Mock()
-    container.Container(attempt, engine, images, None, strays, listener, lambda f: f(), None).run()
+    images.get.return_value = NO_IMAGE, ""
+    container.Container(
+        attempt, engine, images, None, strays, listener, lambda f: f(), None, tmp_path
+    ).run()
     assert engine.handle().create.call_args.args[0].memory_bytes == limit
     assert ("cgroup_enable=memory" in str(listener.noted.call_args)) == (not limit)
 

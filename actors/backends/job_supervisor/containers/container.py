@@ -42,17 +42,17 @@ from actors.backends.job_supervisor.containers.advice import (
     complaints_in,
     exit_code,
 )
+from actors.backends.job_supervisor.containers.artifacts import ContainerFiles
 from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError, Found, Image
 from actors.backends.job_supervisor.containers.images import Images
+from actors.backends.job_supervisor.containers.keeping import keep_files
 from actors.backends.job_supervisor.containers.meter import Meter, Usage
 from actors.backends.job_supervisor.containers.output_queue import OutputQueue
+from actors.backends.job_supervisor.containers.placing import place
 from actors.backends.job_supervisor.containers.problems import NO_ANSWER, REMOVED, CannotStartError
-from actors.backends.job_supervisor.containers.resumable import with_start_kept
 from actors.backends.job_supervisor.containers.strays import Strays
 from actors.backends.job_supervisor.containers.upkeep import hand_over_folder, remove
 from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
-from actors.backends.job_supervisor.containers.work import copy_out
-from actors.backends.job_supervisor.incoming import has_unmatched
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.memory_controller import (
     CGROUP_ROOT,
@@ -271,11 +271,11 @@ class Container:
         if self.is_given_up:
             return False
         launch = with_volumes_ready(launch, self.note)
-        launch = with_start_kept(launch, image, self._handle, self.note)
+        launch, work_at = place(launch, image, self._handle, self.note, lambda: self.is_given_up)
         if launch.memory_bytes and lacks_memory_controller(CGROUP_ROOT):
             self.note(MEMORY_NOT_LIMITED)
             launch = replace(launch, memory_bytes=0)  # Docker drops the limit, other engines fail
-        self.id = self._handle.create(launch, image, lambda: self.is_given_up)
+        self.id = self._handle.create(launch, image, work_at, lambda: self.is_given_up)
         self._ask(self._listener.starting)
         if self.is_given_up:
             return False
@@ -317,14 +317,14 @@ class Container:
         self.has_exited = True
         self._tell_start(found.started_ms)
         handle.read_rest()
-        work = launch.work
-        uncopied = copy_out(handle, work) if work is not None and work.artifacts else ""
+        files = ContainerFiles(handle, launch.work, launch.folder) if launch.work else None
+        uncopied = files.copy_out() if files is not None else ""
         why = handle.loss(was_away=self._was_engine_away)
         was_stopped = self.kill_at != NEVER or bool(why)
         ran_ms = found.ended_ms - found.started_ms
         may_be_kept = found.code or uncopied or was_stopped or self.attempt.is_costly()
-        if work is not None and (may_be_kept or has_unmatched(work)):
-            self._is_removable = self._engine.keep_folder(self.attempt.key, Path(work.directory))
+        if files is not None and (may_be_kept or files.unmatched):
+            self._is_removable = keep_files(self._engine, self.attempt.key, files.directory)
         elif self.is_continued and launch.container is None:  # it was killed without its launch
             self._is_removable = hand_over_folder(self._engine, self.attempt.key, self._work_root)
         if why:

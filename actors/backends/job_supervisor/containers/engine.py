@@ -6,16 +6,21 @@ doesn't respond, and can be called again later.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+import tarfile
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import BinaryIO, Final, NamedTuple, Protocol, runtime_checkable
 
+from actors.backends.engine_files import Unlocker
 from actors.backends.job_supervisor.endpoint import SEAT_SUFFIX
 from actors.backends.job_supervisor.spool import directory_name
+from actors.backends.sent_files import Stamp
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import Check
 from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.supervisor_protocol import Exec
+from actors.errors import JobdError
 
 OWNER_LABEL: Final = "jobd.owner"
 HOME_LABEL: Final = "jobd.home"
@@ -35,6 +40,9 @@ class NoDigestError(Exception):
     """The engine can't learn which image a registry has. The text says why."""
 
 
+COPY_ERRORS: Final = (CopyError, JobdError, OSError, tarfile.TarError)
+
+
 class Image(NamedTuple):
     """An image that the engine has."""
 
@@ -52,6 +60,7 @@ class Image(NamedTuple):
     digests: tuple[str, ...] = ()  # all by which registries know it
     created_ms: int = 0
     tagged_ms: int = 0  # when it last got a tag, if the engine says so
+    python_path: str = ""  # its PYTHONPATH
 
 
 NO_IMAGE: Final = Image()  # sets nothing
@@ -67,6 +76,33 @@ class Found(NamedTuple):
     code: int
     out_of_memory: bool
     image: str
+
+
+class Written(NamedTuple):
+    """How to tell the files that a job wrote from the other files in its container."""
+
+    sent: Mapping[str, tuple[int, int]]  # sizes and times in seconds, by absolute path
+    volumes: tuple[str, ...]  # in which only a file's time can tell
+    ignored: Patterns = Patterns(())
+
+
+class Search(NamedTuple):
+    """The files to take from the folder `base` of a container, under their paths in that folder."""
+
+    base: str
+    patterns: Patterns
+    hidden: tuple[str, ...] = ()  # absolute paths that are never taken
+    only: Written | None = None
+
+
+class ImageFolder(Unlocker, Protocol):
+    """A directory of an image, and the folder of the node that gets its files."""
+
+    def stamps(self, check: Check) -> dict[str, Stamp]:
+        """Return the entries of the image's directory."""
+
+    def copy(self, stamps: Mapping[str, Stamp], check: Check) -> None:
+        """Copy some of the entries that `stamps` has returned, and give them these times."""
 
 
 class Log(Protocol):
@@ -95,17 +131,26 @@ class Log(Protocol):
 class Handle(Protocol):
     """The container of one attempt, which may not exist yet. It belongs to one thread."""
 
+    reads_any_path: bool  # else a search finds only the files in /jobd/work
+
     def find(self) -> Found | None:
         """Return the container's state, or None if there is no container."""
 
-    def copy_from_image(self, image: Image, source: str, directory: Path) -> None:
-        """Copy a folder of an image into a directory of the node. Raises as `create` does."""
+    def image_has_any(self, image: Image, paths: Sequence[str]) -> bool:
+        """Return whether an image is known to have one of these files. Raises as `create` does."""
 
-    def create(self, launch: Launch, image: Image, is_given_up: Callable[[], bool]) -> str:
+    def image_folder(
+        self, image: Image, source: str, directory: Path
+    ) -> AbstractContextManager[ImageFolder]:
+        """Open a directory of an image, to copy it to the node. Raises as `create` does."""
+
+    def create(
+        self, launch: Launch, image: Image, work_at: str, is_given_up: Callable[[], bool]
+    ) -> str:
         """Create the container with its input and files, and return its id.
 
         `launch` has the checked volumes. None of the container's output is missed from then on.
-        Raises CannotStartError.
+        Files with relative targets go into `work_at`. Raises CannotStartError.
         """
 
     def start(self) -> None:
@@ -133,8 +178,8 @@ class Handle(Protocol):
         that is no readable file becomes a directory.
         """
 
-    def copy_artifacts(self, patterns: Patterns, archive: BinaryIO) -> None:
-        """Write the matching files to a tar archive. Raises CopyError, OSError, TarError."""
+    def copy_artifacts(self, search: Search, archive: BinaryIO) -> None:
+        """Append a tar archive of the matches to a file. Raises `COPY_ERRORS`."""
 
 
 class OnPause(Protocol):
@@ -161,6 +206,9 @@ class Engine(Protocol):
 
     def clear(self, attempt: str) -> None:
         """Kill an attempt's container, and remove it with all that belongs to it alone."""
+
+    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> None:
+        """Add files of an attempt's container to its work volume. Raises `COPY_ERRORS`."""
 
     def keep_folder(self, attempt: str, directory: Path) -> bool:
         """Make an attempt's working directory outlast `clear`, for the node to read.

@@ -31,6 +31,8 @@ def image_of(
     image_id: str, digests: list[str], names: int, processor: str, config: Mapping[str, Any]
 ) -> Image:
     """Return an image. `config` has its settings in the form of the OCI image specification."""
+    assignments = (assignment.partition("=") for assignment in config.get("Env") or ())
+    variables = {name: value for name, _, value in assignments}
     return Image(
         id=image_id,
         digest=next(iter(digests), image_id).rpartition("@")[2],
@@ -43,7 +45,8 @@ def image_of(
         command=tuple(config.get("Cmd") or ()),
         user=config.get("User") or "",
         stop_signal=config.get("StopSignal") or "",
-        variables=frozenset(each.partition("=")[0] for each in config.get("Env") or ()),
+        variables=frozenset(variables),
+        python_path=variables.get("PYTHONPATH", ""),
     )
 
 

@@ -1,64 +1,138 @@
 """Keep the directory in which a resumable container starts, even if its image has chosen it.
 
 The node mounts the job's folder at /jobd/work. If the container starts elsewhere, such as in the
-`/app` that has its code, the empty folder gets a copy of that directory and is mounted there too.
+`/app` that has its code, the folder gets the files of that directory and is mounted there too.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from pathlib import Path, PurePosixPath
+import posixpath
+from collections.abc import Callable, Iterator
+from pathlib import Path
 
 from msgspec.structs import replace
 
 from actors.backends.job_supervisor.containers.engine import Handle, Image
-from actors.backends.job_supervisor.containers.problems import CannotStartError, cannot
-from actors.backends.job_supervisor.containers.volumes import first_directory
-from actors.backends.job_supervisor.containers.work import WORK, files_of, start_directory
-from actors.backends.syncfs import sync_file_system
+from actors.backends.job_supervisor.containers.image_files import update_from_image
+from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.job_supervisor.containers.start import Start
+from actors.backends.job_supervisor.containers.work import WORK, files_of, is_within, normal_path
+from actors.backends.sent_files import FOLDER, commit, read_sent, stamp_at
 from actors.core.files.work_port import FROM_IMAGE
 from actors.core.supervisor.launch import Launch, Volume
 
 
-def with_start_kept(
-    launch: Launch, image: Image, handle: Handle, note: Callable[[str], None]
-) -> Launch:
-    """Return a launch whose first directory outlasts it. Raises as `Handle.create` does."""
-    if (container := launch.container) is None or not launch.folder:
-        return launch
-    start = start_directory(launch, image, first_directory(container)) or image.directory
-    if any(PurePosixPath(start).is_relative_to(each.target) for each in container.volumes):
-        return launch
-    sent = files_of(launch.work) if launch.work is not None else ()
-    if any(PurePosixPath("/", each.path).is_relative_to(start) for each in sent):
-        raise CannotStartError(
-            f"a resumable job can't get files in {start}, where it starts, because each attempt "
-            "would replace them; give them a relative target",
-            "files",
+class JobFolder:
+    """The folder of a resumable container. Methods raise OSError, and as `Handle.create` does."""
+
+    def __init__(
+        self,
+        launch: Launch,
+        image: Image,
+        handle: Handle,
+        note: Callable[[str], None],
+        is_given_up: Callable[[], bool],
+    ) -> None:
+        assert launch.container is not None, "a launch of this runner has a container"
+        self._mounted = [normal_path(volume.target) for volume in launch.container.volumes]
+        self._in_memory = list(map(normal_path, launch.container.tmpfs))
+        self._work = launch.work
+        self._image = image
+        self._handle = handle
+        self._note = note
+        self._is_given_up = is_given_up
+        self._top = Path(launch.folder)
+        self._marker = self._top.with_name(FROM_IMAGE)
+        self._sent = read_sent(self._top.parent)
+
+    def sent_paths(self) -> set[str]:
+        """Return the paths in the container of the files that were sent to the folder."""
+        return {f"{WORK}/{path}" for path in self._sent.files}
+
+    def earlier_start(self) -> str:
+        """Return the directory in which the last attempt started, or ""."""
+        if self._sent.start:
+            return self._sent.start
+        own_directory = normal_path(self._image.directory)
+        is_earlier_copy = self._marker.exists() and own_directory != "/"  # by 0.6.0 or before
+        return own_directory if is_earlier_copy else ""
+
+    def mounts_for(self, start: Start) -> list[Volume]:
+        """Bring the folder up to date, and return its further mounts, the outermost first."""
+        if is_within(WORK, [start.directory]) and start.directory != WORK:
+            # This start isn't recorded, so that a resume can follow the advice.
+            self._note(
+                f"the job starts in {start.directory}, whose files aren't kept for the next "
+                "attempt; give the image a WORKDIR such as /app, or save to $JOBD_CHECKPOINT"
+            )
+            return []
+        mounts = []
+        if directory := self._replaced_directory(start):
+            self._refuse_files_in(directory)
+            self._update(directory)
+            mounts = [Volume(str(self._top), directory, is_own=True), *self._volumes_in(directory)]
+        if self._sent.start != start.directory:
+            self._check()
+            commit(self._top.parent, replace(self._sent, start=start.directory))
+        return mounts
+
+    def _replaced_directory(self, start: Start) -> str:
+        """Return the directory of the image that the folder stands for, or ""."""
+        if is_within(start.directory, self._mounted):
+            return ""
+        if (copied := self._sent.image) is not None:
+            is_inside = is_within(start.directory, [copied.directory])
+            return copied.directory if is_inside else start.directory
+        if start.is_work or self._marker.exists() or not any(self._top.iterdir()):
+            return start.directory
+        self._note(
+            f"the job starts in {start.directory}, but only {WORK} and its checkpoint outlast an "
+            "attempt"
         )
-    try:
-        copied_from = _copy_once(launch, image, handle, start)
-    except OSError as error:
-        raise cannot("its folder can't be written", str(error)) from None
-    if not copied_from:
-        note(f"the job starts in {start}, but only {WORK} and its checkpoint outlast an attempt")
-        return launch
-    if copied_from != image.id:
-        note(f"the image has changed, but {start} still has the files of the earlier attempts")
-    volumes = (*container.volumes, Volume(launch.folder, start, is_own=True))
-    return replace(launch, cwd=start, container=replace(container, volumes=volumes))
-
-
-def _copy_once(launch: Launch, image: Image, handle: Handle, start: str) -> str:
-    """Return the image whose directory is in the folder, or "" if the folder can't replace it."""
-    folder = Path(launch.folder)
-    marker = folder.with_name(FROM_IMAGE)
-    if PurePosixPath(WORK).is_relative_to(start) or (not marker.exists() and any(folder.iterdir())):
         return ""
-    marker.touch()
-    if not marker.read_text():
-        handle.copy_from_image(image, start, folder)
-        sync_file_system(marker)
-        marker.write_text(image.id)
-        sync_file_system(marker)
-    return marker.read_text()
+
+    def _refuse_files_in(self, directory: str) -> None:
+        if any(is_within(f"/{entry.path}", [directory]) for entry in files_of(self._work)):
+            raise CannotStartError(
+                f"a resumable job can't get files in {directory}, where it starts, because each "
+                "attempt would replace them; give them a relative target",
+                "files",
+            )
+
+    def _update(self, directory: str) -> None:
+        image, copied = self._image, self._sent.image
+        if copied is not None and (copied.id, copied.directory) == (image.id, directory):
+            return
+        if copied is None and self._marker.exists():
+            if self._marker.read_text() == image.id:
+                return
+            self._note(
+                f"the image has changed, but an earlier release of JobD filled {directory}, so all "
+                "files there count as changed by the job, and only new files are added; to run "
+                "the new code, start a new job"
+            )
+        with self._handle.image_folder(image, directory, self._top) as source:
+            notes = update_from_image(self._top, source, image.id, directory, self._check)
+        self._marker.write_text(image.id)  # for the nodes of earlier releases
+        self._sent = read_sent(self._top.parent)
+        for text in notes:
+            self._note(text)
+
+    def _volumes_in(self, directory: str) -> Iterator[Volume]:
+        """Yield a part of the folder for each VOLUME in it, which a new volume would hide."""
+        for target in map(normal_path, self._image.volumes):
+            is_given = is_within(target, [*self._mounted, *self._in_memory])
+            if is_given or target == directory or not is_within(target, [directory]):
+                continue
+            path = posixpath.relpath(target, directory)
+            if (
+                stamp_at(self._top, path) == FOLDER
+            ):  # the engine would follow a link on this machine
+                yield Volume(str(self._top / path), target, is_own=True)
+            else:
+                self._note(f"the image's volume {target} isn't kept for the next attempt")
+
+    def _check(self) -> None:
+        """Stop writing once the attempt has ended, because the next attempt may use the folder."""
+        if self._is_given_up():
+            raise CannotStartError("the attempt was stopped")

@@ -11,6 +11,7 @@ from typing import Final
 
 from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError
 from actors.backends.job_supervisor.containers.images import Images
+from actors.backends.job_supervisor.containers.keeping import keep_files
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.spool import directory_name
 from actors.limits import CONTAINER_UPKEEP_S
@@ -32,7 +33,7 @@ def hand_over_folder(engine: Engine, attempt: str, work: Path) -> bool:
     Returns whether the container may be removed. Raises EngineAwayError.
     """
     directory = work / directory_name(attempt)
-    return not directory.exists() or engine.keep_folder(attempt, directory)
+    return not directory.exists() or keep_files(engine, attempt, directory)
 
 
 def remove_leftovers(engine: Engine, is_known: Callable[[str], bool], work: Path) -> None:
@@ -47,7 +48,7 @@ def remove_leftovers(engine: Engine, is_known: Callable[[str], bool], work: Path
             if not directory.exists():
                 engine.clear(attempt)
                 engine.drop_folder(attempt)
-            elif engine.keep_folder(attempt, directory):
+            elif keep_files(engine, attempt, directory):
                 engine.clear(attempt)
 
     while True:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from actors.backends.job_supervisor.checkpoint import keep_deletable, make_checkpoint
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.job_supervisor.containers.work import WORK
+from actors.backends.job_supervisor.containers.work import WORK, moved_to, normal_path
 from actors.backends.volume_sources import with_checked_volumes
 from actors.core.supervisor.launch import Container, Launch, Volume
 from actors.core.supervisor.volume import is_name
@@ -33,6 +33,39 @@ def first_directory(container: Container) -> str | None:
     volumes = (v for v in container.volumes if not _is_dataset(v))
     directories = (v for v in volumes if is_name(v.source) or Path(v.source).is_dir())
     return next((volume.target for volume in directories), None)
+
+
+def may_be_in_volume(container: Container, target: str, path: str) -> bool:
+    """Return whether the user's volume at `target` may have a file. A named volume can't tell."""
+    for volume in container.volumes:
+        if not volume.is_own and normal_path(volume.target) == target:
+            is_readable = not is_name(volume.source) and os.access(volume.source, os.X_OK)
+            return not is_readable or os.path.lexists(Path(volume.source, path))
+    return False
+
+
+def chosen_mounts(container: Container) -> tuple[str, ...]:
+    """Return the targets of the volumes and of the folders in memory that a job has asked for."""
+    volumes = (volume.target for volume in container.volumes if not volume.is_own)
+    return tuple(map(normal_path, (*volumes, *container.tmpfs)))
+
+
+def borrowed_mounts(container: Container) -> tuple[str, ...]:
+    """Return the targets of secrets and datasets, and of the mounts that hide the node's data."""
+    return tuple(normal_path(volume.target) for volume in container.volumes if _is_dataset(volume))
+
+
+def with_borrowed_moved(
+    container: Container, directory: str, *, keeps_originals: bool
+) -> Container:
+    """Mount the secrets and datasets of `WORK` in the directory that takes its place."""
+    volumes = []
+    for volume in container.volumes:
+        if _is_dataset(volume):
+            volumes.append(replace(volume, target=moved_to(directory, volume.target)))
+        if keeps_originals or not _is_dataset(volume):
+            volumes.append(volume)
+    return replace(container, volumes=tuple(dict.fromkeys(volumes)))
 
 
 def has_dataset_in_work(launch: Launch) -> bool:

@@ -1,53 +1,40 @@
-"""The working directory of a container: where it is, the `files` in it, and its `artifacts`.
-
-The artifacts become a tar archive, which the node reads into a file set.
-"""
+"""The working directory of a container, and the `files` in it."""
 
 from __future__ import annotations
 
-import tarfile
+import posixpath
+from collections.abc import Iterable
 from typing import Final
 
-from actors.backends.job_supervisor.containers.engine import CopyError, Handle, Image
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.job_supervisor.incoming import incoming_artifacts
 from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
-from actors.core.files.patterns import Patterns
-from actors.core.supervisor.launch import Launch, Work
+from actors.core.supervisor.launch import Work
 
 WORK: Final = f"/{CONTAINER_WORK}"
 
 
-def start_directory(launch: Launch, image: Image, first_volume: str | None) -> str | None:
-    """Return the directory in which a container starts; None leaves that to its image."""
-    if launch.cwd:
-        return launch.cwd
-    if launch.work is not None and launch.work.has_volume:
-        return WORK
-    if image.directory not in ("", "/"):  # some builders write / into images that name none
-        return None
-    return first_volume if launch.work is None else launch.work.first_folder
-
-
-def files_of(work: Work) -> list[FileEntry]:
+def files_of(work: Work | None) -> list[FileEntry]:
     """Return the files that a container starts with. Raises CannotStartError."""
     try:
-        return entries_of(work)
+        return [] if work is None else entries_of(work)
     except OSError as error:
         raise CannotStartError(f"its files can't be read: {error.strerror}", "files") from None
 
 
-def copy_out(handle: Handle, work: Work) -> str:
-    """Write the artifacts of an exited container to its attempt's directory.
+def normal_path(path: str) -> str:
+    """Return the shortest absolute form of a path in a container. An empty path is the root."""
+    return posixpath.normpath(f"/{path.lstrip('/')}")
 
-    Returns why that is impossible, or an empty text. Raises EngineAwayError.
-    """
-    try:
-        with incoming_artifacts(work) as archive:
-            handle.copy_artifacts(Patterns(work.artifacts), archive)
-    except (CopyError, OSError, tarfile.TarError) as error:
-        why = getattr(error, "strerror", None) or error
-        return f"its artifacts can't be copied out of the container ({why})"
-    return ""
+
+def is_within(path: str, folders: Iterable[str]) -> bool:
+    """Return whether a normal path is one of these folders, or lies below one of them."""
+    return any(f"{path}/".startswith(f"{folder.rstrip('/')}/") for folder in folders)
+
+
+def moved_to(directory: str, path: str) -> str:
+    """Return where a normal path is if a directory takes the place of `WORK`."""
+    if not is_within(path, [WORK]):
+        return path
+    return normal_path(directory + path.removeprefix(WORK))

@@ -43,8 +43,7 @@ from actors.backends.job_supervisor.containers.problems import NOT_STARTED, Cann
 from actors.backends.job_supervisor.containers.program import Program, program_of
 from actors.backends.job_supervisor.containers.saving import NO_TRAP
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, stop_signal
-from actors.backends.job_supervisor.containers.volumes import first_directory, needs_label
-from actors.backends.job_supervisor.containers.work import start_directory
+from actors.backends.job_supervisor.containers.volumes import needs_label
 from actors.core.supervisor.attempt_mark import MARK_MOUNT, mark_of
 from actors.core.supervisor.launch import LEAST_SHM_BYTES, Container, Launch
 from actors.core.supervisor.volume import is_name
@@ -99,7 +98,7 @@ def create(
         key,
         image,
         program,
-        directory=start_directory(launch, image, first_directory(container)) or "",
+        directory=launch.cwd or "",
         mounts=list({mount.target: mount for mount in (*mounts, *volumes)}.values()),
         labels=labels,
         devices=devices,

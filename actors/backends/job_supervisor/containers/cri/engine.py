@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import platform
 import signal
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -33,6 +33,7 @@ from actors.backends.job_supervisor.containers.engine import (
     Log,
     NoDigestError,
     OnPause,
+    Search,
     is_same_directory,
 )
 from actors.backends.job_supervisor.containers.images import image_of, time_ms
@@ -88,6 +89,9 @@ class CriEngine:
             for sandbox in self._client.sandboxes(self._site.labels(attempt)):
                 self._client.remove_sandbox(sandbox.id)
         self._site.directories.remove(attempt)
+
+    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> None:
+        """Do nothing, because CRI can't read a container."""
 
     def keep_folder(self, attempt: str, directory: Path) -> bool:
         """Move an attempt's working directory into its directory on the node."""

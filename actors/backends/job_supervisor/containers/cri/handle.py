@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import re
 import signal
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import BinaryIO, Final
+from typing import BinaryIO, Final, NoReturn
 
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import CriError
@@ -21,7 +22,7 @@ from actors.backends.job_supervisor.containers.cri.files import (
 )
 from actors.backends.job_supervisor.containers.cri.log_file import LogFile
 from actors.backends.job_supervisor.containers.cri.ports import published_by
-from actors.backends.job_supervisor.containers.engine import IMAGE_LABEL, Found, Image, Log
+from actors.backends.job_supervisor.containers.engine import IMAGE_LABEL, Found, Image, Log, Search
 from actors.backends.job_supervisor.containers.problems import (
     DISPLACED,
     ENGINE_STOPPED,
@@ -30,9 +31,10 @@ from actors.backends.job_supervisor.containers.problems import (
     CannotStartError,
     cannot,
 )
-from actors.core.files.patterns import Patterns
+from actors.backends.job_supervisor.containers.work import WORK, is_within
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import STDERR
+from actors.folders.archives import TAR_END
 
 # CRI has no call that waits, so a container is polled: often at first, and less often with time.
 _POLL_S: Final = (0.005, 0.2)
@@ -44,6 +46,8 @@ _MISSING: Final = re.compile("not found|no such file")
 
 class CriHandle:
     """Implements `Handle`."""
+
+    reads_any_path = False
 
     def __init__(self, site: Site, attempt: str, launch: Launch, log: Log) -> None:
         self._site = site
@@ -79,14 +83,20 @@ class CriHandle:
             image=state.labels.get(IMAGE_LABEL, ""),
         )
 
-    def copy_from_image(self, image: Image, source: str, directory: Path) -> None:
+    def image_has_any(self, image: Image, paths: Sequence[str]) -> bool:
+        """Return False, because CRI can't read an image."""
+        return False
+
+    def image_folder(self, image: Image, source: str, directory: Path) -> NoReturn:
         """Refuse, because CRI can't read an image."""
         raise CannotStartError(
             f"this node's containerd can't keep the image's directory {source} for a resumable "
             "job; set `cwd: /jobd/work`, or run the job on a node with Docker or Podman"
         )
 
-    def create(self, launch: Launch, image: Image, is_given_up: Callable[[], bool]) -> str:
+    def create(
+        self, launch: Launch, image: Image, work_at: str, is_given_up: Callable[[], bool]
+    ) -> str:
         """Create the sandbox and the container."""
         try:
             with refusing(NOT_STARTED):
@@ -164,8 +174,14 @@ class CriHandle:
         """Copy $JOBD_OUTPUT to a path."""
         fetch_output(self._places.disk, path, most)
 
-    def copy_artifacts(self, patterns: Patterns, archive: BinaryIO) -> None:
-        """Write the matching files to a tar archive."""
-        assert self._launch.work is not None, "a job with artifacts has a directory"
-        top = work_directory(self._places.disk, Path(self._launch.work.directory))
-        write_artifacts(top, patterns, archive)
+    def copy_artifacts(self, search: Search, archive: BinaryIO) -> None:
+        """Append a tar archive of the matches to a file."""
+        launch = self._launch
+        assert launch.work is not None, "a job with artifacts has a directory"
+        top = Path(launch.folder or work_directory(self._places.disk, Path(launch.work.directory)))
+        base = top.resolve() / search.base.removeprefix(WORK).lstrip("/")
+        has_links = os.path.realpath(base) != str(base)
+        if is_within(search.base, [WORK]) and not has_links:
+            write_artifacts(base, search.patterns, archive)
+        else:
+            archive.write(TAR_END)

@@ -38,8 +38,7 @@ from actors.backends.job_supervisor.containers.engine import (
     name_of,
 )
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.job_supervisor.containers.volumes import first_directory
-from actors.backends.job_supervisor.containers.work import start_directory
+from actors.backends.job_supervisor.containers.work import WORK
 from actors.backends.podman_version import GPUS_SINCE
 from actors.backends.wsl import is_wsl
 from actors.core.supervisor.container_rules import Injection
@@ -49,7 +48,9 @@ from actors.core.supervisor.launch import Container, Launch
 OUTLIVES_LABEL: Final = "jobd.outlives_engine"
 
 
-def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: Image) -> str:
+def create(
+    client: APIClient, daemon: Daemon, key: str, launch: Launch, image: Image, work_at: str = WORK
+) -> str:
     """Create it, and return its id. Raises CannotStartError, and as its client does."""
     container = launch.container
     assert container is not None, "what this runner starts is a container"
@@ -64,14 +65,14 @@ def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: I
     has_work = launch.work is not None and launch.work.has_volume
     if has_work or image.volumes:
         prefix = unused_volume_prefix(client, daemon.owner, key)
-        given += [work_mount(prefix, labels)] if has_work else []
+        given += [work_mount(prefix, labels, work_at)] if has_work else []
         given += image_mounts(image.volumes, given, labels, prefix)
     request = create_request(
         launch,
         key,
         image=image,
         host_address=host_address(client, traits, container.network),
-        directory=start_directory(launch, image, first_directory(container)),
+        directory=launch.cwd,
         mounts=given,
         labels=labels | {HOME_LABEL: daemon.home},
         proxies=client._proxy_configs.get_environment(),

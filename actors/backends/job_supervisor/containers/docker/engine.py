@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -24,6 +24,7 @@ from actors.backends.job_supervisor.containers.docker.images import (
 )
 from actors.backends.job_supervisor.containers.docker.kept_volumes import (
     drop_volume,
+    fill_volume,
     keep_volume,
     kept_attempts,
 )
@@ -40,6 +41,7 @@ from actors.backends.job_supervisor.containers.engine import (
     Log,
     NoDigestError,
     OnPause,
+    Search,
     is_same_directory,
 )
 from actors.backends.job_supervisor.containers.saving import ContainerStop, stop_inside
@@ -86,6 +88,11 @@ class DockerEngine:
         """Rename another owner's container."""
         with self._client() as client:
             set_aside(client, client.inspect_container(container))
+
+    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> None:
+        """Add files of an attempt's container to its work volume."""
+        with self._client() as client:
+            fill_volume(client, self._daemon.owner, attempt, directory, searches)
 
     def keep_folder(self, attempt: str, directory: Path) -> bool:
         """Pin an attempt's work volume with a container that never starts."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import os
+import posixpath
 import shutil
 import tarfile
 from collections.abc import Iterator
@@ -13,14 +14,19 @@ from typing import Any, Final
 from docker.api.client import APIClient
 from docker.utils import decode_json_header
 
+from actors.backends.job_supervisor.containers.engine import CopyError
 from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.backends.job_supervisor.containers.placeholder import PLACEHOLDER, placeholder
+from actors.core.files.patterns import names_of
 from actors.core.supervisor.launch import Launch
-from actors.folders.archives import TAR_END
-from actors.folders.tar_reader import TarReader
+from actors.folders.archives import TAR_END, tar_padding
+from actors.folders.tar_reader import Readable, TarReader
 
 _ANSWER_S: Final = 60.0
 PIECE_BYTES: Final = 1024 * 1024
+DIRECTORY_BIT: Final = 1 << 31  # of a mode, as the engine reports it
+_LINK_BIT: Final = 1 << 27
+_MOST_LINKS: Final = 40  # in one path, as in Linux
 
 
 def files(launch: Launch) -> bytes:
@@ -79,6 +85,32 @@ def stat_of(client: APIClient, container: str, path: str) -> dict[str, Any] | No
         return None
     answer.raise_for_status()
     return dict(decode_json_header(answer.headers["X-Docker-Container-Path-Stat"]))
+
+
+def real_path(client: APIClient, container: str, path: str) -> str:
+    """Return an absolute path in a container without the links in it."""
+    real, names, links = "/", names_of(path), 0
+    while names:
+        step = posixpath.normpath(posixpath.join(real, names.pop(0)))
+        found = stat_of(client, container, step)
+        if found is None or not found["mode"] & _LINK_BIT:
+            real = step
+            continue
+        links += 1
+        if links > _MOST_LINKS:
+            raise CopyError(f"{path} leads through too many symbolic links")
+        names = names_of(posixpath.join(real, found["linkTarget"])) + names
+        real = "/"
+    return real
+
+
+def member_pieces(member: tarfile.TarInfo, data: Readable) -> Iterator[bytes]:
+    """Yield a member of a tar archive. No piece is empty."""
+    yield member.tobuf(tarfile.PAX_FORMAT)
+    while piece := data.read(PIECE_BYTES):
+        yield piece
+    if padding := tar_padding(member.size):
+        yield padding
 
 
 class Pieces(io.RawIOBase):

@@ -7,8 +7,8 @@ import signal
 import socket
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, nullcontext, suppress
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import closing, contextmanager, nullcontext, suppress
 from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any, BinaryIO, Final
@@ -20,14 +20,19 @@ from requests.exceptions import HTTPError
 from actors.backends.job_supervisor.containers.docker.creation import OUTLIVES_LABEL, create
 from actors.backends.job_supervisor.containers.docker.daemon import HTTP_ERRORS, Daemon, refusing
 from actors.backends.job_supervisor.containers.docker.files import fetch_output
+from actors.backends.job_supervisor.containers.docker.image_folder import (
+    DockerImageFolder,
+    has_any_file,
+    unstarted,
+)
 from actors.backends.job_supervisor.containers.docker.kept_output import KeptOutput, pieces
 from actors.backends.job_supervisor.containers.docker.kept_volumes import (
-    copy_from_image,
     temporary_reader,
 )
 from actors.backends.job_supervisor.containers.docker.names import is_set_aside, own_container
+from actors.backends.job_supervisor.containers.docker.search import Matches
 from actors.backends.job_supervisor.containers.docker.standby import Standby
-from actors.backends.job_supervisor.containers.docker.work import copy_in, write_artifacts
+from actors.backends.job_supervisor.containers.docker.work import copy_in, lay_over
 from actors.backends.job_supervisor.containers.engine import (
     ATTEMPT_LABEL,
     IMAGE_LABEL,
@@ -36,7 +41,9 @@ from actors.backends.job_supervisor.containers.engine import (
     EngineAwayError,
     Found,
     Image,
+    ImageFolder,
     Log,
+    Search,
 )
 from actors.backends.job_supervisor.containers.images import time_ms
 from actors.backends.job_supervisor.containers.problems import (
@@ -45,7 +52,8 @@ from actors.backends.job_supervisor.containers.problems import (
     NOT_STARTED,
 )
 from actors.backends.job_supervisor.containers.volumes import has_dataset_in_work
-from actors.core.files.patterns import Patterns
+from actors.backends.job_supervisor.containers.work import WORK
+from actors.core.job.leftovers import named_paths
 from actors.core.supervisor.launch import Launch
 
 _READ_BYTES: Final = 64 * 1024
@@ -61,6 +69,8 @@ class DockerHandle:
     from the engine's own log.
     """
 
+    reads_any_path = True
+
     def __init__(
         self, daemon: Daemon, standby: Standby, attempt: str, launch: Launch, log: Log
     ) -> None:
@@ -69,6 +79,7 @@ class DockerHandle:
         self._attempt = attempt
         self._launch = launch
         self._log = log
+        self._labels = {OWNER_LABEL: daemon.owner, ATTEMPT_LABEL: attempt}
         self._id = ""
         self._found: dict[str, Any] = {}  # as the engine last described the container
         self._stream: Any = None  # attached, and not read yet
@@ -105,22 +116,48 @@ class DockerHandle:
             image=labels.get(IMAGE_LABEL, ""),
         )
 
-    def copy_from_image(self, image: Image, source: str, directory: Path) -> None:
-        """Copy a folder of an image into a directory of the node."""
-        labels = {OWNER_LABEL: self._daemon.owner, ATTEMPT_LABEL: self._attempt}
-        with self._client() as client, refusing(NOT_STARTED):
-            copy_from_image(client, image.id, source, directory, labels)
+    def image_has_any(self, image: Image, paths: Sequence[str]) -> bool:
+        """Return whether an image has one of these files."""
+        with (
+            self._client() as client,
+            refusing(NOT_STARTED),
+            unstarted(client, image, self._labels) as reader,
+        ):
+            return has_any_file(client, reader, paths)
 
-    def create(self, launch: Launch, image: Image, is_given_up: Callable[[], bool]) -> str:
+    @contextmanager
+    def image_folder(self, image: Image, source: str, directory: Path) -> Iterator[ImageFolder]:
+        """Open a directory of an image, to copy it to the node."""
+        with (
+            self._client_beside_disk() as client,
+            refusing(NOT_STARTED),
+            unstarted(client, image, self._labels) as reader,
+            unstarted(client, image, self._labels, directory) as writer,
+            closing(DockerImageFolder(client, image, source, reader, writer)) as folder,
+        ):
+            yield folder
+
+    def create(
+        self, launch: Launch, image: Image, work_at: str, is_given_up: Callable[[], bool]
+    ) -> str:
         """Create the container, and attach to it. Podman already sets it up for that."""
         with self._client() as client, refusing(NOT_STARTED):
-            self._id = create(client, self._daemon, self._attempt, launch, image)
-            if launch.work is not None:
-                copy_in(client, self._id, launch.work, is_given_up)
+            self._id = create(client, self._daemon, self._attempt, launch, image, work_at)
+            self._copy_in(client, launch, work_at, is_given_up)
             self._stream = _attach(
                 client, self._id, launch.input_json if launch.stdin_input else None
             )
         return self._id
+
+    def _copy_in(
+        self, client: APIClient, launch: Launch, work_at: str, is_given_up: Callable[[], bool]
+    ) -> None:
+        if launch.work is None:
+            return
+        if work_at == WORK:
+            copy_in(client, self._id, launch.work, is_given_up)
+        elif left_out := lay_over(client, self._id, launch, work_at, is_given_up):
+            self._log.note(f"the job's volumes hide these sent files: {named_paths(left_out)}")
 
     def start(self) -> None:
         """Start the container that was created."""
@@ -230,35 +267,48 @@ class DockerHandle:
     def fetch_output(self, path: Path, most: int) -> None:
         """Copy $JOBD_OUTPUT to a path."""
         try:
-            self._copy(lambda client: fetch_output(client, self._id, str(path), most))
+            with self._copying() as client:
+                fetch_output(client, self._id, str(path), most)
         except CopyError as error:
             self._log.note(f"the container engine can't read $JOBD_OUTPUT: {error}")
             path.mkdir(exist_ok=True)
 
-    def copy_artifacts(self, patterns: Patterns, archive: BinaryIO) -> None:
-        """Write the matching files to a tar archive."""
+    def copy_artifacts(self, search: Search, archive: BinaryIO) -> None:
+        """Append a tar archive of the matches to a file."""
+        with self._copying() as client:
+            if search.base == WORK and self._has_mounts_in_work_volume():
+                # An archive of the container itself would include the whole dataset.
+                with temporary_reader(
+                    client, self._daemon.owner, self._attempt, self._found
+                ) as reader:
+                    Matches(client, reader, search._replace(hidden=())).write(archive)
+            else:
+                Matches(client, self._id, search).write(archive)
 
-        def copy(client: APIClient) -> None:
-            with (  # an archive of the container itself would include the whole dataset
-                temporary_reader(client, self._daemon.owner, self._attempt, self._found)
-                if has_dataset_in_work(self._launch)
-                else nullcontext(self._id)
-            ) as container:
-                write_artifacts(client, container, patterns, archive)
+    def _has_mounts_in_work_volume(self) -> bool:
+        kinds = {mount["Destination"]: mount["Type"] for mount in self._found["Mounts"]}
+        return kinds.get(WORK) == "volume" and has_dataset_in_work(self._launch)
 
-        self._copy(copy)
-
-    def _copy(self, copy: Callable[[APIClient], None]) -> None:
-        """Copy files. Unlike in other calls, an OSError is a failure of this machine's disk."""
-        with self._client() as client:
+    @contextmanager
+    def _copying(self) -> Iterator[APIClient]:
+        with self._client_beside_disk() as client:
             try:
-                return copy(client)
+                yield client
             except HTTPError as error:
                 raise CopyError(getattr(error, "explanation", None) or error) from None
+
+    @contextmanager
+    def _client_beside_disk(self) -> Iterator[APIClient]:
+        """Like `_client`, but an OSError is a failure of this machine's disk."""
+        with self._client() as client:
+            try:
+                yield client
             except HTTP_ERRORS:
                 raise
             except OSError as error:
                 failure = error
+            else:
+                return
         raise failure
 
 

@@ -12,8 +12,8 @@ from __future__ import annotations
 import io
 import tarfile
 import uuid
-from collections.abc import Callable, Collection, Iterator, Mapping
-from contextlib import ExitStack, contextmanager, suppress
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager, suppress
 from decimal import Decimal
 from itertools import starmap
 from pathlib import Path
@@ -21,16 +21,16 @@ from typing import Any, Final
 
 from docker.api.client import APIClient
 from docker.errors import APIError
+from requests.exceptions import HTTPError
 
 from actors import limits
-from actors.backends.disk import sync_path
+from actors.backends.disk import check_room, sync_path
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
 from actors.backends.job_supervisor.containers.docker.files import (
     PIECE_BYTES,
     Pieces,
     archive_at,
-    stat_of,
 )
 from actors.backends.job_supervisor.containers.docker.names import (
     FOLDER_OWNER_LABEL,
@@ -39,14 +39,17 @@ from actors.backends.job_supervisor.containers.docker.names import (
     reader_of,
     volumes_of,
 )
+from actors.backends.job_supervisor.containers.docker.search import Matches
 from actors.backends.job_supervisor.containers.docker.work import is_work_volume
 from actors.backends.job_supervisor.containers.engine import (
+    CopyError,
     EngineAwayError,
+    Search,
     is_same_directory,
     name_of,
 )
 from actors.backends.job_supervisor.containers.work import WORK
-from actors.core.files.work_port import IN_ENGINE
+from actors.core.files.work_port import IN_CONTAINER, IN_ENGINE
 from actors.errors import NotFound, Unavailable
 from actors.folders.archives import TAR_END
 from actors.folders.tar_reader import Readable
@@ -57,12 +60,13 @@ _PROCESS_LABEL: Final = "jobd.node_process"
 _THIS_PROCESS: Final = uuid.uuid4().hex
 
 
-def _reader_request(image: str, mount: object, labels: dict[str, str]) -> dict[str, Any]:
+def reader_request(image: str, mounts: Sequence[object], labels: dict[str, str]) -> dict[str, Any]:
+    """Return the request for a container that never starts."""
     return {
         "Image": image,
         "Entrypoint": ["/never-started"],
         "Labels": labels,
-        "HostConfig": {"NetworkMode": "none", "Mounts": [mount]},
+        "HostConfig": {"NetworkMode": "none", "Mounts": mounts},
     }
 
 
@@ -75,27 +79,9 @@ def _create_directory_reader(client: APIClient, root: Path, directory: Path) -> 
     labels = {_DIRECTORIES_LABEL: str(root), _PROCESS_LABEL: _THIS_PROCESS}
     for image in client.images(quiet=True):
         with suppress(APIError):  # the image may be for another platform, or just deleted
-            request = _reader_request(image, mount, labels)
+            request = reader_request(image, [mount], labels)
             return str(client.create_container_from_config(request)["Id"])
     raise Unavailable("the container engine can't create a container to read the job's folder")
-
-
-def copy_from_image(
-    client: APIClient, image: str, source: str, directory: Path, labels: dict[str, str]
-) -> None:
-    """Copy a folder of an image. An engine locks a container during a copy, so this takes two."""
-    mount = {"Type": "bind", "Source": str(directory), "Target": WORK}
-    with ExitStack() as stack:
-
-        def create() -> str:
-            made = client.create_container_from_config(_reader_request(image, mount, labels))["Id"]
-            stack.callback(remove_if_possible, client.remove_container, made, v=True, force=True)
-            return str(made)
-
-        reader, writer = create(), create()
-        if stat_of(client, reader, source) is not None:
-            with archive_at(client, reader, f"{source}/.") as pieces:
-                client.put_archive(writer, WORK, pieces)
 
 
 def _work_volume(container: dict[str, Any], attempt: str) -> str | None:
@@ -106,7 +92,7 @@ def _work_volume(container: dict[str, Any], attempt: str) -> str | None:
 def _create_reader(client: APIClient, owner: str, attempt: str, original: dict[str, Any]) -> None:
     image, volume = original["Image"], _work_volume(original, attempt)
     mount = {"Type": "volume", "Source": volume, "Target": WORK, "VolumeOptions": {"NoCopy": True}}
-    request = _reader_request(image, mount, {FOLDER_OWNER_LABEL: owner, _ATTEMPT_LABEL: attempt})
+    request = reader_request(image, [mount], {FOLDER_OWNER_LABEL: owner, _ATTEMPT_LABEL: attempt})
     if inspect(client, reader_of(attempt)) is None:
         client.create_container_from_config(request, reader_of(attempt))
 
@@ -123,16 +109,52 @@ def temporary_reader(
         remove_if_possible(client.remove_container, reader_of(attempt), v=True, force=True)
 
 
+def fill_volume(
+    client: APIClient, owner: str, attempt: str, directory: Path, searches: Iterable[Search]
+) -> None:
+    """Copy files of an attempt's container into its work volume, if both exist."""
+    original = own_container(client, owner, attempt)
+    if original is None or _work_volume(original, attempt) is None:
+        return
+    try:
+        for search in searches:
+            matches = Matches(client, original["Id"], search)
+            if matches.roots:
+                with (
+                    temporary_reader(client, owner, attempt, original) as reader,
+                    closing(matches.pieces()) as pieces,
+                ):
+                    client.put_archive(reader, WORK, _while_there_is_room(directory, pieces))
+    except HTTPError as error:
+        raise CopyError(error) from None
+
+
+def _while_there_is_room(directory: Path, pieces: Iterable[bytes]) -> Iterator[bytes]:
+    for piece in pieces:
+        try:
+            check_room(directory, len(piece))
+        except OSError as error:  # the client would take this for a broken connection
+            raise CopyError(error.strerror) from None
+        yield piece
+
+
 def keep_volume(client: APIClient, owner: str, attempt: str, directory: Path) -> bool:
     """Create an attempt's reader, as `Engine.keep_folder` describes."""
     original = own_container(client, owner, attempt)
-    if original is None or _work_volume(original, attempt) is None:
+    if original is None:
         return True
+    has_only_copy = (directory / IN_CONTAINER).exists()
+    if has_only_copy and original["State"]["Running"]:
+        client.kill(original["Id"])
+    if _work_volume(original, attempt) is None:
+        return not has_only_copy
     try:
         (directory / IN_ENGINE).touch()
         sync_path(directory)
     except OSError as error:
         complain(f"the folder of {attempt} can't be marked: {error.strerror}")
+    if has_only_copy:
+        return False
     try:
         _create_reader(client, owner, attempt, original)
     except APIError as error:
@@ -157,7 +179,8 @@ def drop_volume(client: APIClient, attempt: str) -> None:
         remove_if_possible(client.remove_volume, volume)
 
 
-def _open_folder(path: str, modified_ns: int) -> bytes:
+def open_folder(path: str, modified_ns: int) -> bytes:
+    """Return the tar header of a folder that all users may change."""
     member = tarfile.TarInfo(path)
     member.type, member.mode = tarfile.DIRTYPE, 0o777
     member.pax_headers = {"mtime": f"{Decimal(modified_ns).scaleb(-9):f}"}
@@ -211,7 +234,7 @@ class DockerVolumes:
 
     def unlock(self, directory: Path, folders: Mapping[str, int]) -> None:
         """Open some folders to all users. Unpacking a folder that exists sets its mode and time."""
-        headers = b"".join(starmap(_open_folder, folders.items()))
+        headers = b"".join(starmap(open_folder, folders.items()))
         with self._mounted(directory) as (client, reader):
             client.put_archive(reader, WORK, headers + TAR_END)
 

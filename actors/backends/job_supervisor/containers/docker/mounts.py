@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.volumes import needs_label
+from actors.backends.job_supervisor.containers.work import normal_path
 from actors.core.supervisor.launch import Container, Volume
 from actors.core.supervisor.volume import is_name
 
@@ -60,7 +61,7 @@ def image_mounts(
     removes the container, nobody could tell whose they are. One that stops makes a volume and
     forgets its labels, so the name tells it, too.
     """
-    targets = {mount["Target"] for mount in given}
+    targets = {normal_path(mount["Target"]) for mount in given}
     return [
         {
             "Type": "volume",
@@ -69,7 +70,7 @@ def image_mounts(
             "VolumeOptions": {"Labels": labels},
         }
         for number, path in enumerate(paths)
-        if path not in targets
+        if normal_path(path) not in targets
     ]
 
 

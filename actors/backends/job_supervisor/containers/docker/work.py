@@ -1,48 +1,44 @@
-"""Copy a job's `files` into its container, and its `artifacts` out of it, as streamed archives.
+"""Copy a job's `files` into its container, as a streamed archive.
 
 The working directory is a volume of the engine, which every user may write to. Nothing of the node
 is mounted, so the container's users own nothing there.
+
+If the image's directory takes its place, /jobd/work is a link to that directory. The volume then
+stays empty until the files that the job wrote have to outlast the container.
 """
 
 from __future__ import annotations
 
-import io
 import os
-import posixpath
-import tarfile
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import suppress
 from itertools import takewhile
 from pathlib import Path, PurePosixPath
-from typing import Any, BinaryIO, Final
+from typing import Any, Final
 
 from docker.api.client import APIClient
-from docker.errors import NotFound
-from requests.exceptions import HTTPError
+from msgspec.structs import replace
 
+from actors.backends.chunk_store import ChunkReader
 from actors.backends.disk import check_room
 from actors.backends.job_supervisor.containers.docker.files import (
-    PIECE_BYTES,
-    Pieces,
-    archive_at,
+    DIRECTORY_BIT,
     stat_of,
 )
 from actors.backends.job_supervisor.containers.docker.names import volume_prefix
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.job_supervisor.containers.work import WORK, files_of
-from actors.backends.job_supervisor.work_files import archive_of
+from actors.backends.job_supervisor.containers.volumes import chosen_mounts
+from actors.backends.job_supervisor.containers.work import WORK, files_of, is_within, moved_to
+from actors.backends.sent_files import read_sent
 from actors.core.files.layout import CONTAINER_WORK
-from actors.core.files.listing import FileEntry
-from actors.core.files.patterns import Patterns
+from actors.core.files.listing import FileEntry, Read
 from actors.core.supervisor.launch import Launch, Work
 from actors.errors import JobdError
-from actors.folders.archives import TAR_END, tar_header
-from actors.folders.tar_reader import TarReader
-from actors.limits import FILE_SET_ENTRIES, FILE_SILENT_S
+from actors.folders.archives import TAR_END, tar_header, tar_pieces
+from actors.folders.packing import pack, walk
+from actors.limits import FILE_SILENT_S
 
-_DIRECTORY_BIT: Final = 1 << 31  # of a mode, as the engine reports it
-
-_Members = Iterator[tuple[tarfile.TarInfo, TarReader]]  # each with the reader of its data
+_UNUSED_VOLUME: Final = "/jobd/.kept"
 
 
 def is_work_volume(volume: str, attempt: str) -> bool:
@@ -50,12 +46,12 @@ def is_work_volume(volume: str, attempt: str) -> bool:
     return volume.startswith(volume_prefix(attempt)) and volume.endswith("work")
 
 
-def work_mount(prefix: str, labels: Mapping[str, str]) -> dict[str, Any]:
+def work_mount(prefix: str, labels: Mapping[str, str], work_at: str) -> dict[str, Any]:
     """Return the mount of a container's working directory."""
     return {
         "Type": "volume",
         "Source": f"{prefix}work",
-        "Target": WORK,
+        "Target": WORK if work_at == WORK else _UNUSED_VOLUME,
         "VolumeOptions": {"Labels": labels},
     }
 
@@ -76,11 +72,71 @@ def give_folder_to_root(client: APIClient, container: str, launch: Launch) -> No
 def copy_in(client: APIClient, container: str, work: Work, is_given_up: Callable[[], bool]) -> None:
     """Copy a job's files into its container. Raises CannotStartError, and the engine's errors."""
     entries = _without_existing_tops(client, container, files_of(work))
+    _put(client, container, work, entries, ChunkReader(Path(work.chunks)).read, is_given_up)
+
+
+def lay_over(
+    client: APIClient,
+    container: str,
+    launch: Launch,
+    directory: str,
+    is_given_up: Callable[[], bool],
+) -> list[str]:
+    """Like `copy_in`, with a directory of the image in place of `WORK`.
+
+    Returns the files that are left out, because they would land in one of the job's volumes.
+    """
+    work = launch.work
+    assert work is not None, "only a job with files gets them"
+    assert launch.container is not None, "a launch of this runner has a container"
+    entries = files_of(work)
+    read: Read = ChunkReader(Path(work.chunks)).read
+    if launch.folder:  # which can't be mounted at /
+        copy_in(client, container, work, is_given_up)
+        entries, read = _sent_to(Path(launch.folder))
+
+    volumes, moved, left_out = chosen_mounts(launch.container), [], []
+    for entry in entries:
+        path = moved_to(directory, f"/{entry.path}")
+        if is_within(f"/{entry.path}", [WORK]) and is_within(path, volumes):
+            left_out.append(path)
+        elif entry.path != CONTAINER_WORK:
+            moved.append(replace(entry, path=path[1:]))
+    moved = _without_existing_tops(client, container, moved)
+    if launch.container.build is None and directory != "/":
+        # Any user can write to `WORK`, and a job with a ready image may rely on that.
+        moved += _without_existing_tops(client, container, [FileEntry(directory[1:], "directory")])
+    if not launch.folder:
+        moved.append(FileEntry(CONTAINER_WORK, "link", target=directory))
+    _put(client, container, work, moved, read, is_given_up)
+    return left_out
+
+
+def _sent_to(top: Path) -> tuple[list[FileEntry], Read]:
+    """Return the files that were sent to a resumable job's folder, and their reader."""
+    sent = {f"{CONTAINER_WORK}/{path}" for path in read_sent(top.parent).files}
+    try:
+        packed = pack(walk(top, CONTAINER_WORK, keep=lambda path, _: path in sent))
+    except JobdError as error:
+        raise CannotStartError(f"its files can't be read: {error.message}", "files") from None
+    return packed.entries, packed.read
+
+
+def _put(
+    client: APIClient,
+    container: str,
+    work: Work,
+    entries: list[FileEntry],
+    read: Read,
+    is_given_up: Callable[[], bool],
+) -> None:
+    if not entries:
+        return
     _check_room(client, Path(work.directory), sum(entry.size_bytes for entry in entries))
     failures: list[JobdError] = []
 
     def archive() -> Iterator[bytes]:
-        pieces = archive_of(work, entries, world_writable=True)
+        pieces = tar_pieces(entries, read, world_writable=True)
         try:
             yield from takewhile(lambda _: not is_given_up(), pieces)
         except JobdError as error:
@@ -122,7 +178,7 @@ def _without_existing_tops(
         inspected = client.inspect_container(container)
         mounted = (PurePosixPath(mount["Destination"]) for mount in inspected["Mounts"])
         return (
-            not found["mode"] & _DIRECTORY_BIT
+            not found["mode"] & DIRECTORY_BIT
             or inspected["Config"]["WorkingDir"].rstrip("/") != path
             or any(map(PurePosixPath(path).is_relative_to, mounted))
         )
@@ -135,105 +191,3 @@ def _without_existing_tops(
         or entry.path.rpartition("/")[0] in paths
         or not stays_as_it_is(f"/{entry.path}")
     ]
-
-
-def write_artifacts(client: APIClient, container: str, patterns: Patterns, file: BinaryIO) -> None:
-    """Write the artifacts of an exited container to a tar archive. Raises as its client does."""
-    try:
-        _write_archive(client, container, patterns.roots(), patterns, file)
-    except HTTPError:  # Podman fails on some paths that are links, but not on their folder
-        file.truncate(file.seek(0))
-        _write_archive(client, container, [""], patterns, file)
-
-
-def _write_archive(
-    client: APIClient, container: str, roots: list[str], patterns: Patterns, file: BinaryIO
-) -> None:
-    with tarfile.open(fileobj=file, mode="w", copybufsize=PIECE_BYTES) as archive:  # type: ignore[call-overload]
-        links: dict[str, str] = {}
-        for root in roots:
-            if _has_folders_above(client, container, root):
-                for link, target in _copy_matches(client, container, root, patterns, archive):
-                    if len(links) < FILE_SET_ENTRIES:  # the node refuses an archive with more
-                        links[link] = target
-        if links:
-            root = "" if roots == [""] else posixpath.commonpath(list(links.values()))
-            while not _has_folders_above(client, container, root):
-                root = posixpath.dirname(root)
-            with _members(client, container, root) as members:
-                _copy_targets(members, links, archive)
-
-
-def _has_folders_above(client: APIClient, container: str, root: str) -> bool:
-    """Return whether only real folders lead to a path. The engine would follow links."""
-    names = root.split("/")
-    above = ("/".join((WORK, *names[:count])) for count in range(1, len(names)))
-    found = (stat_of(client, container, path) for path in above)
-    return all(each is not None and each["mode"] & _DIRECTORY_BIT for each in found)
-
-
-def _copy_matches(
-    client: APIClient, container: str, root: str, patterns: Patterns, archive: tarfile.TarFile
-) -> Iterator[tuple[str, str]]:
-    """Copy the artifacts at a path, and yield each link whose target is missing among them."""
-    without_data: list[str] = []  # hard links whose data came with a name that is no artifact
-    with _members(client, container, root) as members:
-        for member, source in members:
-            path = member.name
-            if not patterns.covers(path):
-                continue
-            if member.islnk() and not patterns.covers(member.linkname):
-                if len(without_data) <= FILE_SET_ENTRIES:  # enough for the node to refuse them
-                    without_data.append(path)
-                continue
-            _add(archive, member, source)
-            if member.issym() and (target := patterns.missed_target(path, member.linkname)):
-                yield path, target
-    for path in without_data:  # the engine sends one archive of a container at a time
-        yield from _copy_matches(client, container, path, patterns, archive)
-
-
-def _copy_targets(members: _Members, links: Mapping[str, str], archive: tarfile.TarFile) -> None:
-    """Add the files behind links under the links' names, for which the last member counts."""
-    names: dict[str, list[str]] = {}
-    for link, target in links.items():
-        names.setdefault(target, []).append(link)
-    for member, source in members:
-        if member.isreg() and member.name in names:
-            member.name, *others = names[member.name]
-            _add(archive, member, source)
-            for other in map(tarfile.TarInfo, others):
-                other.type, other.linkname = tarfile.LNKTYPE, member.name
-                _add(archive, other, source)
-
-
-def _add(archive: tarfile.TarFile, member: tarfile.TarInfo, source: TarReader) -> None:
-    archive.addfile(member, source)
-    archive.members.clear()  # type: ignore[attr-defined]
-
-
-@contextmanager
-def _members(client: APIClient, container: str, root: str) -> Iterator[_Members]:
-    """Give the entries at or below a path, which may be missing."""
-    path = f"{WORK}/{root}".rstrip("/")
-    with ExitStack() as stack:
-        try:
-            pieces = stack.enter_context(archive_at(client, container, path))
-        except NotFound:
-            yield iter(())
-        else:
-            yield _renamed(TarReader(io.BufferedReader(Pieces(pieces), PIECE_BYTES)), root)
-
-
-def _renamed(source: TarReader, root: str) -> _Members:
-    """Yield the entries of the archive of a path, named by their paths in the working directory."""
-
-    def path_of(name: str) -> str:
-        """The engine's archive has the last name of the root at its top."""
-        return f"{root}/{name.partition('/')[2]}".strip("/")
-
-    for member in source:
-        member.name = path_of(member.name)
-        member.linkname = path_of(member.linkname) if member.islnk() else member.linkname
-        if member.name:
-            yield member, source

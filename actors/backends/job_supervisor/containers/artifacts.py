@@ -1,0 +1,148 @@
+"""Copy the `artifacts` of an exited container into a tar archive, which the node then reads.
+
+A resumable job's folder is on the node, so its archive has only the files from other places.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import tarfile
+from collections.abc import Iterator, Sequence
+from itertools import filterfalse
+from pathlib import Path
+from typing import BinaryIO
+
+from actors.backends.job_supervisor.containers.engine import (
+    COPY_ERRORS,
+    Handle,
+    Search,
+    Written,
+)
+from actors.backends.job_supervisor.containers.keeping import keep_container
+from actors.backends.job_supervisor.containers.places import (
+    SYSTEM_FOLDERS,
+    read_places,
+    sent_stamps,
+)
+from actors.backends.job_supervisor.containers.work import WORK, is_within
+from actors.backends.job_supervisor.incoming import incoming_artifacts
+from actors.backends.sent_files import read_sent, stamp_of
+from actors.core.files.artifact_paths import as_collected, base_of, relative_only
+from actors.core.files.patterns import Patterns
+from actors.core.supervisor.launch import Work
+from actors.folders.archives import TAR_END
+from actors.folders.collecting import matching_files
+from actors.folders.packing import is_folder
+
+
+class ContainerFiles:
+    """The files that a container has left. `folder` is that of a resumable job.
+
+    Methods raise EngineAwayError.
+    """
+
+    def __init__(self, handle: Handle, work: Work, folder: str) -> None:
+        self._handle = handle
+        self._work = work
+        self._folder = folder
+        self.directory = Path(work.directory)  # of the attempt, on the node
+        self._places = read_places(self.directory)
+        self._works_in_folder = bool(folder) and self._places.work == WORK
+        self._sent = sent_stamps(self.directory, self._places)
+        # Whether artifacts may lie outside of the work volume, which outlasts the container.
+        has_absolute = any(map(posixpath.isabs, work.artifacts))
+        self._needs_container = has_absolute or not is_within(self._places.start, [WORK])
+        self.unmatched = set(work.artifacts)  # the patterns without any file
+
+    def copy_out(self) -> str:
+        """Write the artifacts to the attempt's directory. Return why that is impossible, or ""."""
+        try:
+            patterns = list(filterfalse(self._is_in_folder, self._work.artifacts))
+            if not patterns:
+                return ""
+            with incoming_artifacts(self._work) as archive:
+                self._copy_relative(archive, relative_only(patterns))
+                self._copy_absolute(archive)
+                archive.write(TAR_END)
+        except COPY_ERRORS as error:
+            why = getattr(error, "strerror", None) or error
+            return f"its artifacts can't be copied out of the container ({why}){self._remedy()}"
+        return ""
+
+    def _remedy(self) -> str:
+        """Keep the container if only that has the artifacts, and say so."""
+        if self._needs_container and self._handle.reads_any_path and keep_container(self.directory):
+            return "; the container stays on its node, where `docker cp` can read it"
+        return ""
+
+    def _copy_relative(self, archive: BinaryIO, patterns: Sequence[str]) -> None:
+        places, unwritten = self._places, patterns
+        if not self._works_in_folder:
+            unwritten = self._copy_all(archive, places.work, patterns)
+        # A match that was only sent, such as the last run's model, must not hide the new result.
+        for base in places.others:
+            unwritten = self._copy(archive, base, unwritten, self._written())
+
+    def _copy_absolute(self, archive: BinaryIO) -> None:
+        by_base: dict[str, list[str]] = {}
+        for pattern in filter(posixpath.isabs, self._work.artifacts):
+            by_base.setdefault(base_of(pattern), []).append(pattern)
+        for base, patterns in by_base.items():
+            self._copy_all(archive, base, patterns)
+
+    def _copy_all(self, archive: BinaryIO, base: str, patterns: Sequence[str]) -> list[str]:
+        """Like `_copy`, for all matches. A wildcard in / would read the whole image, though."""
+        if base != "/":
+            return self._copy(archive, base, patterns)
+        broad = [pattern for pattern in patterns if Patterns([pattern]).roots() == [""]]
+        narrow = [pattern for pattern in patterns if pattern not in broad]
+        written = self._written()._replace(ignored=Patterns(SYSTEM_FOLDERS))
+        return self._copy(archive, base, narrow) + self._copy(archive, base, broad, written)
+
+    def _written(self) -> Written:
+        return Written(self._sent, (*self._places.chosen_volumes, *self._places.image_volumes))
+
+    def _copy(
+        self, archive: BinaryIO, base: str, patterns: Sequence[str], only: Written | None = None
+    ) -> list[str]:
+        """Append the matches in a folder. Return the patterns for which the job wrote no file."""
+        if not patterns:
+            return []
+        if base != WORK:
+            self._needs_container = True
+        offset = archive.tell()
+        wanted = Patterns(map(as_collected, patterns))
+        self._handle.copy_artifacts(Search(base, wanted, self._places.hidden, only), archive)
+        unwritten = {pattern: Patterns([as_collected(pattern)]) for pattern in patterns}
+        for member in _files_from(archive, offset):
+            matched = [pattern for pattern, own in unwritten.items() if own.covers(member.name)]
+            self.unmatched.difference_update(matched)
+            as_sent = self._sent.get(posixpath.join(base, member.name))
+            if as_sent != (member.size, int(member.mtime)):
+                for pattern in matched:
+                    del unwritten[pattern]
+        return list(unwritten)
+
+    def _is_in_folder(self, pattern: str) -> bool:
+        """Return whether a resumable job has written a match in its folder."""
+        if not self._works_in_folder or posixpath.isabs(pattern):
+            return False
+        top = Path(self._folder)
+        sent = read_sent(top.parent)
+        return any(
+            not is_folder(found.stat) and sent.find(found.path, stamp_of(found.stat)) is None
+            for found in matching_files(top, Patterns([pattern]), [])
+        )
+
+
+def _files_from(archive: BinaryIO, offset: int) -> Iterator[tarfile.TarInfo]:
+    """Yield the files and links from an offset on, and then seek to the end of the last member."""
+    archive.seek(offset)
+    with tarfile.open(fileobj=archive, mode="r:") as tar:
+        end = offset
+        while (member := tar.next()) is not None:
+            tar.members.clear()  # type: ignore[attr-defined]
+            end = tar.offset
+            if not member.isdir():
+                yield member
+    archive.seek(end)

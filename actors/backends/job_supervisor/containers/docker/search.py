@@ -1,0 +1,216 @@
+"""Find files in an exited container, and stream them as a tar archive.
+
+The engine follows the links in a requested path, so below the base of a search, only paths that
+lead through real folders are requested.
+"""
+
+from __future__ import annotations
+
+import io
+import posixpath
+import tarfile
+from collections.abc import Generator, Iterator
+from contextlib import ExitStack, closing, contextmanager
+from typing import BinaryIO, Final
+
+from docker.api.client import APIClient
+from docker.errors import NotFound
+from requests.exceptions import HTTPError
+
+from actors.backends.job_supervisor.containers.docker.files import (
+    DIRECTORY_BIT,
+    PIECE_BYTES,
+    Pieces,
+    archive_at,
+    member_pieces,
+    real_path,
+    stat_of,
+)
+from actors.backends.job_supervisor.containers.engine import Search, Written
+from actors.backends.job_supervisor.containers.images import time_ms
+from actors.backends.job_supervisor.containers.work import WORK, is_within, normal_path
+from actors.core.files.patterns import names_of
+from actors.folders.archives import TAR_END
+from actors.folders.tar_reader import TarReader
+from actors.limits import FILE_SET_ENTRIES
+
+_DELETED: Final = 2  # a kind of change
+_FEW_ROOTS: Final = 32  # for more paths, one archive of their folder is faster
+
+_Members = Iterator[tuple[tarfile.TarInfo, TarReader]]  # each with the reader of its data
+
+
+class Matches:
+    """The result of a search. Paths are relative to its base. Raises as its client does."""
+
+    def __init__(self, client: APIClient, container: str, search: Search) -> None:
+        self._client = client
+        self._container = container
+        self._search = search
+        self._started_s = 0
+        self._base = search.base
+        if search.base != WORK or search.hidden:  # the usual search needs no further requests
+            self._base = real_path(client, container, search.base)
+        # A link may give a secret a second path.
+        real_hidden = [real_path(client, container, path) for path in search.hidden]
+        self._hidden = {*search.hidden, *real_hidden}
+        self._links: dict[str, str] = {}  # whose targets are no matches
+        self._changed: set[str] = set()
+        self.roots = search.patterns.roots()
+        if search.only is not None:
+            started = client.inspect_container(container)["State"]["StartedAt"]
+            self._started_s = time_ms(started) // 1000
+            self._changed = self._changed_matches()
+            self.roots = self._written_roots(search.only)
+
+    def write(self, file: BinaryIO) -> None:
+        """Append the archive to a file."""
+        offset = file.tell()
+        try:
+            with closing(self.pieces()) as pieces:
+                file.writelines(pieces)
+        except HTTPError:  # Podman fails on some paths that are links, but not on their folder
+            file.truncate(file.seek(offset))
+            self.roots = [""]
+            with closing(self.pieces()) as pieces:
+                file.writelines(pieces)
+
+    def pieces(self) -> Generator[bytes, None, None]:
+        """Yield the archive. The container is locked until the generator ends or is closed."""
+        for root in self.roots:
+            if self._has_folders_above(root):
+                yield from self._matches_at(root)
+        if self._links:
+            yield from self._link_targets()
+        yield TAR_END
+
+    # -- the files that the job wrote
+
+    def _changed_matches(self) -> set[str]:
+        """Return the matches that differ from the image. The engine doesn't look into volumes."""
+        changes = self._client.diff(self._container) or ()
+        paths = {change["Path"] for change in changes if change["Kind"] != _DELETED}
+        paths -= {posixpath.dirname(change["Path"]) for change in changes}
+        inside = (self._relative(path) for path in paths if is_within(path, [self._base]))
+        return {path for path in inside if path and self._is_match(path)}
+
+    def _written_roots(self, written: Written) -> list[str]:
+        """Return a few paths that contain all written matches."""
+        paths = {*self._changed, *self._roots_in_volumes(written)}
+        by_top: dict[str, list[str]] = {}
+        for path in sorted(paths):
+            by_top.setdefault(path.partition("/")[0], []).append(path)
+        if "" in paths or (len(by_top) > _FEW_ROOTS and self._base != "/"):
+            return [""]
+        return [posixpath.commonpath(group) for group in by_top.values()]
+
+    def _roots_in_volumes(self, written: Written) -> Iterator[str]:
+        patterns = self._search.patterns
+        for root in patterns.roots():
+            if is_within(self._absolute(root), written.volumes):
+                yield root
+                continue
+            for volume in written.volumes:
+                is_below = is_within(volume, [self._absolute(root)])
+                if is_below and patterns.may_cover_inside(self._relative(volume)):
+                    yield self._relative(volume)
+
+    def _is_written(self, member: tarfile.TarInfo, written: Written) -> bool:
+        if member.isdir():
+            return False
+        as_sent = written.sent.get(posixpath.join(self._search.base, member.name))
+        if as_sent == (member.size, int(member.mtime)):
+            return False
+        if is_within(self._absolute(member.name), written.volumes):
+            return member.mtime >= self._started_s
+        return member.name in self._changed
+
+    # -- the archive
+
+    def _is_match(self, path: str) -> bool:
+        written = self._search.only
+        if written is not None and written.ignored.covers(path):
+            return False
+        return self._search.patterns.covers(path)
+
+    def _matches_at(self, root: str) -> Iterator[bytes]:
+        patterns, written = self._search.patterns, self._search.only
+        without_data: list[str] = []  # hard links whose data may have come with another name
+        with self._members(root) as members:
+            for member, source in members:
+                path = member.name
+                if not self._is_match(path) or (written and not self._is_written(member, written)):
+                    continue
+                if member.islnk() and (written or not patterns.covers(member.linkname)):
+                    if len(without_data) <= FILE_SET_ENTRIES:  # enough for the node to refuse them
+                        without_data.append(path)
+                    continue
+                yield from member_pieces(member, source)
+                target = patterns.missed_target(path, member.linkname) if member.issym() else ""
+                if target and len(self._links) < FILE_SET_ENTRIES:  # the node refuses more
+                    self._links[path] = target
+        for path in without_data:  # the engine sends one archive of a container at a time
+            yield from self._matches_at(path)
+
+    def _link_targets(self) -> Iterator[bytes]:
+        """Yield the files behind links under the links' names, for which the last member counts."""
+        names: dict[str, list[str]] = {}
+        for link, target in self._links.items():
+            names.setdefault(target, []).append(link)
+        root = "" if self.roots == [""] else posixpath.commonpath(list(names))
+        while not self._has_folders_above(root):
+            root = posixpath.dirname(root)
+        with self._members(root) as members:
+            for member, source in members:
+                if member.isreg() and member.name in names:
+                    member.name, *others = names[member.name]
+                    yield from member_pieces(member, source)
+                    for other in map(tarfile.TarInfo, others):
+                        other.type, other.linkname = tarfile.LNKTYPE, member.name
+                        yield from member_pieces(other, source)
+
+    def _has_folders_above(self, root: str) -> bool:
+        names = root.split("/")
+        for count in range(1, len(names)):
+            found = stat_of(self._client, self._container, self._absolute("/".join(names[:count])))
+            if found is None or not found["mode"] & DIRECTORY_BIT:
+                return False
+        return True
+
+    @contextmanager
+    def _members(self, root: str) -> Iterator[_Members]:
+        """Give the entries at or below a path, which may be missing."""
+        path = self._absolute(root)
+        if is_within(path, self._hidden):
+            yield iter(())
+            return
+        with ExitStack() as stack:
+            try:
+                pieces = stack.enter_context(archive_at(self._client, self._container, path))
+            except NotFound:
+                yield iter(())
+            else:
+                yield self._renamed(TarReader(io.BufferedReader(Pieces(pieces), PIECE_BYTES)), root)
+
+    def _renamed(self, source: TarReader, root: str) -> _Members:
+        """Yield the entries that aren't hidden, named by their paths below the base."""
+        is_whole_container = self._absolute(root) == "/"
+
+        def path_of(name: str) -> str:
+            if is_whole_container:
+                return "/".join(names_of(name))
+            # The engine's archive has the last name of the root at its top.
+            return f"{root}/{name.partition('/')[2]}".strip("/")
+
+        for member in source:
+            member.name = path_of(member.name)
+            if member.islnk():
+                member.linkname = path_of(member.linkname)
+            if member.name and not is_within(self._absolute(member.name), self._hidden):
+                yield member, source
+
+    def _absolute(self, path: str) -> str:
+        return normal_path(f"{self._base}/{path}")
+
+    def _relative(self, path: str) -> str:
+        return path.removeprefix(self._base).strip("/")

@@ -1,0 +1,91 @@
+"""The folders of a container that may have artifacts.
+
+They are saved before the start, because another job supervisor may have to collect the artifacts.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from actors.backends.job_supervisor.containers.work import WORK, is_within, moved_to, normal_path
+from actors.core.files.listing import FileEntry
+from actors.core.files.patterns import Patterns
+from actors.core.files.work_port import ENTRIES
+from actors.core.supervisor.launch import Launch, Work
+from actors.folders.archives import time_in_archive
+
+_FILE: Final = "places"  # in the attempt's directory
+_IN_MEMORY: Final = ("/dev", "/proc", "/sys")
+# A job that starts in / doesn't count these among its own files.
+SYSTEM_FOLDERS: Final = ("dev", "etc", "jobd", "root/.*", "run", "sbin", "tmp", "usr", "var")
+
+
+class Places(msgspec.Struct, frozen=True, kw_only=True):
+    """The patterns of a job's artifacts, and normal paths in its container."""
+
+    artifacts: tuple[str, ...] = ()
+    start: str = WORK
+    work: str = WORK  # has the relative artifacts
+    others: tuple[str, ...] = ()  # are searched if the job wrote no match in `work`
+    hidden: tuple[str, ...] = ()  # secrets, datasets and the node's own data
+    chosen_volumes: tuple[str, ...] = ()
+    image_volumes: tuple[str, ...] = ()
+
+
+def save_places(work: Work, places: Places) -> None:
+    """Save the places of an attempt. Raises OSError."""
+    Path(work.directory, _FILE).write_bytes(msgspec.msgpack.encode(places))
+
+
+def read_places(directory: Path) -> Places:
+    """Return the places of an attempt. Earlier releases saved none, and used only `WORK`."""
+    try:
+        return msgspec.msgpack.decode((directory / _FILE).read_bytes(), type=Places)
+    except (OSError, msgspec.DecodeError):
+        return Places()
+
+
+def sent_stamps(directory: Path, places: Places) -> dict[str, tuple[int, int]]:
+    """Return the size and the time of each file that was copied into a container, by its path."""
+    try:
+        entries = msgspec.msgpack.decode((directory / ENTRIES).read_bytes(), type=list[FileEntry])
+    except (OSError, msgspec.DecodeError):  # all files then count as written
+        return {}
+    return {
+        moved_to(places.work, f"/{entry.path}"): (entry.size_bytes, time_in_archive(entry))
+        for entry in entries
+    }
+
+
+def artifact_warnings(launch: Launch, places: Places, *, reads_any_path: bool) -> Iterator[str]:
+    """Yield a warning for each artifact that JobD can't collect, or that a resume won't find."""
+    container, work = launch.container, launch.work
+    if container is None or work is None:
+        return
+    in_memory = (*_IN_MEMORY, *map(normal_path, container.tmpfs))
+    lasting = [normal_path(volume.target) for volume in container.volumes]
+    for pattern in work.artifacts:
+        (root,) = Patterns([posixpath.join(launch.cwd or WORK, pattern)]).roots()
+        path = f"/{root}"
+        if is_within(path, places.hidden):
+            yield f"JobD won't collect {path}, because secrets and datasets are never artifacts"
+        elif is_within(path, in_memory):
+            yield (
+                f"JobD can't collect {path}, which is in memory and goes when the container exits; "
+                "write these files to another folder"
+            )
+        elif not reads_any_path and not is_within(path, [WORK]):
+            yield (
+                f"JobD can't collect {path} with this node's containerd; write these files to "
+                f"{WORK}, or run the job on a node with Docker or Podman"
+            )
+        elif launch.folder and posixpath.isabs(pattern) and not is_within(path, lasting):
+            yield (
+                f"the next attempt won't find {path}, which is outside the job's folder; to resume "
+                "from these files, save them in the working directory or in a volume"
+            )

@@ -1,0 +1,87 @@
+"""Give a container its first directory, and the mounts that follow from that choice."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+from msgspec.structs import replace
+
+from actors.backends.job_supervisor.containers.engine import Handle, Image
+from actors.backends.job_supervisor.containers.places import Places, artifact_warnings, save_places
+from actors.backends.job_supervisor.containers.problems import cannot
+from actors.backends.job_supervisor.containers.resumable import JobFolder
+from actors.backends.job_supervisor.containers.start import choose_start, start_note
+from actors.backends.job_supervisor.containers.volumes import (
+    borrowed_mounts,
+    chosen_mounts,
+    with_borrowed_moved,
+)
+from actors.backends.job_supervisor.containers.work import WORK, files_of, normal_path
+from actors.core.supervisor.launch import Launch
+from actors.errors import JobdError
+
+
+def place(
+    launch: Launch,
+    image: Image,
+    handle: Handle,
+    note: Callable[[str], None],
+    is_given_up: Callable[[], bool],
+) -> tuple[Launch, str]:
+    """Return a launch with its `cwd`, and the directory into which its sent files are copied.
+
+    Raises as `Handle.create` does.
+    """
+    try:
+        folder = JobFolder(launch, image, handle, note, is_given_up) if launch.folder else None
+        launch, places = _place(launch, image, handle, note, folder)
+        if launch.work is not None:
+            save_places(launch.work, places)
+    except (OSError, JobdError) as error:
+        raise cannot("its folder can't be written", str(error)) from None
+    for warning in artifact_warnings(launch, places, reads_any_path=handle.reads_any_path):
+        note(warning)
+    return launch, places.work
+
+
+def _place(
+    launch: Launch,
+    image: Image,
+    handle: Handle,
+    note: Callable[[str], None],
+    folder: JobFolder | None,
+) -> tuple[Launch, Places]:
+    container = launch.container
+    assert container is not None, "a launch of this runner has a container"
+    job_files = {f"/{entry.path}" for entry in files_of(launch.work)}
+    earlier = ""
+    if folder is not None:
+        job_files |= folder.sent_paths()
+        earlier = folder.earlier_start()
+    start = choose_start(launch, image, earlier, job_files, partial(handle.image_has_any, image))
+    if text := start_note(launch, image, start):
+        note(text)
+
+    mounts = folder.mounts_for(start) if folder is not None else []
+    work = WORK
+    if mounts:
+        container = with_borrowed_moved(container, mounts[0].target, keeps_originals=True)
+        container = replace(container, volumes=(*container.volumes, *mounts))
+    elif start.is_work:
+        work = start.directory
+        container = with_borrowed_moved(container, work, keeps_originals=folder is not None)
+
+    others = [start.directory]
+    if normal_path(image.directory) != "/":
+        others.append(normal_path(image.directory))
+    places = Places(
+        artifacts=launch.work.artifacts if launch.work is not None else (),
+        start=start.directory,
+        work=work,
+        others=tuple(other for other in dict.fromkeys(others) if other != work),
+        hidden=borrowed_mounts(container),
+        chosen_volumes=chosen_mounts(container),
+        image_volumes=tuple(map(normal_path, image.volumes)),
+    )
+    return replace(launch, cwd=start.directory, container=container), places
