@@ -53,7 +53,7 @@ def check_keys_and_modes(node: NodeProcess, folder: Path) -> None:
     keys = ("dockerfile=../Dockerfile", "target=app", "args.WORD=1.10")
     words = ("run", "--build", "app", *(f"--set=build.{key}" for key in keys))
     first, second = (Laptop(node, folder)(*words, code=0) for _ in range(2))
-    assert first.text == second.text == "755 ./lib\n644 ./lib/a.py\n755 ./run\n"
+    assert first.text == second.text == "755 ./lib\n644 ./lib/a.py\n755 ./run\n", first.both
     assert "step with 1.10" in first.err
     assert ".dockerignore sends it): .env" in first.err
     assert "building" not in second.err

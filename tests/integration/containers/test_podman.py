@@ -15,6 +15,7 @@ from actors.backends.job_supervisor.containers.docker.engine import DockerEngine
 from actors.backends.job_supervisor.containers.docker.files import files
 from actors.backends.job_supervisor.containers.engine import EngineAwayError
 from actors.core.supervisor.launch import Container, Launch
+from tests.integration.containers import builds
 from tests.integration.containers.engines import IMAGE, Engine, running_engine
 from tests.integration.containers.jobs import ended
 from tests.integration.containers.kills import is_gone, kill_supervisor, running_job
@@ -147,3 +148,15 @@ def test_a_volume_is_removed_if_its_cleanup_was_cut_short(engine: Engine) -> Non
 def test_volumes_of_others_stay(engine: Engine, node: NodeProcess) -> None:
     assert ended(node, "true")["state"] == "succeeded"
     assert engine.docker("volume", "ls", "--quiet").split() == ["foreign"]
+
+
+def test_a_build_takes_the_keys_of_compose(node: NodeProcess, tmp_path: Path) -> None:
+    builds.check_keys_and_modes(node, tmp_path)
+
+
+def test_a_build_gets_neither_the_logins_nor_the_network_of_the_service(engine, node, tmp_path):
+    builds.check_only_own_login(engine, node, tmp_path)
+
+
+def test_a_cancellation_ends_the_running_step_of_a_build(engine, node, tmp_path) -> None:
+    builds.check_cancel(engine, node, tmp_path)

@@ -4,15 +4,20 @@ from __future__ import annotations
 
 import os
 import select
+import signal
 import subprocess
 import time
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from pathlib import Path
 from typing import Final
 
 from actors import limits
 from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.proc import mark_of_process
 from actors.core.files.work_port import Check
+from actors.core.supervisor.attempt_mark import mark_of
 
 _LOOK_MS: Final = 200  # between two looks at whether the job was cancelled
 _READ_BYTES: Final = 8192
@@ -68,6 +73,28 @@ def _pieces(pipe: int, check: Check) -> Iterator[bytes]:
         f"the build took more than {limits.IMAGE_BUILD_S} s (IMAGE_BUILD_S); run the job again to "
         "continue after the last finished step, or move the slow steps into a base image"
     )
+
+
+@contextmanager
+def marked_steps(build: str) -> Iterator[int]:
+    """Provide a mark for the processes of a build's steps, and kill those that are left.
+
+    Podman's service lets a step run to its end after the command has gone.
+    """
+    mark = mark_of(build)
+    _kill_marked(mark)  # an earlier job supervisor may have died during this build
+    try:
+        yield mark
+    finally:
+        _kill_marked(mark)
+
+
+def _kill_marked(mark: int) -> None:
+    for folder in Path("/proc").glob("[0-9]*"):
+        pid = int(folder.name)
+        if mark_of_process(pid) == mark:
+            with suppress(ProcessLookupError, PermissionError):
+                os.kill(pid, signal.SIGKILL)
 
 
 def log_lines(lines: Iterable[str], note: Callable[[str], None]) -> list[str]:

@@ -10,11 +10,15 @@ import json
 import os
 import shutil
 from base64 import b64encode
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Final
 
-from actors.backends.job_supervisor.containers.docker.build_process import log_lines, output_of
+from actors.backends.job_supervisor.containers.docker.build_process import (
+    log_lines,
+    marked_steps,
+    output_of,
+)
 from actors.backends.job_supervisor.containers.docker.traits import Traits
 from actors.backends.job_supervisor.containers.engine import BuildFiles, Log
 from actors.backends.job_supervisor.containers.problems import CannotStartError, failed_build
@@ -47,18 +51,20 @@ class Builder:
         """Build and name an image. Raises CannotStartError, OSError, and as `check` does."""
         _write_config(container, files)
         variables = self._variables(files.home)
-        if traits.podman:
-            command = self._podman()
-        elif docker := self._docker_with_buildkit(variables, check):
-            command = [docker, "build", "--progress=plain"]
-        else:
-            command = [_programs("docker")[0], "build", "--force-rm"]
-            variables["DOCKER_BUILDKIT"] = "0"
-            log.note(_NO_BUILDKIT)
         # The supervisor's loop may take the command's exit status, so this file shows the success.
         id_file = files.home / "image-id"
-        command += [f"--iidfile={id_file}", *_arguments(container, files)]
-        with closing(output_of(command, variables, check)) as lines:
+        arguments = [f"--iidfile={id_file}", *_arguments(container, files)]
+        with ExitStack() as stack:
+            if traits.podman:
+                mark = stack.enter_context(marked_steps(str(files.context)))
+                command = self._podman(mark)
+            elif docker := self._docker_with_buildkit(variables, check):
+                command = [docker, "build", "--progress=plain"]
+            else:
+                command = [_programs("docker")[0], "build", "--force-rm"]
+                variables["DOCKER_BUILDKIT"] = "0"
+                log.note(_NO_BUILDKIT)
+            lines = stack.enter_context(closing(output_of(command + arguments, variables, check)))
             last_lines = log_lines(lines, log.note)
         if not id_file.exists() or not id_file.read_text():
             raise failed_build(last_lines)
@@ -74,7 +80,7 @@ class Builder:
             "REGISTRY_AUTH_FILE": str(home / _CONFIG),
         }
 
-    def _podman(self) -> list[str]:
+    def _podman(self, mark: int) -> list[str]:
         return [
             _programs("podman", "podman-remote")[0],
             f"--url={self._address}",
@@ -82,6 +88,7 @@ class Builder:
             "--format=docker",  # the default format ignores `SHELL`
             "--network=private",  # the default is the node's own network
             "--http-proxy=false",
+            f"--ulimit=rttime={mark}:{mark}",
         ]
 
     def _docker_with_buildkit(self, variables: dict[str, str], check: Check) -> str:
