@@ -16,8 +16,6 @@ from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import Call
 from jobd.client.ignored_lock import ignored_lock_warning
 from jobd.client.operation import body_of
-from jobd.files.dataset_download import download_dataset
-from jobd.files.dataset_push import push
 from jobd.files.env_files import with_env_files
 from jobd.files.ignore import IGNORED
 from jobd.files.local_paths import artifact_paths
@@ -84,6 +82,7 @@ def push_dataset(
     follow_links: bool = False,
 ) -> Pushed:
     """Create or replace a dataset with the contents of a folder."""
+    from jobd.files.dataset_push import push  # it would slow down every job that sends files
 
     def request(step: str, node_id: str, body: Any) -> Any:
         path = (name, node_id) if node_id else (name,)
@@ -96,6 +95,7 @@ def pull_dataset(
     call: Call, name: str, digest: str, folder: Path, progress: Progress | None
 ) -> None:
     """Download the contents of a dataset into a new folder."""
+    from jobd.files.dataset_download import download_dataset
 
     def read(digests: Sequence[str]) -> Any:
         wanted = {"set": digest, "digests": digests}

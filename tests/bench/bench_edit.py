@@ -19,6 +19,7 @@ import tempfile
 import time
 from datetime import datetime
 from pathlib import Path
+from typing import NamedTuple
 
 from jobd.dev.free_port import free_port
 from jobd.files.digest_cache import SETTLED_NS
@@ -35,6 +36,7 @@ class Project:
         self.folder, self._node, self._edits = place / "project", node, 0
         self._environment = {"PATH": os.environ["PATH"], "HOME": str(place / "home")}
         self._environment["JOBD_DATA"] = str(node.data)
+        self.is_idle = lambda: True  # whether everything else of the last run is gone
         for n in range(files - 2):
             file = self.folder / f"model/part{n // 50}/module{n}.py"
             file.parent.mkdir(parents=True, exist_ok=True)
@@ -56,6 +58,7 @@ class Project:
         assert (process.returncode, first) == (0, f"{word}\n"), errors
         work = self._node.data / "work"  # its cleanup must not slow down the next run
         until(lambda: not any(work.glob("[!.]*")) and not any(work.glob(".trash/*")))
+        until(self.is_idle)
         return began, printed
 
 
@@ -80,22 +83,31 @@ def _parts(node: NodeProcess, began: float, printed: float) -> dict[str, float]:
     }
 
 
-def measure(report: Report, node: NodeProcess, project: Project, peer: str, rounds: int) -> None:
-    """Let JobD and its peer take turns, and report their medians."""
-    flags = [f"--env={name}={value}" for name, value in REACH.items()]
+class Peer(NamedTuple):
+    """Another way to run the project, and how many times as long JobD may take."""
+
+    name: str
+    line: str
+    goal: float
+
+
+def take_turns(
+    report: Report, node: NodeProcess, project: Project, flags: list[str], peer: Peer, rounds: int
+) -> None:
+    """Let `jobctl run` with these flags and its peer take turns, and report their medians."""
     jobctl = str(Path(sys.executable).with_name("jobctl"))
-    ours = shlex.join([jobctl, "run", "--project", ".", *flags, "--", "python", "train.py"])
+    ours = shlex.join([jobctl, "run", *flags])
     time.sleep(SETTLED_NS / 1e9)  # jobctl doesn't remember the digests of newer files
-    for line in (ours, peer):
+    for line in (ours, peer.line):
         project.edit_and_run(line)
     runs = []
     for _ in range(rounds):
-        began, printed = project.edit_and_run(peer)
-        runs.append({"rsync and ssh": printed - began} | _parts(node, *project.edit_and_run(ours)))
+        began, printed = project.edit_and_run(peer.line)
+        runs.append({peer.name: printed - began} | _parts(node, *project.edit_and_run(ours)))
     for name in runs[0]:
         report.add(name, statistics.median(each[name] for each in runs), "s")
-    ratio = statistics.median(each["JobD"] / each["rsync and ssh"] for each in runs)
-    report.add("JobD / rsync and ssh", ratio, "x", at_most=1.5)
+    ratio = statistics.median(each["JobD"] / each[peer.name] for each in runs)
+    report.add(f"JobD / {peer.name}", ratio, "x", at_most=peer.goal)
 
 
 def main() -> None:
@@ -108,7 +120,10 @@ def main() -> None:
         place, port = Path(name), free_port()
         report, project = Report("edit", place), Project(place, asked.files, node)
         with sshd(place, (), f"ListenAddress=127.0.0.1:{port}", f"SetEnv=HOME={place}"):
-            measure(report, node, project, _by_ssh(place, port), asked.rounds)
+            variables = [f"--env={key}={value}" for key, value in REACH.items()]
+            flags = ["--project", ".", *variables, "--", "python", "train.py"]
+            peer = Peer("rsync and ssh", _by_ssh(place, port), 1.5)
+            take_turns(report, node, project, flags, peer, asked.rounds)
         report.keep()
 
 

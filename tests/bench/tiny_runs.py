@@ -7,6 +7,7 @@ They need micromamba, and these packages of Debian, besides those that `.ci/requ
 
 TINY_RUNS = {
     "actors": "--rounds 1 --seconds 0.1 --without-ray",
+    "build": "--files 20 --rounds 1",
     "chain": "chain many cached --rounds 1 --runs 20",
     "charts": "--rounds 1",
     "cli": "--rounds 1",

@@ -353,3 +353,8 @@ def _output(command: list[str], environment: dict[str, str] | None = None) -> st
     done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, f"{command}: {done.stderr}"
     return done.stdout.strip()
+
+
+def docker_with_buildkit() -> str:
+    """Return Debian's `docker`, if there is one. A newer client may lack the plugin buildx."""
+    return shutil.which("docker", path=os.defpath) or "docker"

@@ -1,0 +1,56 @@
+"""From an edit to a container's first output: scripts/bench build [--files N] [--rounds N].
+
+`jobctl run --build .` is compared with `docker build` and `docker run` on the node's machine. Both
+use BuildKit and the same engine, whose cache has the step that stands for installing packages. They
+take turns. Run it as root.
+"""
+
+from __future__ import annotations
+
+import argparse
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from tests.bench.bench_edit import Peer, Project, take_turns
+from tests.bench.report import Report
+from tests.integration.containers.engines import docker_with_buildkit, running_engine
+from tests.integration.containers.local_images import import_image
+from tests.integration.node_process import running
+
+DOCKERFILE = """
+FROM python:test
+WORKDIR /app
+COPY requirements.txt .
+RUN python -c "open('six.py', 'w')"
+COPY . .
+CMD ["python", "train.py"]
+"""
+
+
+def main() -> None:
+    """Measure and report."""
+    parser = argparse.ArgumentParser(prog="scripts/bench build", description=__doc__)
+    parser.add_argument("--files", type=int, default=100)
+    parser.add_argument("--rounds", type=int, default=9)
+    asked = parser.parse_args()
+    with (
+        tempfile.TemporaryDirectory() as name,
+        running_engine("docker") as engine,
+        running(Path(name, "data"), environment=engine.environment) as node,
+    ):
+        place = Path(name)
+        subprocess.run([sys.executable, "-m", "venv", "--without-pip", place / "venv"], check=True)
+        import_image(engine, "python:test", python=place / "venv/bin/python")
+        report, project = Report("build", place), Project(place, asked.files, node)
+        (project.folder / "Dockerfile").write_text(DOCKERFILE)
+        project.is_idle = lambda: not engine.containers()
+        docker = f"DOCKER_BUILDKIT=1 {docker_with_buildkit()} --host {engine.host}"
+        peer = f"{docker} build -t mine . >&2 && {docker} run --rm mine"
+        take_turns(report, node, project, ["--build", "."], Peer("Docker", peer, 1.3), asked.rounds)
+        report.keep()
+
+
+if __name__ == "__main__":
+    main()
