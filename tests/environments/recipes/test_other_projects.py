@@ -61,9 +61,7 @@ def engine(tmp_path_factory):
 
 @pytest.fixture
 def reader(engine, tmp_path):
-    # A command finds the engine as it would find that of the system.
-    inherited = {"JOBD_CFG_EXECUTION__INHERIT_ENV": "DOCKER_HOST,DOCKER_BUILDKIT=0"}
-    with offline_node(engine, tmp_path / "data", **inherited) as node:
+    with offline_node(engine, tmp_path / "data") as node:
         ready = Reader(node, tmp_path / "laptop")
         (ready.folder / "train.py").write_text(TRAIN)
         yield ready
@@ -72,7 +70,6 @@ def reader(engine, tmp_path):
 @pytest.mark.parametrize(
     ("command", "name", "text", "place"),
     [
-        ("docker build", "Dockerfile", "FROM python:3.12\nRUN pip install six", "-packages/six"),
         ("pip install", "requirements.txt", "six", "-packages/six"),
         (
             "mamba create",
@@ -86,3 +83,13 @@ def test_a_training_gets_its_packages(reader, command, name, text, place):
     (reader.folder / name).write_text(text)
     reader.run(example(PAGE, command))
     assert place in (reader.folder / "model/w").read_text()
+
+
+def test_a_dockerfile_is_built_and_a_fix_reaches_the_resumed_job(reader):
+    instructions = "RUN pip install six\nWORKDIR /app\nCOPY . .\nCMD python train.py"
+    (reader.folder / "Dockerfile").write_text(f"FROM python:3.12\n{instructions}")
+    (reader.folder / "train.py").write_text(f"{TRAIN}exit(1)")
+    reader.run("! " + example(PAGE, "--resumable --build"))
+    (reader.folder / "train.py").write_text("open('model/w', 'a').write(' fixed')")
+    reader.run(example(PAGE, "--resume train"))
+    assert (reader.folder / "model/w").read_text().endswith("-packages/six.py fixed")
