@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from actors.core.spec.form import PROGRAM_KEYS
+from actors.core.spec.shebang import script_in
 from jobd.cli.base.client import Client
 from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note
@@ -50,6 +51,8 @@ def resumed_spec(
         keys["image"] = image
     elif script := _sent_script(old, keys, options["send"]):
         keys |= python_file(old["module"], script)
+    if "command" in keys and _has_shell_line(old):
+        keys.setdefault("entrypoint", None)
     spec = {k: v for k, v in with_changes(old, keys).items() if v is not None or k == "input"}
     spec = with_settings(spec, options["settings"])
     if "build" in spec and not local_build(spec):
@@ -60,6 +63,14 @@ def resumed_spec(
     elif kept := [path for path in sent_paths(spec) if os.path.exists(path)]:  # noqa: PTH110
         note(f"jobctl: the job keeps its earlier copy of {some_of(kept)}; --send replaces it")
     return python_spec(spec, script) if script else spec
+
+
+def _has_shell_line(old: dict[str, Any]) -> bool:
+    """Return whether a container's `entrypoint` is only the shell for a command given as text."""
+    entrypoint = old.get("entrypoint")
+    if not entrypoint:
+        return False
+    return script_in((*entrypoint, *old.get("command", ())), keeps_shell=True) is not None
 
 
 def _sent_script(old: dict[str, Any], keys: dict[str, Any], sent: Sequence[str]) -> Path | None:
