@@ -12,6 +12,7 @@ import msgspec
 _REPOSITORY: Final = "localhost/jobd-build"
 _TAG_CHARS: Final = 32
 DOCKERFILE: Final = "Dockerfile"
+DOCKERIGNORE: Final = ".dockerignore"
 OUTER_DOCKERFILE: Final = ".jobd-dockerfile"  # in a set: a Dockerfile from outside the context
 
 

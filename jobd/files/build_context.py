@@ -17,10 +17,11 @@ from actors.core.files.patterns import Patterns
 from actors.core.text.dockerfile import Dockerfile
 from actors.errors import InvalidInput
 from actors.folders.packing import Found, is_folder, reading, walk
-from actors.model.build import OUTER_DOCKERFILE, dockerfile_in_set
-from jobd.files.dockerignore import DOCKERIGNORE, DockerIgnore, matches, with_folders
+from actors.model.build import DOCKERIGNORE, OUTER_DOCKERFILE, dockerfile_in_set
+from jobd.files.dockerignore import DockerIgnore, matches, with_folders
 from jobd.files.earlier_downloads import earlier_downloads
 from jobd.files.ignore import CREDENTIALS, ENVIRONMENT, IGNORED, REPLACED, holds_credentials
+from jobd.files.received import Received
 from jobd.files.selection import Selection, check_not_home, check_sendable
 
 _ANY_NAME: Final = ".\1"  # only wildcards match it
@@ -60,13 +61,16 @@ def select_context(folder: Path, choices: BuildChoices) -> Selection:
     if dockerfile_in_set(choices.dockerfile) == OUTER_DOCKERFILE:
         found += walk(dockerfile.resolve(), OUTER_DOCKERFILE)
     check_sendable(folder, found, DOCKERIGNORE)
-    return Selection(_without_emptied(found, left_out, rules.ignore), left_out, [])
+    around = {part for path in left_out.get(_DOWNLOADED, ()) for part in with_folders(path)[:-1]}
+    of_downloads = set(filter(Received(folder).has_folder, around))
+    return Selection(_without_emptied(found, of_downloads, rules.ignore), left_out, [])
 
 
 class _Rules:
     def __init__(self, folder: Path, choices: BuildChoices) -> None:
         ignore_file = folder / f"{choices.dockerfile}{DOCKERIGNORE}"
-        if not ignore_file.is_file():
+        self._has_own_ignore_file = ignore_file.is_file()
+        if not self._has_own_ignore_file:
             ignore_file = folder / DOCKERIGNORE
         self.ignore = DockerIgnore(_read(ignore_file) if ignore_file.is_file() else b"")
         self._folder = folder
@@ -82,12 +86,14 @@ class _Rules:
 
     def reason_to_leave_out(self, path: str, is_a_folder: bool) -> str:
         """Return why a path is left out, or "". Ask about a folder before its contents."""
+        if path == DOCKERIGNORE and self._has_own_ignore_file:  # some builders would follow it
+            return IGNORED
         if path in self._required:
             return ""
         may_have_exceptions = is_a_folder and self.ignore.may_include_inside(path)
         if self.ignore.excludes(path) and not may_have_exceptions:
             return IGNORED
-        if path in self._downloads:
+        if path in self._downloads and not is_a_folder:
             results = filter(self._artifacts.covers, with_folders(path))
             if not any(map(self._is_named, results)):
                 return _DOWNLOADED
@@ -128,13 +134,12 @@ def _read(file: Path) -> bytes:
 
 
 def _without_emptied(
-    found: list[Found], left_out: dict[str, list[str]], ignore: DockerIgnore
+    found: list[Found], of_downloads: set[str], ignore: DockerIgnore
 ) -> list[Found]:
-    """Drop the ignored folders that were searched in vain, and those that only held downloads.
+    """Drop the ignored folders that were searched in vain, and those that downloads created.
 
     Otherwise the first download would change the context, and cause another build.
     """
-    of_downloads = {part for path in left_out.get(_DOWNLOADED, ()) for part in with_folders(path)}
     needed: set[str] = set()
     for entry in found:
         may_go = is_folder(entry.stat) and (

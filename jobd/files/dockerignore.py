@@ -13,8 +13,8 @@ from itertools import accumulate
 from typing import Final, NamedTuple
 
 from actors.errors import InvalidInput
+from actors.model.build import DOCKERIGNORE
 
-DOCKERIGNORE: Final = ".dockerignore"
 _PART: Final = re.compile(r"\*\*/?|\\.|\[(?:\\.|[^]\\])*\]?|.")
 _WILDCARD: Final = re.compile(r"[*?[\\]")
 

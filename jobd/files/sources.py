@@ -23,10 +23,9 @@ from actors.errors import InvalidInput
 from actors.folders.first_line import SHELL_SUFFIXES, has_windows_line_ending
 from actors.folders.packing import Found, Packed, link_of, pack, walk
 from actors.folders.script_modules import read_modules
-from actors.model.build import DOCKERFILE
+from actors.model.build import DOCKERFILE, DOCKERIGNORE
 from jobd.files.build_context import BuildChoices, select_context
 from jobd.files.digest_cache import DigestFile
-from jobd.files.dockerignore import DOCKERIGNORE
 from jobd.files.ignore import JOBDIGNORE
 from jobd.files.large_script import with_modules_sent
 from jobd.files.local_paths import (

@@ -23,6 +23,7 @@ from actors.core.storage.disk_users import (
 from actors.core.storage.ports import DiskUsage
 from actors.core.text.image_names import short_name
 from actors.errors import Conflict
+from actors.model.build import is_built
 
 
 def open_store(address: str, data: Path) -> EngineStore:
@@ -85,7 +86,7 @@ class Images:
             name=", ".join(tags) or image.id[:12],
             size_bytes=image.size_bytes,
             used_ms=used_ms,
-            is_spare=bool(pulled_as) and tags in ([], [pulled_as]),
+            is_spare=bool(pulled_as) and all(tag == pulled_as or is_built(tag) for tag in tags),
             kept_for=next(users, image.user),
             is_in_engine=True,
         )

@@ -24,7 +24,7 @@ from tests.integration.containers.builds import (
 from tests.integration.containers.engines import Engine
 from tests.integration.containers.jobs import lines
 from tests.integration.containers.kills import kill_supervisor
-from tests.integration.node_process import NodeProcess, running, until
+from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.support.jobctl import Laptop
 
 SHOW = 'WORKDIR /app\nCOPY . .\nCMD ["cat", "code"]'
@@ -111,6 +111,12 @@ def test_a_resume_keeps_its_build_until_the_folder_is_sent_again(node, tmp_path)
     assert jobctl("run", "--resume=fix", "--build=.", code=1).text == "a new\n"
 
 
+def test_a_resume_replaces_a_shell_line_with_its_shell(node, tmp_path) -> None:
+    jobctl = Laptop(node, project(tmp_path, "WORKDIR /app"))
+    jobctl("run", "--name=line", "--resumable", "--build=.", "echo saved > a && false", code=1)
+    assert jobctl("run", "--resume=line", "--", "cat", "a", code=0).text == "saved\n"
+
+
 def test_a_built_image_has_no_privileges(node, tmp_path) -> None:
     project(tmp_path, "CMD grep NoNewPrivs /proc/self/status; ls /var/run/docker.sock")
     assert lines(node, node.ended(submit(node, tmp_path))) == ["NoNewPrivs:\t1"]
@@ -138,8 +144,8 @@ def test_a_failed_build_names_its_cause(node, tmp_path, instructions, words) -> 
 
 def test_old_builds_go_even_if_they_have_the_same_layers(engine, node, tmp_path) -> None:
     before = set(engine.images())
-    for version in "12":
-        project(tmp_path / "app", "ENV A=1", {"unused": version})
+    for value, unused in ("a1", "a2", "b2"):
+        project(tmp_path / "app", f"ENV A={value}", {"unused": unused})
         assert node.ended(submit(node, tmp_path / "app"))["state"] == "succeeded"
     until(lambda: not engine.containers())
     records = node.data / "containers" / "images"
@@ -149,3 +155,25 @@ def test_old_builds_go_even_if_they_have_the_same_layers(engine, node, tmp_path)
     Images(open_engine(engine.host, "tests", tmp_path), records).remove_unused()
     built = {name for name in engine.images() if "jobd-build" in name}
     assert built - before == {newest.read_text()}
+    Laptop(node, tmp_path)("node", "prune", node.call("GET", "/nodes")["items"][0]["name"], code=0)
+    assert set(engine.images()) <= before
+
+
+def test_the_image_has_the_files_that_docker_would_send(engine, node, tmp_path) -> None:
+    ignore = (
+        "# a\n*.md\n!READ*\n/data/ \n!data/small/*.csv\n**/tmp?\n*/[a-b].o\n**.log\nDocker*\nc/**"
+    )
+    names = "a a.md A.MD README.md s/a.md data/big data/small/a.csv data/small/b s/data/a tmp1/a"
+    names += " s/t/tmp2 s/tmp a.o s/a.o s/c.o s/t/a.o s/t/a.log c/d/e"
+    files = dict.fromkeys(names.split(), "") | {".dockerignore": ignore}
+    engine.build("ignoring", project(tmp_path, "COPY . /app\nCMD find /app | sort", files))
+    expected = engine.docker("run", "--rm", "ignoring").split()
+    assert lines(node, node.ended(submit(node, tmp_path))) == expected
+
+
+def test_a_node_refuses_a_folder_that_was_not_sent(node) -> None:
+    job = {"type": "container", "build": "."}
+    with pytest.raises(Refused, match="a path on your machine"):
+        node.submit(**job)
+    with pytest.raises(Refused, match="a path on your machine"):
+        node.call("PUT", "/pipelines/unsent", {"name": "unsent", "jobs": {"a": job}})

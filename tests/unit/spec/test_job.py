@@ -122,7 +122,7 @@ def test_keys_of_another_type() -> None:
         typed("js", code="1", cwd="/")
     with pytest.raises(InvalidSpec, match="module or code is missing"):
         typed("js")
-    with pytest.raises(InvalidSpec, match="image is missing"):
+    with pytest.raises(InvalidSpec, match="image or build is missing"):
         typed("container")
 
 

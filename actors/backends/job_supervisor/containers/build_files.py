@@ -20,7 +20,7 @@ from actors.core.supervisor.launch import Build, Container
 from actors.core.text.dockerfile import Dockerfile
 from actors.core.text.image_names import DOCKER_HUB, registry_of, short_name
 from actors.folders.removing import remove_tree
-from actors.model.build import DOCKERFILE, OUTER_DOCKERFILE
+from actors.model.build import DOCKERIGNORE, OUTER_DOCKERFILE
 
 _SCRATCH: Final = "build"  # in the attempt's directory
 
@@ -39,8 +39,8 @@ def build_files(container: Container, check: Check) -> Iterator[BuildFiles]:
         _write_context(build, context, check)
         path = context / build.dockerfile
         dockerfile = _checked(path, build.dockerfile)
-        if build.dockerfile == OUTER_DOCKERFILE:  # `COPY . .` must not find it
-            path = path.rename(home / DOCKERFILE)
+        if build.dockerfile == OUTER_DOCKERFILE:
+            _hide_outer_dockerfile(context)
         registry = _registry_for_login(dockerfile, build) if container.login.by_variable else ""
         yield BuildFiles(context, path, home, registry)
     finally:
@@ -59,6 +59,14 @@ def _write_context(build: Build, context: Path, check: Check) -> None:
             (context / entry.path).chmod(0o755)
         elif entry.kind == "file":
             (context / entry.path).chmod(0o644)
+
+
+def _hide_outer_dockerfile(context: Path) -> None:
+    """Keep the Dockerfile from `COPY . .`. If it were moved away, Podman would add it again."""
+    ignore_file = context / DOCKERIGNORE
+    hidden = [OUTER_DOCKERFILE] if ignore_file.exists() else [OUTER_DOCKERFILE, DOCKERIGNORE]
+    with ignore_file.open("a") as file:
+        file.writelines(f"\n{name}" for name in hidden)
 
 
 def _checked(path: Path, name: str) -> Dockerfile:

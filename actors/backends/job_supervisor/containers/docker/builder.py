@@ -27,7 +27,6 @@ from actors.core.supervisor.container_rules import PUSH_INSTEAD
 from actors.core.supervisor.launch import Container
 from actors.core.text.image_names import DOCKER_HUB
 
-_BUILD_LABEL: Final = "jobd.build"
 _CONFIG: Final = "config.json"
 _HUB_LOGIN: Final = "https://index.docker.io/v1/"  # the only key under which Docker looks for it
 # With no login at all, Docker would ask the machine's keyring, and Podman's service its own file.
@@ -119,8 +118,6 @@ def _arguments(container: Container, files: BuildFiles) -> list[str]:
     build = container.build
     assert build is not None, "the job has a build"
     arguments = [f"--file={files.dockerfile}", f"--tag={container.image}"]
-    # Other inputs may give the same layers, but an image with two names would never be removed.
-    arguments.append(f"--label={_BUILD_LABEL}={container.image}")
     arguments += [f"--build-arg={name}={value}" for name, value in build.args.items()]
     if build.target:
         arguments.append(f"--target={build.target}")

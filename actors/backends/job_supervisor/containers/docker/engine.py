@@ -49,6 +49,7 @@ from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, stop_si
 from actors.core.files.work_port import Check
 from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.supervisor_protocol import Exec
+from actors.model.build import is_built
 
 _AGAIN_S: Final = 1.0
 
@@ -207,12 +208,22 @@ class DockerEngine:
         """Take a name from an image, and remove the image if it has no other name."""
         with self._client() as client:
             try:
+                _remove_other_build_names(client, name)
                 client.remove_image(name)
             except APIError as error:
                 if error.status_code == 409:
                     return False
                 raise
         return True
+
+
+def _remove_other_build_names(client: APIClient, name: str) -> None:
+    """An edit of a file that the Dockerfile doesn't copy gives the same image another name."""
+    if not is_built(name):
+        return
+    for other in client.inspect_image(name)["RepoTags"]:
+        if is_built(other) and other != name:
+            client.remove_image(other)
 
 
 def _run_inside(client: APIClient, container: str, command: list[str]) -> bytes | None:

@@ -1,0 +1,97 @@
+"""Which files a client sends for a build."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors.errors import InvalidInput
+from jobd.files.received import Received
+from jobd.files.sources import prepare, with_sets
+
+PRIVATE = {".env", "a/b.pem", ".git/HEAD", ".git/config", ".ssh/id_rsa", ".jobd-replaced/a"}
+
+
+@pytest.fixture
+def folder(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    write(tmp_path / "app", {"Dockerfile": "FROM a\nCOPY . ."})
+    return tmp_path / "app"
+
+
+def write(folder, files):
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+
+
+def sent(folder, build=".", **keys) -> set[str]:
+    def paths(source):
+        return {entry.path for entry in prepare(source).packed.entries}
+
+    return with_sets({"type": "container", "build": build, **keys}, folder, paths)["build"]["set"]
+
+
+@pytest.mark.parametrize(
+    ("instruction", "ignore", "named"),
+    [
+        ("COPY * .* a/ ./", "!**\n!a", set()),
+        ("COPY --from=other .env .\nCOPY example .env", "", set()),
+        ("RUN cat <<END\nCOPY .env .\nEND", "", set()),
+        ('copy --chown=1 \\\n# why\n ["./.env", "/"]', "", {".env"}),
+        ("COPY .env .", ".env", set()),
+        ("COPY .ssh /root/.ssh", "", {".ssh/id_rsa"}),
+        ("RUN --mount=source=.git,target=.git true", "", {".git/HEAD", ".git/config"}),
+        ("", "!.git/HEAD\n!**/*.pem", {".git/HEAD", "a/b.pem"}),
+    ],
+)
+def test_private_files_are_sent_only_by_name(folder, instruction, ignore, named):
+    write(folder, dict.fromkeys(PRIVATE, "") | {"Dockerfile": instruction, ".dockerignore": ignore})
+    assert sent(folder) & PRIVATE == named
+
+
+@pytest.mark.parametrize("pattern", ["model/", "/app/model"])
+def test_a_download_changes_the_context_only_if_it_is_named_or_edited(folder, pattern):
+    before = sent(folder, artifacts=[pattern])
+    write(folder, {"model/last/w": "1"})
+    with Received(folder) as received:
+        for path in ("model", "model/last", "model/last/w"):
+            received.add(path)
+    assert sent(folder, artifacts=[pattern]) == before
+    assert "model/last/w" in sent(folder)
+    write(folder, {".dockerignore": "!model"})
+    assert "model/last/w" in sent(folder, artifacts=[pattern])
+    write(folder, {".dockerignore": "", "model/last/w": "edited"})
+    assert "model/last/w" in sent(folder, artifacts=[pattern])
+
+
+def test_the_users_own_folder_for_results_stays_after_a_download(folder):
+    write(folder, {"model/w": "1"})
+    with Received(folder) as received:
+        received.add("model/w")
+    assert sent(folder, artifacts=["model"]) == {"Dockerfile", "model"}
+
+
+def test_only_the_ignore_file_of_the_dockerfile_counts(folder):
+    own = {"ci/D": "", "ci/D.dockerignore": "*\n!a", "a": ""}
+    write(folder, own | dict.fromkeys((".dockerignore", ".gitignore", ".jobdignore", "ci/b"), "a"))
+    assert sent(folder, {"dockerfile": "ci/D"}) == {"ci", *own}
+
+
+def test_a_virtual_environment_stays_behind(folder):
+    write(folder, {".venv/pyvenv.cfg": ""})
+    assert sent(folder) == {"Dockerfile"}
+
+
+@pytest.mark.parametrize(
+    ("build", "words"),
+    [
+        ("missing", "doesn't exist"),
+        ("Dockerfile", "Name the folder"),
+        ({"dockerfile": "other"}, "there is no other"),
+        (".", "malformed"),
+    ],
+)
+def test_mistakes_are_refused_before_the_upload(folder, build, words):
+    write(folder, {".dockerignore": "a["})
+    with pytest.raises(InvalidInput, match=words):
+        sent(folder, build)
