@@ -1,0 +1,1 @@
+"""A week of work on one project, in a shell and under JobD."""
