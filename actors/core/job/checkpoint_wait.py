@@ -219,9 +219,12 @@ def _fresh_start_warning(job: Job) -> str:
         age = duration_text(max(1000, start.copy_age_ms // 1000 * 1000))
         text += f"; that copy was {age} old when the attempt before it ended"
     if start.busy:
+        text += f"; it is partial, and lacks the latest version of {start.busy}"
+    if start.busy and job.state != "succeeded":
+        first = "" if job.state in TERMINAL else "cancel it and "
         text += (
-            f"; it is partial, and lacks the latest version of {start.busy}. If the job also has a "
-            "quiet copy, you can cancel it and run `jobctl job retry JOB --resume --older-copy`"
+            f". If the job also has a quiet copy, you can {first}run "
+            "`jobctl job retry JOB --resume --older-copy`"
         )
     return text
 

@@ -138,10 +138,12 @@ def test_a_checkpoint_that_a_pool_has_lost_leaves_a_warning(lacks_state, copy, p
     given.now += 90_000
     given.finish(attempt, "lost", "node_lost", cause="vanished", lacks_state=lacks_state)
     given.now += 60_000
-    given.claim(job_id)
+    second = given.claim(job_id)
     warning = checkpoint_warning(given.job(job_id))
     assert bool(warning) == lacks_state and all(part in warning for part in parts), warning
     assert (encode(given.job(job_id))[0] == 9) == lacks_state
+    given.finish(second)
+    assert "--older-copy" not in checkpoint_warning(given.job(job_id))
 
 
 def test_the_records_of_an_earlier_release_still_open():
