@@ -16,6 +16,7 @@ from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.dag.states import first_run
 from actors.core.dag.step_files import sets_of
 from actors.core.dag.trigger import NotBegun, begin, inputs_of, is_closed, runs_to_reuse
+from actors.core.files.references import is_sent
 from actors.core.job.commits import commits_of_run
 from actors.core.store.txn import Txn, at, with_checks
 from actors.core.store.view import View
@@ -116,8 +117,11 @@ def repeat_of(
 
 def _has_lost_files(view: View, definition: str, plan: Plan) -> bool:
     owner = keys.definition(definition)
-    references = (keys.file_reference(digest, owner) for digest in sets_of(plan.spec))
-    return any(view.get(reference) is None for reference in references)
+    for digest in sets_of(plan.spec):
+        was_dropped = view.get(keys.file_reference(digest, owner)) is None
+        if was_dropped and not is_sent(view, digest):  # somebody may have sent them again
+            return True
+    return False
 
 
 def is_outdated(view: View, run: Run) -> bool:
