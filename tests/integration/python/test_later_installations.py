@@ -165,3 +165,17 @@ def test_each_job_is_told_of_a_python_that_the_node_cannot_get(project, kind):
     for _ in range(2):
         assert _with_list(project, "cv", type=kind) == {"cv": "2 pypi"}
         assert f"uses Python 3.99, but the job gets {_OWN_PYTHON}." in project.log
+
+
+def test_the_programs_of_packages_survive_a_move_of_the_data_directory(
+    project, tmp_path, monkeypatch
+):
+    script = {"cv-3.data/scripts/show": "#!python\nimport cv; print('{\"ran\": 1}')"}
+    write_wheel(project.root / "pypi/cv", "cv", "", version="3", files=script)
+    (data := tmp_path / "data").mkdir()
+    for name in "first", "second":
+        data = data.rename(tmp_path / name)
+        monkeypatch.setenv("JOBD_DATA", str(data))
+        with running(data) as project.node:
+            assert _with_list(project, "cv", cmd="show") == {"ran": 1}
+    assert "Installed" not in project.log

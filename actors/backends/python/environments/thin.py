@@ -79,17 +79,24 @@ def _add_data(thin: Path, cached: Path) -> None:
 
 def _add_programs(thin: Path, cached: Path) -> None:
     (thin / "bin").mkdir()
+    installed_at = _installed_at(cached)
     for program in (cached / "bin").iterdir():
         copy = thin / "bin" / program.name
         if program.is_symlink():
             copy.symlink_to(program.readlink())
-        elif bytes(cached) in (script := _script_in(program)):
-            copy.write_bytes(script.replace(bytes(cached), bytes(thin)))
+        elif installed_at in (script := _script_in(program)):
+            copy.write_bytes(script.replace(installed_at, bytes(thin)))
             shutil.copymode(program, copy)
         else:
             copy.symlink_to(program)
     if not (thin / "bin/uv").exists() and (uv := find_uv()):
         (thin / "bin/uv").symlink_to(uv)
+
+
+def _installed_at(cached: Path) -> bytes:
+    """Return the path that an environment's scripts name. The data directory may have moved."""
+    found = re.search(rb"(?m)^VIRTUAL_ENV='(/[^']*)'$", _script_in(cached / "bin/activate"))
+    return found[1] if found else bytes(cached)
 
 
 def _script_in(program: Path) -> bytes:
