@@ -14,6 +14,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from actors.backends.job_supervisor.checkpoint import keep_deletable
 from actors.core.supervisor.launch import Container, Volume
 from actors.core.supervisor.volume import is_name, is_relative
 from actors.errors import InvalidInput
@@ -66,6 +67,7 @@ def _source_of(volume: Volume, container: Container, note: Callable[[str], None]
         if not (isinstance(error, FileNotFoundError) and _may_create(volume, nearest)):
             raise
         nearest.mkdir(parents=True, exist_ok=True)
+        keep_deletable(str(nearest))  # so that commands can share a cache that root has filled
         note(f"created the directory {nearest} for the volume at {volume.target}")
         source = _real(given, strict=True)
     _check_place(volume, source, container)

@@ -15,6 +15,7 @@ from actors.core.spec.job_types import JOB_TYPES
 from actors.core.supervisor.launch import Container, Volume
 from actors.core.supervisor.volume import volume_of
 from actors.errors import InvalidInput
+from actors.folders.access_lists import bits_of, read_list
 from jobd.node.data.entries import DATA_ENTRIES
 from tests.docs.pages import ROOT, table
 from tests.unit.ordinary_user import without_root
@@ -117,6 +118,16 @@ def test_a_missing_cache_is_created(home):
     assert (home / ".ollama").is_dir()
     assert (home / ".cache/huggingface").is_dir()
     assert notes[0] == f"created the directory {home}/.ollama for the volume at /a"
+
+
+def test_the_nodes_user_can_write_to_the_folders_that_others_make_in_a_new_cache(home):
+    mounted("~/.ollama:/a")
+    (home / ".ollama/hub").mkdir()
+    folder = os.open(home / ".ollama/hub", os.O_RDONLY)
+    try:
+        assert bits_of(read_list(folder), os.geteuid()) == 0o7
+    finally:
+        os.close(folder)
 
 
 @pytest.mark.parametrize(
