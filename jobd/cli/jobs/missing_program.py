@@ -34,6 +34,11 @@ def _instead_of(session: Session, program: str, args: Sequence[str]) -> str:
 
     if program in resolve_name(ENTRY_POINTS["runs"]).commands:
         return f"Did you mean `jobctl runs {program}`, for pipeline runs?"
+    if program in ("docker", "docker-compose", "podman"):
+        return (
+            f"Choose a node that has {program} with --node. A job with --image or --build finds "
+            "a node with a container engine by itself."
+        )
     if program.endswith((".yaml", ".yml", ".json")):
         return f"To run a spec file, use `jobctl run -f {shlex.quote(program)}`."
     if args and args[0].partition("=")[0] == "--image":

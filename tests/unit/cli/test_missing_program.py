@@ -66,3 +66,7 @@ def test_a_missing_program_gets_a_hint(
     served.api("PUT", "/pipelines/demo", DEMO, headers=YAML)
     code, _, err = jobctl("run", *line.split())
     assert (code, err.split("`")[1:2]) == (1, [f"jobctl {meant}"] if meant else [])
+
+
+def test_docker_is_not_taken_for_an_image(jobctl: InProcess) -> None:
+    assert "with --node" in jobctl("run", "docker", "build", ".", code=1).err
