@@ -34,12 +34,13 @@ _INTERRUPTED: Final[dict[EndCause, str]] = {
     "isolation": "because its node was cut off",
     "restore": "by a restore of the cluster",
 }
+_TASKS_SEARCHED: Final = 16  # a list has a sentence for each of its jobs
 
 
 def sentence_of(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
     """Return a sentence without its subject, such as `interrupted at 20% for the server llm`."""
     if job.state in TERMINAL:
-        return _finished(job)
+        return _finished(job) + _of_failed_task(view, job_id, job)
     if job.cancel_ms or job.stop:
         return "stopping"
     if job.is_held:
@@ -69,6 +70,18 @@ def _finished(job: Job) -> str:
     if job.state == "failed":
         why = failure_text(job) or job.reason.replace("_", " ")
     return f"{job.state}: {' '.join(why.split())}" if why and why != job.state else job.state
+
+
+def _of_failed_task(view: View, job_id: str, job: Job) -> str:
+    """Return why one of a fan-out's first tasks has failed, unless its own log would say so."""
+    if (job.state, job.reason) != ("failed", "tasks"):
+        return ""
+    for index in range(min(job.tasks, _TASKS_SEARCHED)):
+        task = view.get(keys.task(job_id, index))
+        if task and task.record.state == "failed" and task.record.reason != "exit":
+            why = task.record.detail or task.record.reason.replace("_", " ")
+            return f"; task {index}: {' '.join(why.split())}"
+    return ""
 
 
 def _running(view: View, job_id: str, job: Job, spec: JobSpec) -> str:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from actors.core.text.image_names import registry_of
 from jobd.cli.importers.container import container_spec
 from jobd.cli.importers.imported import Imported, without_empty
 from jobd.cli.importers.keys import Keys, noted, refused, same
@@ -102,6 +103,12 @@ def _job(made: Imported, name: str, document: dict[str, Any]) -> dict[str, Any] 
         made.note(
             name,
             "image: Cloud Run pins the tag when the job is updated; use a digest to do the same",
+        )
+    if registry_of(container["image"]).endswith(("gcr.io", ".pkg.dev")):
+        made.note(
+            name,
+            "image: a node has no Google identity; for a private image, store USER:PASSWORD in a "
+            "secret, and add `registry_auth: secret/NAME`",
         )
     accelerator = text_of(mapping(task.get("nodeSelector")).get("run.googleapis.com/accelerator"))
     if accelerator:

@@ -412,6 +412,15 @@ def test_an_image_is_pulled_with_a_login(engine: Engine, node: NodeProcess, push
     assert "check the image's name and tag" in missing["detail"]
 
 
+def test_tasks_with_a_wrong_password_name_its_secret(node: NodeProcess) -> None:
+    node.call(
+        "PUT", "/secrets/stale", b"jobd:mistyped", {"Content-Type": "application/octet-stream"}
+    )
+    job = ended(node, image="127.0.0.1:5000/private:1", registry_auth="secret/stale", tasks=2)
+    assert "check that the secret stale holds" in job["sentence"]
+    assert "registry_auth" not in job["sentence"]
+
+
 @pytest.mark.limits("IMAGE_KEEP_S")
 def test_only_images_that_jobd_has_pulled_are_removed_when_no_job_uses_them(
     engine: Engine, node: NodeProcess, pushed: str, tmp_path: Path

@@ -18,7 +18,7 @@ from typing import Any, Final
 
 from actors.backends.job_supervisor.containers.builds import Builds
 from actors.backends.job_supervisor.containers.engine import NO_IMAGE, Engine, Image, Log
-from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.job_supervisor.containers.problems import CannotStartError, naming_login
 from actors.backends.job_supervisor.containers.tags import Tags
 from actors.core.supervisor.launch import Container
 from actors.core.text.image_names import short_name
@@ -129,7 +129,10 @@ class Images:
             return not is_given_up()
 
         note(f"pulling {container.image}")
-        self._engine.pull(container, goes_on)
+        try:
+            self._engine.pull(container, goes_on)
+        except CannotStartError as error:
+            raise naming_login(error, container.login_secret) from None
 
     def _file(self, image: Image) -> Path:
         return self._directory / image.id.removeprefix("sha256:")

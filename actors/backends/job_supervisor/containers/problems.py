@@ -64,7 +64,8 @@ _KNOWN: Final = (
     _Known(
         ("no basic auth", "unauthorized", "denied: ", "403 forbidden", "invalid username"),
         "login",
-        "set `registry_auth` to a login that can read it",
+        "set `registry_auth` to a login that can read it: store USER:PASSWORD in a secret, and add "
+        "`--set registry_auth=secret/NAME`",
     ),
     _Known(
         ("no matching manifest", "no match for platform", "no image found in"),
@@ -137,9 +138,10 @@ _KNOWN: Final = (
 class CannotStartError(Exception):
     """A container can't be started; the text is one sentence with cause and remedy."""
 
-    def __init__(self, text: str, reason: str = "spawn") -> None:
+    def __init__(self, text: str, reason: str = "spawn", cause: str = "") -> None:
         super().__init__(text)
         self.reason = reason
+        self.cause = cause or text  # without the remedy
 
 
 def cannot(what: str, why: str) -> CannotStartError:
@@ -149,7 +151,9 @@ def cannot(what: str, why: str) -> CannotStartError:
         return CannotStartError(f"{what}: {text}; {_REGENERATE_CDI}")
     for known in _KNOWN:
         if any(part in text.lower() for part in known.parts):
-            return CannotStartError(f"{what}: {text}; {known.remedy}", known.reason)
+            return CannotStartError(
+                f"{what}: {text}; {known.remedy}", known.reason, f"{what}: {text}"
+            )
     return CannotStartError(f"{what}: {text}")
 
 
@@ -169,3 +173,11 @@ def failed_build(last_lines: Sequence[str]) -> CannotStartError:
     if explained.reason == "spawn":  # those remedies are for containers
         return CannotStartError(f"{what}: {cause}")
     return explained
+
+
+def naming_login(error: CannotStartError, secret: str) -> CannotStartError:
+    """Return the error of a pull, with another remedy if the job already has a login."""
+    if error.reason != "login" or not secret:
+        return error
+    remedy = f"check that the secret {secret} holds a USER:PASSWORD that can read the image"
+    return CannotStartError(f"{error.cause}; {remedy}", error.reason)

@@ -291,6 +291,7 @@ def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules
         has_shm_size=keys.shm_size is not None,
         pull=keys.pull,
         login=login,
+        login_secret=secret or "",
         name=context.spec.name,
         engine_socket=rules.gives_engine(image),
         gpu_injection=rules.gpu_injection,
