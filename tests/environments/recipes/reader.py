@@ -47,12 +47,12 @@ class Reader:
 
 
 @contextmanager
-def reading(engine: Engine, folder: Path) -> Iterator[Reader]:
+def reading(engine: Engine, folder: Path, **settings: str) -> Iterator[Reader]:
     """Start the node, and check at the end that a container was given the GPU."""
     machine = Machine(folder)
     machine.set(RTX_4090)
     engine.forget_gpus()
-    with offline_node(engine, folder / "data", **machine.environment) as node:
+    with offline_node(engine, folder / "data", **machine.environment, **settings) as node:
         until(lambda: node.call("GET", "/gpus")["items"])
         yield Reader(node, folder / "laptop")
     assert engine.gpus() == {f"NVIDIA_VISIBLE_DEVICES={GPU}"}

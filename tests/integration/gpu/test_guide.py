@@ -32,7 +32,7 @@ def test_its_sessions_run_and_its_specs_ask_for_what_a_card_has(
         until(lambda: node.call("GET", "/gpus")["items"])
         for block in sessions(blocks(GUIDE, "test with a GPU")):
             assert not run(block, tmp_path, environment(tmp_path))
-        for name in ("prompts.txt", "train.py"):
+        for name in ("answer.sh", "prompts.txt", "train.py"):
             (tmp_path / name).touch()
         (tmp_path / "texts").mkdir()
         for spec in SPECS:

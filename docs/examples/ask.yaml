@@ -1,0 +1,12 @@
+# A container that calls the server `ollama` through the cluster, which starts that server on demand.
+# It reserves no GPU, because the server needs it.
+name: ask
+type: container
+image: python:3.12-slim
+command: [python, ask.py]
+files: [ask.py]
+environment:
+  # Use the address with which you log in. If its certificate comes from the cluster's own authority,
+  # add that authority's ca.pem to `files`, and set SSL_CERT_FILE to ca.pem.
+  CLUSTER_URL: https://jobs.example.org:8443
+  TOKEN: {secret: ollama-token}
