@@ -35,7 +35,7 @@ _PREFIX: Final = re.compile(
     r"|[-/0-9]|\w+="
 )
 _SHELL: Final = re.compile(r"(.*/)?(ba|da|z)?sh")
-_ENGINE_FLAGS: Final = {"-D": False, "--debug": False} | dict.fromkeys(
+_ENGINE_FLAGS: Final = {"--debug": False} | dict.fromkeys(
     ("-H", "--host", "-c", "--context", "--config", "-l", "--log-level"), True
 )
 _COMPOSE_FLAGS: Final = {"--compatibility": False} | dict.fromkeys(
@@ -62,12 +62,13 @@ def docker_warnings(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
         match _without_engine_flags(words):
             case ["cd" | "pushd", *_]:
                 has_own_project = True
-            case [engine, "run", *rest] | [engine, "container", "run", *rest]:
+            case [engine, "run", *rest] | [engine, "container", "run", *rest] if (
+                "run" not in warnings
+            ):
                 remedy = _remedy(rest, dict(zip(words, typed, strict=True)))
-                warnings.setdefault(
-                    "run",
+                warnings["run"] = (
                     f"JobD can't stop the container of `{engine} run`, so it may keep running "
-                    f"after a cancellation, a timeout or a GPU pause; {remedy}",
+                    f"after a cancellation, a timeout or a GPU pause; {remedy}"
                 )
             case [_, "compose", *rest] if not has_own_project and _is_named_after_folder(rest):
                 warnings["compose"] = _UNNAMED_PROJECT
