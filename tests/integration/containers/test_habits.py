@@ -15,7 +15,7 @@ from tests.integration.containers.engines import Engine
 from tests.integration.containers.jobs import IMAGE, ended, lines
 from tests.integration.containers.trainer import TRAINER, build, cancelled
 from tests.integration.node_process import NodeProcess, running, until
-from tests.support.jobctl import Jobctl
+from tests.support.jobctl import Jobctl, Laptop
 
 
 @pytest.fixture(scope="module")
@@ -183,3 +183,10 @@ def test_a_registry_that_is_out_of_service_is_named(engine: Engine, node: NodePr
             registry.kill()
     assert job["reason"] == "registry", job
     assert "try again later" in job["detail"]
+
+
+def test_a_docker_run_line_has_the_same_effect_with_jobctl(node, tmp_path) -> None:
+    flags = "--rm -w /bin -u 7:8 -e A=b --add-host db:10.0.0.5 --entrypoint sh"
+    script = "echo $PWD $(id -u) $(id -g) $A $(grep -w db /etc/hosts)"
+    ran = Laptop(node, tmp_path)("run", *flags.split(), "busybox:test", "-c", script, code=0)
+    assert ran.text == "/bin 7 8 b 10.0.0.5 db\n"
