@@ -14,10 +14,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.checkpoint import keep_deletable
 from actors.core.supervisor.launch import Container, Volume
 from actors.core.supervisor.volume import is_name, is_relative
 from actors.errors import InvalidInput
+from actors.folders.access_lists import keep_deletable
 
 _EMPTY: Final = "run/empty"  # in the data directory
 

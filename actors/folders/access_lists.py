@@ -8,6 +8,7 @@ from __future__ import annotations
 import errno
 import os
 import struct
+from contextlib import suppress
 from typing import Final
 
 AccessList = dict[tuple[int, int], int]  # permission bits, by tag and ID
@@ -57,3 +58,13 @@ def with_user(entries: AccessList, uid: int, bits: int) -> AccessList:
     kept = {key: old if key in (_OWNER, _OTHERS) else old & mask for key, old in entries.items()}
     bits |= bits_of(entries, uid)
     return kept | {(_USER, uid): bits, _MASK: mask | bits}
+
+
+def keep_deletable(path: str) -> None:
+    """Let this user delete what others create below a directory, such as root in a container.
+
+    It is `setfacl --default --modify user:UID:rwx`. A directory that its creator restricts by an
+    explicit mode stays restricted.
+    """
+    with suppress(OSError):  # a file system without ACLs: the node logs what it can't delete
+        write_list(path, with_user(of_mode(0o755), os.geteuid(), 0o7), is_default=True)

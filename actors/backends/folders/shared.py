@@ -15,7 +15,6 @@ from typing import Final
 
 from actors.backends.disk import refusing
 from actors.backends.engine_files import Connect, unlock
-from actors.backends.job_supervisor.checkpoint import keep_deletable
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
 from actors.backends.secret_files import delete_secret_files, write_secret_files
@@ -25,6 +24,7 @@ from actors.core.files.listing import Read
 from actors.core.files.sending import Sending
 from actors.core.files.times import as_arriving
 from actors.core.files.work_port import FILES, Check
+from actors.folders.access_lists import keep_deletable
 from actors.folders.packing import is_folder, walk
 from actors.folders.removing import remove_tree
 

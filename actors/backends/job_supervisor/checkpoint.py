@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.spool import PASSABLE
-from actors.folders.access_lists import of_mode, with_user, write_list
 
 _INSPECTED_FILES: Final = 2_000  # the supervisor does nothing else meanwhile
 
@@ -24,16 +23,6 @@ def make_checkpoint(path: str, mode: int) -> None:
         with suppress(FileExistsError):
             each.mkdir()
             each.chmod(its_mode)  # whatever the umask is
-
-
-def keep_deletable(path: str) -> None:
-    """Let this user delete what others create below a directory, such as root in a container.
-
-    It is `setfacl --default --modify user:UID:rwx`. A directory that its creator restricts by an
-    explicit mode stays restricted.
-    """
-    with suppress(OSError):  # a file system without ACLs: the node logs what it can't delete
-        write_list(path, with_user(of_mode(0o755), os.geteuid(), 0o7), is_default=True)
 
 
 def has_changed(path: str, since_ms: int) -> bool | None:

@@ -19,7 +19,6 @@ import msgspec
 
 from actors import limits
 from actors.backends.disk import check_room, refusing, sync_path
-from actors.backends.job_supervisor.checkpoint import keep_deletable
 from actors.backends.moving.departure import parts_of
 from actors.backends.sent_files import SENT
 from actors.backends.syncfs import sync_file_system
@@ -29,6 +28,7 @@ from actors.core.files.listing import FileEntry, Read
 from actors.core.files.saved_state import ASIDE, CHECKPOINT, Recipient, Row
 from actors.core.files.work_port import FILES, FROM_IMAGE, Check
 from actors.errors import Corrupt, JobdError
+from actors.folders.access_lists import keep_deletable
 from actors.folders.removing import remove_tree
 
 _WHAT: Final = "the job's saved state"

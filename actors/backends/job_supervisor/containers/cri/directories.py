@@ -17,10 +17,10 @@ import os
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from actors.backends.job_supervisor.checkpoint import keep_deletable
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.endpoint import seat_in, seat_suffix
 from actors.backends.job_supervisor.spool import attempt_of, directory_name
+from actors.folders.access_lists import keep_deletable
 from actors.folders.removing import remove_tree
 
 MEMORY: Final = Path("/dev/shm")  # noqa: S108 - each directory there is created exclusively
