@@ -87,13 +87,7 @@ class LaunchBuilder:
         )
         if entry is not None and entry.record.timeout_ms:
             made = replace(made, timeout_ms=entry.record.timeout_ms)
-        if entry is not None and made.container is not None:
-            container = replace(
-                made.container,
-                waited_ms=max(now_ms - entry.record.submitted_ms, 0),
-                definition=definition_revision(self._view, job_id, entry.record),
-            )
-            made = replace(made, container=container)
+        made = self._with_submission(made, job_id, now_ms)
         if self._job_types[spec.type].has_token:
             made = replace(
                 made, token=job_token(self._view, attempt, is_isolated=bool(made.isolation))
@@ -111,6 +105,17 @@ class LaunchBuilder:
         if batch is not None:
             made = batch.given_to(made)
         return made
+
+    def _with_submission(self, made: Launch, job_id: str, now_ms: int) -> Launch:
+        """Tell a container when and how its job was submitted, for the checks of its tag."""
+        if made.container is None or (entry := self._view.get(keys.job(job_id))) is None:
+            return made
+        container = replace(
+            made.container,
+            waited_ms=max(now_ms - entry.record.submitted_ms, 0),
+            definition=definition_revision(self._view, job_id, entry.record),
+        )
+        return replace(made, container=container)
 
     def _open_if_stored(self, name: str) -> str:
         """Open a secret. One that has been deleted doesn't fail an attempt that is running."""
