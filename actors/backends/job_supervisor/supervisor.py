@@ -45,6 +45,7 @@ from actors.backends.job_supervisor.runner import (
 from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spool, directory_name
 from actors.backends.job_supervisor.succession import boot_id, take_over
+from actors.backends.proc import name_of
 from actors.core.security.secret_forms import masked
 from actors.core.supervisor import attempt_registry as registry
 from actors.core.supervisor.report_batch import ReportBatch
@@ -52,6 +53,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Configure,
     Dismiss,
     Exec,
+    ExitRecord,
     Hello,
     LetGo,
     ListHeld,
@@ -70,6 +72,7 @@ LINGER_S: Final = 60.0  # without an attempt and without a node, it ends
 _WRITE_AGAIN_S: Final = 1.0
 _LOOK_S: Final = 5.0  # whether the data directory is there, while no node is
 _SPAWNS: Final = 3  # then the node hears what has ended, and works while more are spawned
+_LAST_INIT: Final = "systemd-shutdow"  # process 1 at the end of a shutdown, cut to 15 characters
 _PEERS: Final = 16  # more connections are closed at once
 
 
@@ -116,7 +119,7 @@ class Supervisor:
             on_waiting=lambda *waits: self._do(self._registry.waits(*waits)),
             on_called=lambda call: self._do(self._registry.called(call)),
             on_wrote=lambda *wrote: self._do(self._registry.wrote(*wrote)),
-            on_ended=lambda *ended: self._do(self._registry.ended(*ended)),
+            on_ended=self._ended,
         )
         self._removal = 0  # the process that removes trash, 0 while there is none
         self._more_trash = False
@@ -130,6 +133,8 @@ class Supervisor:
         self._collect_at = self._alone_since + COLLECT_EVERY_S
         self._end_at = NEVER  # of what runs without its data directory
         self._has_successor = False
+        self._machine_stops = False
+        self._has_own_processes = not engine and self._pool is None
         self._batch = ReportBatch()
         self._carry_out = self._effect_handlers()
 
@@ -158,6 +163,7 @@ class Supervisor:
         signal.set_wakeup_fd(wakeup_write, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda *_: None)
         signal.signal(MAKE_WAY, self._make_way)
+        signal.signal(signal.SIGTERM, self._note_shutdown)
         self._poller.watch(self._listener.fileno(), self._accept)
         self._poller.watch(wakeup, lambda: self._child_ended(wakeup))
         self._remove_trash()
@@ -182,6 +188,11 @@ class Supervisor:
         self._report_workers()
         self._do(self._registry.spawned(attempt, pid, ticks, now_ms, container))
 
+    def _ended(self, attempt: str, exit_record: ExitRecord) -> None:
+        # A job that saves at a shutdown may exit with 0. Without a record, it counts as lost.
+        if not self._machine_stops:
+            self._do(self._registry.ended(attempt, exit_record))
+
     def _report_workers(self) -> None:
         if self._reuser is not None:
             if self._registry.owner is None:
@@ -198,6 +209,10 @@ class Supervisor:
         if not self._has_successor:
             self._has_successor, self._look_at = True, 0.0
 
+    def _note_shutdown(self, *_: object) -> None:
+        """Ignore SIGTERM, unless systemd sends it to all processes that have outlived a service."""
+        self._machine_stops = name_of(1) == _LAST_INIT
+
     def _look(self, now: float) -> None:
         """Terminate the attempts if the data directory has been gone for too long."""
         self._look_at = now + _LOOK_S
@@ -212,6 +227,8 @@ class Supervisor:
             self._attempts.terminate_all("its data directory was removed or replaced")
 
     def _is_over(self) -> bool:
+        if self._machine_stops:  # a job that is saving still needs a reader for its output
+            return not (self._has_own_processes and len(self._attempts))
         if self._end_at != NEVER and not len(self._attempts):
             return True
         return self._is_alone() and time.monotonic() - self._alone_since >= self._linger_s

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -29,6 +31,7 @@ import sys
 from pathlib import Path
 from actors.backends.job_supervisor import __main__, supervisor
 supervisor.ABANDONED_S, supervisor._LOOK_S = float(sys.argv[2]), 0.1
+supervisor._LAST_INIT = supervisor.name_of(1)  # so SIGTERM means that the machine shuts down
 __main__.serve(Path(sys.argv[1]))
 """
 
@@ -161,3 +164,25 @@ def test_an_attempt_that_the_node_does_not_know_keeps_its_grace_period(tmp_path:
         assert (tmp_path / "saved").exists()
 
     run(scenario, tmp_path / "data")
+
+
+def test_it_does_not_delay_a_shutdown_after_its_node_has_stopped(tmp_path: Path) -> None:
+    data = tmp_path / "data"
+    process = serve(data, 600)
+
+    async def scenario() -> int:
+        node = await Node(data).connect()
+        pid = await node.start(shell(SAVES.format(tmp_path), cwd="/"))
+        await node.client.close()
+        return pid
+
+    async def after(node: Node) -> None:
+        assert (await node.held())[attempt("j")].exit.reason == "lost"
+
+    pid = asyncio.run(scenario())
+    until((tmp_path / "ready").exists)
+    process.terminate()
+    os.killpg(pid, signal.SIGTERM)
+    assert process.wait(WAIT_S) == 0
+    assert (tmp_path / "saved").exists()
+    run(after, data)
