@@ -15,7 +15,7 @@ from actors.backends.disk import disk_usage
 from actors.backends.disk_users.engine import open_store, with_engine
 from actors.backends.memory_controller import lacks_memory_controller
 from actors.backends.wsl import is_wsl
-from actors.core.cluster.heartbeat import CLOCK_SKEW
+from actors.core.cluster.heartbeat import CLOCK_SKEW, DISK_SHORT
 from actors.core.placement import READ_ONLY
 from actors.core.storage.ports import DiskUsage
 from actors.core.text.sizes import size_text
@@ -38,7 +38,11 @@ def disk(subject: Subject) -> Iterator[Finding]:
         return
     usage = _usage(subject)
     is_full = usage.is_full or subject.has_condition(READ_ONLY)
-    yield _space(data, usage, "rejects new work" if is_full else "")
+    space = _space(data, usage, "rejects new work" if is_full else "")
+    if space.status == "ok" and subject.has_condition(DISK_SHORT):
+        remedy = "`jobctl status` says why, and `jobctl node disk NODE` shows what you can delete."
+        space = warning("disk", f"{space.message}, but the node has no room for files", remedy)
+    yield space
     if is_wsl() and not windows_drive(Path("/")):
         yield warning(
             "disk",
@@ -114,7 +118,8 @@ def cgroups(subject: Subject) -> Iterator[Finding]:
         yield warning(
             "cgroups",
             "the node has no cgroup of its own, so it can't limit the CPU and memory of commands",
-            "Run `jobd install` with systemd 254 or later, or run such jobs in containers.",
+            "It needs `jobd install`, systemd 254 or later, and both `cpu` and `memory` in "
+            "/sys/fs/cgroup/cgroup.controllers. Otherwise, run such jobs in containers.",
         )
     elif not lacks_memory:
         yield ok("cgroups", "the node can limit the CPU and memory of commands")

@@ -28,7 +28,7 @@ def node(subject: Subject) -> Iterator[Finding]:
         remedy = f"Read its log with `jobctl node logs {view.name}`."
         yield problem("node", f"{view.name} is not ready: it {obstacles[0]}", remedy)
     elif view.cordoned:
-        remedy = f"Run `jobctl node uncordon {view.name}`."
+        remedy = f"If you want it to run jobs, run `jobctl node uncordon {view.name}`."
         yield warning("node", f"{view.name} is cordoned, so it starts no new jobs", remedy)
     else:
         yield ok("node", f"{view.name} is a {view.role}, running {view.version} as {subject.user}")

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.core.security.invite_text import NodeInvite
+from actors.core.spec.job_types import JOB_TYPES
 from actors.errors import ConfigError, Conflict, DataDirectory, Unavailable
 from actors.model.ids import NAME_RE
 from jobd.cli.base.client import Client
@@ -152,9 +153,15 @@ def _decline_invite(data: Path, say: Say) -> None:
 
 def _say_findings(plan: Plan, options: Options, client: Client | None, say: Say) -> None:
     """Print the doctor's findings, except for those that the next steps take care of."""
-    skipped = "node" if client is None else "recovery" if options.public else ""
+    # Few users need an optional job type, so only `jobd doctor` mentions a missing package.
+    skipped = {name for name, job_type in JOB_TYPES.items() if job_type.extra is not None}
+    if client is None:
+        skipped.add("node")
+    elif options.public:
+        skipped.add("recovery")
     say("")
-    print_findings([each for each in diagnose(plan.config).findings if each.check != skipped])
+    findings = diagnose(plan.config).findings
+    print_findings([finding for finding in findings if finding.check not in skipped])
 
 
 def _ignored_variables(data: Path) -> list[str]:

@@ -12,10 +12,12 @@ own    the job's own exit code, with `run`, `wait`, `--wait` and `--follow`
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from typing import Any, Final
 
 from actors.errors import ActorUnavailable, JobdError, OutcomeUnknown, Unauthenticated
+from jobd.discovery import SYSTEM_DATA
 
 CHANGE_FAILED: Final = 1
 USAGE: Final = 64
@@ -107,7 +109,12 @@ def remedy_of(error: JobdError) -> str:
     if "idempotency_key" in error.remedy and isinstance(error.__cause__, JobdError):
         return error.__cause__.remedy
     is_for_http = not error.remedy or "Authorization" in error.remedy
-    return _HOW_TO_LOG_IN if isinstance(error, Unauthenticated) and is_for_http else error.remedy
+    if not (isinstance(error, Unauthenticated) and is_for_http):
+        return error.remedy
+    # The service's jobs can write to that directory, so root has to name it to trust it.
+    if os.access(SYSTEM_DATA / "admin.token", os.R_OK):
+        return f"To use this machine's service, run `jobctl --data {SYSTEM_DATA}`. {_HOW_TO_LOG_IN}"
+    return _HOW_TO_LOG_IN
 
 
 def of_job(job: Mapping[str, Any]) -> int:

@@ -154,6 +154,7 @@ def test_a_voter_that_has_not_answered_since_the_start_is_not_in_contact(subject
     [
         (host.clock, {"conditions": ["clock_skew"]}, "problem: the clock differs"),
         (host.disk, {"conditions": ["read_only"]}, "rejects new work"),
+        (host.disk, {"conditions": ["disk_short"]}, "warning: the disk"),
         (host.cgroups, {"cgroups": "none"}, "systemd 254 or later"),
         (network.node, {"conditions": ["not_ready"]}, "not ready: it waits for a quorum"),
         (network.node, {"cordoned": True}, "jobctl node uncordon pc"),
