@@ -10,7 +10,12 @@ import pytest
 from tests.integration.containers.builds import project
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE
+from tests.integration.containers.kills import running_job
 from tests.integration.job_files import outages
+from tests.integration.job_files.conftest import succeeded
+from tests.integration.node.test_moved_data import move_to_another_disk
+from tests.integration.node_process import running
+from tests.integration.supervisor.node import is_alive
 
 CONTAINER = {"type": "container", "image": IMAGE, "command": ["sh", "-c", outages.TRAINING]}
 
@@ -54,3 +59,14 @@ def test_a_container_outlives_its_supervisor_and_saves_at_a_shutdown(pc, jobs):
     for job_id, spec in jobs.items():
         outages.check_download(pc, job_id, spec, ["best.pt", "last.pt"])
         outages.check_date(pc, job_id)
+
+
+def test_a_resumable_container_does_not_run_twice_after_a_move_of_the_data(engine, tmp_path):
+    with running(tmp_path / "data", environment=engine.environment) as node:
+        script = f"test -e ck/best.pt && exit; {outages.TRAINING}"
+        job_id = running_job(node, script, checkpoint={"folder": True}, node_lost="requeue")
+        (pid,) = (engine.process(name) for name in engine.containers() if job_id in name)
+        node.stop()
+        with running(move_to_another_disk(node.data), environment=engine.environment) as moved:
+            succeeded(moved, job_id)
+            assert not is_alive(pid)
