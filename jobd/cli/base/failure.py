@@ -17,7 +17,6 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from actors.errors import ActorUnavailable, JobdError, OutcomeUnknown, Unauthenticated
-from jobd.discovery import SYSTEM_DATA
 
 CHANGE_FAILED: Final = 1
 USAGE: Final = 64
@@ -111,6 +110,8 @@ def remedy_of(error: JobdError) -> str:
     is_for_http = not error.remedy or "Authorization" in error.remedy
     if not (isinstance(error, Unauthenticated) and is_for_http):
         return error.remedy
+    from jobd.discovery import SYSTEM_DATA
+
     # The service's jobs can write to that directory, so root has to name it to trust it.
     if os.access(SYSTEM_DATA / "admin.token", os.R_OK):
         return f"To use this machine's service, run `jobctl --data {SYSTEM_DATA}`. {_HOW_TO_LOG_IN}"

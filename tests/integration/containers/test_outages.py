@@ -30,6 +30,8 @@ def pc(engine, tmp_path_factory):
 def jobs(pc):
     """Running containers of each variant that has a folder."""
     variants = [keys for keys in outages.variants(pc) if keys.keys() & {"files", "artifacts"}]
+    if ENGINE != "docker":  # only Docker uses the double of NVIDIA's hook
+        variants = [keys for keys in variants if "resources" not in keys]
     return outages.start_training(pc, [CONTAINER | keys for keys in variants])
 
 
