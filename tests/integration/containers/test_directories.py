@@ -78,10 +78,12 @@ def test_written_files_are_found_in_cwd_and_in_the_directory_of_the_image(node, 
 def test_secrets_are_readable_and_never_collected(node, build, keys):
     files = [{"secret": "pem"}, {"secret": "pem", "target": "/run/secrets/"}]
     line = "cmp pem /jobd/work/pem && wc -c <pem | tee /run/secrets/size p; ln -s pem plink"
-    paths = ["p*", "/link/secrets", "/run"]
+    paths = ["p*", "/link/secrets", "/run", "/link"]
     job_id = succeeded(node, own_command(node, line, files=files, artifacts=paths, **keys))
-    found = {path: data for path, data in artifacts(node, job_id).items() if data}
-    assert found == dict.fromkeys(("p", "secrets/size", "run/secrets/size"), b"9\n")
+    found = artifacts(node, job_id)
+    assert {found[path] for path in ("p", "secrets/size", "run/secrets/size")} == {b"9\n"}
+    assert b"swordfish" not in found.values()
+    assert not [path for path in found if path.endswith("pem")]
 
 
 @reads_images

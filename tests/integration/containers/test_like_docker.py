@@ -5,10 +5,12 @@ CI runs a sample. With JOBD_TEST_ENGINE, as in `scripts/test engines`, each shap
 
 from __future__ import annotations
 
+import io
 import os
 import posixpath
 import subprocess
 import sys
+import tarfile
 import venv
 from pathlib import Path
 from typing import NamedTuple
@@ -36,6 +38,15 @@ def files_in(folder: Path) -> dict[str, str]:
     return {str(file.relative_to(folder)): file.read_text() for file in files}
 
 
+def files_in_archive(archive: bytes) -> dict[str, str]:
+    """Return the files below the top folder, which Podman calls `_data` if it is a volume."""
+    with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
+        files = (member for member in tar if member.isreg())
+        return {
+            file.name.partition("/")[2]: tar.extractfile(file).read().decode() for file in files
+        }
+
+
 class Project:
     """A shape in two folders, so that Docker's builds never see JobD's downloads."""
 
@@ -61,14 +72,17 @@ class Project:
         if resumes:
             self._copy_results(earlier, container)
         ran = self._call("start", "--attach", container)
-        docker("cp", f"{container}:{self._results}", str(self._top / container))
+        archive = self._call("cp", f"{container}:{self._results}", "-").stdout
         assert b"ran " in ran.stdout, ran.stderr
-        return Result(ran.returncode, ran.stdout.decode(), files_in(self._top / container))
+        return Result(ran.returncode, ran.stdout.decode(), files_in_archive(archive))
 
     def _copy_results(self, source: str, target: str) -> None:
-        archive = self._call("cp", f"{source}:{self._results}", "-").stdout
-        parent = posixpath.dirname(self._results)
-        self._call("cp", "-", f"{target}:{parent}", stdin=archive).check_returncode()
+        if "VOLUME" in self.shape.dockerfile:  # Podman reaches a volume only by its own path
+            path, place = f"{self._results}/.", self._results
+        else:
+            path, place = self._results, posixpath.dirname(self._results)
+        archive = self._call("cp", f"{source}:{path}", "-").stdout
+        self._call("cp", "-", f"{target}:{place}", stdin=archive).check_returncode()
 
     def _call(self, *words: str, stdin: bytes = b"") -> subprocess.CompletedProcess[bytes]:
         environment = self._engine.client_environment

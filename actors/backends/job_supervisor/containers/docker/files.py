@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from docker.api.client import APIClient
 from docker.utils import decode_json_header
+from requests.exceptions import HTTPError
 
 from actors.backends.job_supervisor.containers.engine import CopyError
 from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT
@@ -92,7 +93,10 @@ def real_path(client: APIClient, container: str, path: str) -> str:
     real, names, links = "/", names_of(path), 0
     while names:
         step = posixpath.normpath(posixpath.join(real, names.pop(0)))
-        found = stat_of(client, container, step)
+        try:
+            found = stat_of(client, container, step)
+        except HTTPError:  # Podman can't describe a mounted file, such as a secret
+            found = None
         if found is None or not found["mode"] & _LINK_BIT:
             real = step
             continue

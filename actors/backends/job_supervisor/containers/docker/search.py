@@ -181,7 +181,9 @@ class Matches:
     def _members(self, root: str) -> Iterator[_Members]:
         """Give the entries at or below a path, which may be missing."""
         path = self._absolute(root)
-        if is_within(path, self._hidden):
+        # Podman also follows a link at the end of the path.
+        real = real_path(self._client, self._container, path) if self._hidden else path
+        if is_within(real, self._hidden):
             yield iter(())
             return
         with ExitStack() as stack:
@@ -190,9 +192,10 @@ class Matches:
             except NotFound:
                 yield iter(())
             else:
-                yield self._renamed(TarReader(io.BufferedReader(Pieces(pieces), PIECE_BYTES)), root)
+                source = TarReader(io.BufferedReader(Pieces(pieces), PIECE_BYTES))
+                yield self._renamed(source, root, real)
 
-    def _renamed(self, source: TarReader, root: str) -> _Members:
+    def _renamed(self, source: TarReader, root: str, real_root: str) -> _Members:
         """Yield the entries that aren't hidden, named by their paths below the base."""
         is_whole_container = self._absolute(root) == "/"
 
@@ -206,7 +209,8 @@ class Matches:
             member.name = path_of(member.name)
             if member.islnk():
                 member.linkname = path_of(member.linkname)
-            if member.name and not is_within(self._absolute(member.name), self._hidden):
+            real = normal_path(f"{real_root}/{member.name.removeprefix(root)}")
+            if member.name and not is_within(real, self._hidden):
                 yield member, source
 
     def _absolute(self, path: str) -> str:
