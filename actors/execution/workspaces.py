@@ -20,7 +20,6 @@ from typing import Final, Protocol, TypeVar
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.files.artifact_paths import all_as_collected, as_collected, relative_only
 from actors.core.files.kept import Selection
 from actors.core.files.layout import CONTAINER_WORK, Part, inside_work, lay_out, leaving_room
 from actors.core.files.listing import FileEntry, Read
@@ -45,6 +44,7 @@ from actors.core.python.variables import RESULT_FILES
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.supervisor.launch import Launch, Volume, Work
 from actors.core.supervisor.supervisor_protocol import WorkerFiles
+from actors.core.text.artifact_paths import all_as_collected, as_collected, relative_only
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound, ReadOnly, Unavailable
 from actors.execution.folders.attempts import AttemptFolders

@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable
 from typing import Any
 
-from actors.core.files.artifact_paths import as_collected
+from actors.core.text.artifact_paths import as_collected
 from jobd.files.large_script import large_modules
 
 _Change = Callable[[str, str | None], object]  # receives a source and its target

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterable, Iterator
 from typing import Protocol
 
-from actors.core.files.artifact_paths import as_collected
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
+from actors.core.text.artifact_paths import as_collected
 from actors.core.text.object_url import ObjectUrl
 from actors.model.job_files import Upload
 

@@ -22,7 +22,6 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from actors.core.files.artifact_paths import all_as_collected
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
@@ -37,6 +36,7 @@ from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.core.text.artifact_paths import all_as_collected
 from actors.core.text.unmatched import unmatched_note
 from actors.model import keys
 from actors.model.job import Attempt

@@ -9,7 +9,6 @@ from __future__ import annotations
 from pathlib import PurePosixPath
 from typing import Any, Final
 
-from actors.core.files.artifact_paths import as_collected, first_collision
 from actors.core.python.variables import ARGUMENT_FILES, OWN_PACKAGE
 from actors.core.security.git_url import parse_git_url
 from actors.core.security.url_policy import parse_url
@@ -29,6 +28,7 @@ from actors.core.spec.kinds import (
 )
 from actors.core.spec.problems import Path, Problems
 from actors.core.spec.upload_folders import upload_of
+from actors.core.text.artifact_paths import as_collected, first_collision
 from actors.core.text.object_url import ObjectUrl, is_object_url
 from actors.errors import InvalidInput
 from actors.limits import ARTIFACT_PATTERNS, FILE_SOURCES, TASKS

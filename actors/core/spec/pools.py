@@ -11,11 +11,10 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from actors.core.files.layout import CONTAINER_WORK
 from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.problems import Path, Problems
 from actors.core.supervisor.container_rules import PUSH_INSTEAD
-from actors.core.supervisor.pools.kubernetes import unkept_start
+from actors.core.supervisor.pools.kubernetes import uncollected_start, unkept_start
 from actors.core.supervisor.pools.settings import KINDS
 
 _CHOOSES_GPUS: Final = "the pool chooses whole GPUs, so give only their number"
@@ -77,14 +76,9 @@ def pool_warnings(written: Values) -> Iterator[tuple[Path, str]]:
         has_work = is_sent or bool(written.get("artifacts"))
         if warning := unkept_start(written.get("cwd"), has_work=has_work):
             yield ("checkpoint", "folder"), warning
-    if all(_at(written, key) for key in ("placement.pool", "image", "artifacts", "cwd")):
-        cwd = written["cwd"]
-        if not f"{cwd}/".startswith(f"/{CONTAINER_WORK}/"):
-            yield (
-                ("artifacts",),
-                f"the job starts in {cwd}, but on Kubernetes, JobD collects artifacts only from "
-                f"/{CONTAINER_WORK}; write them there",
-            )
+    has_pod_artifacts = all(_at(written, key) for key in ("placement.pool", "image", "artifacts"))
+    if has_pod_artifacts and (warning := uncollected_start(written.get("cwd"))):
+        yield ("artifacts",), warning
 
 
 def take_pool(written: Values, values: Values, type_: str, problems: Problems) -> None:

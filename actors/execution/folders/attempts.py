@@ -15,7 +15,6 @@ from typing import Final, Protocol
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.files.artifact_paths import all_as_collected
 from actors.core.files.kept import Selection, WrittenFile
 from actors.core.files.listing import Read
 from actors.core.files.sending import Sending
@@ -56,6 +55,7 @@ from actors.core.scheduling.waiting import spec_of
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.core.text.artifact_paths import all_as_collected
 from actors.errors import AskTimeout, JobdError, ReadOnly
 from actors.execution.folders.kept import KeptFolders
 from actors.execution.folders.old_paths import OldPaths

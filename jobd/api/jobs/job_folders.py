@@ -13,7 +13,6 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.node_names import name_of
-from actors.core.files.artifact_paths import all_as_collected
 from actors.core.files.bundle import bundle
 from actors.core.files.kept import KeptFolder, Selection, Source, is_job_folder
 from actors.core.files.listing import FileEntry
@@ -26,6 +25,7 @@ from actors.core.job.work import load, load_job
 from actors.core.scheduling.waiting import spec_of
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.view import View
+from actors.core.text.artifact_paths import all_as_collected
 from actors.errors import NodeUnreachable, NotFound
 from actors.files.listing_pages import ListingPages
 from actors.folders.archives import tar_size

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar
 
 import click
 
-from actors.core.files.artifact_paths import all_as_collected
+from actors.core.text.artifact_paths import all_as_collected
 from actors.core.text.sizes import size_text
 from actors.core.text.tensorboard_names import is_event_file
 from actors.errors import JobdError, NotFound

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-from actors.core.files.artifact_paths import relative_only
+from actors.core.text.artifact_paths import relative_only
 from actors.core.text.tensorboard_names import EVENT_FILES, is_event_file
 from actors.errors import JobdError
 from jobd.cli.base.client import Client

@@ -9,8 +9,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
-from actors.core.files.artifact_paths import all_as_collected
 from actors.core.files.patterns import Patterns
+from actors.core.text.artifact_paths import all_as_collected
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import warn

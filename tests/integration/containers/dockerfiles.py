@@ -97,14 +97,14 @@ SHAPES = {
     "user_with_home": Shape(
         """
         FROM busybox:test
-        RUN echo user:x:1000:1000::/home/user:/bin/sh >/etc/passwd \\
-            && mkdir -p /home/user/app && chown -R 1000:1000 /home/user
+        RUN echo user:x:1000:1000::/srv/user:/bin/sh >/etc/passwd \\
+            && mkdir -p /srv/user/app && chown -R 1000:1000 /srv/user
         USER user
-        WORKDIR /home/user/app
+        WORKDIR /srv/user/app
         COPY --chown=1000:1000 . .
         CMD ["./train.sh"]
         """,
-        directory="/home/user/app",
+        directory="/srv/user/app",
     ),
     "entry_script": Shape(
         """
@@ -150,14 +150,14 @@ SHAPES = {
     "results_elsewhere": Shape(
         """
         FROM busybox:test
-        WORKDIR /opt/program
+        WORKDIR /srv/program
         COPY . .
-        VOLUME /opt/ml
+        VOLUME /srv/ml
         CMD ["sh", "train.sh"]
         """,
-        directory="/opt/program",
-        results="/opt/ml/model",
-        resume_warning="the next attempt won't find /opt/ml/model",
+        directory="/srv/program",
+        results="/srv/ml/model",
+        resume_warning="the next attempt won't find /srv/ml/model",
     ),
     "no_shell": Shape(
         """

@@ -27,9 +27,9 @@ from actors.backends.job_supervisor.containers.places import (
 from actors.backends.job_supervisor.containers.work import WORK, is_within
 from actors.backends.job_supervisor.incoming import incoming_artifacts
 from actors.backends.sent_files import read_sent, stamp_of
-from actors.core.files.artifact_paths import as_collected, base_of, relative_only
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.launch import Work
+from actors.core.text.artifact_paths import as_collected, base_of, relative_only
 from actors.folders.archives import TAR_END
 from actors.folders.collecting import matching_files
 from actors.folders.packing import is_folder

@@ -18,9 +18,9 @@ from actors.backends.job_supervisor.containers.places import (
     sent_stamps,
 )
 from actors.backends.job_supervisor.containers.work import WORK
-from actors.core.files.artifact_paths import all_as_collected, as_collected, base_of, relative_only
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE, IN_CONTAINER, IN_ENGINE, REPLACEABLE
+from actors.core.text.artifact_paths import all_as_collected, as_collected, base_of, relative_only
 
 
 def keep_files(engine: Engine, attempt: str, directory: Path) -> bool:

@@ -93,3 +93,13 @@ def unkept_start(cwd: str | None, *, has_work: bool = False) -> str:
         f"only {_FOLDER} and $JOBD_CHECKPOINT for the next attempt; save there, or send "
         f"your code with --send{' and leave out --cwd' if cwd else ''}"
     )
+
+
+def uncollected_start(cwd: str | None) -> str:
+    """Return the warning for a job with artifacts whose Pod starts outside their folder, or ""."""
+    if not cwd or f"{cwd}/".startswith(f"{_FOLDER}/"):
+        return ""
+    return (
+        f"the job starts in {cwd}, but on Kubernetes, JobD collects artifacts only from "
+        f"{_FOLDER}; write them there"
+    )

@@ -6,27 +6,28 @@ and `/app/out/*.png` as `out/*.png`.
 
 from __future__ import annotations
 
+import glob
 import posixpath
 from collections.abc import Iterable, Sequence
-from itertools import combinations
-
-from actors.core.files.patterns import Patterns, names_of
+from fnmatch import fnmatchcase
+from itertools import combinations, takewhile
+from pathlib import PurePosixPath
 
 
 def base_of(pattern: str) -> str:
     """Return the folders that an absolute pattern loses, or "" for a relative pattern."""
     if not posixpath.isabs(pattern):
         return ""
-    (root,) = Patterns([pattern]).roots()
-    return posixpath.dirname(f"/{root}")
+    fixed_names = list(takewhile(_is_fixed, _names(pattern)))
+    return "/" + "/".join(fixed_names[:-1])
 
 
 def as_collected(pattern: str) -> str:
     """Return the pattern that matches the same files among the collected artifacts."""
     if not posixpath.isabs(pattern):
         return pattern
-    lost_names = len(names_of(base_of(pattern)))
-    return "/".join(names_of(pattern)[lost_names:])
+    lost_names = len(_names(base_of(pattern)))
+    return "/".join(_names(pattern)[lost_names:])
 
 
 def all_as_collected(patterns: Iterable[str]) -> tuple[str, ...]:
@@ -51,8 +52,19 @@ def first_collision(patterns: Sequence[str]) -> tuple[str, str] | None:
 
 
 def _may_share_top(first: str, second: str) -> bool:
-    for pattern, other in ((first, second), (second, first)):
-        (root,) = Patterns([pattern]).roots()
-        if root:
-            return Patterns([other]).may_cover_inside(root.partition("/")[0])
-    return True  # both begin with a wildcard
+    if not _names(first) or not _names(second):  # the whole working directory
+        return True
+    top, other_top = _names(first)[0], _names(second)[0]
+    if _is_fixed(top):
+        return fnmatchcase(top, other_top)
+    if _is_fixed(other_top):
+        return fnmatchcase(other_top, top)
+    return True
+
+
+def _names(pattern: str) -> tuple[str, ...]:
+    return PurePosixPath(pattern.lstrip("/")).parts
+
+
+def _is_fixed(name: str) -> bool:
+    return glob.escape(name) == name
