@@ -33,7 +33,6 @@ from jobd.files.cache_files import cache_of, save
 from jobd.files.command_project import command_keys, without_copy
 from jobd.files.declared_packages import file_to_build, listed_packages, with_own_packages
 from jobd.files.listed_packages import Packages
-from jobd.files.locked_packages import locked_packages
 from jobd.files.project_files import tables_of, workspace_root
 from jobd.files.project_marks import marks_of
 from jobd.files.project_python import python_of
@@ -201,6 +200,8 @@ def with_script_lock(job: dict[str, Any], script: Path) -> dict[str, Any]:
     if job.get("dependencies") or job.get("project"):
         _warn_of_unlocked(f"the job has other dependencies, which may conflict with {lock}.")
         return job
+    from jobd.files.locked_packages import locked_packages
+
     try:
         packages = locked_packages(lock, script)
     except InvalidInput as error:
@@ -259,6 +260,8 @@ def _packages_of(folder: Path, choices: tuple[str, ...], *, is_command: bool) ->
             *(() if is_listed else [workspace_root(folder)]),
         ):  # a workspace has one lock
             if (lock := root / "uv.lock").is_file():
+                from jobd.files.locked_packages import locked_packages
+
                 return locked_packages(lock, owner, choices, has_default_groups=is_command)
     extras = [each.removeprefix("--extra=") for each in choices if each.startswith("--extra=")]
     is_declared = "project" in tables_of(folder) or file_to_build(folder)

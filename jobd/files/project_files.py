@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import codecs
 import re
-import tomllib
 from contextlib import suppress
 from functools import lru_cache
-from glob import glob
 from pathlib import Path
 from typing import Any
 
@@ -27,14 +25,17 @@ def read_text(file: Path) -> str:
 
 def read_toml(file: Path) -> dict[str, Any]:
     """Return the tables of a file. Don't change them, because they are cached."""
+    text = read_text(file)
     try:
-        return _parsed(read_text(file))
-    except tomllib.TOMLDecodeError as error:
+        return _parsed(text)
+    except ValueError as error:
         raise InvalidInput(f"{file} is not TOML: {error}") from None
 
 
 @lru_cache(maxsize=32)
 def _parsed(text: str) -> dict[str, Any]:
+    import tomllib  # many projects have only a requirements.txt
+
     return tomllib.loads(text)
 
 
@@ -82,6 +83,8 @@ def workspace_root(folder: Path) -> Path:
 
 def workspace_members(root: Path) -> list[Path]:
     """Return the projects of a workspace, beginning with its root."""
+    from glob import glob
+
     workspace = table_of(root, "tool", "uv", "workspace")
 
     def matching(key: str) -> set[Path]:
