@@ -93,7 +93,7 @@ class Ending(msgspec.Struct, frozen=True):
     max_rss_bytes: int = 0
     output: Output | None = None
     data: bytes = b""
-    image: UsedImage | None = None
+    used_image: UsedImage | None = None
     artifacts: ArtifactRecord | None = None
     ran_ms: int | None = None  # in a pool, where an attempt starts long after its claim
     awaits: int = 0  # the call for which a durable function has preempted itself
@@ -428,7 +428,7 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
         cause=(cause := storable(view, ending.cause)),
         percent=ending.percent if cause else 0,
         lacks_state=ending.lacks_state and level_of(view) >= PARTIAL_SCHEMA,
-        image=ending.image if level_of(view) >= USED_IMAGE_SCHEMA else None,
+        image=ending.used_image if level_of(view) >= USED_IMAGE_SCHEMA else None,
     )
 
 
@@ -436,8 +436,8 @@ def _event(work: Work, record: Job | Task, n: int, ending: Ending) -> EventDraft
     data: dict[str, object] = {"attempt": n}
     if ending.exit_code is not None:
         data["exit_code"] = ending.exit_code
-    if ending.image:
-        data["image"] = ending.image.digest
+    if ending.used_image:
+        data["image"] = ending.used_image.digest
     if record.state in TERMINAL:
         return work.ended(record, **data)
     if ending.awaits:

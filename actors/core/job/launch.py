@@ -322,7 +322,7 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
         detail=exit_.detail,
         cpu_ms=exit_.cpu_ms,
         max_rss_bytes=exit_.max_rss_bytes,
-        image=(exit_.used_image or UsedImage(exit_.image)) if exit_.image else None,
+        used_image=(exit_.used_image or UsedImage(exit_.image)) if exit_.image else None,
         has_saved=exit_.has_saved,
         ran_ms=max(exit_.ended_ms - exit_.started_ms, 0) if spec.placement.pool else None,
     )

@@ -135,14 +135,14 @@ def filled(kind, where, texts):
             Ending,
             {
                 ".reason",
-                ".image",
+                ".used_image.digest",
                 ".output.digest",
                 ".artifacts.set",
                 ".artifacts.node",
                 ".left.files.node",
             },
         ),
-        (ExitRecord, {".kill_reason", ".obstacle", ".image", ".output_path"}),
+        (ExitRecord, {".kill_reason", ".obstacle", ".image", ".used_image.digest", ".output_path"}),
     ],
 )
 def test_every_text_of_a_record_is_masked_except_for_codes_that_no_job_chooses(record, codes):
