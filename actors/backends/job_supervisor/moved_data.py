@@ -25,12 +25,11 @@ def stop_supervisors_left_behind(data: Path) -> list[int]:
     home = home_of(data)
     if not home.is_absolute():  # no node has used the directory yet
         return []
-    left_behind = [
-        pid
-        for pid, spool in supervisor_spools().items()
-        if _is_in_original(spool, data, home) and sees_path(pid, home)
-        if catches(pid, MAKE_WAY) and not has_live_node(spool)
-    ]
+    left_behind = []
+    for pid, spool in supervisor_spools().items():
+        is_of_original = _is_in_original(spool, data, home) and sees_path(pid, home)
+        if is_of_original and catches(pid, MAKE_WAY) and not has_live_node(spool):
+            left_behind.append(pid)
     # The jobs of a pool run elsewhere, and the next supervisor adopts them.
     is_of_pool = data == pool_directory(data.parent.parent, data.name)
     for pid in left_behind:

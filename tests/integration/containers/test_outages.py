@@ -13,7 +13,7 @@ from tests.integration.containers.jobs import IMAGE
 from tests.integration.containers.kills import running_job
 from tests.integration.job_files import outages
 from tests.integration.job_files.conftest import succeeded
-from tests.integration.node.test_moved_data import move_to_another_disk
+from tests.integration.node.data_moves import move_to_another_disk
 from tests.integration.node_process import running
 from tests.integration.supervisor.node import is_alive
 

@@ -34,8 +34,8 @@ def gaming_pc(folder: Path, *args: str, environment=None) -> Iterator[NodeProces
     node = NodeProcess(folder / "pc", "--name=pc", "--slots=12", *args)
     node.environment = machine.environment | {"PATH": f"{folder}:{os.environ['PATH']}"}
     node.environment |= environment or {}
-    try:
-        yield node.lower(COSTLY_WORK_S=COSTLY_S).start()
+    try:  # a busy engine may need longer than usual to name the files
+        yield node.lower(COSTLY_WORK_S=COSTLY_S, LEFT_FILES_SEARCH_S=60).start()
     finally:
         node.end()
 

@@ -1,40 +1,18 @@
 """A stopped node's data directory moves to a larger disk, while its jobs are still running."""
 
-import shutil
-import subprocess
-
 import pytest
 
 from actors.backends.job_supervisor.spool import read_exit
 from actors.model import keys
 from jobd.service.uninstall import kill_job_supervisors
 from tests.integration.job_files.conftest import kept_files, succeeded
+from tests.integration.node.data_moves import copy, move_to_another_disk, rename, replace_the_disk
 from tests.integration.node_process import running, until
 from tests.integration.supervisor.node import is_alive
 
 # Its second attempt succeeds only if the first has ended.
 TRAINING = """if [ -e pid ]; then ! kill -0 $(cat pid); exit; fi
 trap 'sleep 0.5; exit' TERM; echo $$ | tee pid; sleep 100 & wait"""
-
-
-def copy(data):
-    new = data.with_name("larger")
-    subprocess.run(["cp", "-a", data, new], check=True)
-    return new
-
-
-def move_to_another_disk(data):
-    new = copy(data)
-    shutil.rmtree(data)
-    return new
-
-
-def replace_the_disk(data):
-    return move_to_another_disk(data).rename(data)
-
-
-def rename(data):
-    return data.rename(data.with_name("larger"))
 
 
 def start_training(node):
