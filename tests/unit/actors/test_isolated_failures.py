@@ -77,7 +77,7 @@ class Link(LoopActor):
 
 def test_an_attempt_whose_launch_cannot_be_built_is_refused():
     given, host, started = Given(), SimHost(1), []
-    attempt = given.claim(given.accept(type="container", backend={}))  # it names no image
+    attempt = given.claim(given.accept(type="container", backend={"image": 1}))
     host.spawn(lambda: Link(started), addresses.supervisor("container"))
     slot = ExecutorSlot(given.state, index=0, node=NODE, name=NODE, open_secret=str)
     host.spawn(lambda: slot, "/slot")

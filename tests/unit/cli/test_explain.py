@@ -31,7 +31,7 @@ ROOT = Path(__file__).parents[3]
         ("job.environment.HOME", "environment variables"),
         ("pipeline.jobs.train", "steps that must succeed first"),
         ("pipeline.jobs.report", "steps that must succeed first"),
-        ("pipeline.jobs.build", "steps that must succeed first"),
+        ("pipeline.jobs.build", "a folder with a Dockerfile"),
         ("pipeline.jobs.build.needs[0]", "steps that must succeed first"),
         ('pipeline.jobs["a.b"].needs', "steps that must succeed first"),
         ("pipeline.jobs.image.needs", "steps that must succeed first"),
