@@ -17,6 +17,7 @@ CAMPAIGNS = [
     f"python -m tests.sim.jobs.model --first {FIRST} --seeds 1000",
     f"python -m tests.sim.pools.model --first {FIRST} --seeds 1000",
     f"python -m tests.sim.pipelines.search {FIRST} {FIRST + 500}",
+    f"python -m tests.sim.retention.year 20 {FIRST}",
     f"scripts/fuzz properties --seed {FIRST}",
 ]
 

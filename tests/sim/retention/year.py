@@ -1,6 +1,6 @@
 """A year of a voter with 20 GB and a PC with 500 GB or 4 TB, judged by the oracle in `ledger.py`.
 
-    python -m tests.sim.retention.year [SEEDS]        # 200 by default
+    python -m tests.sim.retention.year [SEEDS [FIRST]]        # 200 seeds from 0 by default
 
 There are trainings, uploads, sweeps with typos, a nightly job that leaves 30 GB, other programs
 that fill the disks, reboots, prunes, and three weeks in which the PC is off. The sizes are real,
@@ -364,5 +364,7 @@ def live(seed: int) -> Counter:
 if __name__ == "__main__":
     logging.disable(logging.WARNING)
     vars(limits).update(LIMITS)
-    seen = sum(map(live, range(int(sys.argv[1]) if sys.argv[1:] else 200)), Counter())
+    seeds = int(sys.argv[1]) if sys.argv[1:] else 200
+    first = int(sys.argv[2]) if sys.argv[2:] else 0
+    seen = sum(map(live, range(first, first + seeds)), Counter())
     sys.stdout.writelines(f"{count:8} {what}\n" for what, count in seen.most_common())
