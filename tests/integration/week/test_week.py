@@ -17,7 +17,7 @@ from tests.integration.week.week import Difference, Week
 from tests.support.jobctl import InProcess, Laptop
 
 _RELEASE = os.environ.get("JOBD_TEST_RELEASE")
-_RICH_SEEDS = (0, 8)  # each of these weeks shows every intended difference
+_RICH_SEEDS = (0, 44)  # each of these weeks shows every intended difference
 _SEEDS = range(int(os.environ.get("JOBD_TEST_WEEKS", "0"))) or _RICH_SEEDS
 
 
