@@ -295,6 +295,14 @@ class ExecutionSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     inherit_env: tuple[str, ...] = ()
     isolate: bool = False
 
+    @property
+    def allows_builds(self) -> bool:
+        """Whether jobs may have `build`."""
+        if self.container.allow_builds is not None:
+            return self.container.allow_builds
+        # A Dockerfile can run any image, and reaches more of the machine than an isolated job.
+        return not (self.container.allowed_images or self.isolate)
+
     def check(self) -> None:
         """Raise ConfigError for a value that can't be used."""
         _check_networks("execution.download_networks", self.download_networks)

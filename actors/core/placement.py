@@ -35,6 +35,7 @@ from msgspec.structs import astuple, replace
 
 from actors.core.gpu.admission import CardRoom, beside, choose, keep, lack
 from actors.core.python.worker_settings import gpu_worker_kind
+from actors.core.supervisor.container_rules import IMAGE_BUILDS, NO_BUILDS
 from actors.core.supervisor.isolation import ISOLATED_JOBS
 from actors.core.supervisor.pools.settings import KINDS
 from actors.model.devices import NodeDevices
@@ -66,7 +67,7 @@ class NodeCapacity(NamedTuple):
     cpu_milli_free: int
     memory_total: int
     memory_free: int
-    executors: frozenset[str]  # the job types that it can run, its pools, and `ISOLATED_JOBS`
+    executors: frozenset[str]  # its job types and pools, `ISOLATED_JOBS` and `IMAGE_BUILDS`
     labels: dict[str, str] = {}
     name: str = ""
     cordoned: bool = False
@@ -418,6 +419,8 @@ def _wrong_node(spec: JobSpec, node: NodeCapacity) -> list[Reason]:
     elif spec.isolated and ISOLATED_JOBS not in node.executors:
         text = "the node can't isolate jobs; `jobctl node doctor` says why"
         reasons.append(Reason("isolation", text, True))
+    elif spec.build is not None and IMAGE_BUILDS not in node.executors:
+        reasons.append(Reason("build", NO_BUILDS, True))
     if not node.ready or not (has_executor or reasons):
         reasons.append(Reason("not_ready", "the node is not ready to run jobs", False))
     if node.cordoned:
@@ -460,6 +463,7 @@ def shape_of(spec: JobSpec) -> Shape:
         spec.preempt and spec.priority,
         spec.checkpoint is None,
         spec.isolated,
+        spec.build is None,
         spec.gpu and gpu_worker_kind(spec),
         *where,
     )

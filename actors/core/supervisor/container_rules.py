@@ -15,8 +15,13 @@ from actors.model.build import is_built
 
 Injection = Literal["auto", "cdi", "device_request", "runtime"]
 
+IMAGE_BUILDS: Final = "build"  # among a node's executors, if it builds images
 PUSH_INSTEAD: Final = (
     "push the image with `docker build --push -t REGISTRY/NAME .`, and name it in `image`"
+)
+NO_BUILDS: Final = (
+    "the node doesn't build images, which takes Docker or Podman and the setting "
+    f"execution.container.allow_builds; instead, you can {PUSH_INSTEAD}"
 )
 _NAME: Final = re.compile(r"(.*/)?[^/:@]*")  # a colon before a slash is that of a port
 

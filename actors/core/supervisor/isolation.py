@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from actors.core.supervisor.container_rules import IMAGE_BUILDS
 from actors.core.supervisor.launch import Isolation, Launch
 from actors.core.supervisor.machine_variables import CACHE_FOLDERS
 from actors.core.supervisor.supervisor_protocol import ExitRecord
@@ -66,6 +67,9 @@ def first_executors(*, can_isolate: bool, is_forced: bool) -> frozenset[str]:
 
 def offered(reached: Iterable[str], first: Collection[str]) -> frozenset[str]:
     """Return a node's executors. If it must isolate jobs and can't, it runs none of them."""
+    executors = frozenset(reached) - {IMAGE_BUILDS}
+    if IMAGE_BUILDS in first and "container" in executors:
+        executors |= {IMAGE_BUILDS}
     if _NO_PROCESSES in first:
-        return frozenset(reached) - PROCESS_TYPES - {_NO_PROCESSES}
-    return frozenset((*reached, ISOLATED_JOBS) if ISOLATED_JOBS in first else reached)
+        return executors - PROCESS_TYPES - {_NO_PROCESSES}
+    return executors | {ISOLATED_JOBS} if ISOLATED_JOBS in first else executors

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from actors.backends import machine_size
+from actors.backends.engine_address import is_cri
 from actors.core.placement import NodeCapacity
+from actors.core.supervisor.container_rules import IMAGE_BUILDS
 from actors.core.supervisor.isolation import first_executors
 from jobd.config import Config
 from jobd.doctor.isolation import isolation_obstacle
@@ -13,6 +15,11 @@ def own_capacity(node: str, name: str, config: Config) -> NodeCapacity:
     """Return this machine's capacity, all of it free. By default, each core is a slot."""
     memory, cpu_milli = machine_size.memory_bytes(), machine_size.cpu_milli()
     slots = config.node.slots or machine_size.cores()
+    executors = first_executors(
+        can_isolate=isolation_obstacle(config) is None, is_forced=config.execution.isolate
+    )
+    if config.execution.allows_builds and not is_cri(config.execution.container.address):
+        executors |= {IMAGE_BUILDS}
     return NodeCapacity(
         node=node,
         slots_total=slots,
@@ -21,9 +28,7 @@ def own_capacity(node: str, name: str, config: Config) -> NodeCapacity:
         cpu_milli_free=cpu_milli,
         memory_total=memory,
         memory_free=memory,
-        executors=first_executors(
-            can_isolate=isolation_obstacle(config) is None, is_forced=config.execution.isolate
-        ),
+        executors=executors,
         labels=dict(config.node.labels),
         name=name,
     )

@@ -206,19 +206,12 @@ def _configured(settings: ExecutionSection, data: Path) -> dict[str, JobType[Any
         gpu_injection=settings.gpu.injection,
         data=str(data),
         data_entries=DATA_ENTRIES,
-        allows_builds=_allows_builds(settings),
+        allows_builds=settings.allows_builds,
     )
     return JOB_TYPES | {
         "container": replace(JOB_TYPES["container"], rules=rules),
         "js": replace(JOB_TYPES["js"], slots=js.workers, rules=js.egress, **js.limits),
     }
-
-
-def _allows_builds(settings: ExecutionSection) -> bool:
-    """A Dockerfile can run any image, and reaches more of the machine than an isolated job."""
-    if settings.container.allow_builds is not None:
-        return settings.container.allow_builds
-    return not (settings.container.allowed_images or settings.isolate)
 
 
 def supervisor_ports(

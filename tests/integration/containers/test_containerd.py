@@ -202,5 +202,8 @@ def test_a_missing_pause_image_and_a_missing_network_are_explained(engine, node)
 
 
 def test_a_build_is_refused_with_the_way_to_push_an_image(node, tmp_path) -> None:
-    job = node.ended(builds.submit(node, builds.project(tmp_path, "")))
-    assert "containerd can't build images; push the image with `docker build" in job["detail"]
+    job_id = builds.submit(node, builds.project(tmp_path, ""))
+    assert ended(node, "true")["state"] == "succeeded"
+    (place,) = node.call("GET", f"/jobs/{job_id}/explain")["nodes"]
+    assert "push the image with `docker build" in place["reasons"][0]["message"]
+    assert node.job(job_id)["state"] == "pending"

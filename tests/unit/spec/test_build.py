@@ -7,11 +7,14 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from actors.core.placement import NodeRoom, feasible, fits, shape_of
+from actors.core.supervisor.isolation import offered
 from actors.errors import InvalidSpec
 from actors.model.spec_needs import schema_of_spec
 from jobd.api.jobs.written_job import written_job
 from jobd.client.spec_changes import changed
-from jobd.config import ExecutionSection
+from jobd.config import Config, ExecutionSection
+from jobd.node.wiring.capacity import own_capacity
 from jobd.node.wiring.execution import _configured
 from tests.unit.spec.containers import spec_of
 
@@ -69,3 +72,23 @@ def test_keys_that_a_build_cannot_follow_are_refused(keys, words):
 def test_a_restricted_node_builds_only_if_its_owner_allows_that(settings, is_allowed):
     rules = _configured(msgspec.convert(settings, ExecutionSection), Path())["container"].rules
     assert rules.allows(built().image) == is_allowed
+
+
+def room_with(settings) -> NodeRoom:
+    config = msgspec.convert({"execution": {"container": settings}}, Config)
+    total = own_capacity("id", "pc", config)
+    return NodeRoom(total._replace(executors=offered(["container"], total.executors)))
+
+
+@pytest.mark.parametrize(
+    "settings", [{"allow_builds": False}, {"allowed_images": ["*"]}, {"engine": "cri+unix:///a"}]
+)
+def test_a_build_is_placed_only_on_a_node_that_builds(settings):
+    refusing, pulled = room_with(settings), spec_of({})
+    assert fits(built(), room_with({}))
+    assert fits(pulled, refusing)
+    assert not fits(built(), refusing)
+    assert shape_of(built()) != shape_of(pulled)  # or a waiting build would hold up other jobs
+    (reason,) = feasible(built(), refusing)
+    assert reason.permanent
+    assert "docker build --push" in reason.message

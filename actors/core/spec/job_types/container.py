@@ -29,7 +29,7 @@ from actors.core.spec.kinds import (
 )
 from actors.core.spec.problems import Path, Problems
 from actors.core.spec.shebang import script_argv, script_in
-from actors.core.supervisor.container_rules import PUSH_INSTEAD, ContainerRules
+from actors.core.supervisor.container_rules import NO_BUILDS, PUSH_INSTEAD, ContainerRules
 from actors.core.supervisor.launch import (
     LEAST_SHM_BYTES,
     Build,
@@ -236,10 +236,7 @@ def _summary(spec: JobSpec, keys: ContainerKeys) -> str:
 def _check_allowed(image: str, network: str, rules: ContainerRules) -> None:
     """Raise Conflict if the node's rules forbid an image or its network."""
     if is_built(image) and not rules.allows(image):
-        raise Conflict(
-            "this node doesn't build images; its operator can set execution.container.allow_builds,"
-            f" or you can {PUSH_INSTEAD}"
-        )
+        raise Conflict(NO_BUILDS)
     if is_built(image) and network == "host":
         raise Conflict(f"a built image can't have `network: host`; {PUSH_INSTEAD}")
     if not rules.allows(image):
