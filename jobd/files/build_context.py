@@ -8,15 +8,16 @@ from __future__ import annotations
 
 import os
 import posixpath
-from itertools import islice
+from itertools import filterfalse, islice
 from pathlib import Path
+from stat import S_ISLNK
 from typing import Final, NamedTuple
 
 from actors import limits
 from actors.core.files.patterns import Patterns
 from actors.core.text.dockerfile import Dockerfile
 from actors.errors import InvalidInput
-from actors.folders.packing import Found, is_folder, reading, walk
+from actors.folders.packing import Found, is_folder, link_of, reading, walk
 from actors.model.build import DOCKERIGNORE, OUTER_DOCKERFILE, dockerfile_in_set
 from jobd.files.dockerignore import DockerIgnore, matches, with_folders
 from jobd.files.earlier_downloads import earlier_downloads
@@ -29,6 +30,8 @@ _HOW_TO_SEND: Final = f"`!PATH` in {DOCKERIGNORE} sends it"
 _CREDENTIALS: Final = f"{CREDENTIALS}; {_HOW_TO_SEND}"
 _HISTORY: Final = f"old versions; {_HOW_TO_SEND}"
 _DOWNLOADED: Final = f"downloaded earlier; {_HOW_TO_SEND}"
+_OUTER_LINK: Final = "a link that leads out of the folder"
+_TASK_FOLDER: Final = "[0-9]*"  # the results of several tasks are downloaded into numbered folders
 
 
 class BuildChoices(NamedTuple):
@@ -61,6 +64,11 @@ def select_context(folder: Path, choices: BuildChoices) -> Selection:
     if dockerfile_in_set(choices.dockerfile) == OUTER_DOCKERFILE:
         found += walk(dockerfile.resolve(), OUTER_DOCKERFILE)
     check_sendable(folder, found, DOCKERIGNORE)
+    # Tools such as wandb leave these links behind, and Docker doesn't send their targets either.
+    outer_links = (entry.path for entry in found if _is_outer_link(entry))
+    if unneeded := set(filterfalse(rules.is_needed, outer_links)):
+        left_out[_OUTER_LINK] = sorted(unneeded)
+        found = [entry for entry in found if entry.path not in unneeded]
     around = {part for path in left_out.get(_DOWNLOADED, ()) for part in with_folders(path)[:-1]}
     of_downloads = set(filter(Received(folder).has_folder, around))
     return Selection(_without_emptied(found, of_downloads, rules.ignore), left_out, [])
@@ -79,8 +87,9 @@ class _Rules:
         self._required = {*with_folders(dockerfile), dockerfile + DOCKERIGNORE, DOCKERIGNORE}
         copied = Dockerfile(_read(folder / choices.dockerfile)).named_paths()
         self._named = {*copied, *self.ignore.exceptions} - {".", ""}
-        self._artifacts = Patterns(choices.artifacts)
-        self._downloads = earlier_downloads(folder, choices.artifacts)
+        results = [*choices.artifacts, *(f"{_TASK_FOLDER}/{path}" for path in choices.artifacts)]
+        self._artifacts = Patterns(results)
+        self._downloads = earlier_downloads(folder, results)
         self._searched: dict[str, str] = {}  # folders that are left out, but for named contents
         self._whole: set[str] = set()  # private folders that were named, and those inside them
 
@@ -98,6 +107,10 @@ class _Rules:
             if not any(map(self._is_named, results)):
                 return _DOWNLOADED
         return self._private_reason(path, is_a_folder)
+
+    def is_needed(self, path: str) -> bool:
+        """Return whether the engine reads a path, or the user has named it."""
+        return path in self._required or self._is_named(path)
 
     def _private_reason(self, path: str, is_a_folder: bool) -> str:
         parent, _, name = path.rpartition("/")
@@ -126,6 +139,16 @@ class _Rules:
         """A pattern such as `*.pem` names a file, but one that matches any name doesn't."""
         ordinary = posixpath.join(posixpath.dirname(path), _ANY_NAME)
         return any(matches(named, path) and not matches(named, ordinary) for named in self._named)
+
+
+def _is_outer_link(entry: Found) -> bool:
+    if not S_ISLNK(entry.stat.st_mode):
+        return False
+    try:
+        link_of(entry)
+    except InvalidInput:
+        return True
+    return False
 
 
 def _read(file: Path) -> bytes:

@@ -95,3 +95,21 @@ def test_mistakes_are_refused_before_the_upload(folder, build, words):
     write(folder, {".dockerignore": "a["})
     with pytest.raises(InvalidInput, match=words):
         sent(folder, build)
+
+
+def test_the_downloads_of_numbered_tasks_stay_behind(folder):
+    write(folder, {"0/model/w": "1", "1/model/mine": "1"})
+    with Received(folder) as received:
+        for path in ("0", "0/model", "0/model/w"):
+            received.add(path)
+    assert sent(folder, artifacts=["./model/"]) == {"Dockerfile", "1", "1/model", "1/model/mine"}
+
+
+def test_a_link_out_of_the_folder_stops_only_a_build_that_names_it(folder):
+    (folder / "debug.log").symlink_to(folder.parent / "cache/debug.log")
+    (folder / "data").symlink_to("..")
+    (folder / "inner").symlink_to("Dockerfile")
+    assert sent(folder) == {"Dockerfile", "inner"}
+    write(folder, {"Dockerfile": "COPY data /data"})
+    with pytest.raises(InvalidInput, match="the link 'data'"):
+        sent(folder)
