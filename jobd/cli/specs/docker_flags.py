@@ -20,6 +20,7 @@ from jobd.client.spec_changes import changed
 
 _CHOOSE_THE_TYPE: Final = {"--image", "--build", "-f", "--file", "-t", "--type", "--resume"}
 _IMAGE: Final = re.compile(r"[a-z0-9][\w./:@-]*")
+_DOCKERFILE: Final = re.compile(r"(docker|container)file[^/\\]*$", re.IGNORECASE)
 # Docker's -t takes no value, its -h is a host name, and its --memory has other units.
 _TERMINAL: Final = Flag("-t", "true", ("-t",))
 _READ_DIFFERENTLY: Final = ("-h", "--memory")
@@ -52,6 +53,8 @@ class RunCommand(SpecCommand):
         left = super().parse_args(ctx, args)
         ctx.meta[TYPED] = typed
         ctx.params["docker_keys"] = keys
+        if ctx.params["build"] and ctx.params["file"] and not ctx.resilient_parsing:
+            _check_no_dockerfile(ctx.params["file"])
         return left
 
     def _docker_line(self, ctx: click.Context, args: Sequence[str]) -> _Line | None:
@@ -106,6 +109,17 @@ def _check_counterparts(line: _Line) -> None:
         raise Failure(
             "\n".join(("some of Docker's flags don't carry over to a job", *problems)),
             remedy="Change or remove these flags. `--set KEY=VALUE` sets any key of the spec.",
+            exit_code=USAGE,
+        )
+
+
+def _check_no_dockerfile(file: str) -> None:
+    """Raise Failure if -f is used as in `docker build`."""
+    if _DOCKERFILE.search(file) and not file.endswith((".yaml", ".yml", ".json")):
+        raise Failure(
+            "-f takes the spec of a job, not a Dockerfile",
+            remedy=f"Use `--set build.dockerfile={shlex.quote(file)}`. That path starts in the "
+            "folder of --build.",
             exit_code=USAGE,
         )
 

@@ -118,3 +118,17 @@ def test_the_table_agrees_with_the_help_of_docker():
     listed = {name: bool(value) for *names, value in rows for name in filter(None, names)}
     listed.pop("--help")
     assert listed == {name: TAKES_VALUE.get(name) for name in listed}
+
+
+@pytest.mark.parametrize(
+    ("flags", "setting"),
+    [
+        ("--build-arg A=1", "build.args.NAME=VALUE"),
+        ("--target prod", "build.target=STAGE"),
+        ("--dockerfile ci/D", "build.dockerfile=FILE"),
+        ("-f docker/Dockerfile.prod", "build.dockerfile=docker/Dockerfile.prod"),
+        ("-f gpu.dockerfile -- python a.py", "build.dockerfile=gpu.dockerfile"),
+    ],
+)
+def test_the_flags_of_docker_build_lead_to_their_keys(jobctl, flags, setting):
+    assert f"`--set {setting}`" in jobctl("run", "--build", ".", *flags.split(), code=64).err
