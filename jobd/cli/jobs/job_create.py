@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
@@ -57,6 +58,8 @@ _Spec = dict[str, Any] | Document  # from flags alone, or from a file
 _NEWER_KEYS: Final = {
     "$.interactive": "interactive jobs",
     "$.dependencies": "projects for commands",
+    "$.build": "image builds",
+    "$.artifacts[]": "artifacts with absolute paths",
 }
 
 _RUN_EXAMPLES: Final = {
@@ -591,7 +594,8 @@ def submit_spec(
             request = Ops.submit_job(body=body, resume=resumes, retry_of=retry_of)
             return dict(session.client.call(request.with_key(key)))
     except InvalidSpec as error:
-        newer = [_NEWER_KEYS[each.path] for each in error.problems if each.path in _NEWER_KEYS]
+        keys = (re.sub(r"\[\d+\]", "[]", problem.path) for problem in error.problems)
+        newer = [_NEWER_KEYS[key] for key in keys if key in _NEWER_KEYS]
         if newer and not findings(_as_document(spec))[0]:  # this release would accept it
             raise too_old(newer[0]) from None
         file = spec.file if isinstance(spec, Document) and spec.line else None

@@ -1,4 +1,4 @@
-"""A client says so if its node is too old to know about locks or about projects for commands."""
+"""A client says so if its node is too old for locks, projects for commands, or builds."""
 
 from __future__ import annotations
 
@@ -42,3 +42,17 @@ def test_an_older_node_is_named_as_the_reason_why_a_command_cannot_have_a_projec
     finally:
         node.end()
     assert "earlier release of JobD, which has no projects for commands" in ran.err
+
+
+def test_an_older_node_is_named_as_the_reason_why_a_job_cannot_have_a_build(tmp_path):
+    node = NodeProcess(tmp_path / "data")
+    node.use_python(Installation(tmp_path / "python", checkout_of("0.6.0")).python)
+    (tmp_path / "project").mkdir()
+    (tmp_path / "project/Dockerfile").write_text("FROM scratch")
+    try:
+        jobctl = Jobctl(node.start().data, tmp_path / "project")
+        assert "which has no image builds" in jobctl("run", "--build", ".").err
+        ran = jobctl("run", "--image", "a", "--get", "log", "--get", "/app/model")
+        assert "which has no artifacts with absolute paths" in ran.err
+    finally:
+        node.end()
