@@ -100,6 +100,8 @@ def interact(client: Client, job_id: str) -> dict[str, Any]:
     job = wait_for(client, job_id, until="running")
     if job["state"] in ENDED:
         return job
+    if "build" in job["spec"].get("backend", {}):
+        note(f"jobctl: if the image must be built, `jobctl logs -f {job_id}` shows the progress")
     try:
         with telling_why(client, job_id) as line:
             ended = run_shell(client, job_id, (), on_started=line.close)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -177,3 +178,10 @@ def test_a_node_refuses_a_folder_that_was_not_sent(node) -> None:
         node.submit(**job)
     with pytest.raises(Refused, match="a path on your machine"):
         node.call("PUT", "/pipelines/unsent", {"name": "unsent", "jobs": {"a": job}})
+
+
+def test_an_interactive_job_says_where_its_build_is_logged(node, tmp_path) -> None:
+    jobctl = Laptop(node, project(tmp_path, "RUN echo step $((5 * 7))"))
+    said = jobctl("run", "-i", "--build=.", "true", code=0).err
+    (command,) = re.findall(r"`jobctl (logs .+?)`", said)
+    assert "step 35" in jobctl(*command.split(), code=0).both
