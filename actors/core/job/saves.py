@@ -27,6 +27,11 @@ _EXTENSION_MODULE: Final = re.compile(r"\.(cpython-[\w-]+|abi3)\.so$")
 _WORD_FOR_LOGS: Final = re.compile(
     r"[/_.-](logs?|stdout|stderr|metrics|tfevents|wandb|nohup)([/_.-]|$)|\.err$"
 )
+# Hydra, Lightning and W&B log a run's settings when it starts, even if it then fails on a typo.
+_LOGGED_SETTINGS: Final = re.compile(
+    r"/(\.hydra/\w+|multirun|hparams)\.yaml$|/wandb/latest-run$"
+    r"|/wandb/[^/]+/files/(config\.yaml|wandb-metadata\.json)$"
+)
 
 
 def is_bytecode_or_metadata(path: str) -> bool:
@@ -36,6 +41,8 @@ def is_bytecode_or_metadata(path: str) -> bool:
 
 def _is_by_product(path: str) -> bool:
     if _EXTENSION_MODULE.search(path):  # the installation of the project has compiled it
+        return True
+    if _LOGGED_SETTINGS.search(f"/{path}"):
         return True
     return is_log(path) and _WORD_FOR_LOGS.search(f"/{path.lower()}") is not None
 

@@ -43,6 +43,22 @@ def test_any_other_file_is_a_save(path):
     assert unsaved_after(1, [*_DERIVED, "train.log", path]) is None
 
 
+@pytest.mark.parametrize(
+    "path",
+    [
+        "outputs/2027-01-02/08-36-20/.hydra/config.yaml",
+        "multirun/2027-01-02/08-36-20/multirun.yaml",
+        "lightning_logs/version_0/hparams.yaml",
+        "wandb/run-20270102_083620-a1/files/config.yaml",
+        "wandb/offline-run-20270102_083620-a1/files/wandb-metadata.json",
+        "wandb/latest-run",
+    ],
+)
+def test_the_settings_that_a_framework_logs_at_its_start_are_no_save(path):
+    assert unsaved_after(1, [path]) == Unsaved(1, has_by_products=True)
+    assert unsaved_after(1, [path, f"{path.rpartition('/')[0]}/last.ckpt"]) is None
+
+
 @pytest.fixture
 def given():
     made = Given()
