@@ -53,7 +53,7 @@ def _copy(folder: Path, paths: Collection[str]) -> str:
         top.mkdir(exist_ok=True)
         if not os.path.lexists(ignore := top / ".gitignore"):
             ignore.write_text("*\n", "utf-8")
-        kept = Path(tempfile.mkdtemp(prefix=time.strftime("%Y-%m-%d-"), dir=top))
+        kept = Path(tempfile.mkdtemp(prefix=time.strftime("%Y-%m-%d-%H%M%S-"), dir=top))
         for path in paths:
             (kept / path).parent.mkdir(parents=True, exist_ok=True)
             _link_or_copy(folder / path, kept / path)

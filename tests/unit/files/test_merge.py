@@ -326,6 +326,12 @@ def test_the_last_three_downloads_and_all_of_my_files_stay(tmp_path):
     assert len(list(run.mine.glob(".jobd-replaced/2*"))) == 5
 
 
+def test_the_place_of_a_replaced_file_begins_with_the_time(tmp_path):
+    train(tmp_path, "A")
+    _, (warning,) = train(tmp_path, "B")
+    assert re.search(r"\.jobd-replaced/\d{4}-\d\d-\d\d-\d{6}-", warning)
+
+
 def test_an_interrupted_download_pushes_out_no_older_download(tmp_path):
     def interrupt(*_):
         raise KeyboardInterrupt
