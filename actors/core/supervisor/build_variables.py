@@ -34,7 +34,7 @@ _INCIDENTAL: Final = frozenset(
         *CACHE_FOLDERS,
     )
 )
-_CREDENTIAL: Final = re.compile(r"(\w+_)?(TOKEN|PASSWORD|SECRET|KEY)")
+_CREDENTIAL: Final = re.compile(r"\w*(TOKEN|PASSWORD|PASSWD|SECRET)|(\w+_)?(KEY|PASS|PAT)")
 
 
 def build_variables(

@@ -39,6 +39,8 @@ def job_of(tmp_path):
         ("[tool.uv]\nindex-url = 'https://me:hush@example.com'", "login for example.com"),
         ("[tool.uv]\nfind-links = ['https://example.com?t=hush']", "may contain a token"),
         ("[tool.uv]\nextra-build-variables.lib.HF_TOKEN = 'hush'", "don't get HF_TOKEN"),
+        ("[tool.uv]\nextra-build-variables.lib.PGPASSWORD = 'hush'", "don't get PGPASSWORD"),
+        ("[tool.uv]\nextra-build-variables.lib.GITHUB_PAT = 'hush'", "don't get GITHUB_PAT"),
         ("[tool.uv]\nhttps-proxy = 'http://me:hush@example.com'", "settings of uv: https-proxy"),
         (
             "[tool.uv]\nsources.lib.index = 'a'\nindex = [{name = 'a', url = 'https://hush@b'}]",
