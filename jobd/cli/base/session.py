@@ -25,7 +25,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
 from jobd.cli.base.job_text import display_name, filters_for, short_sentence
 from jobd.cli.base.namesakes import missing_job_remedy, other_kind_remedy, peek
-from jobd.cli.base.output import age, items_of, note
+from jobd.cli.base.output import age, items_of, note, warn
 from jobd.cli.base.resumed_job import folder_of, jobs_to_resume
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.job_names import without_namesake_steps
@@ -142,17 +142,46 @@ class Session:
             return self._id_at("job", reference, partial(find_run, ended=ended))
         if is_id(reference) or not reference:
             return self.job_id(reference)
+        if resume_in:
+            reference = self._name_in(resume_in, reference)
         found = self._only("job", reference, ended, resume_in)
         if not found and self._means_script(reference, is_resume=bool(resume_in)):
             found = self._only("job", f"{reference}.py", ended, resume_in)
         job_id = found or self.job_id(reference)
         if resume_in:
             note(f"jobctl: resuming job {job_id}")
+            self._warn_of_unfinished(job_id, resume_in)
         return job_id
+
+    def _jobs_from(
+        self, places: Sequence[str | Path], name: str, states: Sequence[str] | None = None
+    ) -> list[dict[str, Any]]:
+        """Return the jobs of a name that were sent from some folders, newest first."""
+        folders = [os.path.realpath(place) for place in places]
+        named = Ops.list_jobs(limit=limits.LIST_ITEMS, state=states, **filters_for(name))
+        return [job for job in self.client.call(named)["items"] if folder_of(job) in folders]
+
+    def _name_in(self, places: Sequence[str | Path], name: str) -> str:
+        """Return `train.py` for `train`, if the jobs of these folders have only that name."""
+        script = f"{name}.py"
+        if self._jobs_from(places, script) and not self._jobs_from(places, name):
+            return script
+        return name
+
+    def _warn_of_unfinished(self, resumed_id: str, places: Sequence[str | Path]) -> None:
+        """After a closed terminal, the job that the user wants to continue is still running."""
+        if (resumed := self.listed.get(resumed_id)) is None:
+            return
+        unfinished = self._jobs_from(places, display_name(resumed), STATES["job", False])
+        if unfinished and unfinished[0]["id"] > resumed_id:  # ids sort by time
+            newer_id = unfinished[0]["id"]
+            warn(f"this resumes an older run, because job {newer_id} has not finished")
+            note(f"  To follow that job: jobctl logs -f {newer_id}")
 
     def source_job(self, reference: str, places: Sequence[str | Path]) -> str:
         """Resolve the job whose artifacts another gets. A name prefers the jobs from `places`."""
-        job_id = self.job_id(reference)
+        is_name = bool(reference) and "/" not in reference and not is_id(reference)
+        job_id = self.job_id(self._name_in(places, reference) if is_name else reference)
         if newest := self.listed.get(job_id):
             folders, job = list(map(os.path.realpath, places)), newest
             if folder_of(newest) not in folders:
@@ -163,7 +192,13 @@ class Session:
             job_id, folder = job["id"], folder_of(job)
             origin = f", sent from {folder}" if folder and folder not in folders else ""
             note(f"jobctl: using the artifacts of job {job_id} ({job['state']}{origin})")
+            if job["state"] != "succeeded":
+                self._mention_success(display_name(job), places)
         return job_id
+
+    def _mention_success(self, name: str, places: Sequence[str | Path]) -> None:
+        if succeeded := self._jobs_from(places, name, ["succeeded"]):
+            note(f"  To use the last successful job instead: --from-job {succeeded[0]['id']}")
 
     def one_run(self, reference: str, *, ended: bool | None = None) -> str:
         """Resolve a reference to exactly one run, as `one_job` does for jobs."""

@@ -1,0 +1,34 @@
+"""The job that a name means to `--resume` and `--from-job`, when several jobs could be meant."""
+
+from __future__ import annotations
+
+from tests.integration.job_files.project import Project
+
+
+def test_another_folders_job_does_not_hide_my_script(node, tmp_path):
+    mine, other = Project(node, tmp_path / "mine"), Project(node, tmp_path / "other")
+    mine.jobctl("run --send . --name tune.py --resumable --get w 'echo mine > w'")
+    other.jobctl("run --send . --name tune --resumable --get w 'echo other > w'")
+    for flag in ("--from-job", "--resume"):
+        assert mine.jobctl(f"run {flag} tune 'cat w'").text == "mine\n"
+        assert other.jobctl(f"run {flag} tune 'cat w'").text == "other\n"
+
+
+def test_a_resume_names_the_newer_job_that_has_not_finished(node, tmp_path):
+    project = Project(node, tmp_path)
+    project.jobctl("run --send . --name night --resumable 'touch w'")
+    newer = project.jobctl("run -d --send . --name night --resumable 'sleep 600'").text.strip()
+    try:
+        assert f"job {newer}" in project.jobctl("run --resume night").err
+        assert newer not in project.jobctl("run --resume night").err, "it is older by now"
+    finally:
+        project.jobctl(f"job cancel {newer}")
+
+
+def test_the_artifacts_of_a_failure_come_with_the_id_of_the_last_success(node, tmp_path):
+    project = Project(node, tmp_path)
+    project.jobctl("run --send . --name learn --get w 'touch w'")
+    good = project.newest_job()
+    assert "instead" not in project.jobctl("run --from-job learn true").err
+    project.jobctl("run --send . --name learn --get w false", code=1)
+    assert f"--from-job {good}" in project.jobctl("run --from-job learn true").err
