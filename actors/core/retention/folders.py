@@ -51,11 +51,17 @@ class FolderGroup(NamedTuple):
     job_id: str
     result: Result
     limit: Limit
+    has_only_sent_files: bool = False
 
     @property
     def kind(self) -> Literal["checkpoint", "folder"]:
-        """The word for the group in listings and events."""
+        """The word for the group in events and in the record of its deletion."""
         return "checkpoint" if is_job_folder(self.folders[0].attempt) else "folder"
+
+    @property
+    def listed_kind(self) -> Literal["checkpoint", "folder"]:
+        """The word for the group among the contents of a disk."""
+        return "folder" if self.has_only_sent_files else self.kind
 
 
 def groups_of(
@@ -96,14 +102,15 @@ def _group(
     if until_ms == FOREVER_MS and is_job_folder(first.attempt):
         checkpoint = _awaiting_resume(view, job, result)
         if is_cheap:  # a resume can do without the folders
-            return FolderGroup(folders, job_id, replace(checkpoint, is_costly=False), "failed")
+            cheap = replace(checkpoint, is_costly=False)
+            return FolderGroup(folders, job_id, cheap, "failed", has_only_sent_files=True)
         return FolderGroup(folders, job_id, checkpoint, "")
     if any(folder.is_uncollected for folder in folders):
         # The folder may have the only copy of the job's artifacts.
         return FolderGroup(folders, job_id, replace(result, is_promised=True), "")
     if result.is_costly or first.is_left:
-        return FolderGroup(folders, job_id, result, "left")
-    return FolderGroup(folders, job_id, result, "failed")
+        return FolderGroup(folders, job_id, result, "left", has_only_sent_files=is_cheap)
+    return FolderGroup(folders, job_id, result, "failed", has_only_sent_files=is_cheap)
 
 
 def _job(view: View, job_id: str) -> Job | None:
@@ -132,6 +139,14 @@ def _awaiting_resume(view: View, job: Job | None, checkpoint: Result) -> Result:
         return checkpoint
     ended_ms = max(checkpoint.ended_ms, job.since_ms)
     return replace(checkpoint, until_ms=ended_ms + policy_of(view).finished_ms)
+
+
+def resumable_until_ms(view: View, job_id: str) -> int:
+    """Return the date until which a finished job's folder awaits a resume, or else 0."""
+    job = _job(view, job_id)
+    if job is None or job.state not in TERMINAL:
+        return 0
+    return job.since_ms + policy_of(view).finished_ms
 
 
 def folders_kept_until_ms(view: View, job_id: str) -> int:
@@ -209,7 +224,7 @@ def before_deletion(
     view: View, node: str, group: FolderGroup, reason: Reason, now_ms: int
 ) -> Txn | None:
     """Return the transaction that has to commit before a group is deleted. Raises Conflict."""
-    folders, job_id, result, _ = group
+    folders, job_id, result = group.folders, group.job_id, group.result
     if reason != "pruned" and folders_kept_until_ms(view, job_id) > now_ms:
         raise Conflict("its job has just been kept")
     parts = []

@@ -123,7 +123,9 @@ def named_items(
     for item in items:
         names = _names(item.kind, item.name)
         missing -= names
-        if names <= wanted:
+        other_name = (item.other_kind, item.name)
+        missing.discard(other_name)
+        if names <= wanted or other_name in wanted:
             chosen.append(item)
         elif names & wanted:
             problems.append(

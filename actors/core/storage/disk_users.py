@@ -33,6 +33,7 @@ class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     kept_for: str = ""
     is_in_engine: bool = False
     result: Result | None = None
+    other_kind: str = ""  # a prune also finds the item under this kind
 
 
 class UnmeasuredError(Exception):

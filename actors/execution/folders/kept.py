@@ -43,6 +43,7 @@ from actors.core.retention.folders import (
     FolderGroup,
     before_deletion,
     groups_of,
+    resumable_until_ms,
     surplus,
     with_superseded,
 )
@@ -285,8 +286,11 @@ class KeptFolders:
 
     def _with_deadline(self, folder: KeptFolder) -> KeptFolder:
         until_ms = kept_until(self._view, self.node, folder, self.keep_ms)
+        if until_ms is not None:
+            return replace(folder, until_ms=until_ms)
         earliest_ms = max(folder.until_ms, self._clock.now_ms() + self.keep_ms)
-        return replace(folder, until_ms=earliest_ms if until_ms is None else until_ms)
+        resumable_ms = resumable_until_ms(self._view, owner_of(self._view, folder))
+        return replace(folder, until_ms=max(earliest_ms, resumable_ms))
 
     async def of_failures(self, job_ids: Collection[str], task: int) -> list[str]:
         """Return the failed or lost attempts of a task of these jobs that have a folder."""
@@ -348,7 +352,8 @@ class KeptFolders:
         is_used |= any(is_needed(self._view, self.node, each) for each in group.folders)
         is_read = any(self.readings.is_read(each.attempt) for each in group.folders)
         return DiskItem(
-            kind=group.kind,
+            kind=group.listed_kind,
+            other_kind=group.kind,
             name=group.job_id,
             size_bytes=size_bytes,
             used_ms=group.result.ended_ms,

@@ -6,6 +6,7 @@ import random
 
 import pytest
 
+from jobd.cli.jobs.left_files import minute
 from tests.integration.job_files.conftest import artifacts, kept_files, succeeded
 from tests.integration.job_files.project import Project
 from tests.integration.node_process import NodeProcess, running, until
@@ -121,3 +122,17 @@ def test_typos_never_fill_the_disk_and_can_still_be_resumed(tmp_path):
         assert project.run("--resume train").text.split() == ["epoch", "epoch"]
         assert not list(disk.glob(f"data/work/{typos[0]}.*"))
         assert project.run(f"--resume {typos[0]}").text.split() == ["epoch"]
+
+
+@pytest.mark.parametrize(("command", "kind"), [("true", "folder"), ("touch w", "checkpoint")])
+def test_all_commands_give_a_folder_the_same_kind_and_date(project, command, kind):
+    failed = project.jobctl(f"run --send . --resumable --get w '{command}; false'", code=1)
+    job = project.node.job(project.newest_job())
+    (kept,) = (part for part in job["kept"] if part["kind"] == kind)
+    assert f"kept until {minute(kept['until'])}" in failed.err
+
+    rows = project.jobctl(f"node disk {job['node']}").text.splitlines()
+    assert [row.split()[0] for row in rows if job["id"] in row and "prune" in row] == [kind]
+    project.jobctl(f"node prune {job['node']} --{kind} {job['id']} --dry-run")
+    project.jobctl(f"node prune {job['node']} --checkpoint {job['id']}")
+    assert not list(project.node.data.glob(f"work/{job['id']}.*.0000*"))
