@@ -45,6 +45,7 @@ _UNRELATED: Final = re.compile(
 )
 _ADDRESSES: Final = ("index", "index-url", "extra-index-url", "find-links")
 _LOGIN: Final = re.compile(r"(https?://)[^/\s]*@([^/\s]*)")
+_QUERY: Final = re.compile(r"(https?://[^\s?#]*)\?[^\s#]*")
 
 
 def locked_settings(table: dict[str, Any]) -> dict[str, Any]:
@@ -117,9 +118,15 @@ def check_sendable(index: object) -> bool:
 
 def without_credentials(table: dict[str, Any]) -> dict[str, Any]:
     """Return a TOML table as JSON values, without passwords and the logins in URLs."""
-    for name in filter(is_credential, table):
+    private = [name for name, value in table.items() if _is_private(name, value)]
+    for name in private:
         warn_once(f"builds don't get {name} from uv's settings; use `execution.inherit_env`")
-    return {key: _plain(value) for key, value in table.items() if not is_credential(key)}
+    return {key: _plain(value) for key, value in table.items() if key not in private}
+
+
+def _is_private(name: str, value: object) -> bool:
+    is_variable = "_" in name and isinstance(value, str)  # unlike the package tiktoken
+    return is_credential(name.upper() if is_variable else name)
 
 
 def _plain(value: object) -> object:
@@ -129,10 +136,17 @@ def _plain(value: object) -> object:
         return [_plain(item) for item in value]
     if isinstance(value, date | time):
         return value.isoformat()
-    if isinstance(value, str) and (login := _LOGIN.search(value)):
+    return _with_public_urls(value) if isinstance(value, str) else value
+
+
+def _with_public_urls(text: str) -> str:
+    if login := _LOGIN.search(text):
         warn_once(
             f"nodes don't use the login for {login[2]} in uv's settings. For the index NAME, give "
             "the job UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD as secrets."
         )
-        return _LOGIN.sub(r"\1\2", value)
-    return value
+        text = _LOGIN.sub(r"\1\2", text)
+    if query := _QUERY.search(text):
+        warn_once(f"nodes get {query[1]} without its query, which may contain a token")
+        text = _QUERY.sub(r"\1", text)
+    return text

@@ -41,6 +41,8 @@ def job_of(tmp_path):
         ("[tool.uv]\nextra-build-variables.lib.HF_TOKEN = 'hush'", "don't get HF_TOKEN"),
         ("[tool.uv]\nextra-build-variables.lib.PGPASSWORD = 'hush'", "don't get PGPASSWORD"),
         ("[tool.uv]\nextra-build-variables.lib.GITHUB_PAT = 'hush'", "don't get GITHUB_PAT"),
+        ("[tool.uv]\nextra-build-variables.lib.api_key = 'hush'", "don't get api_key"),
+        ("[tool.uv]\nconstraint-dependencies = ['a @ https://b/a.whl?token=hush']", "a token"),
         ("[tool.uv]\nhttps-proxy = 'http://me:hush@example.com'", "settings of uv: https-proxy"),
         (
             "[tool.uv]\nsources.lib.index = 'a'\nindex = [{name = 'a', url = 'https://hush@b'}]",
