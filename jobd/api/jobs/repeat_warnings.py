@@ -68,7 +68,7 @@ def resume_warnings(view: View, old_id: str, new_id: str, given: JobSpec) -> Ite
     if new.is_resumable and not given.is_resumable:
         text = "the new job is resumable too, because its progress is in the working directory"
         yield Place("$.checkpoint.folder", 0, 0, text)
-    if dropped := sorted(_keys_of(old) - _keys_of(new) - _NOT_MISSED):
+    if dropped := _dropped_keys(old, new):
         yield Place("$", 0, 0, f"the new job drops these keys of the old job: {', '.join(dropped)}")
     before = {each.dataset: each.set for each in old.datasets}
     for each in new.datasets:
@@ -98,6 +98,13 @@ def _latest_warnings(view: View, old: Work, new_id: str) -> Iterator[Place]:
 def _has_sent_files(spec: JobSpec) -> bool:
     has_script = "code" in spec.backend and "module" in spec.backend
     return has_script or spec.build is not None or any(each.source for each in spec.files)
+
+
+def _dropped_keys(old: JobSpec, new: JobSpec) -> list[str]:
+    dropped = _keys_of(old) - _keys_of(new) - _NOT_MISSED
+    if new.build is not None:  # the built image takes the place of the old image
+        dropped.discard("image")
+    return sorted(dropped)
 
 
 def _keys_of(spec: JobSpec) -> set[str]:
