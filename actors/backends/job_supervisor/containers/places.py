@@ -79,6 +79,11 @@ def artifact_warnings(launch: Launch, places: Places, *, reads_any_path: bool) -
                 f"JobD can't collect {path}, which is in memory and goes when the container exits; "
                 "write these files to another folder"
             )
+        elif path == WORK and places.work != WORK and not launch.folder:
+            yield (
+                f"JobD can't collect {WORK}, which is only a link to {places.work} in this "
+                "container; name the files by a relative path"
+            )
         elif not reads_any_path and not is_within(path, [WORK]):
             yield (
                 f"JobD can't collect {path} with this node's containerd; write these files to "
