@@ -68,6 +68,7 @@ class SentFiles(msgspec.Struct, frozen=True, array_like=True):
     unreplaced: tuple[str, ...] = ()  # the written files that it left as they were
     start: str = ""  # the directory in which the last container started
     image: ImageFiles | None = None
+    first_user: str = ""  # of the first container that used the folder
 
     def find(self, path: str, found: Stamp) -> Stamp | None:
         """Return the stamp with which a file arrived, or None if the job has written it."""
@@ -128,7 +129,7 @@ def update(
             new_folders[path] = (arrived / path).lstat().st_mtime_ns
     for path, time_ns in new_folders.items():
         os.utime(top / path, ns=(time_ns, time_ns), follow_symlinks=False)
-    done = replace(done, start=sent.start, image=_uncovered(sent, new))
+    done = replace(done, start=sent.start, image=_uncovered(sent, new), first_user=sent.first_user)
     commit(folder, replace(done, files=new, unreplaced=tuple(sorted(unreplaced))))
 
 
@@ -151,7 +152,9 @@ def _expecting(sent: SentFiles, new: dict[str, Stamp]) -> SentFiles:
             arriving.setdefault(path, []).append(stamp)
     for path, stamp in new.items():
         arriving.setdefault(path, []).append(stamp)
-    return SentFiles(files, arriving, start=sent.start, image=sent.image)
+    return SentFiles(
+        files, arriving, start=sent.start, image=sent.image, first_user=sent.first_user
+    )
 
 
 def _stamps(

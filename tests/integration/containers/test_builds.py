@@ -23,7 +23,7 @@ from tests.integration.containers.builds import (
     submit,
 )
 from tests.integration.containers.engines import Engine
-from tests.integration.containers.jobs import lines
+from tests.integration.containers.jobs import IMAGE, lines
 from tests.integration.containers.kills import kill_supervisor
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.support.jobctl import Laptop
@@ -185,3 +185,39 @@ def test_an_interactive_job_says_where_its_build_is_logged(node, tmp_path) -> No
     said = jobctl("run", "-i", "--build=.", "true", code=0).err
     (command,) = re.findall(r"`jobctl (logs .+?)`", said)
     assert "step 35" in jobctl(*command.split(), code=0).both
+
+
+def test_an_artifact_that_is_only_the_link_to_the_directory_gets_a_warning(node, tmp_path) -> None:
+    (tmp_path / "Dockerfile").write_text(f"FROM {IMAGE}\nWORKDIR /app")
+    Laptop(node, tmp_path)("run", "--build", ".", "--get", "/jobd/work", "echo program-started")
+    before, started, _ = newest_log(node).partition("program-started")
+    assert started
+    assert "can't collect /jobd/work, which is only a link to /app" in before
+
+
+def test_a_resume_as_another_user_gets_a_warning_whose_remedy_works(node, tmp_path) -> None:
+    jobctl, dockerfile = Laptop(node, tmp_path), tmp_path / "Dockerfile"
+    dockerfile.write_text(f"FROM {IMAGE}\nWORKDIR /app\nCMD echo 1 >>saved && exit 3\n")
+    jobctl("run", "--name", "users", "--resumable", "--build", ".", code=3)
+
+    dockerfile.write_text(dockerfile.read_text() + "USER 1234")
+    jobctl("run", "--resume", "users", "--build", ".", "--send", "Dockerfile", code=1)
+    before, denied, _ = newest_log(node).partition("Permission denied")
+    assert denied
+    assert "`--user 0`" in before
+
+    jobctl("run", "--resume", "users", "--user", "0", code=3)
+    assert "--user" not in newest_log(node)
+
+
+def test_a_build_replaces_the_image_of_a_resumed_job_without_a_warning(node, tmp_path) -> None:
+    jobctl = Laptop(node, tmp_path)
+    (tmp_path / "Dockerfile").write_text(f"FROM {IMAGE}")
+    jobctl("run", "--name", "swap", "--resumable", "--image", IMAGE, "echo 1 >a; false", code=1)
+    for flags in (("--build", "."), ("--image", IMAGE)):
+        assert "drops" not in jobctl("run", "--resume", "swap", *flags, code=1).err
+
+
+def newest_log(node: NodeProcess) -> str:
+    (job,) = node.call("GET", "/jobs?limit=1")["items"]
+    return log_of(node, job["id"])

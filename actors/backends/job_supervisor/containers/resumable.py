@@ -9,6 +9,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -20,6 +21,8 @@ from actors.backends.job_supervisor.containers.work import WORK, files_of, is_wi
 from actors.backends.sent_files import FOLDER, commit, read_sent, stamp_at
 from actors.core.files.work_port import FROM_IMAGE
 from actors.core.supervisor.launch import Launch, Volume
+
+_ROOT: Final = "0"  # by number, because an image may have no list of users
 
 
 class JobFolder:
@@ -37,6 +40,7 @@ class JobFolder:
         self._mounted = [normal_path(volume.target) for volume in launch.container.volumes]
         self._in_memory = list(map(normal_path, launch.container.tmpfs))
         self._work = launch.work
+        self._user = _user_of(launch, image)
         self._image = image
         self._handle = handle
         self._note = note
@@ -66,6 +70,7 @@ class JobFolder:
                 "attempt; give the image a WORKDIR such as /app, or save to $JOBD_CHECKPOINT"
             )
             return []
+        self._check_user()
         mounts = []
         if directory := self._replaced_directory(start):
             self._refuse_files_in(directory)
@@ -75,6 +80,19 @@ class JobFolder:
             self._check()
             commit(self._top.parent, replace(self._sent, start=start.directory))
         return mounts
+
+    def _check_user(self) -> None:
+        """Record the folder's first user, or warn a later user that its files may be read-only."""
+        first = self._sent.first_user
+        if not first:
+            self._check()
+            self._sent = replace(self._sent, first_user=self._user)
+            commit(self._top.parent, self._sent)
+        elif self._user not in (first, _ROOT):
+            self._note(
+                f"the job now runs as user {self._user}, who may be unable to change the files "
+                f"that it saved as user {first}; if it fails, resume it with `--user {first}`"
+            )
 
     def _replaced_directory(self, start: Start) -> str:
         """Return the directory of the image that the folder stands for, or ""."""
@@ -136,3 +154,9 @@ class JobFolder:
         """Stop writing once the attempt has ended, because the next attempt may use the folder."""
         if self._is_given_up():
             raise CannotStartError("the attempt was stopped")
+
+
+def _user_of(launch: Launch, image: Image) -> str:
+    """Return the name or number of a container's user, without the group."""
+    user, _, _group = (launch.user or image.user).partition(":")
+    return _ROOT if user in ("", "root") else user
