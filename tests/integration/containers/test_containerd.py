@@ -178,6 +178,14 @@ def test_shells_are_rejected(node, jobctl):
     assert (job["reason"], "Docker or Podman" in job["detail"]) == ("spawn", True)
 
 
+def test_a_build_is_refused_with_the_way_to_push_an_image(node, tmp_path) -> None:
+    job_id = builds.submit(node, builds.project(tmp_path, ""))
+    assert ended(node, "true")["state"] == "succeeded"
+    (place,) = node.call("GET", f"/jobs/{job_id}/explain")["nodes"]
+    assert "push the image with `docker build" in place["reasons"][0]["message"]
+    assert node.job(job_id)["state"] == "pending"
+
+
 def test_an_engine_with_pods_of_kubernetes_is_refused(engine, node):
     assert doctor(engine).startswith("ok: containerd ")
     engine.run("pod", **{"io.kubernetes.pod.uid": "1"})
@@ -199,11 +207,3 @@ def test_a_missing_pause_image_and_a_missing_network_are_explained(engine, node)
         engine
     )
     assert "no valid CNI configuration" in ended(node, "true")["detail"]
-
-
-def test_a_build_is_refused_with_the_way_to_push_an_image(node, tmp_path) -> None:
-    job_id = builds.submit(node, builds.project(tmp_path, ""))
-    assert ended(node, "true")["state"] == "succeeded"
-    (place,) = node.call("GET", f"/jobs/{job_id}/explain")["nodes"]
-    assert "push the image with `docker build" in place["reasons"][0]["message"]
-    assert node.job(job_id)["state"] == "pending"
