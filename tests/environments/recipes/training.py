@@ -18,7 +18,8 @@ from tests.support.parts import need
 # The stage `programs` shares this environment, so that PyTorch is installed only once.
 PACKAGES = (
     *("torch==2.13.0", "transformers", "datasets", "accelerate"),
-    *("trl", "lightning", "jsonargparse[signatures]", "keras", "jupyterlab"),
+    *("trl", "lightning", "keras", "jupyterlab"),
+    "jsonargparse[signatures]<5",  # the command line of Lightning 2.6 fails with later versions
 )
 IMAGE = f"pytorch/pytorch:{PACKAGES[0].removeprefix('torch==')}-cuda12.6-cudnn9-runtime"
 _DOWNLOAD = """
