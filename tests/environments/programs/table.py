@@ -28,6 +28,7 @@ class Program:
     load: str = ""  # a shell command that prints the results whose bytes differ from run to run
     varying: tuple[str, ...] = ()  # patterns of files whose names, number or contents are random
     known_failure: str = ""  # why its jobs don't end with the shell's files
+    known_second_failure: str = ""  # likewise, but only for a second new run
 
 
 _SCIENCE = partial(
@@ -154,6 +155,8 @@ print(duckdb.connect("shop.duckdb").sql("FROM totals ORDER BY ALL"))'""",
         start="make train",
         interrupt_at="starting epoch 2",
         change="sed -i 's/batches: 4/batches: 6/; s/epochs: 10/epochs: 12/' config.yaml",
+        known_second_failure="A checkpoint names its absolute folder, so a run at another path "
+        "writes last-v1.ckpt, and keeps the older checkpoints.",
         proof="(?s)Received SIGTERM.*Restored all states",
         load="""python -c 'import torch; print(torch.load("checkpoints/last.ckpt")["epoch"])'""",
     ),
