@@ -3,14 +3,18 @@
 from playwright.sync_api import expect
 
 from tests.environments.ui.tab import Tab
+from tests.integration.node_process import until
 
 
 def test_a_saved_job_is_run_fixed_repeated_and_paused(tab: Tab) -> None:
     tab.node.submit(name="ship", shell="echo old $WHO", trigger="manual")
+    created = tab.node.call("GET", "/triggers/ship")["revision"]
     tab.log_in("/trigger?name=ship")
     tab.act("Run now", {"Variables": "WHO=ada", "Input, as JSON": '{"order": 7}'})
     expect(tab.main.get_by_role("log")).to_contain_text("old ada")
     first = tab.page.url
+    # The node stores the number of runs a second later, which would conflict with the edit.
+    until(lambda: tab.node.call("GET", "/triggers/ship")["revision"] > created)
 
     tab.go("Triggers")
     tab.link("ship").click()
