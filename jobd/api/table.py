@@ -49,7 +49,7 @@ from jobd.api.jobs import (
     references,
     tunnels,
 )
-from jobd.api.overview import app_status, attention, changes, series, sources, why
+from jobd.api.overview import app_status, attention, changes, definitions, series, sources, why
 from jobd.api.pipelines import pipelines, runs
 from jobd.api.routing.route import Route
 from jobd.api.schedules import schedule_preview, schedules
@@ -103,6 +103,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *registrations.ROUTES,
     *schedule_preview.ROUTES,
     *schedules.ROUTES,
+    *definitions.ROUTES,
     *sources.ROUTES,
     *tokens.ROUTES,
     *invites.ROUTES,

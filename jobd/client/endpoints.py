@@ -189,6 +189,8 @@ class Ops:
     )
     leave_group = Endpoint("DELETE /streams/{topic}/groups/{group}/members/{member}", "safe")
 
+    list_definitions = Endpoint("GET /definitions", "read")
+    get_definition = Endpoint("GET /definitions/{name}", "read")
     list_triggers = Endpoint("GET /triggers", "read")
     get_trigger = Endpoint("GET /triggers/{name}", "read")
     put_trigger = Endpoint("PUT /triggers/{name}", "once", _YAML)

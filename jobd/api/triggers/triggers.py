@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -58,11 +59,7 @@ EXAMPLE: Final = {
 
 async def list_triggers(call: Call[ListQuery, None]) -> Reply:
     """List triggers."""
-    page = page_of(
-        call,
-        keys.trigger(""),
-        lambda name, entry: TriggerView(**_fields(call.gateway, name, entry)),
-    )
+    page = page_of(call, keys.trigger(""), partial(trigger_view, call.gateway))
     return Reply(TriggerPage(*page))
 
 
@@ -161,6 +158,11 @@ def name_of(name: str) -> str:
 def shown(source: EventSource) -> SourceView:
     """Return how a source of events looks outside."""
     return SourceView(list(source.types), dict(source.where))
+
+
+def trigger_view(gateway: Gateway, name: str, entry: Entry[TriggerRecord]) -> TriggerView:
+    """Return a trigger as it is listed."""
+    return TriggerView(**_fields(gateway, name, entry))
 
 
 def _fields(gateway: Gateway, name: str, entry: Entry[TriggerRecord]) -> dict[str, Any]:

@@ -313,7 +313,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
         "broadcast": job.cause.id if job.cause and job.cause.kind == "broadcast" else None,
         "batch": _batch_view(spec.record.batch) if spec is not None and spec.record.batch else None,
         "revision": entry.revision,
-        "command": _command(spec.record) if spec is not None else "",
+        "command": command_summary(spec.record) if spec is not None else "",
         "pool": spec.record.placement.pool if spec is not None else None,
         "origin": origin_view(spec.record.origin) if spec is not None else None,
     }
@@ -350,7 +350,7 @@ def _batch_view(batch: Batch) -> BatchView:
     )
 
 
-def _command(spec: JobSpec) -> str:
+def command_summary(spec: JobSpec) -> str:
     """Return the start of what a job runs, on one line."""
     job_type = JOB_TYPES[spec.type]
     line = job_type.summary(spec, job_type.keys_of(spec))

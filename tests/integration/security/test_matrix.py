@@ -111,6 +111,8 @@ SCOPE_OF: Final = {
         "list_runs",
         "list_schedules",
         "list_topics",
+        "list_definitions",
+        "get_definition",
         "list_triggers",
         "list_upcoming",
         "list_values",

@@ -29,6 +29,7 @@ WITHOUT_CLIENT = {
     "for curl": "get_folder_archive get_job_archive get_job_file upload_archive receive_webhook",
     "for browsers": "create_session end_session get_series get_sign_in_choices stream_changes",
     "for the UI's viewer": "get_live_file",
+    "for the UI's pages": "get_definition list_definitions",
     "for other languages": "call_and_wait call_with_file get_outcome",
     "for `jobd.get_function`": "call_function",
     "for jobs": "put_registration delete_registration record_call",
