@@ -13,12 +13,12 @@ import click
 
 from actors.errors import InvalidSpec, JobdError
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.display import coloured
 from jobd.cli.base.options import cursor_option, follow_option, limit_option, wait_option
 from jobd.cli.base.output import (
     Column,
     age,
     cell,
-    coloured,
     note,
     output_option,
     print_items,

@@ -10,8 +10,9 @@ import click
 from actors.core.text.unmatched import unmatched_in
 from actors.errors import JobdError
 from jobd.cli.base.complete import JOB, RUN
+from jobd.cli.base.drawing.display import coloured
 from jobd.cli.base.failure import NOT_FOUND, of_error
-from jobd.cli.base.output import coloured, note, output_option, print_lines, print_one
+from jobd.cli.base.output import note, output_option, print_lines, print_one
 from jobd.cli.base.progress import why_lines
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.pipelines.run_graph import COLOURS, warning_lines

@@ -21,11 +21,11 @@ from jobd.cli.apply.job_definition import apply_definition, schedule_spec
 from jobd.cli.apply.leftovers import is_agreed, leftovers, prune, replacing, without_running
 from jobd.cli.apply.plain_job import apply_job, mark_id
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.display import coloured
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure, of_error, remedy_of
 from jobd.cli.base.output import (
     Column,
     because,
-    coloured,
     items_of,
     note,
     note_problems,

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from jobd.cli.base.output import coloured, print_lines
+from jobd.cli.base.drawing.display import coloured
+from jobd.cli.base.output import print_lines
 
 if TYPE_CHECKING:
     from jobd.api.views.diagnosis_views import Finding

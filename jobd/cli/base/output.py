@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import json
-import os
 import sys
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Any, Final
 
 import click
 
 from actors.errors import InvalidSpec
+from jobd.cli.base.drawing import lists
+from jobd.cli.base.drawing.display import coloured, is_screen
+from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.words import rough
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.base.shown import marked, one_line, unmarked
+from jobd.cli.base.shown import one_line, unmarked
 from jobd.cli.base.suggestions import with_options
 
 FORMATS: Final = ("table", "wide", "json", "yaml", "name")
@@ -31,7 +34,7 @@ _COLOURS: Final = {
 _SHOWN_CHARS: Final = 4_000
 _SHOWN_KEYS: Final = 100
 
-Column = tuple[str, Callable[[dict[str, Any]], str]]
+Column = lists.Column
 
 output_option = click.option(
     "-o",
@@ -57,6 +60,7 @@ def print_items(
     columns: Sequence[Column],
     wide: Sequence[Column] = (),
     key: str = "id",
+    layout: Layout | None = None,
 ) -> None:
     """Print a list from the API. The format `name` prints `<kind>/<key>` on each line."""
     items = items_of(body, kind)
@@ -65,6 +69,8 @@ def print_items(
     elif form == "name":
         for item in items:
             print_lines([f"{kind}/{str(item[key]).lstrip('/')}"])
+    elif layout and is_screen(form):
+        print_lines(list_lines(layout, items, columns))
     else:
         print_lines(table_lines([*columns, *wide] if form == "wide" else columns, items))
 
@@ -95,7 +101,13 @@ def print_one(form: str, body: dict[str, Any], *, name: str) -> None:
 def print_lines(lines: Iterable[str]) -> None:
     """Print lines of data. A line break within a line is escaped, so no text can add a line."""
     for line in lines:
-        click.echo(one_line(line))
+        _echo(one_line(line))
+
+
+def _echo(text: str, *, err: bool = False) -> None:
+    stream = sys.stderr if err else sys.stdout
+    # Left to itself, click bypasses an ASCII stream, and writes UTF-8 without our colors.
+    click.echo(text, file=stream if stream.isatty() else None, err=err)
 
 
 def field_lines(form: str, body: dict[str, Any]) -> list[str]:
@@ -168,7 +180,7 @@ def is_attended(*, on_stdout: bool = False) -> bool:
 
 def note(*lines: str) -> None:
     """Print a message on stderr. A line break within a line is escaped."""
-    click.echo("\n".join(one_line(with_options(line)) for line in lines), err=True)
+    _echo("\n".join(one_line(with_options(line)) for line in lines), err=True)
 
 
 def print_revision(id_: str, revision: int) -> None:
@@ -187,33 +199,16 @@ def state(item: dict[str, Any]) -> str:
     return coloured(str(item["state"]), _COLOURS.get(str(item["state"])))
 
 
-def coloured(text: str, colour: str | None) -> str:
-    """Return text for stdout, in this color on a terminal.
-
-    NO_COLOR turns colors off (https://no-color.org), and CLICOLOR_FORCE turns them on for a pipe.
-    """
-    if colour is None or os.environ.get("NO_COLOR"):
-        return text
-    if os.environ.get("CLICOLOR_FORCE", "0") == "0" and not sys.stdout.isatty():
-        return text
-    return marked(text, colour)
-
-
 def age(stamp: str | None, unknown: str = "-") -> str:
     """Return the age of a timestamp from the API, such as 42s, 5m, 3h or 2d."""
     if not stamp:
         return unknown
-    return _rough(time.time() - datetime.fromisoformat(stamp).timestamp())
+    return rough(time.time() - datetime.fromisoformat(stamp).timestamp())
 
 
 def time_until(stamp: str) -> str:
     """Return the time until a timestamp from the API, such as `in 22h`."""
-    return f"in {_rough(datetime.fromisoformat(stamp).timestamp() - time.time())}"
-
-
-def _rough(seconds: float) -> str:
-    ms = 1000 * int(seconds)
-    return next((f"{ms // size}{unit}" for unit, size in UNIT_MS.items() if ms >= size), "0s")
+    return f"in {rough(datetime.fromisoformat(stamp).timestamp() - time.time())}"
 
 
 def duration(seconds: float) -> str:

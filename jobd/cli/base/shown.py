@@ -12,10 +12,9 @@ import io
 from typing import Final, TextIO
 
 _END: Final = "\ud800"
-_MARKS: Final = {"red": "\ud801", "green": "\ud802", "yellow": "\ud803", "cyan": "\ud806"}
-_SEQUENCES: Final = {ord(_END): "\x1b[0m"} | {
-    ord(mark): f"\x1b[{30 + ord(mark) - ord(_END)}m" for mark in _MARKS.values()
-}
+_CODES: Final = {"bold": 1, "dim": 2, "red": 31, "green": 32, "yellow": 33, "cyan": 36}
+_MARKS: Final = {colour: chr(ord(_END) + code) for colour, code in _CODES.items()}
+_SEQUENCES: Final = {ord(_END) + code: f"\x1b[{code}m" for code in (0, *_CODES.values())}
 _UNMARKED: Final = dict.fromkeys(_SEQUENCES)
 _CONTROLS: Final = (
     *range(0x20),
@@ -55,8 +54,20 @@ def one_line(text: str) -> str:
 
 
 def marked(text: str, colour: str) -> str:
-    """Return text in a colour: red, green, yellow or cyan."""
+    """Return text in a colour or style: red, green, yellow, cyan, bold or dim."""
     return f"{_MARKS[colour]}{text}{_END}"
+
+
+def beginning(text: str, characters: int) -> str:
+    """Return the first characters of a text, in their colours."""
+    kept = []
+    for character in text:
+        if ord(character) in _SEQUENCES:
+            kept.append(character)
+        elif characters > 0:
+            kept.append(character)
+            characters -= 1
+    return "".join(kept)
 
 
 def unmarked(text: str) -> str:

@@ -9,12 +9,12 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import RUN
+from jobd.cli.base.drawing.display import coloured
 from jobd.cli.base.failure import CONFLICT, USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
     Column,
     age,
-    coloured,
     field_lines,
     note,
     output_option,

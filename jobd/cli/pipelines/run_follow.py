@@ -7,8 +7,9 @@ from typing import Any, Final
 from actors.errors import Forbidden
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.display import coloured
 from jobd.cli.base.failure import CANCELLED, FAILED, OUT_OF_TIME
-from jobd.cli.base.output import coloured, note
+from jobd.cli.base.output import note
 from jobd.cli.jobs.follow import note_unmatched, poll
 from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.pipelines.run_graph import COLOURS, warning_lines

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from actors.core.text.unmatched import unmatched_in
-from jobd.cli.base.output import coloured
+from jobd.cli.base.drawing.display import coloured
 from jobd.cli.base.shown import one_line
 
 _SIGNS: Final = {

@@ -1,0 +1,82 @@
+"""Draw a list that fits the terminal: drop the least important columns, and shorten text last."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from jobd.cli.base.drawing.details import next_step, paragraph
+from jobd.cli.base.drawing.display import legible, screen_width
+from jobd.cli.base.drawing.fitting import padded, shortened, width_of
+from jobd.cli.base.drawing.words import dim
+
+_GAP: Final = "  "
+_SHORTEST_TEXT: Final = 12
+
+Cell = Callable[[dict[str, Any]], str]
+Column = tuple[str, Cell]
+
+
+class Layout(NamedTuple):
+    """How a list looks on a terminal. It refers to columns by their titles."""
+
+    columns: Sequence[Column] = ()  # replaces the columns that a pipe gets
+    cells: Mapping[str, Cell] = {}  # replaces the cells of single columns
+    drop: Sequence[str] = ()  # the columns that may go, beginning with the least important
+    shorten: Sequence[str] = ()  # the columns with text that nobody will paste
+    empty: str = ""  # the sentence for an empty list
+    create: str = ""  # the command that creates the first entry
+
+
+class _Filled(NamedTuple):
+    title: str
+    cells: list[str]
+    width: int
+
+
+def list_lines(
+    layout: Layout, items: Sequence[dict[str, Any]], columns: Sequence[Column] = ()
+) -> list[str]:
+    """Return a list's titles and rows. `columns` applies if the layout has none of its own."""
+    if not items and layout.create:
+        return next_step(f"{layout.empty} To add one", layout.create)
+    if not items:
+        return paragraph(layout.empty)
+    filled = []
+    for title, cell in layout.columns or columns:
+        cell_of = layout.cells.get(title, cell)
+        cells = [legible(cell_of(item) or "") for item in items]
+        if any(cells):
+            filled.append(_Filled(title, cells, max(map(width_of, [title, *cells]))))
+    fitted = _fitted(filled, layout, screen_width())
+    drawn = [
+        [padded(shortened(cell, width), width) for cell in (title, *cells)]
+        for title, cells, width in fitted
+    ]
+    lines = [_GAP.join(row).rstrip() for row in zip(*drawn, strict=True)]
+    return [*map(dim, lines[:1]), *lines[1:]]
+
+
+def _fitted(columns: list[_Filled], layout: Layout, width: int) -> list[_Filled]:
+    """Return the columns that fit a width, each as wide as it may be."""
+
+    def narrowed(text_width: int) -> list[_Filled]:
+        return [
+            column._replace(width=min(column.width, text_width))
+            if column.title in layout.shorten
+            else column
+            for column in columns
+        ]
+
+    def fits(text_width: int) -> bool:
+        gaps = len(_GAP) * (len(columns) - 1)
+        return sum(column.width for column in narrowed(text_width)) + gaps <= width
+
+    # One long error must not displace all other columns, so a text claims a third of the width.
+    for title in layout.drop:
+        if not fits(width // 3):
+            columns = [column for column in columns if column.title != title]
+    while len(columns) > 1 and not fits(_SHORTEST_TEXT):
+        columns = columns[:-1]
+    widest = next(filter(fits, range(width, _SHORTEST_TEXT, -1)), _SHORTEST_TEXT)
+    return narrowed(widest)
