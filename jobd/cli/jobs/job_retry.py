@@ -10,9 +10,9 @@ from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note, note_warnings
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.jobs.job_create import submit_spec
 from jobd.cli.jobs.job_exec import is_interactive
 from jobd.cli.jobs.starting import after_job_start
+from jobd.cli.jobs.submission import submit_spec
 from jobd.cli.specs.documents import Document, as_single_job, with_input
 from jobd.cli.specs.job_spec import read_spec
 from jobd.cli.specs.working_directory import settle_document

@@ -1,0 +1,64 @@
+"""Submit a job's spec, and explain a rejection or an unknown outcome."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from typing import Any, Final
+
+from actors.errors import InvalidSpec, JobdError
+from jobd.api.base.failure import may_be_done
+from jobd.cli.base.failure import too_old
+from jobd.cli.base.output import (
+    note,
+    rejected_spec,
+)
+from jobd.cli.base.session import Session
+from jobd.cli.jobs.leaving import advising_on_signal
+from jobd.cli.specs.documents import (
+    Document,
+    findings,
+)
+from jobd.client.endpoints import Ops
+from jobd.client.operation import mint_key
+
+Spec = dict[str, Any] | Document  # from flags alone, or from a file
+_NEWER_KEYS: Final = {
+    "$.interactive": "interactive jobs",
+    "$.dependencies": "projects for commands",
+    "$.build": "image builds",
+    "$.artifacts[]": "artifacts with absolute paths",
+}
+
+
+def as_document(spec: Spec) -> Document:
+    """Return a spec as a document, even if flags have made it."""
+    return spec if isinstance(spec, Document) else Document("-", 1, json.dumps(spec).encode())
+
+
+def submit_spec(
+    session: Session, spec: Spec, key: str | None, resumes: str | None, retry_of: str | None = None
+) -> dict[str, Any]:
+    """Submit a spec whose files have been sent, and return the response. Raises Failure."""
+    body, key = spec.text if isinstance(spec, Document) else spec, mint_key(key)
+    advice = (
+        "jobctl: the job may have been created; `jobctl job list` shows whether it was",
+        f"  Repeat the command with `--idempotency-key {shlex.quote(key)}` to continue without "
+        "creating a second job.",
+    )
+    try:
+        with advising_on_signal(advice):
+            request = Ops.submit_job(body=body, resume=resumes, retry_of=retry_of)
+            return dict(session.client.call(request.with_key(key)))
+    except InvalidSpec as error:
+        keys = (re.sub(r"\[\d+\]", "[]", problem.path) for problem in error.problems)
+        newer = [_NEWER_KEYS[key] for key in keys if key in _NEWER_KEYS]
+        if newer and not findings(as_document(spec))[0]:  # this release would accept it
+            raise too_old(newer[0]) from None
+        file = spec.file if isinstance(spec, Document) and spec.line else None
+        raise rejected_spec(file, error) from None
+    except JobdError as error:
+        if may_be_done(error):
+            note(*advice)
+        raise
