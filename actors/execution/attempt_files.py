@@ -259,7 +259,7 @@ class AttemptFiles:
         """Return whether the finish has to wait for `keep`."""
         if self._is_kept:
             return False
-        if self._spec.checkpoint is not None or may_forget_artifacts(self._spec, ending):
+        if self._spec.checkpoint is not None or may_forget_artifacts(self._spec, exit_, ending):
             return True
         if may_return_its_input(self._spec, ending):
             return True

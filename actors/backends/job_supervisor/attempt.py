@@ -34,7 +34,6 @@ from actors.core.security.secret_forms import Masker, forms_of
 from actors.core.supervisor.isolation import with_isolation_note
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
-    FAILING_KILLS,
     NOT_STARTED_IN_TIME,
     Answer,
     Call,
@@ -363,12 +362,6 @@ class Attempt:
         places = filter(None, (self.launch.checkpoint, self.launch.folder))
         changes = {has_changed(place, self._writes_from_ms) for place in places}
         return True in changes or (None if None in changes else False)
-
-    def may_have_failed(self, code: int) -> bool:
-        """Return whether the node may count this attempt as failed or lost, given its exit code."""
-        if self.cause == "killed":
-            return self.kill_reason in FAILING_KILLS
-        return code != 0 or self.cause is not None
 
     def is_costly(self) -> bool:
         """Return whether the node may keep the files of this attempt, whatever its outcome."""

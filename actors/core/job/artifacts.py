@@ -188,11 +188,12 @@ def recorded_work(view: View, attempt: str) -> int:
     return ran_ms * is_costly_run(work.spec, ran_ms)
 
 
-def may_forget_artifacts(spec: JobSpec, ending: Ending) -> bool:
-    """Return whether to warn a short program of files that go with the folder that it was sent."""
+def may_forget_artifacts(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
+    """Return whether to warn a cheap success of the files that go with its folder."""
+    if ending.outcome != "succeeded" or spec.artifacts is not None or not has_own_folder(spec):
+        return False
     is_program = spec.type in ("command", "python") and "function" not in spec.backend
-    is_one_way = bool(spec.files) and spec.artifacts is None
-    return is_program and is_one_way and ending.outcome == "succeeded" and has_own_folder(spec)
+    return bool(exit_.left_in) or (is_program and bool(spec.files))
 
 
 def may_return_its_input(spec: JobSpec, ending: Ending) -> bool:

@@ -88,8 +88,6 @@ PoolProblem = Literal["", "unreachable", "credential", "fenced", "unusable"]
 NOT_STARTED_IN_TIME: Final = "schedule_timeout"  # the reason of the kill at `start_within_ms`
 CTRL_C: Final = f"cancelled: {CTRL_C_TEXT}"  # the reason of the kill for Ctrl-C in `jobctl`
 SHUTDOWN: Final = "evicted: shutdown: its machine is shutting down"  # the reason of that kill
-# An attempt that is killed for one of these reasons may count as lost or failed.
-FAILING_KILLS: Final = (SHUTDOWN, "isolated", "superseded", "total_timeout")
 ENGINE_AWAY: Final = "engine"  # the obstacle of a container whose engine doesn't answer
 NOT_STARTED: Final = "not_started"  # the obstacle of a lost attempt that is known not to have run
 
@@ -119,7 +117,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     obstacle: str = ""  # what kept it from starting, where `spawn` can be told more exactly
     image: str = ""  # the digest of the image that a container ran
     artifacts_error: str = ""  # why the artifacts could not be copied out of a container
-    left_in: str = ""  # the temporary working directory, if the node may keep its files
+    left_in: str = ""  # the temporary working directory, if it has files
     has_saved: bool | None = None  # after a kill: whether it changed its checkpoint, if known
     may_have_metrics: bool = False  # in its log
     lacks_state: bool = False  # its pool hasn't returned its last checkpoint

@@ -268,11 +268,9 @@ class AttemptFolders:
             return None
         exit_ = with_recorded_times(self._view, attempt, exit_)
         work_ms = work_of(spec, exit_, ending)
-        if not work_ms and may_forget_artifacts(spec, ending):
-            is_own = own_files(spec, is_saved=False)
-            tally = await self._tally(Selection(attempt, _VISIBLE), is_own)
-            return Leftovers(warnings=(discarded_warning(tally),)) if tally.files else None
         try:
+            if not work_ms and may_forget_artifacts(spec, exit_, ending):
+                return await self._discarded(attempt, spec, exit_)
             left = Leftovers()
             if not spec.is_resumable and (has_own_folder(spec) or exit_.left_in):
                 left = await self._leave_own(attempt, spec, exit_, ending)
@@ -286,6 +284,12 @@ class AttemptFolders:
             _log.warning("the folder of %s can't be marked as kept: %s", attempt, error.message)
             return None
         return left if work_ms else None
+
+    async def _discarded(self, attempt: str, spec: JobSpec, exit_: ExitRecord) -> Leftovers | None:
+        """Name the written files in a folder that won't be kept."""
+        await self.kept.take(attempt, exit_.left_in)
+        tally = await self._tally(Selection(attempt, _VISIBLE), own_files(spec, is_saved=False))
+        return Leftovers(warnings=(discarded_warning(tally),)) if tally.files else None
 
     async def leave_without_slot(self, attempt: str, exit_: ExitRecord) -> None:
         """Keep the folder of an attempt that was given up while this node was stopped."""

@@ -183,7 +183,7 @@ class KeptFolders:
 
     async def take(self, attempt: str, left_in: str) -> None:
         """Make the directory that an attempt has `left_in` a spool its folder. Raises JobdError."""
-        if left_in and self.keep_ms:
+        if left_in:
             await self._threads.run(self._store.take, attempt, left_in)
 
     async def keep(

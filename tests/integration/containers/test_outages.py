@@ -16,6 +16,7 @@ from tests.integration.job_files.conftest import succeeded
 from tests.integration.node.data_moves import move_to_another_disk
 from tests.integration.node_process import running
 from tests.integration.supervisor.node import is_alive
+from tests.support.jobctl import Laptop
 
 CONTAINER = {"type": "container", "image": IMAGE, "command": ["sh", "-c", outages.TRAINING]}
 
@@ -61,6 +62,17 @@ def test_a_container_outlives_its_supervisor_and_saves_at_a_shutdown(pc, jobs):
     for job_id, spec in jobs.items():
         outages.check_download(pc, job_id, spec, ["best.pt", "last.pt"])
         outages.check_date(pc, job_id)
+
+
+def test_a_container_without_a_folder_is_stopped_at_a_shutdown_and_says_how_to_keep_files(pc):
+    script = "trap 'echo stopped; exit 0' TERM; echo up; sleep 600 & wait"
+    (job_id,) = outages.start_training(pc, [CONTAINER | {"command": ["sh", "-c", script]}])
+    outages.shut_down(pc)
+    pc.start()
+    assert pc.ended(job_id)["reason"] == "node_lost"
+    assert "stopped\n" in [line["text"] for line in pc.logs(job_id)]
+    refusal = Laptop(pc, pc.data.parent)("job", "download", job_id, "--folder")
+    assert "(--send or --get)" in str(refusal.err)
 
 
 def test_a_resumable_container_does_not_run_twice_after_a_move_of_the_data(engine, tmp_path):

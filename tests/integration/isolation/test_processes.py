@@ -15,6 +15,7 @@ from actors.backends.job_supervisor.commands.cgroup import Cgroups
 from actors.backends.job_supervisor.process_tree import descendants_of, kill_all
 from actors.backends.proc import name_of
 from tests.integration.isolation.conftest import need_isolation, new_node
+from tests.integration.job_files.conftest import kept_files
 from tests.integration.node_process import until
 from tests.integration.python.jobs import log_of, output_of, run_code, submit_code
 from tests.integration.tunnels import shells
@@ -139,7 +140,7 @@ def test_a_failed_call_in_a_worker_keeps_its_files(node):
     code = "def run():\n    open('model.pt', 'w').close()\n    raise ValueError('no')"
     job = run_code(node, code, reuse=True, isolated=True)
     assert job["detail"].endswith("no; the job was isolated")
-    assert "left these files in its folder: model.pt" in log_of(node, job["id"])
+    assert "model.pt" in kept_files(node, job["id"])
 
 
 def test_a_job_outlives_its_nodes_death(node, shared):

@@ -29,8 +29,10 @@ class TestCommands(FolderScenarios):
         assert left(node, job_id) == {"folder": [".model"]}
         assert kept_files(node, job_id) == {".model": b"model\n"}
 
-    def test_a_short_job_names_the_files_that_go_with_its_folder(self, node):
-        job_id = self.submit(node, "touch model .cache", files=[upload(node, {"code": b""})])
+    @pytest.mark.parametrize("has_sent_files", [True, False])
+    def test_a_short_job_names_the_files_that_go_with_its_folder(self, node, has_sent_files):
+        files = [upload(node, {"code": b""})] if has_sent_files else []
+        job_id = self.submit(node, "touch model .cache", files=files)
         (warning,) = node.job(succeeded(node, job_id))["file_warnings"]
         assert "these files: model;" in warning
         until(lambda: not work_directories(node, job_id))

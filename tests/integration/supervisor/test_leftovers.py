@@ -181,18 +181,12 @@ def test_the_signal_has_a_name(tmp_path: Path) -> None:
     run(scenario, tmp_path)
 
 
-def test_files_that_go_with_the_job_are_named(tmp_path: Path) -> None:
-    """Once, in the log; those of a place that the job chose stay."""
-
+def test_the_node_gets_the_files_of_any_attempt(tmp_path: Path) -> None:
     async def scenario(node: Node) -> None:
-        end = await node.run(shell("touch shop.sql .cache 'a\nb'; mkdir __pycache__"))
-        assert (end.code, end.detail) == (0, "")
-        (line,) = notes(tmp_path).splitlines()
-        assert (
-            "is deleted with these files: 'a\\nb', shop.sql; to keep them, use `artifacts`" in line
-        )
-        await node.run(shell("touch shop.sql", cwd=str(tmp_path)), "k")
-        await node.run(shell("touch .cache"), "c")
-        assert notes(tmp_path, "k") + notes(tmp_path, "c") == ""
+        for key, ending in {"s": "true", "f": "false", "k": "kill -KILL $$"}.items():
+            end = await node.run(shell(f"touch .cache; {ending}"), key)
+            assert Path(end.left_in, ".cache").exists()
+        assert not (await node.run(shell("true"), "e")).left_in
+        assert not (await node.run(shell("touch shop.sql", cwd=str(tmp_path)), "c")).left_in
 
     run(scenario, tmp_path)

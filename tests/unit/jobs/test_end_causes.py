@@ -9,10 +9,10 @@ from actors.core.gpu.eviction import gives_way
 from actors.core.job.checkpoint_wait import bound_to
 from actors.core.job.end_causes import cause_of
 from actors.core.job.launch import ending
-from actors.core.job.stop_reasons import DRAINED, ISOLATED, NO_CHECKPOINT, TOTAL_TIMEOUT, eviction
+from actors.core.job.stop_reasons import DRAINED, ISOLATED, NO_CHECKPOINT, eviction
 from actors.core.scheduling.waiting import spec_of
 from actors.core.security.masking import with_texts
-from actors.core.supervisor.supervisor_protocol import FAILING_KILLS, SHUTDOWN, ExitRecord
+from actors.core.supervisor.supervisor_protocol import SHUTDOWN, ExitRecord
 from actors.model.codec import encode
 from actors.model.end_cause import END_CAUSE_SCHEMA, Interruption
 from actors.model.gpu import GpuGrant
@@ -78,10 +78,6 @@ def test_a_shutdown_loses_a_started_job_without_a_checkpoint(
     exit_ = replace(killed(SHUTDOWN), code=0, started_ms=started_ms)
     record, _ = end(exit_, checkpoint=None, node_lost=NodeLost(then=policy))
     assert (record.last[-1].outcome, record.state) == (outcome, state)
-
-
-def test_a_job_supervisor_knows_the_kills_after_which_files_stay():
-    assert {eviction(Interruption("shutdown")), ISOLATED, TOTAL_TIMEOUT} <= set(FAILING_KILLS)
 
 
 @pytest.mark.parametrize("cause", EXITS)

@@ -43,7 +43,6 @@ from actors.backends.job_supervisor.process_tree import (
     kill_all,
 )
 from actors.backends.proc import name_of, parent_of
-from actors.core.python.durable import SUSPENSIONS
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
 from actors.core.supervisor.stop_plan import StopRequest
@@ -293,8 +292,6 @@ class Process:
         code = os.waitstatus_to_exitcode(self._status)
         reason, detail = self._why(code)
         said = failure if reason == "exit" else Failure(detail)
-        is_suspended = said.reason in SUSPENSIONS  # its replay writes the files again
-        left_in = "" if is_suspended else self._leave_files(code)
         if self.group is not None:
             self.group.remove()
         self.attempt.ended(
@@ -305,34 +302,21 @@ class Process:
             signal=-code if code < 0 else None,
             cpu_ms=round(self._cpu_s * 1000),
             max_rss_bytes=self._max_rss_bytes,
-            left_in=left_in,
+            left_in=self._left_directory(),
         )
 
-    def _leave_files(self, code: int) -> str:
-        """Return the temporary working directory if the node may keep its files, or else ""."""
+    def _left_directory(self) -> str:
+        """Return the temporary working directory if it has files. The node decides their fate."""
         attempt, directory = self.attempt, f"{self.attempt.directory}/work"
         if attempt.launch.cwd is not None:
             return ""
         try:
-            names = os.listdir(directory)  # noqa: PTH208 - hot path
+            names = set(os.listdir(directory))  # noqa: PTH208 - hot path
         except OSError:
             return ""
         if python := attempt.launch.python:  # the job's runner wrote its module
-            names = [name for name in names if name != python.module.partition("/")[0]]
-        if not names:
-            return ""
-        if attempt.is_costly():  # the job's record names them
-            return directory
-        left = _named(sorted(name for name in names if name[0] not in "._"))
-        if left and attempt.may_have_failed(code):
-            attempt.log_note(f"the job has left these files in its folder: {left}")
-            return directory
-        if left:
-            attempt.log_note(
-                "the job's temporary working directory is deleted with these files:"
-                f" {left}; to keep them, use `artifacts` or --get"
-            )
-        return ""
+            names -= {python.module.partition("/")[0], "__pycache__"}
+        return directory if names else ""
 
     def _why(self, code: int) -> tuple[ExitReason, str]:
         """Return the reason of the end, and a sentence where the reason alone says too little."""
