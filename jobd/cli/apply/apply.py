@@ -33,8 +33,8 @@ from jobd.cli.base.output import (
     print_items,
     print_lines,
 )
-from jobd.cli.base.progress import StatusLine
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.status_line import StatusLine
 from jobd.cli.specs.documents import (
     Document,
     check,

@@ -5,8 +5,6 @@ If no node can run the job, waiting won't help, so that message is always printe
 
 from __future__ import annotations
 
-import os
-import sys
 import threading
 import time
 from collections.abc import Iterator
@@ -17,7 +15,7 @@ from actors.errors import Forbidden, JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.job_text import display_name, sentence
 from jobd.cli.base.output import because, note
-from jobd.cli.base.shown import draw, one_line
+from jobd.cli.base.status_line import StatusLine
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
@@ -38,40 +36,6 @@ _NO_NODE: Final = frozenset(
     )
 )
 _NOT_STARTED: Final = ("scheduled", "waiting", "pending")
-
-
-class StatusLine:
-    """One line that is written over itself; nothing where stderr is not a terminal."""
-
-    def __init__(self) -> None:
-        self.on = sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
-        self.closed = threading.Event()
-        self._written = False
-        self._lock = threading.Lock()
-
-    def show(self, text: str) -> None:
-        """Write the line again, cut to the terminal's width; once it is closed, nothing."""
-        import shutil  # it loads three compressors, and a short job needs no line
-
-        width = shutil.get_terminal_size().columns - 1
-        with self._lock:
-            if self.on and not self.closed.is_set():
-                self._write(text if len(text) <= width else f"{text[: width - 1]}…")
-
-    def clear(self) -> None:
-        """Take the line away, for what is to be written there."""
-        with self._lock:
-            if self._written:
-                self._write("")
-
-    def close(self) -> None:
-        """Take the line away for good."""
-        self.closed.set()
-        self.clear()
-
-    def _write(self, text: str) -> None:
-        draw(sys.stderr, f"\r\x1b[K{one_line(text)}")
-        self._written = bool(text)
 
 
 @contextmanager
@@ -100,7 +64,6 @@ def telling_why(client: Client, job_id: str) -> Iterator[StatusLine]:
                 why = explain(job)
                 if not is_told and not _NO_NODE.isdisjoint(each["code"] for each in why["reasons"]):
                     is_told = True
-                    line.clear()
                     first, *reasons = why_lines(why)
                     note(f"jobctl: {first}", *reasons)
                 standing = pull_of(client, job) or _standing(job, why) if line.on else ""

@@ -17,6 +17,7 @@ from typing import Any, Final, TextIO
 
 from jobd.cli.base.failure import OUTPUT_LOST
 from jobd.cli.base.shown import Text
+from jobd.cli.base.status_line import making_way
 from jobd.system.platforms import enable_escape_sequences
 
 _UNREAD: Final = (errno.EPIPE, errno.EINVAL) if sys.platform == "win32" else (errno.EPIPE,)
@@ -64,6 +65,17 @@ class _Outlet(io.BufferedWriter):
             raise OutputLost(error) from None
         if self is sys.stdout.buffer:
             print(f"jobctl: {OutputLost(error)}; continuing without it", file=sys.stderr)
+
+
+class _TerminalOutlet(_Outlet):
+    """An outlet that shares its screen with the status line."""
+
+    def write(self, data: Any) -> int:
+        """Write bytes in the place of the status line. Raises OutputLost, once."""
+        with making_way():
+            size = super().write(data)
+            self.flush()
+        return size
 
 
 @contextmanager
@@ -119,8 +131,9 @@ def _guarded(stream: TextIO | None, *, ends: bool) -> TextIO:
             return stream
     if sys.platform == "win32":
         descriptor = os.dup(descriptor)  # click writes past a stream that is console 1 or 2
+    outlet = _TerminalOutlet if os.isatty(descriptor) else _Outlet
     return Text(
-        _Outlet(descriptor, ends=ends),
+        outlet(descriptor, ends=ends),
         # Windows would encode for a file or pipe in a legacy code page, unlike the logs in between.
         encoding="utf-8" if stream is None or sys.platform == "win32" else stream.encoding,
         newline="\n",

@@ -19,7 +19,8 @@ from actors.errors import (
 from jobd.cli.base import failure
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import note, warn
-from jobd.cli.base.progress import FIRST_S, StatusLine
+from jobd.cli.base.progress import FIRST_S
+from jobd.cli.base.status_line import StatusLine
 from jobd.files.transfer import Phase
 
 _REDRAW_S: Final = 0.2

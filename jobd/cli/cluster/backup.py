@@ -30,8 +30,8 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CONFLICT, SERVER_ERROR, UNREACHABLE, Failure, is_local, of_error
 from jobd.cli.base.hold import hold_option, wants_hold
 from jobd.cli.base.output import moment, note
-from jobd.cli.base.progress import StatusLine
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.status_line import StatusLine
 from jobd.cli.cluster.store import stopped
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of

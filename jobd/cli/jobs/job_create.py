@@ -17,6 +17,7 @@ from jobd.cli.base.output import (
     note_warnings,
     print_one,
 )
+from jobd.cli.base.remarks import say_next_run
 from jobd.cli.base.session import Session, without_short_id
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.follow import follow_log, report_end, wait_for
@@ -195,6 +196,8 @@ def _start(
         note_warnings(None, made.get("warnings", ()))
         if made.get("defined") or not request.stays:
             _print_made(request.form, made)
+            if noun == "schedule":
+                say_next_run(session.client, made["defined"].partition("/")[2])
             return None
         client, job_id = session.client, made["id"]
         stack.enter_context(staying_with(job_id, has_artifacts=before is not None))

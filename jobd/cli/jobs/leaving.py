@@ -16,6 +16,7 @@ from actors.model.end_cause import CTRL_C_TEXT
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, of_error
 from jobd.cli.base.output import note
+from jobd.cli.base.status_line import ERASE, is_drawn
 from jobd.cli.base.suggestions import with_options
 from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
@@ -59,6 +60,8 @@ def _how_to_fetch(job_id: str) -> str:
 def _note_from_handler(*lines: str) -> None:
     """Bypass `sys.stderr`, because a signal may have interrupted it in the middle of a write."""
     text = "".join(f"{with_options(line)}\n" for line in lines)
+    if is_drawn():
+        text = ERASE + text
     with suppress(OSError):
         os.write(sys.stderr.fileno(), text.encode())
 

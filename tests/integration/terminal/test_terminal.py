@@ -180,3 +180,17 @@ def test_zsh_completes_words_and_live_names(
         opened.until("> jobctl job get packaging")
     finally:
         opened.end()
+
+
+def test_a_warning_replaces_the_status_line(terminal: Terminal, tmp_path: Path) -> None:
+    (tmp_path / "out.yaml").write_text("{name: out, type: command, cmd: ../bin/jobctl}")
+    terminal.type(f"cd {tmp_path}/bin; jobctl apply -f - <../out.yaml; echo ended $?")
+    page = terminal.until("ended 0")
+    assert "\nwarning: ../bin/jobctl is outside" in page
+    assert "1 of 1" not in page
+
+
+def test_saving_a_schedule_prints_its_next_run_and_zone(terminal: Terminal) -> None:
+    terminal.type("TZ=JST-9 jobctl job create yearly --cron '0 2 1 7 *' -- true")
+    page = terminal.until(", 11:00 your time). Its time zone is UTC.")
+    assert re.search(r"yearly runs next in \w+ \(Jul 1,", page)
