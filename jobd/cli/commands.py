@@ -42,6 +42,17 @@ _SECTIONS: Final = {
     },
     "Automate": {
         "apply": ("jobd.cli.apply.apply:apply", "Create or update resources from spec files."),
+        "definitions": (
+            "jobd.cli.verbs.definition_screens:definitions",
+            "List saved jobs, schedules and pipelines.",
+        ),
+        "start": (
+            "jobd.cli.triggers.trigger:start",
+            "Start a saved job, a schedule or a pipeline now.",
+        ),
+        "pause": ("jobd.cli.verbs.pausing:pause", "Stop definitions from starting new work."),
+        "resume": ("jobd.cli.verbs.pausing:resume", "Resume paused definitions."),
+        "delete": ("jobd.cli.verbs.deleting:delete", "Delete saved jobs, schedules or pipelines."),
         "validate": (
             "jobd.cli.apply.apply:validate",
             "Check spec files without contacting a node.",
@@ -63,7 +74,7 @@ _SECTIONS: Final = {
         ),
         "trigger": (
             "jobd.cli.triggers.trigger:trigger",
-            "Run saved jobs, and manage triggers for events and webhooks.",
+            "Manage triggers for events and webhooks.",
         ),
         "app": (
             "jobd.cli.jobs.app:app",

@@ -85,6 +85,13 @@ def kind_remedy(kind: str, verb: str, words: Sequence[str]) -> str:
     return _did_you_mean(found or _with_verb(group, "list", ()))
 
 
+def group_remedy(kind: str, verb: str, words: Sequence[str]) -> str:
+    """Return the remedy for a kind in the place of a definition, as in `pause gpu`, or else ""."""
+    if (group := _group(kind)) is None:
+        return ""
+    return _did_you_mean(_with_verb(group, verb, words) or [f"jobctl {group.name} --help"])
+
+
 def _did_you_mean(meant: Sequence[str]) -> str:
     return f"Did you mean {' or '.join(f'`{each}`' for each in meant)}?" if meant else ""
 

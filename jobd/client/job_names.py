@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import Any, Final
 
-from actors.errors import Forbidden, NotFound
+from jobd.client.definition_names import visible_definitions
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow
 
@@ -21,7 +20,8 @@ def without_namesake_steps(
     """
     if not any(job.get("run") for job in found):
         return found
-    starter = yield from _starter(name)
+    definitions = yield from visible_definitions(name)
+    starter = next((saved.view for saved in definitions if saved.starts == "job"), None)
     if starter is None:
         return found
     own: list[dict[str, Any]] = []
@@ -31,12 +31,3 @@ def without_namesake_steps(
         own += [job for job in page["items"] if not job.get("run")]
         if len(own) >= len(found) or not (cursor := page["next_cursor"]):
             return own[: len(found)]
-
-
-def _starter(name: str) -> Flow[dict[str, Any] | None]:
-    for read in (Ops.get_schedule(name), Ops.get_trigger(name)):
-        with suppress(Forbidden, NotFound):
-            starter: dict[str, Any] = yield read
-            if starter["starts"] in ("job", f"job/{name}"):
-                return starter
-    return None

@@ -23,6 +23,7 @@ from actors.model import keys
 from actors.model.job import TERMINAL
 from actors.model.pipeline import Pipeline
 from actors.model.run import RUN_TERMINAL, STEP_TERMINAL, Run, RunSummary, Step, StepSummary
+from actors.model.target import Target
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.view_builders.health import health_view
 from jobd.api.views.run_views import (
@@ -76,7 +77,19 @@ def _pipeline(view: View, name: str, entry: Entry[Pipeline]) -> dict[str, Any]:
         "updated_by": record.principal,
         "warnings": list(record.warnings),
         "health": health_view(view, keys.pipeline(name)),
+        "paused": _is_paused(view, name),
     }
+
+
+def _is_paused(view: View, pipeline: str) -> bool:
+    for starter in (view.get(keys.schedule(pipeline)), view.get(keys.trigger(pipeline))):
+        if (
+            starter
+            and starter.record.target == Target("pipeline", pipeline)
+            and starter.record.paused
+        ):
+            return True
+    return False
 
 
 def run_view(view: View, run_id: str, entry: Entry[Run]) -> RunView:

@@ -26,7 +26,10 @@ ShownState = Literal[
 
 
 class PipelineView(msgspec.Struct, frozen=True, kw_only=True):
-    """A pipeline, as it appears in a list. `steps` is the number of steps."""
+    """A pipeline, as it appears in a list. `steps` is the number of steps.
+
+    `paused` is true if its own schedule or trigger is paused.
+    """
 
     name: str
     revision: int
@@ -39,6 +42,7 @@ class PipelineView(msgspec.Struct, frozen=True, kw_only=True):
     warnings: list[str]
     health: WorkHealth | None = None
     description: str = ""
+    paused: bool = False
 
 
 class PipelineDetail(PipelineView, frozen=True, kw_only=True):

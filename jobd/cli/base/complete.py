@@ -167,6 +167,11 @@ def _triggers(client: Client, typed: str) -> Iterator[Proposal]:
         yield trigger["name"], trigger["starts"] or trigger["emits"]
 
 
+def _definitions(client: Client, typed: str) -> Iterator[Proposal]:
+    for definition in client.call(Ops.list_definitions(limit=LIMIT))["items"]:
+        yield definition["name"], definition["started_by"]
+
+
 def _topics(client: Client, typed: str) -> Iterator[Proposal]:
     for topic in client.call(Ops.list_topics(prefix=typed, limit=LIMIT))["items"]:
         yield topic["name"], f"{topic['records']} records"
@@ -181,10 +186,11 @@ def _values(client: Client, typed: str) -> Iterator[Proposal]:
 
 
 def _targets(client: Client, typed: str) -> Iterator[Proposal]:
-    """Jobs, or the names of a kind once `kind/` is typed."""
+    """Jobs and definitions, or the names of a kind once `kind/` is typed."""
     kind, slash, name = typed.partition("/")
     if not slash:
         yield from _jobs(client, typed)
+        yield from _definitions(client, typed)
     elif kind in BY_KIND:
         yield from ((f"{kind}/{each}", text) for each, text in BY_KIND[kind].ask(client, name))
 
@@ -192,6 +198,7 @@ def _targets(client: Client, typed: str) -> Iterator[Proposal]:
 ACTOR: Final = Live("address", _actors)
 ALERT: Final = Live("alert", _alerts, kind="alert")
 APP: Final = Live("app", _apps, kind="app")
+DEFINITION: Final = Live("definition", _definitions)
 HOOK: Final = Live("hook", _hooks, kind="hook")
 JOB: Final = Live("job", _jobs, kind="job")
 KV: Final = Live("value", _values)

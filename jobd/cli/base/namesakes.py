@@ -11,6 +11,7 @@ import click
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import note
+from jobd.client.definition_names import Definition, definitions_named
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.retry import without_waiting
 
@@ -20,11 +21,7 @@ _REMOVING: Final = ("cancel", "delete")
 def peek(client: Client, noun: str, name: str) -> dict[str, Any] | None:
     """Return a resource for a hint, or None if it is missing or can't be read."""
     with suppress(JobdError), without_waiting():
-        if noun != "schedule":
-            return client.find(endpoint_named(f"get_{noun}")(name))
-        # Most jobs have no schedule, and a node would catch up before it responded with 404.
-        items = client.call(Ops.list_schedules(prefix=name, limit=1))["items"]
-        return next((each for each in items if each["name"] == name), None)
+        return client.find(endpoint_named(f"get_{noun}")(name))
     return None
 
 
@@ -32,33 +29,41 @@ def mention_starter(client: Client, job: dict[str, Any] | None, reference: str) 
     """Say that a schedule or a trigger remains, if a job was referred to by their name."""
     if job is None or job["name"] != reference:
         return
-    # The job's cause decides where to look, so a single request is enough.
-    cause = job["cause"] or {"kind": "", "id": ""}
-    is_served = cause["kind"] == "request" and cause["id"]
-    is_triggered = is_served or job.get("batch") or cause["kind"] in ("event", "webhook")
-    noun = "trigger" if is_triggered else "schedule"
-    if found := peek(client, noun, reference):
-        mention_definition(noun, found)
+    for definition in _definitions(client, reference):
+        if definition.starts == "job":
+            mention_definition(definition.kind, definition.view)
+
+
+def _definitions(client: Client, name: str) -> list[Definition]:
+    """Return the definitions of a name for a hint, or none if they can't be read."""
+    with suppress(JobdError), without_waiting():
+        return client.run(definitions_named(name))
+    return []
 
 
 def mention_definition(noun: str, found: dict[str, Any]) -> None:
     """Say that a schedule, a trigger or a hook remains, and how to stop it."""
     if (state := _state_of(found)) != "finished" and not found.get("manual"):
         status = "is paused, but still exists" if state == "paused" else "continues"
-        note(f"jobctl: the {noun} {found['name']} {status}", f"  {_how_to_stop(noun, found)}")
+        remedy = how_to_stop(Definition(noun, found["name"], {noun: found}))
+        note(f"jobctl: the {noun} {found['name']} {status}", f"  {remedy}")
 
 
 def missing_job_remedy(client: Client, reference: str) -> str:
     """Return the remedy for a missing job, whose name may belong to something else."""
-    name = shlex.quote(reference)
-    hints = [_pipeline_hint(client, reference)] if peek(client, "pipeline", reference) else []
-    for noun in ("schedule", "trigger"):
-        found = peek(client, noun, reference)
-        if found and _verb() in _REMOVING:
-            hints.append(f"There is a {noun} named {name}. {_how_to_stop(noun, found)}")
-        elif found and not hints:
-            hints.append(f"`jobctl {noun} get {name}` shows why the {noun} has no job.")
+    hints = [_hint(client, definition) for definition in _definitions(client, reference)]
     return " ".join(hints) or other_kind_remedy(reference) or "`jobctl job list` lists the jobs."
+
+
+def _hint(client: Client, definition: Definition) -> str:
+    kind, name = definition.kind, definition.name
+    if _verb() not in _REMOVING:
+        if kind == "pipeline":
+            return _pipeline_hint(client, name)
+        return f"`jobctl get {name}` shows why the {kind} has no job."
+    if kind == "pipeline":
+        return f"{_pipeline_hint(client, name)} {how_to_stop(definition)}"
+    return f"There is a {kind} named {name}. {how_to_stop(definition)}"
 
 
 def _pipeline_hint(client: Client, pipeline: str) -> str:
@@ -66,7 +71,7 @@ def _pipeline_hint(client: Client, pipeline: str) -> str:
     if verb in _REMOVING:
         return f"{name} is a pipeline. To {verb} a run, use `jobctl runs {verb} {name}`."
     if not client.call(Ops.list_runs(pipeline=pipeline, limit=1))["items"]:
-        return f"The pipeline {name} has no runs; `jobctl pipeline run {name}` starts a run."
+        return f"The pipeline {name} has no runs; `jobctl start {name}` starts a run."
     return (
         f"{name} is a pipeline, so name one of its steps, as in `jobctl logs {name}/STEP`. "
         f"`jobctl runs get {name}` lists the steps."
@@ -95,11 +100,15 @@ def _state_of(starter: dict[str, Any]) -> str:
     return str((starter.get("serve") or starter).get("state", ""))
 
 
-def _how_to_stop(noun: str, starter: dict[str, Any]) -> str:
-    """Name the commands that stop a schedule or a trigger."""
-    name = shlex.quote(starter["name"])
-    is_of_pipeline = noun != "hook" and (starter["starts"] or "").startswith("pipeline")
-    how = "remove it from its pipeline" if is_of_pipeline else f"run `jobctl {noun} delete {name}`"
-    if noun != "hook" and _state_of(starter) not in ("paused", "finished"):
-        return f"To stop the {noun}, run `jobctl {noun} pause {name}`, or {how}."
-    return f"To stop the {noun} permanently, {how}."
+def how_to_stop(definition: Definition) -> str:
+    """Name the commands that keep a definition or a hook from starting more work."""
+    kind, name = definition.kind, definition.name
+    if kind == "hook":
+        return f"To stop the hook permanently, run `jobctl hook delete {name}`."
+    removal = f"run `jobctl delete {name}`"
+    if kind != "pipeline" and definition.view["starts"] in ("pipeline", f"pipeline/{name}"):
+        removal = "remove it from its pipeline"
+    states = {_state_of(starter) for starter in definition.starters.values()}
+    if states <= {"paused", "finished"}:
+        return f"To stop the {kind} permanently, {removal}."
+    return f"To stop the {kind}, run `jobctl pause {name}`, or {removal}."

@@ -24,16 +24,16 @@ from jobd.cli.base.output import (
     age,
     output_option,
     print_items,
-    print_one,
 )
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.pipelines.run import print_runs, state_option
 from jobd.cli.pipelines.run_request import run_request
-from jobd.cli.pipelines.saved import add_pause_and_resume
 from jobd.cli.pipelines.starting import start
 from jobd.cli.specs.documents import Document, file_option, in_order, kind_of, read_documents
 from jobd.cli.specs.working_directory import settle_document
+from jobd.cli.verbs.definition_screens import print_definition
+from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
@@ -43,6 +43,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("REVISION", lambda item: str(item["revision"])),
     ("UPDATED", lambda item: age(item["updated_at"])),
     *HEALTH_COLUMNS,
+    ("STATE", lambda item: "paused" if item.get("paused") else ""),
 )
 _WIDE: Final[tuple[Column, ...]] = (
     ("LABELS", lambda item: ",".join(f"{k}={v}" for k, v in item["labels"].items())),
@@ -73,9 +74,13 @@ def list_(session: Session, limit: int, cursor: str | None, form: str) -> None:
 
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a pipeline and its spec."""
-    print_one(
-        form, readable(form, session.client.call(Ops.get_pipeline(name))), name=f"pipeline/{name}"
-    )
+    body = readable(form, session.client.call(Ops.get_pipeline(name)))
+    own_facts = {
+        "Steps": ", ".join(body["spec"].get("jobs", ())),
+        "Finally": ", ".join(body["spec"].get("finally", ())),
+        "Warnings": body["warnings"],
+    }
+    print_definition(session.client, form, f"pipeline/{name}", body, own_facts)
 
 
 @pipeline.command(hidden=True)  # `jobctl apply` replaces it

@@ -7,6 +7,8 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import SCHEDULE
+from jobd.cli.base.drawing import words
+from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.health_columns import HEALTH_COLUMNS, readable
 from jobd.cli.base.options import (
     create_option,
@@ -33,9 +35,11 @@ from jobd.cli.base.output import (
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.starting import print_started
-from jobd.cli.pipelines.saved import add_pause_and_resume, add_run, schedule_input
+from jobd.cli.pipelines.saved import schedule_input, start_command
 from jobd.cli.specs.working_directory import read_settled
 from jobd.cli.triggers.backfill import see_backfill_end
+from jobd.cli.verbs.definition_screens import print_definition
+from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
@@ -118,21 +122,40 @@ def upcoming(session: Session, limit: int, form: str) -> None:
 
 
 def show(session: Session, name: str, *, form: str) -> None:
-    """Show a schedule, what it is waiting for, and the results of its recent runs.
-
-    For a spec that `jobctl apply` accepts, open the tab Definition in the UI, or run
-    `jobctl api GET /schedules/NAME/source | jq -r .source`.
-    """
+    """Show a schedule, what it is waiting for, and the results of its recent runs."""
     body = session.client.call(Ops.get_schedule(name))
     if form not in ("table", "wide"):
         print_one(form, body, name=f"schedule/{name}")
         return
     left_out = ("recent", "reasons", "spec", "last", "recurrence")
-    print_one(form, {k: v for k, v in readable(form, body).items() if k not in left_out}, name="")
-    print_lines(f"why: {reason['message']}" for reason in body["reasons"])
+    fields = {key: value for key, value in readable(form, body).items() if key not in left_out}
+    reasons = [reason["message"] for reason in body["reasons"]]
+    print_definition(session.client, form, f"schedule/{name}", fields, _facts(body, reasons))
+    if is_screen(form):
+        return
+    print_lines(f"why: {reason}" for reason in reasons)
     if body["recent"]:
         click.echo()
         print_lines(table_lines(_FIRES, body["recent"]))
+
+
+def _facts(body: dict[str, Any], reasons: list[str]) -> dict[str, list[str]]:
+    return {
+        "Status": reasons,
+        "Running": [words.short(work) for work in body["running"]],
+        "Backfills": [
+            f"{backfill['id']}, done until {words.when(backfill['done_until'])}"
+            for backfill in body["backfills"]
+        ],
+        "Recent runs": [_fire_line(fire) for fire in body["recent"]],
+    }
+
+
+def _fire_line(fire: dict[str, Any]) -> str:
+    repeats = "" if fire["count"] == 1 else f"{fire['count'] or 'many'} times"
+    cause = "" if fire["started"] else words.words(fire["reason"])
+    details = words.joined(words.short(fire["started"]), repeats, cause, fire["detail"])
+    return f"{words.when(fire['nominal'])}  {words.state_label(_outcome(fire))}  {details}"
 
 
 @schedule.command("put", hidden=True)  # `jobctl apply` replaces it
@@ -257,7 +280,9 @@ def _last(item: dict[str, Any]) -> str:
     return f"{_outcome(last)} {age(last['at'])} ago" if last is not None else ""
 
 
-add_run(schedule, "fire", "Run a schedule's job or pipeline now, and print the id.")
+schedule.add_command(
+    start_command("fire", "Run a schedule's job or pipeline now, and print the id.", "schedule")
+)
 add_pause_and_resume(
     schedule,
     "Pause a schedule until you resume it.",

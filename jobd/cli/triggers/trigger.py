@@ -7,12 +7,15 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import TRIGGER
+from jobd.cli.base.drawing.words import joined, relative, short
 from jobd.cli.base.health_columns import HEALTH_COLUMNS, readable
-from jobd.cli.base.output import Column, age, print_one
+from jobd.cli.base.output import Column, age
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session
-from jobd.cli.pipelines.saved import add_pause_and_resume, add_run
+from jobd.cli.pipelines.saved import start_command
 from jobd.cli.specs.working_directory import read_settled
+from jobd.cli.verbs.definition_screens import print_definition
+from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
@@ -72,23 +75,31 @@ _common.add_delete(Ops.delete_trigger, "Delete a trigger and the job template th
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a trigger."""
     body = readable(form, session.client.call(Ops.get_trigger(name)))
-    if form == "table" and body.get("manual"):  # the API calls it an event, for older clients
+    is_manual = body.get("manual")
+    if form == "table" and is_manual:  # the API calls it an event, for older clients
         body |= {"kind": "manual", "event": None, "manual": None}
-    print_one(form, body, name=f"trigger/{name}")
+    problems = [warning["message"] for warning in body.get("warnings", ())]
+    own_facts = {
+        "Waits for": "" if is_manual else _waits_for(body),
+        "Last start": joined(short(body["last"]), relative(body["last_at"])),
+        "Refused": _refused(body) if body["refused"] else "",
+        "Last stop": (body.get("serve") or {}).get("detail"),
+    }
+    print_definition(session.client, form, f"trigger/{name}", body, own_facts, problems)
 
 
-add_run(
-    trigger,
-    "run",
-    "Start any saved job or pipeline now, and print the id.\n\nNAME is a manual job, another "
-    "trigger, a schedule or a pipeline. Use --input to supply the data that would normally come "
+start: Final = start_command(
+    "start",
+    "Start a saved job, a schedule or a pipeline now, and print the id.\n\nA scheduled pipeline "
+    "gets the inputs of its schedule. Use --input to supply the data that would normally come "
     "from an event, a webhook or a stream. A failure sends the usual alerts.",
+)
+trigger.add_command(
+    start_command("run", "Start any saved job or pipeline now, like `jobctl start`.", "trigger")
 )
 add_pause_and_resume(
     trigger,
-    "Stop a trigger, a schedule or a pipeline from starting new work.\n\nRunning jobs continue. "
-    "Events are skipped and counted, a webhook responds with 503, and a stream's records wait. A "
-    "server rejects new requests, and its job stops once it isn't busy. A manual job can't be run.",
+    "Stop a trigger, a schedule or a pipeline from starting new work, like `jobctl pause`.",
     "Resume a trigger with any paused partitions, a schedule or a pipeline.",
 )
 add_verbs(trigger, "trigger")

@@ -1,1 +1,1 @@
-"""The verbs that work alike for every kind: `get`, `logs`, `wait`, `retry` and `cancel`."""
+"""The verbs that work alike for every kind, such as `get`, `wait`, `pause` and `delete`."""

@@ -4,17 +4,35 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
+from itertools import islice
 from typing import Any, Final
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.namesakes import peek
-from jobd.cli.base.output import items_of
-from jobd.cli.base.session import STATES
+from jobd.cli.base.output import age, items_of, note
+from jobd.cli.base.session import LISTED, STATES, only_of
 from jobd.client.endpoints import endpoint_named
 
 POLL_S: Final = 0.5
 _MARGIN_S: Final = 5  # for the time that a request takes
+_PAGE: Final = 200
+
+
+def listed_work(client: Client, kind: str, **filters: Any) -> Iterator[dict[str, Any]]:
+    """Yield the jobs or the runs that pass some filters, newest first."""
+    listed = endpoint_named(f"list_{kind}s")(**filters)
+    # The newest is usually enough, and a longer page may have to wait for the history.
+    page = client.call(listed.with_query(limit=1))
+    yield from items_of(page, kind)
+    while page["next_cursor"]:
+        page = client.call(listed.with_query(limit=_PAGE, cursor=page["next_cursor"]))
+        yield from items_of(page, kind)
+
+
+def created_at(work: dict[str, Any]) -> str:
+    """Return when a job or a run was created, as a timestamp that sorts by time."""
+    return str(work.get("submitted_at") or work["created_at"])
 
 
 class Started:
@@ -23,6 +41,7 @@ class Started:
     def __init__(self, client: Client, noun: str, definition: dict[str, Any]) -> None:
         self._client = client
         self._noun = noun
+        self._id = f"{noun}/{definition['name']}"
         self.definition = definition
         starts = "pipeline" if noun == "pipeline" else definition["starts"]
         if not starts:
@@ -31,7 +50,8 @@ class Started:
             )
         target, _, name = starts.partition("/")
         if target == "job" and noun == "hook":
-            name = definition["spec"]["job"].get("name")
+            job = definition["spec"].get("job") or definition["spec"]["js"]
+            name = job.get("name") if isinstance(job, dict) else ""  # or else a module's name
         self.kind = "job" if target == "job" else "run"
         self._named = {"name" if target == "job" else "pipeline": name or definition["name"]}
 
@@ -45,15 +65,42 @@ class Started:
     ) -> Iterator[dict[str, Any]]:
         """Yield the work, or only that which has or hasn't ended. `since` is an age, such as 5s."""
         states = STATES.get((self.kind, ended))
-        listed = endpoint_named(f"list_{self.kind}s")(state=states, since=since, **self._named)
-        cursor = None
-        while True:
-            page = self._client.call(listed.with_query(cursor=cursor))
-            yield from filter(self._is_own, items_of(page, self.kind))
-            if not (cursor := page["next_cursor"]):
-                return
+        listed = listed_work(self._client, self.kind, state=states, since=since, **self._named)
+        return filter(self.is_own, listed)
 
-    def _is_own(self, item: dict[str, Any]) -> bool:
+    def newest(self, *, ended: bool | None = None) -> dict[str, Any] | None:
+        """Return the newest work, or the newest that has or hasn't ended."""
+        return next(self.newest_first(ended=ended), None)
+
+    def chosen(self, *, ended: bool | None, resume: bool = False) -> dict[str, Any] | None:
+        """Return the newest work, or for a cancellation the only unfinished. Raises Failure."""
+        if ended is False:
+            unfinished = list(islice(self.newest_first(ended=False), LISTED))
+            return only_of(self.kind, unfinished, ended, f"belong to {self._id}")
+        newest = self.newest(ended=ended)
+        if newest and ended and not resume:
+            self._check_repeat(newest)
+        return newest
+
+    def _check_repeat(self, newest: dict[str, Any]) -> None:
+        """Raise Failure if a retry would repeat a success although other work has failed."""
+        failures = (self.definition.get("health") or {}).get("failed_work", ())
+        failed = [failure for failure in failures if failure["work"] and failure["input"]]
+        if not failed or not newest["state"].startswith("succeeded"):
+            return
+        for failure in failed:
+            note(f"{failure['work']}  failed for {failure['input']}  {age(failure['at'])}")
+        remedy = f"Retry one of the failures above by its id, or {self.kind}/{newest['id']}."
+        if stream := self.definition.get("stream"):
+            redrive = f"jobctl stream redrive {stream['topic']} {stream['group']}"
+            remedy = f"To repeat the failed records, use `{redrive}`."
+        raise Failure(
+            f"the newest {self.kind} of {self._id} has succeeded; nothing was repeated",
+            remedy=remedy,
+            exit_code=USAGE,
+        )
+
+    def is_own(self, item: dict[str, Any]) -> bool:
         """Tell the definition's work from other work of the same name."""
         if self._noun == "pipeline":
             return True
@@ -61,18 +108,18 @@ class Started:
         match cause["kind"]:
             case "retry":
                 original = peek(self._client, self.kind, cause["id"])
-                return original is not None and self._is_own(original)
+                return original is not None and self.is_own(original)
             case "schedule" | "backfill":
                 return self._noun == "schedule" and cause["id"].rpartition("@")[0] == name
             case "webhook":
                 path = (self.definition.get("webhook") or {}).get("path")
                 return bool(cause["id"].partition("/")[0] == path)
             case "request":
-                return bool(cause["id"] == f"{self._noun}/{name}")
+                return bool(cause["id"] == self._id)
             case "event" | "stream" | "hook" if self._noun != "schedule":
                 chain = self._client.call(endpoint_named(f"why_{self.kind}")(item["id"]))["chain"]
                 ways = [link["through"] for link in chain if link.get("through")]
-                return ways[-1:] == [f"{self._noun}/{name}"]
+                return ways[-1:] == [self._id]
         return bool(item.get("batch") and self.definition.get("stream"))
 
 
@@ -88,8 +135,8 @@ class NewWork:
         """Yield each new job or run once, oldest first, until no more are expected."""
         while True:
             is_last = is_over()
-            age = f"{time.monotonic() - self._begun_s + _MARGIN_S:.0f}s"
-            for item in reversed(list(self._started.newest_first(since=age))):
+            since = f"{time.monotonic() - self._begun_s + _MARGIN_S:.0f}s"
+            for item in reversed(list(self._started.newest_first(since=since))):
                 if item["id"] not in self._seen:
                     self._seen.add(item["id"])
                     yield item

@@ -1,29 +1,27 @@
 """Find what the argument of a verb means.
 
-Rules of this file:
-T1  A job's name and the path of a step come first. Only then is an argument read as `kind/name`,
-    or as a pipeline's name.
-T2  Except for `get`, a definition stands for a job or a run that it has started, and never
-    changes.
-T3  `cancel` needs a name to fit only one unfinished job or run. So does `retry` for finished jobs
-    that only share their name, like those of a sweep. Otherwise a name means the newest.
-T4  `retry` doesn't take a definition for its newest success if work with its own input has failed.
+The path of a step comes before `kind/name`. Except for `get`, a definition stands for a job or a
+run that it has started, and never changes. `named_work` decides the meaning of a definition's name.
+
+`cancel` needs a name to fit only one unfinished job or run. So does `retry` for finished jobs that
+only share their name, like those of a sweep. Otherwise a name means the newest.
 """
 
 from __future__ import annotations
 
 import shlex
-from itertools import islice
-from typing import Any, Final
+from typing import Final
 
 from actors.errors import JobdError
 from actors.model.ids import is_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
 from jobd.cli.base.namesakes import mention_definition, peek
-from jobd.cli.base.output import age, note
-from jobd.cli.base.session import LISTED, Session, Target, only_of
+from jobd.cli.base.output import note
+from jobd.cli.base.session import Session, Target
 from jobd.cli.verbs.kinds import DEFINITIONS, KINDS, WORK, verbs_of
+from jobd.cli.verbs.named_work import ENDED, NamedWork, retries_own_job
 from jobd.cli.verbs.started import Started
+from jobd.client.definition_names import visible_definitions
 from jobd.client.endpoints import Ops
 from jobd.client.short_ids import id_with_part
 
@@ -41,7 +39,7 @@ class _Finder:
         self._session = session
         self._verb = verb
         self._resume = resume
-        self._ended = {"cancel": False, "retry": True}.get(verb)
+        self._ended = ENDED.get(verb)
 
     def of_any_kind(self, text: str) -> Target:
         kind, slash, name = text.partition("/")
@@ -68,7 +66,7 @@ class _Finder:
             is_name = name and "/" not in name and not is_id(name)
             is_repeat = is_name and self._ended and not self._resume
             if is_repeat and (found := peek(self._session.client, "pipeline", name)):
-                self._to_repeat("pipeline", found)
+                Started(self._session.current, "pipeline", found).chosen(ended=True)  # may refuse
             return Target(kind, self._run(name))
         if kind == "broadcast":
             return Target(kind, _broadcast_id(self._session, name, is_open=self._ended is False))
@@ -78,6 +76,11 @@ class _Finder:
         if is_id(text):
             kinds = (kind for kind in WORK if peek(self._session.client, kind, text))
             return self.of_kind(next(kinds, "job"), text)
+        definitions = self._session.client.run(visible_definitions(text))
+        # The job to resume is chosen by its checkpoint and its folder, and not by its age alone.
+        resumes_job = self._resume and all(found.starts != "pipeline" for found in definitions)
+        if definitions and not resumes_job:
+            return NamedWork(self._session, self._verb, definitions).target(resume=self._resume)
         try:
             return self.of_kind("job", text)
         except JobdError as no_job:
@@ -97,19 +100,14 @@ class _Finder:
 
     def _scheduled_job(self, text: str) -> str:
         """Return the newest finished job of the schedule or the saved job of this name, or ""."""
-        for noun in ("schedule", "trigger") if text and not is_id(text) else ():
-            found = peek(self._session.client, noun, text)
-            if found and (found["starts"] == "job" or found.get("manual")):
-                job_id = self._to_repeat(noun, found)
-                return job_id and self._chosen("job", job_id, text)
-        return ""
-
-    def _to_repeat(self, noun: str, definition: dict[str, Any]) -> str:
-        """Return a definition's newest finished work, or "". Raises Failure (T4)."""
-        started = Started(self._session.current, noun, definition)
-        for newest in started.newest_first(ended=True):
-            _check_repeat(f"{noun}/{definition['name']}", started, newest)
-            return str(newest["id"])
+        if is_id(text):
+            return ""
+        for definition in self._session.client.run(visible_definitions(text)):
+            if not retries_own_job(definition):
+                continue
+            started = Started(self._session.current, definition.kind, definition.view)
+            if job := started.chosen(ended=True):
+                return self._chosen("job", job["id"], text)
         return ""
 
     def _run(self, text: str) -> str:
@@ -125,13 +123,9 @@ class _Finder:
     def _started(self, kind: str, name: str) -> Target:
         client = self._session.client if self._ended is None else self._session.current
         started = Started.by(client, kind, name)
-        count = LISTED if self._ended is False else 1
-        found = list(islice(started.newest_first(ended=self._ended), count))
         if self._ended is False and kind != "pipeline":
             mention_definition(kind, started.definition)
-        if item := only_of(started.kind, found, self._ended, f"belong to {kind}/{name}"):
-            if self._ended and not self._resume:
-                _check_repeat(f"{kind}/{name}", started, item)
+        if item := started.chosen(ended=self._ended, resume=self._resume):
             return Target(started.kind, self._chosen(started.kind, item["id"], f"{kind}/{name}"))
         which = {None: "", False: "unfinished ", True: "finished "}[self._ended]
         raise Failure(
@@ -161,18 +155,3 @@ def _broadcast_id(session: Session, reference: str, *, is_open: bool) -> str:
         return found
     remedy = "`jobctl broadcast list` lists the broadcasts."
     raise Failure(f"no broadcast matches {reference!r}", remedy=remedy, exit_code=NOT_FOUND)
-
-
-def _check_repeat(definition: str, started: Started, newest: dict[str, Any]) -> None:
-    """Raise Failure if a retry would repeat a success although other work has failed (T4)."""
-    health = started.definition.get("health") or {}
-    failed = [each for each in health.get("failed_work", ()) if each["work"] and each["input"]]
-    if not failed or not newest["state"].startswith("succeeded"):
-        return
-    for each in failed:
-        note(f"{each['work']}  failed for {each['input']}  {age(each['at'])}")
-    raise Failure(
-        f"the newest {started.kind} of {definition} has succeeded; nothing was repeated",
-        remedy=f"Retry one of the failures above by its id, or {started.kind}/{newest['id']}.",
-        exit_code=USAGE,
-    )

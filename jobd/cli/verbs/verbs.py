@@ -187,11 +187,13 @@ def add_verbs(group: click.Group, kind: str, **names: str) -> None:
 def _for_any_kind(verb: str) -> click.Command:
     kinds = ", ".join(kind for kind in KINDS if verb in verbs_of(kind))
     text = (
-        f"{_FOR_ANY_KIND[verb]}\n\nTARGET is an id, a job's name, a pipeline's name, a step "
+        f"{_FOR_ANY_KIND[verb]}\n\nTARGET is an id, the name of a job or a definition, a step "
         f"written as RUN/STEP or RUN/STEP/STEP, or KIND/NAME. The kinds are {kinds}."
     )
     if verb != "get":
         text += " A definition, such as a schedule, stands for the job or run that it has started."
+    else:
+        text += " A definition's name means its newest job or run, if it has run."
     return _command(verb, "", text)
 
 
@@ -203,6 +205,9 @@ def _command(verb: str, kind: str, text: str | None) -> click.Command:
         ctx = click.get_current_context()
         session, given = ctx.ensure_object(Session), options.pop("reference")
         session.needs_quorum = verb != "cancel" or kind not in ("", "job")
+        if options.get("spec"):
+            _print_spec(ctx, session, kind, given)
+            return
         targets = [
             find_target(session, verb, kind, each, resume=bool(options.get("resume")))
             for each in (given if takes_several else [given])
@@ -230,7 +235,19 @@ def _command(verb: str, kind: str, text: str | None) -> click.Command:
         if not kind or set(kinds) & _acted_on(verb, kind):
             option(command)
             applies[str(command.params[-1].name)] = kinds
+    if verb == "get" and kind in ("", "job", "run", *DEFINITIONS):
+        _flag("--spec", text="Print only the spec, in the form that `jobctl apply` reads.")(command)
+        applies["spec"] = ()  # it replaces the function of every kind
     return command
+
+
+def _print_spec(ctx: click.Context, session: Session, kind: str, text: str) -> None:
+    from jobd.cli.verbs.spec_text import print_spec  # it loads PyYAML
+
+    if ctx.params["form"] not in ("table", "yaml") or ctx.params.get("watch"):
+        remedy = "Leave out --output and --watch."
+        raise Failure("--spec prints the spec once, as YAML", remedy=remedy, exit_code=USAGE)
+    print_spec(session, kind, text)
 
 
 def _acted_on(verb: str, kind: str) -> set[str]:

@@ -31,7 +31,7 @@ def test_the_schedule_outlives_its_job(served: Facade, jobctl: InProcess, verb: 
     _fired(served, jobctl)
     code, out, err = jobctl("job", verb, "a")
     assert (code, out, "the schedule a continues" in err) == (0, b"", True)
-    assert "`jobctl schedule pause a`, or run `jobctl schedule delete a`" in err
+    assert "`jobctl pause a`, or run `jobctl delete a`" in err
 
 
 @pytest.mark.parametrize("kind", ["event", "request"])
@@ -58,7 +58,7 @@ def test_a_paused_schedule_does_not_continue(served: Facade, jobctl: InProcess) 
     jobctl("schedule", "pause", "a")
     err = jobctl("job", "delete", "a").err
     assert "the schedule a is paused" in err
-    assert "permanently, run `jobctl schedule delete a`" in err
+    assert "permanently, run `jobctl delete a`" in err
 
 
 def test_a_token_that_may_not_read_schedules_gets_no_warning(
@@ -76,25 +76,18 @@ def test_a_token_that_may_not_read_schedules_gets_no_warning(
 
     monkeypatch.setattr(Client, "send", only_jobs)
     assert jobctl("job", "delete", "a") == (0, b"", f"job/{job_id} deleted\n")
-    assert refused == ["/api/v1/schedules?prefix=a&limit=1"]
+    assert refused[0].startswith("/api/v1/definitions?name=a")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("verb", ["cancel", "delete"])
-@pytest.mark.parametrize(
-    ("when", "commands"),
-    [
-        (CRON, "`jobctl schedule pause a`, or run `jobctl schedule delete a`"),
-        ({"serve": {}}, "`jobctl trigger pause a`, or run `jobctl trigger delete a`"),
-        ({"event": "order:made"}, "`jobctl trigger pause a`, or run `jobctl trigger delete a`"),
-    ],
-)
+@pytest.mark.parametrize("when", [CRON, {"serve": {}}, {"event": "order:made"}])
 def test_before_the_first_job_the_remedy_stops_the_definition(
-    served: Facade, jobctl: InProcess, verb: str, when: dict[str, Any], commands: str
+    served: Facade, jobctl: InProcess, verb: str, when: dict[str, Any]
 ) -> None:
     served.api("POST", "/jobs", JOB | {"trigger": when})
     code, _, err = jobctl("job", verb, "a")
-    assert (code, commands in err) == (66, True), err
+    assert (code, "`jobctl pause a`, or run `jobctl delete a`" in err) == (66, True), err
     assert " get a` shows" in jobctl("logs", "a").err
 
 
@@ -133,17 +126,17 @@ def test_the_logs_of_a_pipeline_are_those_of_its_steps(
     served: Facade, jobctl: InProcess, when: bytes
 ) -> None:
     served.api("PUT", "/pipelines/demo", DEMO + when, headers=YAML)
-    assert "`jobctl pipeline run demo`" in jobctl("logs", "demo").err
+    assert "`jobctl start demo`" in jobctl("logs", "demo").err
     trigger(served)
     code, _, err = jobctl("job", "logs", "demo")
     assert (code, "`jobctl logs demo/STEP`" in err) == (66, True)
     err = jobctl("job", "delete", "demo").err
-    assert ("schedule pause" in err, "schedule delete" in err) == (bool(when), False)
+    assert ("jobctl pause demo" in err, "schedule delete" in err) == (bool(when), False)
 
 
 def test_a_pipeline_is_stopped_by_cancelling_its_run(served: Facade, jobctl: InProcess) -> None:
     served.api("PUT", "/pipelines/demo", DEMO, headers=YAML)
-    assert "pipeline run" not in jobctl("job", "cancel", "demo").err
+    assert "jobctl start" not in jobctl("job", "cancel", "demo").err
     trigger(served)
     err = jobctl("job", "cancel", "demo").err
     assert ("`jobctl runs cancel demo`" in err, "jobctl logs" in err) == (True, False)

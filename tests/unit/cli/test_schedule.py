@@ -98,7 +98,7 @@ def test_the_output_of_get_leads_to_a_spec_that_can_be_applied(
 def test_why_names_what_started_a_job_or_why_there_is_none(jobctl: InProcess) -> None:
     jobctl("job", "create", "nightly", "--cron", "30 2 * * *", "--", "true")
     why = jobctl("job", "why", "nightly")
-    assert (why.code, "`jobctl schedule get nightly` shows why" in why.err) == (66, True)
+    assert (why.code, "`jobctl get nightly` shows why" in why.err) == (66, True)
     job_id = jobctl("schedule", "fire", "nightly").text.strip()
     assert jobctl("why", "job", job_id).out.startswith(b"schedule nightly@2027-01-15T08")
 

@@ -114,6 +114,17 @@ def test_the_table_of_verbs_and_kinds(served, jobctl, kind):
         assert again.replace("/", " ") in jobctl("wait", target, "--timeout", "0").err
 
 
+@pytest.mark.parametrize("keys_of_job", [{}, {"name": "other"}])
+def test_a_javascript_hook_stands_for_its_job(served, jobctl, keys_of_job):
+    script = {"code": "export const run = () => 1"} | keys_of_job
+    served.api("PUT", "/hooks/h", {"on": "x", "js": script})
+    job = emitted(served, jobctl, keys.hook("h"))
+    jobctl("hook", "logs", "h", code=0)
+    jobctl("hook", "cancel", "h", code=0)
+    assert jobctl("hook", "wait", "h", "-o", "name", code=130).text.strip() == job
+    assert job in jobctl("hook", "retry", "h", code=0).err
+
+
 def test_a_step_keeps_a_path_that_looks_like_a_kind(served, jobctl):
     served.api("POST", "/jobs", JOB | {"name": "one", "trigger": CRON})
     served.api("POST", "/jobs", JOB | {"trigger": CRON})

@@ -29,7 +29,6 @@ WITHOUT_CLIENT = {
     "for curl": "get_folder_archive get_job_archive get_job_file upload_archive receive_webhook",
     "for browsers": "create_session end_session get_series get_sign_in_choices stream_changes",
     "for the UI's viewer": "get_live_file",
-    "for the UI's pages": "get_definition list_definitions",
     "for other languages": "call_and_wait call_with_file get_outcome",
     "for `jobd.get_function`": "call_function",
     "for jobs": "put_registration delete_registration record_call",
@@ -41,13 +40,11 @@ ONLY_IN_LIBRARY = {
     "for the Python in which jobctl deploys": "deploy_app put_app",
     "shared with jobctl": "get_deploy roll_back_app",
     "binary records": "fetch_batches produce_batch",
-    "made for the UI": "get_map list_namespaces summarize_jobs "
-    "get_pipeline_source get_schedule_source"
-    " get_run_definition",
+    "made for the UI": "get_map list_namespaces summarize_jobs",
 }
 ONLY_IN_JOBCTL = {
     "tunnels": "exec_in_job forward_port forward_server list_live_folder",
-    "for people": "list_attention list_referrers mark_job_seen",
+    "for people": "get_definition list_attention list_referrers mark_job_seen",
     "logging in": "accept_invite sign_in start_sign_in",
     "backups": "delete_backup get_backup put_recovery_key read_backup stage_backup",
     "other methods cover them": "get_actor list_pipeline_runs list_records stream_broadcast",

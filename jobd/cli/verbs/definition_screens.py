@@ -1,0 +1,188 @@
+"""`jobctl definitions`, and the header with which `get` shows a definition of any kind."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any, Final
+
+import click
+
+from actors import limits
+from actors.errors import Forbidden, NotFound
+from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.details import Facts, facts, next_step, paragraph, sections, summary
+from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.fitting import shortened
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.words import joined, mark, relative, short, when, words
+from jobd.cli.base.failure import too_old
+from jobd.cli.base.health_columns import HEALTH_COLUMN
+from jobd.cli.base.output import Column, output_option, print_items, print_lines, print_one
+from jobd.cli.base.session import Session, pass_session
+from jobd.client.endpoints import Ops
+from jobd.client.flow import all_items
+
+_INPUT_CHARS: Final = 200
+
+
+def _noun(definition: dict[str, Any]) -> str:
+    if definition["kind"] != "trigger":
+        return str(definition["kind"])
+    if definition["trigger"]["serve"]:
+        return "server"
+    return "saved job" if definition["starts"] == f"job/{definition['name']}" else "trigger"
+
+
+def _last_run(definition: dict[str, Any]) -> str:
+    for result in definition["results"]:
+        return f"{words(result['state'])} {relative(result['at'])}"
+    return ""
+
+
+def _marked_last_run(definition: dict[str, Any]) -> str:
+    """Return the last result, unless there is a problem that no result shows."""
+    health = definition["health"]
+    if health and health["state"] not in ("healthy", "failed"):
+        return mark("warning", health["state"])
+    for result in definition["results"]:
+        repeats = f"{health['failures']} times" if health["failures"] > 1 else ""
+        return mark(result["state"], joined(relative(result["at"]), repeats))
+    return mark("failed", "failed") if health and health["problem"] else ""
+
+
+def _next_run(definition: dict[str, Any]) -> str:
+    if definition["paused"]:
+        return "paused"
+    if definition["schedule"] and not definition["next_at"]:
+        return "finished"
+    return relative(definition["next_at"])
+
+
+def _owner(definition: dict[str, Any]) -> str:
+    owner = definition["owner"]
+    if owner is None:
+        return ""
+    if owner["kind"] != "apply":
+        return f"{owner['kind']}/{owner['name']}"
+    named_set = f"the set {owner['name']}" if owner["name"] else ""
+    return joined(owner["file"], named_set, by=", in ") or "jobctl apply"
+
+
+_COLUMNS: Final[tuple[Column, ...]] = (
+    ("NAME", lambda item: item["name"]),
+    ("KIND", _noun),
+    ("STARTED BY", lambda item: item["started_by"]),
+    ("LAST RUN", _last_run),
+    ("NEXT", _next_run),
+    ("RUNS", lambda item: item["runs"]),
+)
+_WIDE: Final[tuple[Column, ...]] = (
+    HEALTH_COLUMN,
+    ("DEFINED BY", _owner),
+    ("DESCRIPTION", lambda item: " ".join(item["description"].split())),
+)
+_LAYOUT: Final = Layout(
+    cells={"LAST RUN": _marked_last_run},
+    drop=("RUNS", "KIND"),
+    shorten=("STARTED BY", "RUNS"),
+    empty="There are no saved jobs, schedules or pipelines.",
+    create="jobctl apply -f FILE",
+)
+
+
+@click.command()
+@output_option
+@pass_session
+def definitions(session: Session, form: str) -> None:
+    """List all saved jobs, schedules, triggers and pipelines, sorted by name.
+
+    A pipeline with its schedule or trigger is one definition.
+    """
+    try:
+        items = session.client.run(all_items(Ops.list_definitions(limit=limits.LIST_ITEMS)))
+    except NotFound:
+        raise too_old("list of all definitions") from None
+    if form == "name":
+        print_lines(f"{item['kind']}/{item['name']}" for item in items)
+        return
+    page = {"items": items, "next_cursor": None}
+    print_items(form, page, kind="definition", columns=_COLUMNS, wide=_WIDE, layout=_LAYOUT)
+
+
+def print_definition(
+    client: Client,
+    form: str,
+    reference: str,
+    body: dict[str, Any],
+    own_facts: Facts,
+    problems: Sequence[str] = (),
+) -> None:
+    """Print `KIND/NAME`. A terminal gets the header and `own_facts`, and a program the `body`."""
+    definition = _read(client, reference) if form in ("table", "wide") else None
+    if definition is None:
+        print_one(form, body, name=reference)
+        if is_screen(form):
+            print_lines(facts(own_facts))
+    elif is_screen(form):
+        print_lines(_screen(definition, own_facts, problems))
+    else:
+        shared = ("runs", "started_by", "paused", "next_at")
+        added = {key: definition[key] for key in shared if key not in body}
+        print_one(form, body | added, name=reference)
+
+
+def _read(client: Client, reference: str) -> dict[str, Any] | None:
+    """Return a definition, unless the node is too old or the token too narrow for that."""
+    kind, _, name = reference.partition("/")
+    with suppress(Forbidden):
+        return client.find(Ops.get_definition(name, kind=kind))
+    return None
+
+
+def _screen(definition: dict[str, Any], own_facts: Facts, problems: Sequence[str]) -> list[str]:
+    health = definition["health"] or {}
+    failures = [health, *health.get("failed_work", ())]
+    causes = [joined(short(item.get("work")), item.get("problem"), by=": ") for item in failures]
+    distinct = dict.fromkeys([*causes, *problems])
+    has_input = definition["input"] not in (None, {})
+    saved_input = json.dumps(definition["input"], ensure_ascii=False) if has_input else ""
+    next_at = definition["next_at"]
+    shared = {
+        "Description": " ".join(definition["description"].split()),
+        "Runs": definition["runs"],
+        "Input": shortened(saved_input, _INPUT_CHARS),
+        "Started by": definition["started_by"],
+        "Next run": joined(relative(next_at), when(next_at), by=", on "),
+        "Results": " ".join(mark(result["state"]) for result in reversed(definition["results"])),
+        "Defined by": _owner(definition),
+    }
+    return sections(
+        _summary(definition),
+        [line for cause in distinct for line in paragraph(cause, "  ")],
+        facts({**shared, **own_facts}),
+        _next_step(definition),
+    )
+
+
+def _summary(definition: dict[str, Any]) -> list[str]:
+    noun, health = _noun(definition), definition["health"]
+    state = "active" if definition["results"] else "pending"
+    if health and health["problem"]:
+        state = "failed"
+    if definition["paused"]:
+        state, noun = "paused", f"paused {noun}"
+    last_run = f"Its last run: {_last_run(definition)}." if definition["results"] else ""
+    return summary(state, definition["name"], joined(f"is a {noun}.", last_run, by=" "))
+
+
+def _next_step(definition: dict[str, Any]) -> list[str]:
+    name, health = definition["name"], definition["health"]
+    if definition["paused"]:
+        return next_step("To resume it", f"jobctl resume {name}")
+    if health and health["work"]:
+        return next_step("To see the log", f"jobctl logs {short(health['work'])}")
+    if definition["starts"] and not definition["results"] and _noun(definition) != "server":
+        return next_step("To start it now", f"jobctl start {name}")
+    return next_step("To see its spec", f"jobctl get {name} --spec")

@@ -1,0 +1,52 @@
+"""`jobctl delete`: delete definitions of any kind."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+import click
+
+from actors.errors import NotFound
+from jobd.cli.base.client import Client
+from jobd.cli.base.complete import DEFINITION
+from jobd.cli.base.deletion import note_deleted
+from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.session import Session, pass_session
+from jobd.cli.verbs.definitions import check_first_name, one_definition, split_kind
+from jobd.client.definition_names import Definition
+from jobd.client.endpoints import Ops, endpoint_named
+
+
+@click.command()
+@click.argument("names", type=DEFINITION, nargs=-1, required=True, metavar="NAME…")
+@pass_session
+def delete(session: Session, names: tuple[str, ...]) -> None:
+    """Delete saved jobs, schedules or pipelines.
+
+    A pipeline is deleted with its schedule and its trigger. The jobs and runs that have already
+    started continue. If one of the names is wrong, nothing is deleted.
+    """
+    client = session.client
+    check_first_name(client, "delete", names)
+    found = [_whole_definition(client, name) for name in names]
+    distinct = {definition.id: definition for definition in found}
+    for definition in distinct.values():
+        client.call(endpoint_named(f"delete_{definition.kind}")(definition.name))
+        if definition.kind == "pipeline" and "trigger" in definition.parts:
+            with suppress(NotFound):  # only a trigger with a spec of its own is still there
+                client.call(Ops.delete_trigger(definition.name))
+        note_deleted(client, definition.id)
+
+
+def _whole_definition(client: Client, text: str) -> Definition:
+    """Return a definition, unless the text names only a part of it. Raises Failure."""
+    definition = one_definition(client, "delete", text)
+    kind, name = split_kind(text)
+    if kind in ("", definition.kind):
+        return definition
+    raise Failure(
+        f"the {kind} {name} is part of a pipeline; nothing was deleted",
+        remedy=f"Remove it from the pipeline's spec, or use `jobctl pause {name}`. To delete the "
+        f"whole pipeline, use `jobctl delete {name}`.",
+        exit_code=USAGE,
+    )

@@ -1,0 +1,96 @@
+"""Find the definitions of a name: saved jobs, schedules, triggers and pipelines."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+
+from actors.errors import Forbidden, NotFound
+from actors.model.ids import NAME_RE
+from jobd.client.endpoints import Ops, endpoint_named
+from jobd.client.flow import Flow
+
+STARTERS: Final = ("schedule", "trigger")
+STORED_KINDS: Final = ("pipeline", *STARTERS)
+
+
+class Definition(NamedTuple):
+    """A definition. `parts` has the API's view of each of its records, by their stored kinds.
+
+    Only a pipeline has several parts, because its own schedule and trigger belong to it.
+    """
+
+    kind: str
+    name: str
+    parts: dict[str, dict[str, Any]]
+
+    @property
+    def id(self) -> str:
+        """The reference that can't mean anything else, such as `schedule/backup`."""
+        return f"{self.kind}/{self.name}"
+
+    @property
+    def view(self) -> dict[str, Any]:
+        """The view of the record to which the other parts belong."""
+        return self.parts[self.kind]
+
+    @property
+    def starters(self) -> dict[str, dict[str, Any]]:
+        """The parts that can be paused."""
+        return {kind: self.parts[kind] for kind in STARTERS if kind in self.parts}
+
+    @property
+    def starts(self) -> str:
+        """`job` or `pipeline`, or "" for a trigger that only emits events."""
+        if self.kind == "pipeline":
+            return "pipeline"
+        return str(self.view["starts"] or "").partition("/")[0]
+
+
+def definitions_named(name: str, *, is_current: bool = False) -> Flow[list[Definition]]:
+    """Return the definitions of a name. There are two if a pipeline shares its name with a job.
+
+    With `is_current`, the node catches up first. Raises Forbidden.
+    """
+    if not NAME_RE.fullmatch(name):
+        return []
+    consistency = "linearizable" if is_current else None
+    try:
+        page = yield Ops.list_definitions(name=name, consistency=consistency)
+    except (NotFound, Forbidden):  # a node before 0.7.0, or a token for a single definition
+        return (yield from _from_each_kind(name))
+    return [_from_list(item) for item in page["items"]]
+
+
+def _from_list(item: dict[str, Any]) -> Definition:
+    parts = {kind: item[kind] for kind in STARTERS if item[kind]}
+    if item["kind"] == "pipeline":
+        parts["pipeline"] = item
+    return Definition(item["kind"], item["name"], parts)
+
+
+def _from_each_kind(name: str) -> Flow[list[Definition]]:
+    found: dict[str, Definition] = {}
+    refusal = None
+    for kind in STORED_KINDS:
+        try:
+            view = yield endpoint_named(f"get_{kind}")(name)
+        except NotFound:
+            continue
+        except Forbidden as error:
+            refusal = error
+            continue
+        if "pipeline" in found and view["starts"] in ("pipeline", f"pipeline/{name}"):
+            found["pipeline"].parts[kind] = view
+        else:
+            found[kind] = Definition(kind, name, {kind: view})
+    if refusal and not found:
+        raise refusal
+    return list(found.values())
+
+
+def visible_definitions(name: str) -> Flow[list[Definition]]:
+    """Return the definitions of a name, or none if the token may not read them."""
+    try:
+        return (yield from definitions_named(name))
+    except Forbidden:
+        return []
