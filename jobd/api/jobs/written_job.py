@@ -62,6 +62,8 @@ def written_job(spec: JobSpec) -> dict[str, Any]:
         fields["kill_grace_ms"] = spec.kill_grace_ms
         if spec.kill_grace_ms == SAVE_GRACE_MS:
             del fields["kill_grace_ms"]
+    if spec.trigger.stream is not None:  # its jobs are retried by default
+        fields.setdefault("retry", {"max_attempts": spec.retry.max_attempts})
     if spec.concurrency:
         fields["concurrency"] = list(map(_with_units, fields["concurrency"]))
     if spec.files:
