@@ -105,10 +105,9 @@ def registered_by(view: View, name: str) -> str | None:
 def unregistered(view: View, name: str) -> Check:
     """Return the check that no script has registered a name (G2). Raises Conflict."""
     if job := registered_by(view, name):
-        noun = "schedule" if view.get(keys.schedule(name)) is not None else "trigger"
         raise Conflict(
             f"{name} was registered by the JavaScript code of job {job}",
-            remedy=f"choose another name, or delete it first: `jobctl {noun} delete {name}`",
+            remedy=f"choose another name, or delete it first: `jobctl delete {name}`",
         )
     return absent(keys.registration(name))
 

@@ -30,9 +30,9 @@ _COMMANDS: Final = {
     "config": ("context", "node config"),
     "cp": ("job download JOB", "run --send PATH COMMAND"),
     "cron": ("schedule",),
-    "execute": ("trigger run NAME", "exec JOB"),
+    "execute": ("start NAME", "exec JOB"),
     "logout": ("context delete NAME",),
-    "run": ("run COMMAND", "trigger run NAME"),
+    "run": ("run COMMAND", "start NAME"),
     "update": ("apply -f FILE",),
 }
 _LISTS: Final = ("ps", "ls", "job list", "job ls")

@@ -33,3 +33,9 @@ def test_each_version_begins_with_its_five_main_changes() -> None:
         first = version.split("\n### ")[1]
         assert first.startswith("Main changes\n"), version[:20]
         assert len(re.findall(r"^\d+\. ", first, re.MULTILINE)) == 5, version[:20]
+
+
+def test_the_manual_teaches_one_command_for_each_action_on_a_definition() -> None:
+    older = r"(?:jobctl |`)(?:schedule|trigger|pipeline) (?:run|fire|trigger|pause|resume|delete)"
+    pages = [*MANUAL, ROOT / "README.md"]
+    assert [page.name for page in pages if re.search(older, page.read_text("utf-8"))] == []

@@ -160,7 +160,7 @@ def delete_app(view: View, name: str, now_ms: int) -> Txn:
     if calling:
         raise Conflict(
             f"the app {name} still has schedules: {', '.join(calling)}",
-            remedy=f"Delete them first, as with `jobctl schedule delete {calling[0]}`.",
+            remedy=f"Delete them first, as with `jobctl delete {calling[0]}`.",
         )
     return write(view, name, None, None, now_ms)
 

@@ -59,7 +59,7 @@ def hold(view: View, work: Work, now_ms: int) -> Txn | None:
     if work.job.is_held:
         return None
     if work.spec.server is not None:
-        remedy = f"pause the server with `jobctl trigger pause {work.spec.name}`"
+        remedy = f"pause the server with `jobctl pause {work.spec.name}`"
         raise Conflict(f"job {work.job_id} belongs to a server", remedy=remedy)
     txn = _change(work, "held", now_ms, {}, is_held=True)
     if work.spec.checkpoint is not None:

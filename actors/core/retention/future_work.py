@@ -51,7 +51,7 @@ def _work_of(view: View, owner: str, digest: str) -> FutureWork | None:
             if pipeline is not None and pipeline.record.definition == name:
                 repair = "run `jobctl apply` with its file again"
                 return FutureWork(f"pipeline {plan.spec.name}", repair)
-            repair = "start new runs with `jobctl pipeline trigger`"
+            repair = "start new runs with `jobctl start`"
             return FutureWork(f"an earlier version of pipeline {plan.spec.name}", repair)
         case "app":
             return FutureWork(f"app {name}", "run `jobctl app deploy` again")
@@ -62,7 +62,7 @@ def _work_of(view: View, owner: str, digest: str) -> FutureWork | None:
         case "result" if (job := view.get(keys.job(name))) and job.record.run:
             run = view.get(keys.run(job.record.run))
             if run is not None and run.record.state not in RUN_TERMINAL:
-                repair = f"cancel it, and run `jobctl pipeline trigger {run.record.pipeline}`"
+                repair = f"cancel it, and run `jobctl start {run.record.pipeline}`"
                 return FutureWork(f"run {job.record.run}", repair)
     return None
 

@@ -209,7 +209,7 @@ def _entry(view: View, name: str) -> Entry[Schedule]:
     entry = view.get(keys.schedule(name))
     if entry is None:
         raise NotFound(
-            f"there is no schedule {name}", remedy="`jobctl schedule list` lists the schedules"
+            f"there is no schedule {name}", remedy="`jobctl definitions` lists the schedules"
         )
     return entry
 

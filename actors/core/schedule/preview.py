@@ -51,7 +51,7 @@ def reasons(view: View, name: str, schedule: Schedule, now_ms: int) -> list[dict
     found = []
     recurrence = schedule.recurrence
     if schedule.paused:
-        found.append(("paused", "the schedule is paused; `jobctl schedule resume` resumes it"))
+        found.append(("paused", "the schedule is paused; `jobctl resume` resumes it"))
     if 0 < recurrence.max_fires <= schedule.fires:
         found.append(("max_fires", f"the schedule has reached its limit of {schedule.fires} runs"))
     elif not schedule.next_ms and 0 < recurrence.not_after_ms <= now_ms:

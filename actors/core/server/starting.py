@@ -62,7 +62,7 @@ def next_step(
     if server.record.paused:
         return Refusal(
             f"the server {server.name} is paused",
-            remedy=f"Resume it with `jobctl trigger resume {server.name}`.",
+            remedy=f"Resume it with `jobctl resume {server.name}`.",
         )
     work, current = server.work, server.current
     if work is not None and work.job.state == "running":

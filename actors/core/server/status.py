@@ -100,7 +100,7 @@ def server_named(view: View, name: str) -> Server:
     if (server := find_server(view, name)) is None:
         raise NotFound(
             f"there is no server {name}",
-            remedy="`jobctl trigger list` lists the servers. To define one, apply a job spec with "
+            remedy="`jobctl definitions` lists the servers. To define one, apply a job spec with "
             "`trigger.serve`.",
         )
     return server

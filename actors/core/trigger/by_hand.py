@@ -40,7 +40,7 @@ def fire_trigger(
         )
     if record.is_manual and record.paused:
         raise Conflict(
-            f"the saved job {name} is paused", remedy=f"Run `jobctl trigger resume {name}` first."
+            f"the saved job {name} is paused", remedy=f"Run `jobctl resume {name}` first."
         )
     template = view.get(keys.template(name)) if record.target.kind == "job" else None
     if given_input is None and template and template.record.input_schema is not None:

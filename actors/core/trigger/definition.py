@@ -46,7 +46,7 @@ def find_trigger(view: View, name: str) -> Entry[TriggerRecord]:
     """Return a trigger's record. Raises NotFound."""
     entry = view.get(keys.trigger(name))
     if entry is None:
-        remedy = "`jobctl trigger list` lists the triggers."
+        remedy = "`jobctl definitions` lists the triggers."
         if view.get(keys.schedule(name)) is not None:
             remedy = f"{name} is a schedule, so use `jobctl schedule` instead of `jobctl trigger`."
         raise NotFound(f"there is no trigger {name}", remedy=remedy)

@@ -138,7 +138,7 @@ class Groups:
             if trigger := trigger_of(self._view, topic_name, name):
                 raise Conflict(
                     f"the group {name} belongs to the trigger {trigger}",
-                    remedy=f"delete the trigger first: `jobctl trigger delete {trigger}`",
+                    remedy=f"delete the trigger first: `jobctl delete {trigger}`",
                 )
             return with_checks(txn, [absent(keys.consumer(topic_name, name))])
 

@@ -208,7 +208,7 @@ class Pipelines:
         if entry is None:
             raise NotFound(
                 unknown(self._state, "pipeline", name),
-                remedy="`jobctl pipeline list` lists the pipelines",
+                remedy="`jobctl definitions` lists the pipelines",
             )
         return entry
 

@@ -118,7 +118,7 @@ def entry_of(view: View, name: str) -> Entry[Schedule]:
     entry = view.get(keys.schedule(name)) if NAME_RE.fullmatch(name) else None
     if entry is None:
         raise NotFound(
-            f"there is no schedule {name!r}", remedy="`jobctl schedule list` lists the schedules"
+            f"there is no schedule {name!r}", remedy="`jobctl definitions` lists the schedules"
         )
     return entry
 

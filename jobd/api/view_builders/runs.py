@@ -46,7 +46,7 @@ def find_pipeline(view: View, name: str) -> Entry[Pipeline]:
     entry = view.get(keys.pipeline(name))
     if entry is None:
         raise NotFound(
-            unknown(view, "pipeline", name), remedy="`jobctl pipeline list` lists the pipelines."
+            unknown(view, "pipeline", name), remedy="`jobctl definitions` lists the pipelines."
         )
     return entry
 

@@ -37,7 +37,7 @@ EVENTS: Final[Keys] = {
     "schedule": same(
         "`schedule`: `cron` and `timezone`; if the clock skips 02:30, it runs at 03:30, not 03:00"
     ),
-    "workflow_dispatch": same("`jobctl pipeline trigger NAME`; its inputs are `inputs`"),
+    "workflow_dispatch": same("`jobctl start NAME`; its inputs are `inputs`"),
     "workflow_call": same(
         "`pipeline: NAME` in a step of another pipeline; its inputs are `inputs`"
     ),

@@ -42,7 +42,7 @@ def see_redrive_end(client: Client, topic: str, group: str, *, follow: bool) -> 
         if left and all((is_paused or each["paused"]) and not each["job"] for each in left):
             raise Failure(
                 f"the redrive can't go on: {left[0]['paused'] or 'the trigger is paused'}",
-                remedy=f"It continues after `jobctl trigger resume {trigger}`.",
+                remedy=f"It continues after `jobctl resume {trigger}`.",
                 exit_code=CONFLICT,
             )
         return not left

@@ -62,7 +62,7 @@ def trigger() -> None:
     """Manage saved jobs, and triggers for events, webhooks, streams and servers.
 
     To create a trigger, use `jobctl apply`. A job's spec with a `trigger:` section defines a
-    trigger that starts the job. With `trigger: manual`, it starts only for `jobctl trigger run`.
+    trigger that starts the job. With `trigger: manual`, it starts only for `jobctl start`.
     """
 
 

@@ -47,5 +47,5 @@ def test_the_backup_is_restored_and_a_failure_is_reported(tmp_path):
         assert "Begin" in typed("git -C restored/backup.git log --oneline")
         alert = example("README.md", "alert add")
         typed(alert.replace("ntfys://ntfy.example.org", "ntfy://127.0.0.1:8099"))
-        typed("mv .git moved; jobctl schedule run backup --wait", code=128)
+        typed("mv .git moved; jobctl start backup --wait", code=128)
         pc.wait_for("grep -q 'does not exist' messages", user="ann")

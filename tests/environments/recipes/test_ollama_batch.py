@@ -82,7 +82,7 @@ def test_an_interrupted_batch_continues_and_long_answers_arrive_as_plain_text(re
 
 def test_the_saved_job_takes_other_prompts(reader, log):
     reader.run("jobctl apply -f answers.yaml")
-    reader.run(f"jobctl trigger run answers --wait -- '{PROMPTS[0].replace('France', 'Italy')}'")
+    reader.run(f"jobctl start answers --wait -- '{PROMPTS[0].replace('France', 'Italy')}'")
     answers = reader.run("mkdir other; cd other; jobctl job download answers; cat answers.txt")
     assert "Rome" in answers
     assert "France" not in answers

@@ -297,7 +297,7 @@ def test_a_paused_webhook_responds_with_503_and_a_paused_saved_job_does_not_run(
     assert "503" in jobctl("trigger", "pause", "ship", code=0).err
     assert served.api("POST", "/webhooks/in", {}, token=None).status == 503
     save(served)
-    assert "trigger resume ship" in jobctl("trigger", "run", "ship").err
+    assert "jobctl resume ship" in jobctl("trigger", "run", "ship").err
     assert jobs(served) == []
     save(served, trigger={"webhook": OPEN})
     jobctl("trigger", "resume", "ship", code=0)
