@@ -129,19 +129,19 @@ def show(session: Session, name: str, *, form: str) -> None:
         return
     left_out = ("recent", "reasons", "spec", "last", "recurrence")
     fields = {key: value for key, value in readable(form, body).items() if key not in left_out}
-    reasons = [reason["message"] for reason in body["reasons"]]
-    print_definition(session.client, form, f"schedule/{name}", fields, _facts(body, reasons))
+    print_definition(session.client, form, f"schedule/{name}", fields, _facts(body))
     if is_screen(form):
         return
-    print_lines(f"why: {reason}" for reason in reasons)
+    print_lines(f"why: {reason['message']}" for reason in body["reasons"])
     if body["recent"]:
         click.echo()
         print_lines(table_lines(_FIRES, body["recent"]))
 
 
-def _facts(body: dict[str, Any], reasons: list[str]) -> dict[str, list[str]]:
+def _facts(body: dict[str, Any]) -> dict[str, list[str]]:
+    unusual = [reason for reason in body["reasons"] if reason["code"] not in ("waiting", "paused")]
     return {
-        "Status": reasons,
+        "Status": [reason["message"] for reason in unusual],
         "Running": [words.short(work) for work in body["running"]],
         "Backfills": [
             f"{backfill['id']}, done until {words.when(backfill['done_until'])}"

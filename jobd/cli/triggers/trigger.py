@@ -75,12 +75,13 @@ _common.add_delete(Ops.delete_trigger, "Delete a trigger and the job template th
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a trigger."""
     body = readable(form, session.client.call(Ops.get_trigger(name)))
-    is_manual = body.get("manual")
-    if form == "table" and is_manual:  # the API calls it an event, for older clients
+    if form == "table" and body.get("manual"):  # the API calls it an event, for older clients
         body |= {"kind": "manual", "event": None, "manual": None}
     problems = [warning["message"] for warning in body.get("warnings", ())]
+    # The header already has the types of events, so only further details deserve a line.
+    is_plain = not any(map(body.get, ("webhook", "stream", "serve", "waits", "skipped")))
     own_facts = {
-        "Waits for": "" if is_manual else _waits_for(body),
+        "Waits for": "" if is_plain else _waits_for(body),
         "Last start": joined(short(body["last"]), relative(body["last_at"])),
         "Refused": _refused(body) if body["refused"] else "",
         "Last stop": (body.get("serve") or {}).get("detail"),

@@ -173,7 +173,7 @@ def _summary(definition: dict[str, Any]) -> list[str]:
         state = "failed"
     if definition["paused"]:
         state, noun = "paused", f"paused {noun}"
-    last_run = f"Its last run: {_last_run(definition)}." if definition["results"] else ""
+    last_run = f"Last run: {_last_run(definition)}." if definition["results"] else ""
     return summary(state, definition["name"], joined(f"is a {noun}.", last_run, by=" "))
 
 

@@ -25,6 +25,7 @@ GROUP_KINDS: Final = {
 }
 # A pipeline is started through its schedule, so that the run gets the schedule's inputs.
 _START_KINDS: Final = ("schedule", "pipeline", "trigger")
+_HOW_TO_SAVE: Final = "To save a job, give its spec `trigger: manual`, and use `jobctl apply`."
 _INSTEAD: Final = {
     "job": {
         "start": "To run it again, use `jobctl retry {}`.",
@@ -76,9 +77,7 @@ def check_first_name(client: Client, verb: str, names: Sequence[str]) -> None:
     if len(names) < 2 or find_definition(client, names[0]):
         return
     if remedy := _group_remedy(verb, names):
-        raise Failure(
-            f"`{verb}` takes only the names of definitions", remedy=remedy, exit_code=USAGE
-        )
+        raise Failure(f"there is no definition {names[0]}", remedy=remedy, exit_code=USAGE)
 
 
 def in_group(client: Client, verb: str, group: str, name: str) -> tuple[str, Definition]:
@@ -122,19 +121,24 @@ def ambiguous(definitions: Sequence[Definition]) -> Failure:
 def missing(client: Client, verb: str, text: str) -> Failure:
     """Return the error for an argument that is no definition, with the command that fits it."""
     kind, name = split_kind(text)
-    if not kind and (work := _kind_of_work(client, text)):
-        reference = text.removeprefix(f"{work}/")
-        remedy = _INSTEAD[work][verb].format(shlex.quote(reference))
-        if client.run(definitions_named(reference)):
-            remedy += f" For the definition of that name, use `jobctl {verb} {reference}`."
-        cause = f"{text} is a {work}, not a saved job, a schedule or a pipeline"
+    cause = f"there is no {kind or 'saved job, schedule or pipeline'} {name}"
+    # The jobs of a hook have its name, but you are more likely to mean the hook.
+    if remedy := _remedy_for_hook_or_app(client, verb, name):
         return Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
-    nouns = kind or "saved job, schedule or pipeline"
-    return Failure(
-        f"there is no {nouns} {name}{_similar(client, name)}",
-        remedy=_other_remedy(client, verb, name),
-        exit_code=NOT_FOUND,
-    )
+    if not kind and (work := _kind_of_work(client, text)):
+        return _error_for_work(client, verb, work, text)
+    advice = _group_remedy(verb, name.split("/", 1)) or _HOW_TO_SAVE
+    remedy = f"`jobctl definitions` lists them. {advice}"
+    return Failure(cause + _similar(client, name), remedy=remedy, exit_code=NOT_FOUND)
+
+
+def _error_for_work(client: Client, verb: str, kind: str, text: str) -> Failure:
+    reference = text.removeprefix(f"{kind}/")
+    remedy = _INSTEAD[kind][verb].format(shlex.quote(reference))
+    if client.run(definitions_named(reference)):
+        remedy += f" For the definition of that name, use `jobctl {verb} {reference}`."
+    cause = f"{text} is a {kind}, not a saved job, a schedule or a pipeline"
+    return Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
 
 
 def _kind_of_work(client: Client, text: str) -> str:
@@ -160,16 +164,11 @@ def _similar(client: Client, name: str) -> str:
     return ""
 
 
-def _other_remedy(client: Client, verb: str, text: str) -> str:
-    if remedy := _group_remedy(verb, text.split("/", 1)):
-        return remedy
+def _remedy_for_hook_or_app(client: Client, verb: str, name: str) -> str:
     for kind in ("hook", "app"):
-        if text and peek(client, kind, text):
-            return _group_remedy(verb, [kind, text])
-    return (
-        "`jobctl definitions` lists them. To save a job, give its spec `trigger: manual`, and use "
-        "`jobctl apply`."
-    )
+        if name and peek(client, kind, name):
+            return _group_remedy(verb, [kind, name])
+    return ""
 
 
 def _group_remedy(verb: str, words: Sequence[str]) -> str:

@@ -231,6 +231,32 @@ def test_a_job_gets_the_right_command(jobctl, named, verb, meant):
         assert f"`jobctl {meant} {text.removeprefix('job/')}`" in refused.err
 
 
+def test_a_hook_gets_its_own_command(served, jobctl, named):
+    served.api("PUT", "/hooks/deploy", {"on": "x", "job": STEP | {"name": "deploy"}})
+    named.job()
+    for text in ("deploy", "hook/deploy"):
+        assert "`jobctl hook delete deploy`" in jobctl("delete", text, code=66).err
+
+
+@pytest.mark.parametrize("which", [which for which in ALL if which != "pipeline"])
+def test_a_terminal_gets_the_same_header_for_each_kind(jobctl, named, monkeypatch, which):
+    named.define(which)
+    jobctl("pause", "deploy", code=0)
+    monkeypatch.setattr("jobd.cli.verbs.definition_screens.is_screen", lambda form: True)
+    screen = jobctl("get", "deploy", code=0).text
+    for part in ("is a paused", "Runs", "Started by", "jobctl resume deploy"):
+        assert part in screen
+
+
+def test_the_released_commands_show_a_pause_and_a_command(jobctl, named):
+    named.define("scheduled job")
+    assert "runs true" in " ".join(jobctl("schedule", "get", "deploy").text.split())
+    jobctl("delete", "deploy", code=0)
+    named.define("scheduled pipeline")
+    jobctl("pause", "deploy", code=0)
+    assert jobctl("pipeline", "list").text.count("paused") == 1
+
+
 def test_several_names_are_checked_before_any_is_changed(jobctl, named):
     named.define("saved job")
     assert "did you mean" in jobctl("delete", "deploy", "othre", code=66).err
