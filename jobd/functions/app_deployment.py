@@ -82,7 +82,7 @@ def deploy_app(app: AppKeys, parts: Declared, options: DeployOptions) -> list[Ch
         for server in servers.values():
             cls, loaded, keys = declaration_of(server)
             definition = server_definition(cls, loaded, keys)
-            version.add_definition(server_spec(definition, cls, check=options.check))
+            version.add_class(definition, server_spec(definition, cls, check=options.check))
             version.add_settings(member_name(cls), keys, definition.root)
         with suppress(InvalidInput):  # for an `env_file` that every function replaces
             version.add_settings(DEFAULTS, defaults, version.root)

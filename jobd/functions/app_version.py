@@ -59,6 +59,7 @@ class Version:
         self._functions: dict[str, Function] = {}
         self._specs: dict[Definition, dict[str, Any]] = {}
         self._definitions: list[dict[str, Any]] = []
+        self._classes: list[Definition] = []
         self._settings: Settings = {}
         self.takes_definitions = client.cluster().level >= VERSIONS_SCHEMA
 
@@ -91,6 +92,7 @@ class Version:
         """Record a framework's task."""
         base = cache(lambda definition: self._base(self._spec(definition)))
         queues = {queue: base(definition) for queue, definition in task.queues.items()}
+        self._mention_reuse(name, self._spec(task.usual))
         own = {"name": task.name, "input_schema": task.input_schema}
         self._functions[name] = Function(
             base(task.usual), own, queues, defaults=task.defaults, fixed=task.fixed, task=True
@@ -127,6 +129,11 @@ class Version:
         """Record the uploaded spec of a class or a schedule."""
         self._definitions.append(spec)
 
+    def add_class(self, definition: Definition, spec: dict[str, Any]) -> None:
+        """Record a warm class with its uploaded spec."""
+        self._classes.append(definition)
+        self.add_definition(spec)
+
     def add_settings(self, member: str, keys: dict[str, Any], root: Path) -> None:
         """Record the keys with which a function or a class was declared."""
         self._settings[member] = portable(with_class_names(keys), root)
@@ -146,7 +153,7 @@ class Version:
 
         `trial` is an expression that each check evaluates. Raises JobFailed.
         """
-        if left_out := left_out_of([each.keys() for each in self._specs]):
+        for left_out in left_out_of([*self._specs, *self._classes]):
             self._say(left_out)
         client, app = self._client, self._app
         bases = [msgspec.json.decode(text) for text in self._bases]

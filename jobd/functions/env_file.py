@@ -30,3 +30,8 @@ def with_env_file(
     variables[_READ] = json.dumps([files, sorted(variables.keys() - own)])  # those may be secrets
     rest = {key: value for key, value in keys.items() if key != "env_file"}
     return rest | {"environment": variables | own}
+
+
+def has_env_file(spec: dict[str, Any]) -> bool:
+    """Return whether a spec has got variables from `with_env_file`."""
+    return _READ in (spec.get("environment") or ())
