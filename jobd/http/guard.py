@@ -29,7 +29,7 @@ from jobd.api.base.local_network import listeners_header
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Clock
 from jobd.api.routing.grants import forbidden
-from jobd.api.routing.principal import LOCAL, RECOVERY, Principal, authenticated, ended_sign_in
+from jobd.api.routing.principal import LOCAL, RECOVERY, Principal, authenticated, ended_credential
 from jobd.api.routing.route import ANY_TYPE, JSON, Route
 from jobd.http.exchange import EXCHANGE, Exchange
 from jobd.http.pages import page_for
@@ -116,7 +116,7 @@ class Guard:
             log_refusal(request, "credential")
             if self._refusals.take(request[EXCHANGE].origin.remote) is None:
                 raise _too_many("too many requests without a valid token came from this address")
-            raise ended_sign_in(self._gateway.view, shown) or Unauthenticated(
+            raise ended_credential(self._gateway.view, shown) or Unauthenticated(
                 "the request has no valid token",
                 remedy=(
                     "Send `Authorization: Bearer jobd_…`. With curl, in the node's data directory, "

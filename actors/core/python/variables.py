@@ -32,6 +32,7 @@ LOCAL_PROJECTS: Final = "JOBD_LOCAL_PROJECTS"  # a variable of a command; see `l
 WITH_CLIENT: Final = "JOBD_WITH_CLIENT"  # a variable that is set if its project requires JobD
 PROJECT_FOLDER: Final = "JOBD_PROJECT_FOLDER"  # the installer's variable with its working directory
 OUTER_PROJECTS: Final = ".jobd-projects"  # the folder for local projects from outside its project
+NO_TOKEN: Final = "none"  # noqa: S105 - without any, a client would look for the admin token
 OWN_PACKAGE: Final = ".jobd-package"  # the folder for a package that the job may have already
 CALLER_PACKAGES: Final = "jobd-caller"  # an environment's folder with packages for `get_server`
 METHODS: Final = "JOBD_METHODS"  # a variable with the `methods` of a warm class, as JSON

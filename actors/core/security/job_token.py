@@ -47,9 +47,15 @@ def job_token(view: View, attempt: str, *, is_isolated: bool = False) -> str:
 
 def find_holder(view: View, token_id: str, secret: str, now_ms: int) -> Holder | None:
     """Return the running attempt that a token belongs to, or None if there is none."""
+    holder = genuine_holder(view, token_id, secret)
+    return None if holder is None or has_ended(view, holder.token_id, now_ms) else holder
+
+
+def genuine_holder(view: View, token_id: str, secret: str) -> Holder | None:
+    """Like `find_holder`, even if the submitter's token has expired. This must grant no access."""
     named = _ID.fullmatch(token_id)
     holder = named and _holder(view, named[1], keys.attempt(named[2], int(named[3]), int(named[4])))
-    if not holder or has_ended(view, holder.token_id, now_ms):
+    if not holder:
         return None
     is_same = hmac.compare_digest(holder.secret.encode(), secret.encode(errors="replace"))
     return holder if is_same else None

@@ -13,8 +13,9 @@ from typing import TYPE_CHECKING, Final, Literal
 
 import msgspec
 
+from actors.core.python.variables import NO_TOKEN
 from actors.core.security.expired_tokens import has_ended
-from actors.core.security.job_token import find_holder
+from actors.core.security.job_token import find_holder, genuine_holder
 from actors.core.security.logins import find_login, is_live
 from actors.core.security.succession import lineage, standing
 from actors.core.store.view import View
@@ -87,6 +88,8 @@ class Principal(msgspec.Struct, frozen=True):
 
 LOCAL: Final = Principal("local", SCOPES)  # who everyone is while authentication is off
 RECOVERY: Final = Principal("recovery-key", ("admin",))  # admitted only to /backups
+# A failed job shows only the message of its exception, so this remedy is part of the message.
+_RENEWAL: Final = "deploy its app again, or apply or submit it again, with a valid token"
 _WITHOUT_TOKEN: Final = (LOCAL.token_id, RECOVERY.token_id)
 
 
@@ -132,9 +135,15 @@ async def authenticated(
     return principal
 
 
-def ended_sign_in(view: View, authorization: str | None) -> Unauthenticated | None:
-    """Return the error for a rejected token, if it is the genuine token of a sign-in."""
+def ended_credential(view: View, authorization: str | None) -> Unauthenticated | None:
+    """Return the error for a rejected token, if it is the genuine token of a job or a sign-in."""
     token_id, secret = _token_of(authorization) or ("", "")
+    holder = genuine_holder(view, token_id, secret)
+    if holder is not None and (submitter := standing(view, holder.token_id)):
+        name = submitter.token.name
+        return Unauthenticated(f"this job acts as the token {name}, which has expired; {_RENEWAL}")
+    if authorization == f"Bearer {NO_TOKEN}":
+        return Unauthenticated(f"this job acts as a token that was revoked or expired; {_RENEWAL}")
     entry = view.get(keys.token(token_id))
     if entry is None or entry.record.identity is None or not entry.record.accepts(secret, now_ms=0):
         return None

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from actors.core.deploy.unfit import why_unfit
 from actors.core.job.deployed import stored_spec
 from actors.core.placement import NodeRoom
+from actors.core.security.succession import standing
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.app import Version
@@ -52,9 +53,23 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
         ],
         job=next((each.job for each in deploy.checks if each.job), deploy.failed_job) or None,
         problem=(why_unfit(view, deploy, list(rooms)) if is_waiting else deploy.problem) or None,
-        warnings=list(deploy.warnings),
+        warnings=[*deploy.warnings, *_expiry_warnings(view, deploy.version)],
         discarded=deploy.discarded or None,
     )
+
+
+def _expiry_warnings(view: View, version: Version) -> list[str]:
+    found = standing(view, version.principal)
+    if found is None or not found.token.expires_ms:
+        return []
+    if found.token.identity is not None:  # the work of a sign-in outlasts the sign-in
+        return []
+    day, _, time = stamp(found.token.expires_ms).partition("T")
+    return [
+        f"the app acts as the token {found.token.name}, which expires on {day} at {time[:5]} UTC. "
+        "After that, its functions can't call each other or the API until you deploy again. To "
+        "avoid this, deploy with a token that has no --ttl."
+    ]
 
 
 def _is_waiting(view: View, deploy: Deploy) -> bool:

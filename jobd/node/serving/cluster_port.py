@@ -123,9 +123,11 @@ class _Admission:
             if not hello.token:
                 raise Unauthenticated("the client sent no token", remedy=remedy)
             what = "the token is unknown, revoked or expired"
+            if ended := api.ended_credential(view, shown):
+                raise ended
             if api.may_be_new(view, shown):
                 raise NotKnownYet(what, remedy=remedy, catch_up=self._gateway.strangers_barrier)
-            raise api.ended_sign_in(view, shown) or Unauthenticated(what, remedy=remedy)
+            raise Unauthenticated(what, remedy=remedy)
         return Principal(found.token_id, found.claims)
 
     def report(self, refusal: Refusal) -> None:

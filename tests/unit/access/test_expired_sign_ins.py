@@ -16,7 +16,7 @@ from actors.model.codec import encode
 from actors.model.invite import Invite
 from actors.model.join_token import JoinToken
 from actors.model.token import format_token, hash_secret
-from jobd.api.routing.principal import authenticate, is_valid
+from jobd.api.routing.principal import authenticate, ended_credential, is_valid
 from tests.unit.cluster.doors import Node
 from tests.unit.memory.node import LoneNode
 
@@ -76,6 +76,8 @@ def test_a_job_outlasts_its_sign_in_but_not_its_rule_or_a_revocation():
         assert not is_valid(node.state, person, node.clock.time_ms)
         await node.allow(scopes=["read"])
         assert access() == {False}
+        assert "acts as the token" in ended_credential(node.state, f"Bearer {token}").message
+        assert not ended_credential(node.state, f"Bearer {token}0"), "a guess learns no name"
         await node.ask("delete_provider", name="ci")
         assert access() == {False}
         await node.allow(scopes=["read", "run", "write"])

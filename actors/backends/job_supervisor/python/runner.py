@@ -36,13 +36,12 @@ from actors.core.python.durable import (
     TIMEOUT_IS_FINAL,
 )
 from actors.core.python.preload import PRELOAD
-from actors.core.python.variables import CONVERT, SETUP, WORKER
+from actors.core.python.variables import CONVERT, NO_TOKEN, SETUP, WORKER
 from actors.core.supervisor.launch import Isolation, Volume
 from actors.core.supervisor.supervisor_protocol import ExitReason
 
 _SERVER: Final = ("-u", "-P", "-m", "actors.backends.python")
 _CHOSEN_NODE: Final = ("JOBD_URL", "JOBD_ADDRESS", "JOBD_DATA", "JOBD_CONTEXT")
-_NO_TOKEN: Final = "none"  # noqa: S105 - without any, a client would look for the admin token
 _RETRY_S: Final = 0.05
 _PACKAGES: Final = sysconfig.get_path("purelib")
 
@@ -130,7 +129,7 @@ class Pythons(Forked):
         self._node = node_variables(attempt.directory.rsplit("/", 3)[0]) or self._node
         if self._node is None:
             return False
-        for name, value in (self._node | {"JOBD_TOKEN": attempt.launch.token or _NO_TOKEN}).items():
+        for name, value in (self._node | {"JOBD_TOKEN": attempt.launch.token or NO_TOKEN}).items():
             environment.setdefault(name, value)
         return True
 
