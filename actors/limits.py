@@ -114,6 +114,9 @@ CALL_UPLOADS: Final = 64
 APP_VERSIONS: Final = 5
 # The time for one check of a new version, with its installation. A longer check fails the deploy.
 APP_CHECK_S: Final = 2 * 3600
+# The modules that a deploy compares between its environments, to warn of imports that all of them
+# lack. With more, a warning may be wrong or missing. The imports that fail a check have no limit.
+APP_CHECK_IMPORTS: Final = 200
 # The compressed settings that a deployed app's jobs carry for their children, and less with over 64
 # functions. With more, a deploy warns, and children may get the settings in the code instead.
 APP_SETTINGS_BYTES: Final = 8 * 1024

@@ -23,7 +23,7 @@ from actors.model.checkpoint import CUSTODY_SCHEMA, MOVES_SCHEMA, PARTIAL_SCHEMA
 from actors.model.client_key import ClientKey
 from actors.model.content import Content
 from actors.model.dataset import Dataset
-from actors.model.deploy import Deploy
+from actors.model.deploy import IMPORTS_SCHEMA, Deploy
 from actors.model.file_set import TIMES_SCHEMA, FileSet, FileTimes
 from actors.model.health import HEALTH_SCHEMA, SEEN_SCHEMA, SEPARATE_SCHEMA, HealthRecord, SeenJobs
 from actors.model.hook import Delivery, HookRecord
@@ -145,7 +145,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         if delivery.claimed_until_ms or delivery.reached or delivery.is_unconfirmed
         else 1
     ),
-    Deploy: lambda _: VERSIONS_SCHEMA,
+    Deploy: lambda deploy: (
+        IMPORTS_SCHEMA if deploy.missing_imports or deploy.found_imports else VERSIONS_SCHEMA
+    ),
     FileSet: lambda _: 5,
     FileTimes: lambda _: TIMES_SCHEMA,
     Grant: lambda _: 4,

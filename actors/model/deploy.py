@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Final, Literal
 
 import msgspec
 
 from actors.model.app import Version
+
+IMPORTS_SCHEMA: Final = 10
 
 DeployState = Literal["checking", "storing", "done", "failed", "cancelled"]
 
@@ -41,3 +43,7 @@ class Deploy(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     failed_job: str = ""
     warnings: tuple[str, ...] = ()
     discarded: int = 0  # the version whose deploy a rollback has discarded, changing nothing else
+    # Until the last check, the modules that some check has missed, each with the place of its
+    # import, and those that some check has found.
+    missing_imports: tuple[tuple[str, str], ...] = ()
+    found_imports: tuple[str, ...] = ()

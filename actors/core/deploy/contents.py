@@ -41,6 +41,20 @@ def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:
     return Contents(code, specs, list(checks.values()))
 
 
+def checked_functions(code: AppCode, check: Check) -> list[str]:
+    """Return the functions and classes for which a check stands, as `check_of` takes them."""
+    identity, names = _identity(written_spec(code, check.function, check.index)), set()
+    for name, index, _ in _places(code):
+        written, function = written_spec(code, name, index), code.functions.get(name)
+        if "function" not in written or _identity(written) != identity:
+            continue
+        if function is None or not function.task:
+            names.add(f".{written['function']}")
+        elif index == function.base:  # a task may never be sent to the other queues
+            names.add(name)
+    return sorted(names)
+
+
 def _places(code: AppCode) -> Iterator[tuple[str, int, str]]:
     for name, function in code.functions.items():
         for base in sorted({function.base, *function.queues.values()}):

@@ -21,6 +21,8 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.deploy import definitions
+from actors.core.deploy.contents import checked_functions
+from actors.core.deploy.imports import ImportReport, missing_everywhere, report_in, with_report
 from actors.core.deploy.records import stored_app, with_current, write
 from actors.core.deploy.unfit import why_unfit
 from actors.core.job import accept
@@ -32,11 +34,12 @@ from actors.core.placement import NodeRoom
 from actors.core.python.app_check import check_of, warnings_in
 from actors.core.python.variables import DEPLOYER_PYTHON
 from actors.core.spec.job import template_from_mapping
+from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import JobdError
 from actors.model import keys
-from actors.model.deploy import Check, Deploy
+from actors.model.deploy import IMPORTS_SCHEMA, Check, Deploy
 from actors.model.job import TERMINAL
 
 _WARNINGS: Final = 4
@@ -79,6 +82,8 @@ def advance(
             deploy = _failed(deploy, error.message)
     if deploy.state == "checking" and not deploy.checks:
         app = with_current(view, app, replace(deploy.version, deployed_ms=now_ms))
+        deploy = _warned(deploy, missing_everywhere(deploy))
+        deploy = replace(deploy, missing_imports=(), found_imports=())
         deploy = replace(deploy, version=app.versions[0], state="storing")
     return write(
         view, name, app, deploy if deploy.checks else replace(deploy, since_ms=now_ms), now_ms
@@ -91,7 +96,7 @@ def _observed(view: View, deploy: Deploy, rooms: Sequence[NodeRoom]) -> Deploy:
     for check in deploy.checks:
         work = load_job(view, check.job) if check.job else None
         if work is not None and work.job.state == "succeeded":
-            deploy = _warned(deploy, *_warnings_of(view, work))
+            deploy = _with_findings(view, deploy, work)
         elif work is not None and work.job.state == "cancelled":
             return replace(deploy, state="cancelled", checks=(), failed_job=work.job_id)
         elif work is not None and work.job.state in TERMINAL:
@@ -131,10 +136,13 @@ def _next_check(view: View, deploy: Deploy, rooms: Sequence[NodeRoom]) -> tuple[
 
 
 def _accept(view: View, name: str, deploy: Deploy, check: Check, node: str, now_ms: int) -> Txn:
-    written = written_spec(code_of(view, deploy.version), check.function, check.index)
+    code = code_of(view, deploy.version)
+    written = written_spec(code, check.function, check.index)
+    can_look_up_imports = level_of(view) >= IMPORTS_SCHEMA  # older nodes lack that code
+    functions = checked_functions(code, check) if can_look_up_imports else []
     own = {"idempotent": True, "timeout": f"{limits.APP_CHECK_S}s"}
     spec = template_from_mapping(
-        check_of(name, written, deploy.trial, deploy.python) | own, is_stored=True
+        check_of(name, written, deploy.trial, deploy.python, functions) | own, is_stored=True
     )
     if _is_pinned(view, deploy, check):
         spec = replace(spec, placement=replace(spec.placement, node=node))
@@ -142,14 +150,16 @@ def _accept(view: View, name: str, deploy: Deploy, check: Check, node: str, now_
     return accept(view, spec, check.job, now_ms=now_ms, principal=principal, body_hash="")
 
 
-def _warnings_of(view: View, work: Work) -> list[str]:
+def _with_findings(view: View, deploy: Deploy, work: Work) -> Deploy:
     output = output_of(view, work.job_id, 0)
     value = msgspec.json.decode(output.json) if output is not None and output.json else None
-    return warnings_in(value, work.spec.environment.get(DEPLOYER_PYTHON, ""))
+    warnings = warnings_in(value, work.spec.environment.get(DEPLOYER_PYTHON, ""))
+    report = report_in(value) if level_of(view) >= IMPORTS_SCHEMA else ImportReport()
+    return _warned(with_report(deploy, report), *warnings, report.warning)
 
 
 def _warned(deploy: Deploy, *warnings: str) -> Deploy:
-    distinct = dict.fromkeys((*deploy.warnings, *map(brief, warnings)))
+    distinct = dict.fromkeys((*deploy.warnings, *map(brief, filter(None, warnings))))
     return replace(deploy, warnings=tuple(distinct)[-_WARNINGS:])
 
 

@@ -6,6 +6,7 @@ must not wait behind a training.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, Final
 
 from actors.core.python.variables import APP_ENTRY, DEPLOYER_PYTHON
@@ -22,8 +23,13 @@ _CODE: Final = """
 def {function}():
     import os, sys
     {construction}
-    return ["%d.%d" % sys.version_info[:2], {trial}]
+    return ["%d.%d" % sys.version_info[:2], {trial}, {imports}]
 """
+_IMPORTS: Final = (
+    "__import__('importlib').import_module('actors.backends.python.import_check').check_imports("
+    "[{module} + name if name[0] == '.' else name for name in {functions!r}], "
+    "__file__.removesuffix({path!r}))"
+)
 
 
 def needs_gpu(spec: dict[str, Any]) -> bool:
@@ -36,10 +42,13 @@ def constructed_class(spec: dict[str, Any]) -> str:
     return spec["function"] if spec.get("methods") is not None and not needs_gpu(spec) else ""
 
 
-def check_of(app: str, spec: dict[str, Any], trial: str, python: str) -> dict[str, Any]:
+def check_of(
+    app: str, spec: dict[str, Any], trial: str, python: str, functions: Sequence[str] = ()
+) -> dict[str, Any]:
     """Return the check of a function or a class. It returns its Python, and the value of `trial`.
 
-    `python` is the deployer's version.
+    `python` is the deployer's version. With `functions`, the check also returns a report of their
+    imports. They are full names, or begin with a dot if they are in the spec's module.
     """
     check, module = {key: spec[key] for key in OF_IMPORT if spec.get(key) is not None}, "__name__"
     if "code" not in check:  # a large module travels as a file
@@ -50,7 +59,13 @@ def check_of(app: str, spec: dict[str, Any], trial: str, python: str) -> dict[st
     if name := constructed_class(spec):
         entry = f"os.environ[{APP_ENTRY!r}] = {module} + ':{name}'"
         construction = f"{entry}; sys.modules[{module}].{name}()"
-    code = _CODE.format(function=_FUNCTION, construction=construction, trial=trial or None)
+    imports = ""
+    if functions:
+        path = check.get("module", "main.py")
+        imports = _IMPORTS.format(module=module, functions=list(functions), path=path)
+    code = _CODE.format(
+        function=_FUNCTION, construction=construction, trial=trial or None, imports=imports
+    )
     variables = {"CUDA_VISIBLE_DEVICES": ""} if needs_gpu(spec) else {}
     variables |= {} if "python" in check else {DEPLOYER_PYTHON: python}
     return check | {
@@ -75,6 +90,6 @@ def other_python(own: str, deployer: str) -> str:
 def warnings_in(output: Any, deployer: str) -> list[str]:
     """Return the warnings in a check's output. `deployer` is its `DEPLOYER_PYTHON`."""
     match output:
-        case [str(own), str() | None as warning]:
+        case [str(own), str() | None as warning, *_]:
             return [each for each in (other_python(own, deployer), warning) if each]
     return []
