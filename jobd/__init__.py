@@ -61,6 +61,7 @@ __all__ = [
     "File",
     "JobFailed",
     "JobFunction",
+    "NotFound",
     "NotJson",
     "Retry",
     "Server",
@@ -85,6 +86,7 @@ _PLACES: Final = {
     "File": "actors.values.file",
     "JobFailed": "jobd.functions.failure",
     "JobFunction": "jobd.functions.function",
+    "NotFound": "actors.errors",
     "NotJson": "actors.core.python.plain_json",
     "Retry": "jobd.functions.failure",
     "Server": "jobd.functions.server",
@@ -102,6 +104,7 @@ _PLACES: Final = {
 if TYPE_CHECKING:
     from actors.core.python.failures import Fatal
     from actors.core.python.plain_json import NotJson
+    from actors.errors import NotFound
     from actors.values.file import File
     from jobd import testing
     from jobd.functions.app import App

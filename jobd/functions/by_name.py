@@ -69,6 +69,10 @@ class DeployedFunction(Generic[R]):
     def __repr__(self) -> str:
         return f"<function {self._app}/{self._name}>"
 
+    def __call__(self, *args: Never, **kwargs: Never) -> Never:
+        """Raise TypeError, because this process doesn't have the function's code."""
+        raise TypeError(f"{self._name} runs in the cluster; call {self._name}.submit(…).result()")
+
     def options(
         self,
         *,
@@ -90,6 +94,8 @@ class DeployedFunction(Generic[R]):
         """
         trigger, idempotency = dict(trigger or {}), dict(idempotency or {})
         delay, at = trigger.pop("delay", delay), trigger.pop("at", at)
+        if not isinstance(delay, timedelta | str | None):
+            raise InvalidInput(f'a delay needs a unit, as in delay="{delay}s", or a timedelta')
         if (key := idempotency.pop("key", None)) is not None:
             idempotency_key = key.replace("$${", "${")
         refused = [*others, *(f"trigger.{each}" for each in trigger)]

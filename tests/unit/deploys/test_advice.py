@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
+import jobd
 from actors.errors import InvalidInput
 from jobd.cli.jobs.app import _python, _repair
 from jobd.deploy_command import deploy
@@ -64,3 +65,11 @@ def test_a_warm_class_without_an_app_is_told_how_to_deploy(tmp_path, monkeypatch
         deploy(target, prune=False, now=False)
     del sys.modules["lone_class"]
     assert "`Embedder.deploy(check=True)`" in refused.value.remedy
+
+
+def test_a_handle_explains_a_direct_call_and_a_delay_without_a_unit():
+    embed = jobd.get_function("shop", "embed")
+    with pytest.raises(TypeError, match=r"embed\.submit"):
+        embed("text")
+    with pytest.raises(InvalidInput, match='delay="2s"'):
+        embed.options(delay=2)
