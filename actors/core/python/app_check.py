@@ -23,13 +23,16 @@ _CODE: Final = """
 def {function}():
     import os, sys
     {construction}
-    return ["%d.%d" % sys.version_info[:2], {trial}, {imports}]
+    output = ["%d.%d" % sys.version_info[:2], {trial}]
+    {lookup}
+    return output
 """
-_IMPORTS: Final = (
-    "__import__('importlib').import_module('actors.backends.python.import_check').check_imports("
-    "[{module} + name if name[0] == '.' else name for name in {functions!r}], "
-    "__file__.removesuffix({path!r}))"
-)
+_IMPORT_CHECK: Final = "actors.backends.python.import_check"
+_LOOKUP: Final = """
+    from {import_check} import check_imports
+    functions = [{module} + name if name[0] == "." else name for name in {functions!r}]
+    output.append(check_imports(functions, __file__.removesuffix({path!r})))
+"""
 
 
 def needs_gpu(spec: dict[str, Any]) -> bool:
@@ -59,12 +62,14 @@ def check_of(
     if name := constructed_class(spec):
         entry = f"os.environ[{APP_ENTRY!r}] = {module} + ':{name}'"
         construction = f"{entry}; sys.modules[{module}].{name}()"
-    imports = ""
+    lookup = ""
     if functions:
         path = check.get("module", "main.py")
-        imports = _IMPORTS.format(module=module, functions=list(functions), path=path)
+        lookup = _LOOKUP.format(
+            import_check=_IMPORT_CHECK, module=module, functions=list(functions), path=path
+        )
     code = _CODE.format(
-        function=_FUNCTION, construction=construction, trial=trial or None, imports=imports
+        function=_FUNCTION, construction=construction, trial=trial or None, lookup=lookup
     )
     variables = {"CUDA_VISIBLE_DEVICES": ""} if needs_gpu(spec) else {}
     variables |= {} if "python" in check else {DEPLOYER_PYTHON: python}

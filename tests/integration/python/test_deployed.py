@@ -240,6 +240,9 @@ def double(number):
 @task
 def delegate():
     return double.enqueue(4).id
+
+def export():
+    import forgotten
 """
 _SITE = """\
 import django, jobd
@@ -282,6 +285,7 @@ def test_a_django_site_needs_only_a_narrow_token(admin, node, tmp_path):
 
     said = run(node.token, "-m", "jobd.cli", "app", "deploy", "mall.settings").stderr
     assert "another SECRET_KEY" in said and admin.apps.get("mall").checked
+    assert "no environment of the app has forgotten (orders/tasks.py" in said
     site = narrow(admin, node, "app/mall").token
     first, child, renamed, extra = run(
         site, "-c", _SITE, DJANGO_SETTINGS_MODULE="mall.settings"

@@ -177,7 +177,7 @@ def test_a_check_imports_every_class_and_constructs_those_without_a_gpu(shop, ke
         patch.setenv("JOBD_APP_ENTRY", "")
         exec(shop.spec(shop.latest.job).backend["code"], vars(module))
         module.__file__ = "/job/main.py"
-    module.jobd_check_deploy()
+        module.jobd_check_deploy()
     assert bool(made) == is_constructed
 
 

@@ -112,8 +112,8 @@ def test_a_check_passes_as_the_call_does(load, tmp_path, case):
 @pytest.mark.parametrize(
     "line",
     [
-        "sys.path.insert(0, '/opt/models')",
-        "from sys import path; path.append('/opt/models')",
+        "sys.path.insert(0, 'vendor')",
+        "from sys import path; path.append('vendor')",
         "import os; os.system('uv pip install absent')",
         "command = [sys.executable, '-m', 'pip', 'install', 'absent']",
     ],

@@ -1,7 +1,14 @@
 """A deploy names the ignored files of its project, unless `files` sends them."""
 
-from jobd.files.sources import with_absolute_paths
+import jobd
 from jobd.functions.left_out import left_out_of
+
+
+def predict(): ...
+
+
+def said(**keys):
+    return "\n".join(left_out_of([jobd.job(**keys)(predict)._definition]))
 
 
 def test_an_ignored_file_that_the_app_names_is_not_left_out(tmp_path):
@@ -9,7 +16,16 @@ def test_an_ignored_file_that_the_app_names_is_not_left_out(tmp_path):
     for name in ("requirements.txt", "model.joblib", "models/large.bin", "words.joblib"):
         (tmp_path / name).touch()
     (tmp_path / ".gitignore").write_text("*.joblib\nmodels/\n")
-    project = {"project": str(tmp_path)}
-    assert "left out: model.joblib, models/" in left_out_of([project])
-    files = with_absolute_paths({"files": ["model.joblib", "models/large.bin"]}, tmp_path)
-    assert "left out: words.joblib. " in left_out_of([project | files])
+    assert "left out: model.joblib, models/" in said(project=tmp_path)
+    files = [str(tmp_path / name) for name in ("model.joblib", "models/large.bin")]
+    assert "left out: words.joblib. " in said(project=tmp_path, files=files)
+
+
+def test_a_projects_env_file_is_named_unless_it_is_sent(tmp_path):
+    for name in ("requirements.txt", ".env"):
+        (tmp_path / name).touch()
+    (tmp_path / ".gitignore").write_text(".env")
+    assert ".env is left out" in said(project=tmp_path)
+    assert not said(project=tmp_path, env_file=str(tmp_path / ".env"))
+    (tmp_path / ".jobdignore").write_text("!.env")
+    assert not said(project=tmp_path)
