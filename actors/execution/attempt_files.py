@@ -223,7 +223,7 @@ class AttemptFiles:
             return self._ask("check", check)
         has_succeeded = ending.outcome == "succeeded" and not self._changed
         asked = (self._attempt, self._with_upload_folders(), has_succeeded)
-        work = partial(self._workspaces.collect, *asked, is_stopping=self._is_stopping)
+        work = partial(self._workspaces.artifacts.collect, *asked, is_stopping=self._is_stopping)
         return self._ask("collect", work)
 
     def _with_upload_folders(self) -> JobSpec:

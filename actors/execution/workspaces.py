@@ -1,131 +1,53 @@
-"""Prepare the working directories of attempts, and collect their artifacts.
+"""Prepare the working directories of attempts.
 
-The methods run as tasks of the node's file service, one at a time for each attempt. A failure that
-is final becomes part of the result. A passing failure is raised, and the slot asks again. At
-a limit that frees itself, the attempt waits for `FILE_BUSY_WAIT_S`, or until its job is stopped.
+The methods run as tasks of the node's file service, one at a time for each attempt.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-import traceback
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from itertools import filterfalse
 from pathlib import Path, PurePosixPath
-from typing import Final, Protocol, TypeVar
+from typing import Final
 
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.files.kept import Selection
 from actors.core.files.layout import CONTAINER_WORK, Part, inside_work, lay_out, leaving_room
-from actors.core.files.listing import FileEntry, Read
+from actors.core.files.listing import FileEntry
 from actors.core.files.objects import OpenObjects
-from actors.core.files.patterns import Patterns
 from actors.core.files.sending import Sending, is_sent_once, sources_of
 from actors.core.files.volumes import VolumeStore
-from actors.core.files.work_port import FILES, FOR_WORKER, SECRETS, Check, Download, Stage
+from actors.core.files.work_port import FILES, FOR_WORKER, SECRETS, Download
 from actors.core.job.artifacts import (
-    SKIPPED_TOLD,
-    Collected,
-    carries_artifacts,
-    first_skipped,
-    how_to_fetch,
-    secret_places,
+    runs_apart,
     works_in_job_folder,
 )
-from actors.core.job.copies import copy_every_ms
 from actors.core.job.launch import with_build_files, with_own_volume
-from actors.core.job.work import brief
-from actors.core.python.variables import RESULT_FILES
-from actors.core.spec.job_types import JOB_TYPES
 from actors.core.supervisor.launch import Launch, Volume, Work
 from actors.core.supervisor.supervisor_protocol import WorkerFiles
-from actors.core.text.artifact_paths import all_as_collected, as_collected, relative_only
-from actors.core.text.sizes import size_text
-from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound, ReadOnly, Unavailable
+from actors.errors import Corrupt, JobdError, NotFound, Unavailable
+from actors.execution.artifact_collector import ArtifactCollector
+from actors.execution.file_errors import final_cause, patiently
 from actors.execution.folders.attempts import AttemptFolders
 from actors.execution.git_files import GitFiles
 from actors.execution.trees import Trees
 from actors.execution.uploads import Uploads
 from actors.execution.url_files import UrlFiles
+from actors.execution.work_store import WorkStore
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.folders.modes import apply_umask
-from actors.folders.packing import Packed, Store
 from actors.model import keys
-from actors.model.job_files import ArtifactRecord, Artifacts, FileSource
+from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
 
-T = TypeVar("T")
 _log: Final = logging.getLogger(__name__)
-_BUSY_PAUSE_S: Final = 5.0
 _TICK_S: Final = 0.011  # of the clock for the times of files
-
-
-class WorkStore(Protocol):
-    """The directories of this node's attempts. Methods block, and raise JobdError."""
-
-    def path(self, attempt: str) -> Path:
-        """Return an attempt's directory."""
-
-    def stage(self, attempt: str) -> Stage:
-        """Return how far an attempt has got."""
-
-    def fill(
-        self,
-        attempt: str,
-        entries: Sequence[FileEntry],
-        user: str | None,
-        read: Read,
-        check: Check,
-        add: Callable[[Path], None] = ...,
-        secrets: Mapping[str, str] = ...,
-    ) -> None:
-        """Write an attempt's working directory, let `add` complete it, and make it ready."""
-
-    def fill_for_worker(
-        self,
-        attempt: str,
-        entries: Sequence[FileEntry],
-        user: str | None,
-        umask: int,
-        read: Read,
-        check: Check,
-    ) -> None:
-        """Write the working directory of an attempt's new worker."""
-
-    def describe(
-        self,
-        attempt: str,
-        entries: Sequence[FileEntry],
-        secrets: Mapping[str, str],
-        user: str | None,
-        context: Sequence[FileEntry] | None,
-    ) -> None:
-        """List the files that an attempt's container and its build get, and make it ready."""
-
-    def pack_directory(
-        self, attempt: str, cwd: str | None, patterns: Patterns, store: Store, check: Check
-    ) -> Packed:
-        """Read the artifacts in an attempt's working directory, or in its job's `cwd`."""
-
-    def has_result_files(self, attempt: str) -> bool:
-        """Return whether a Python function has written the large values of its result."""
-
-    def has_archive(self, attempt: str) -> bool:
-        """Return whether artifacts were copied out of an attempt's container."""
-
-    def pack_archive(self, attempt: str, store: Store, check: Check) -> Packed:
-        """Read the artifacts that were copied out of an attempt's container."""
-
-    def artifact_bytes(
-        self, attempt: str, cwd: str | None, patterns: Patterns, check: Check
-    ) -> int:
-        """Return the size of an attempt's artifacts, without reading them."""
 
 
 class Workspaces:
@@ -152,6 +74,7 @@ class Workspaces:
         self._chunks = chunks
         self._urls = UrlFiles(download, open_objects)
         self._uploads = Uploads(open_objects)
+        self.artifacts = ArtifactCollector(store, folders, self._uploads)
         self._in_use: dict[str, ExitStack] = {}  # by attempt: the sets that must not be evicted
 
     async def may_have_run(self, attempt: str, files: NodeFiles) -> bool:
@@ -163,9 +86,9 @@ class Workspaces:
         try:
             if await self.may_have_run(attempt, files):
                 return ""
-            if await _patiently(attempt, partial(self._git.is_cached, attempt, spec, files)):
+            if await patiently(attempt, partial(self._git.is_cached, attempt, spec, files)):
                 return "its result is cached"
-            await _patiently(attempt, partial(self._prepare, attempt, spec, files))
+            await patiently(attempt, partial(self._prepare, attempt, spec, files))
         except Exception as error:
             return _not_prepared(error)
         return ""
@@ -179,7 +102,7 @@ class Workspaces:
         try:
             await self._prepare(attempt, spec, files)
         except Exception as error:
-            _log.warning("%s is adopted without its files: %s", attempt, _final_cause(error))
+            _log.warning("%s is adopted without its files: %s", attempt, final_cause(error))
             await files.threads.run_long(
                 "disk",
                 lambda worker: self.store.fill(attempt, (), None, files.store.read, worker.check),
@@ -193,7 +116,7 @@ class Workspaces:
         for source in spec.datasets:
             in_use.enter_context(files.using(source.set))
             if spec.placement.pool is None:  # a pool's workers have their own trees
-                await self._trees.enter(attempt, source, may_write=not _runs_apart(spec))
+                await self._trees.enter(attempt, source, may_write=not runs_apart(spec))
         if works_in_job_folder(spec):
             await self._send(attempt, spec, in_use, files)
             spec = _of_each_attempt(spec)
@@ -205,13 +128,13 @@ class Workspaces:
         await files.threads.run_long("disk", write)
         if spec.checkpoint is not None:  # or a file that it rewrites at once could still look sent
             await asyncio.sleep(_TICK_S)
-        if not _runs_apart(spec):  # else its supervisor has yet to read the chunks
+        if not runs_apart(spec):  # else its supervisor has yet to read the chunks
             self._in_use.pop(attempt).close()
 
     async def _send(self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles) -> None:
         """Bring a resumable job's files into its job folder, unless an earlier attempt has."""
         job_id, folder = keys.attempt_parts(attempt)[0], self.folders.job_folder_of(attempt)
-        store, is_apart = self.folders.store, _runs_apart(spec)
+        store, is_apart = self.folders.store, runs_apart(spec)
         volumes = await files.threads.run(self._volumes.create, spec)
         if await files.threads.run(store.has_received, folder, sources_of(job_id, spec, volumes)):
             return
@@ -240,7 +163,7 @@ class Workspaces:
         self, spec: JobSpec, sent: Sequence[FileEntry], worker: Worker, top: Path
     ) -> None:
         """Add the datasets and the volumes to a process's new files, and set their modes."""
-        if _runs_apart(spec):
+        if runs_apart(spec):
             return
         for source in spec.datasets:
             self._trees.place(source, top, worker)
@@ -276,7 +199,7 @@ class Workspaces:
                 await files.threads.run_long("disk", partial(write, parts))
 
         try:
-            await _patiently(attempt, prepare)
+            await patiently(attempt, prepare)
         except Exception as error:
             return WorkerFiles(attempt, "", _not_prepared(error))
         return WorkerFiles(attempt, str(self.store.path(attempt) / FOR_WORKER))
@@ -304,10 +227,10 @@ class Workspaces:
         read = partial(_read_chunk, parts, files, worker)
         written = () if spec.placement.pool else spec.secret_files  # a pool's are in its launch
         secrets = {each.secret: worker.call(self._secret(each.secret)) for each in written}
-        work = CONTAINER_WORK if _runs_apart(spec) and _has_volume(spec) else ""
+        work = CONTAINER_WORK if runs_apart(spec) and _has_volume(spec) else ""
         laid_out = lay_out(parts, work)
         entries = leaving_room(laid_out, spec, work)
-        if not _runs_apart(spec):
+        if not runs_apart(spec):
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
             by_path = {each.secret_path: secrets[each.secret] for each in spec.secret_files}
             if works_in_job_folder(spec):
@@ -329,7 +252,7 @@ class Workspaces:
             tree = str(self._trees.store.path(source.set))
             target = str(PurePosixPath("/", CONTAINER_WORK, source.folder))
             launch = with_own_volume(launch, Volume(tree, target, read_only=True, is_own=True))
-        if not _runs_apart(spec):
+        if not runs_apart(spec):
             top = str(directory / FILES)
             return replace(with_own_volume(launch, Volume(top, top)), cwd=launch.cwd or top)
         for source in spec.secret_files:
@@ -358,7 +281,7 @@ class Workspaces:
     def _in_job_folder(self, launch: Launch, attempt: str, spec: JobSpec) -> Launch:
         top = str(self.store.path(self.folders.job_folder_of(attempt)) / FILES)
         launch = with_own_volume(launch, Volume(top, f"/{CONTAINER_WORK}", is_own=True))
-        if not _runs_apart(spec):
+        if not runs_apart(spec):
             return replace(launch, cwd=launch.cwd or top, folder=launch.cwd or top)
         # On a node, the job supervisor chooses a container's directory.
         is_pod = launch.container is not None and spec.placement.pool is not None
@@ -376,7 +299,7 @@ class Workspaces:
                         "dataset needs `copy: true`"
                     )
             except Exception as error:
-                return f"the dataset {source.dataset} could not be checked: {_final_cause(error)}"
+                return f"the dataset {source.dataset} could not be checked: {final_cause(error)}"
         return ""
 
     async def leave_datasets(self, attempt: str, spec: JobSpec) -> None:
@@ -384,104 +307,6 @@ class Workspaces:
         for source in spec.datasets:
             with suppress(JobdError):  # the next start then scans the dataset
                 await self._trees.leave_unused(attempt, source.set)
-
-    async def collect(
-        self,
-        attempt: str,
-        spec: JobSpec,
-        has_succeeded: bool,
-        files: NodeFiles,
-        is_stopping: Callable[[], bool] = bool,
-    ) -> Collected:
-        """Store the artifacts of an attempt that has exited, and make them durable here."""
-        stay, stage_of = how_to_fetch(attempt), self.store.stage
-        if spec.artifacts is None:
-            spec = replace(spec, artifacts=Artifacts(()), cwd=None, checkpoint=None)
-            stage_of = self._stage_of_result
-            stay = "they are the function's result, which `jobctl job download --folder` may get"
-        elif spec.cwd and not _runs_apart(spec):
-            stay = f"they are in {spec.cwd}"
-        assert spec.artifacts is not None, "a result counts as artifacts"
-        try:
-            stage = await files.threads.run(stage_of, attempt)
-            if stage == "new":
-                return Collected()
-            is_copied_out = _runs_apart(spec) and not spec.is_resumable
-            # After a restart, a container's artifacts are still in its volume, unlike a pool's.
-            is_in_volume = stage == "restarted" and spec.placement.pool is None
-            needs_archive = is_copied_out and not is_in_volume
-            if needs_archive and not await files.threads.run(self.store.has_archive, attempt):
-                return Collected()
-            if stage == "restarted":
-                cause = "the machine was restarted, so its artifacts may be incomplete"
-                return Collected(problem=f"{cause}; {stay}", is_lost=True)
-            pack = partial(self._pack, attempt, self.folders.job_folder_of(attempt), spec)
-            take = partial(
-                files.take_from, "disk", pack, "one", at_any_size=copy_every_ms(spec) > 0
-            )
-            packed = await _patiently(attempt, take, is_stopping)
-        except Exception as error:
-            size = await self._size(attempt, spec, files) if isinstance(error, ReadOnly) else ""
-            return Collected(
-                problem=f"its artifacts{size} could not be kept ({_final_cause(error)}); {stay}",
-                is_cancelled=isinstance(error, Busy) and is_stopping(),
-            )
-        record = await files.threads.run(_record_of, packed, spec.artifacts)
-        if not (has_succeeded and spec.artifacts.uploads):
-            return Collected(record)
-        task = keys.attempt_parts(attempt)[1] if spec.fanned_out else None
-        try:
-            links = await self._uploads.write(spec.artifacts.uploads, packed, task, files)
-        except Exception as error:
-            problem = f"its artifacts were kept, but could not be uploaded: {_final_cause(error)}"
-            return Collected(record, problem)
-        return Collected(record, links=tuple(map(brief, links[:SKIPPED_TOLD])))
-
-    def _stage_of_result(self, attempt: str) -> Stage:
-        """A function syncs the files of its result, so a restart doesn't matter."""
-        has_files = self.store.has_result_files(attempt) or self.store.has_archive(attempt)
-        return "ready" if has_files else "new"
-
-    async def _size(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
-        """Describe the size of artifacts. The chunk store's error names only their next part."""
-        assert spec.artifacts is not None, "only a job with artifacts has them collected"
-        name, cwd = (
-            (self.folders.job_folder_of(attempt), None)
-            if works_in_job_folder(spec)
-            else (attempt, spec.cwd)
-        )
-        size = partial(self.store.artifact_bytes, name, cwd, Patterns(spec.artifacts.paths))
-        with suppress(JobdError):
-            size_bytes = await files.threads.run_long("disk", lambda worker: size(worker.check))
-            return f" of {size_text(size_bytes)}"
-        return ""
-
-    def _pack(
-        self, attempt: str, folder: str, spec: JobSpec, store: Store, worker: Worker
-    ) -> Packed:
-        return self._pack_matches(attempt, folder, spec, store, worker).without(secret_places(spec))
-
-    def _pack_matches(
-        self, attempt: str, folder: str, spec: JobSpec, store: Store, worker: Worker
-    ) -> Packed:
-        assert spec.artifacts is not None, "only a job with artifacts has them collected"
-        paths, check = spec.artifacts.paths, worker.check
-        if works_in_job_folder(spec):
-            self.folders.store.admit(folder, {}, None, check)  # which deletes its secret files
-            in_folder = Selection(folder, relative_only(paths))
-            packed = self.folders.contents.pack(in_folder, None, store, check)
-            if self.store.has_archive(attempt):  # from elsewhere in a container, or a pool's result
-                return packed.overlaid(self.store.pack_archive(attempt, store, check))
-            result = self.store.pack_directory(attempt, None, Patterns(()), store, check)
-            return packed.overlaid(result)
-        if _runs_apart(spec):
-            packed = self.store.pack_archive(attempt, store, check)
-        else:
-            packed = self.store.pack_directory(attempt, spec.cwd, Patterns(paths), store, check)
-        if not carries_artifacts(spec):
-            return packed
-        own = Selection(attempt, all_as_collected(paths), is_artifacts=True)
-        return self.folders.with_carried(packed, own, folder, store, check)
 
     async def discard(self, attempt: str, is_uncollected: bool, files: NodeFiles) -> None:
         """Forget an attempt, and delete its directory unless that is to be kept."""
@@ -528,47 +353,8 @@ def _read_chunk(parts: list[Part], files: NodeFiles, worker: Worker, chunk: str)
         return files.store.read(chunk)
 
 
-async def _patiently(
-    attempt: str, work: Callable[[], Awaitable[T]], is_stopping: Callable[[], bool] = bool
-) -> T:
-    """Repeat work while it raises Busy, as it does until unused file sets have expired."""
-    now_s, since_s = asyncio.get_running_loop().time, None
-    while True:
-        try:
-            return await work()
-        except Busy as error:
-            if is_stopping():
-                raise
-            if since_s is None:
-                since_s = now_s()
-                _log.warning("%s waits to store its files: %s", attempt, error.message)
-            if now_s() - since_s >= limits.FILE_BUSY_WAIT_S:
-                waited = f"even after {limits.FILE_BUSY_WAIT_S} s (FILE_BUSY_WAIT_S)"
-                raise Busy(f"{error.message}, {waited}") from None
-        await asyncio.sleep(_BUSY_PAUSE_S)
-
-
 def _not_prepared(error: Exception) -> str:
-    return f"its files could not be prepared: {_final_cause(error)}"
-
-
-def _final_cause(error: Exception) -> str:
-    """Describe an error that fails an attempt. One that may pass, such as NoQuorum, is raised."""
-    if not isinstance(error, JobdError):  # asking again would meet the same bug
-        # The error's message is left out, because a file's name in it may contain a secret.
-        frames = "".join(traceback.format_tb(error.__traceback__))
-        kind = type(error).__name__
-        _log.error("the files of an attempt could not be handled: %s\n%s", kind, frames)
-        return "an internal error; the node's log has the cause"
-    if error.retryable and not isinstance(error, Busy | NodeUnreachable | ReadOnly):
-        raise error
-    has_remedy = isinstance(error, Corrupt) and error.remedy
-    return f"{error.message}. {error.remedy}" if has_remedy else error.message
-
-
-def _runs_apart(spec: JobSpec) -> bool:
-    """Return whether a job can't see the node's disk, so that its supervisor copies its files."""
-    return JOB_TYPES[spec.type].files == "container" or spec.placement.pool is not None
+    return f"its files could not be prepared: {final_cause(error)}"
 
 
 def _copied(spec: JobSpec) -> list[FileSource]:
@@ -584,25 +370,3 @@ def _has_volume(spec: JobSpec) -> bool:
     if spec.is_resumable:
         return spec.placement.pool is not None
     return spec.starts_in_work or spec.artifacts is not None
-
-
-def _record_of(packed: Packed, artifacts: Artifacts) -> ArtifactRecord:
-    """Return the record of artifacts. The finish adds the attempt and the times."""
-    paths = [each.path for each in packed.entries] + [each.path for each in packed.skipped]
-    return ArtifactRecord(
-        set=packed.summary.digest,
-        files=packed.summary.files,
-        size_bytes=packed.summary.size_bytes,
-        unmatched=tuple(_unmatched(artifacts, packed, paths)),
-        skipped=first_skipped(packed.skipped),
-        has_result=any(path.startswith(f"{RESULT_FILES}/") for path in paths),
-    )
-
-
-def _unmatched(artifacts: Artifacts, packed: Packed, paths: Sequence[str]) -> Iterator[str]:
-    """Yield the patterns without a match. An empty folder is no match for an upload."""
-    uploaded = {upload.path for upload in artifacts.uploads}
-    files = [entry.path for entry in packed.entries if entry.kind == "file"]
-    for pattern in artifacts.paths:
-        if Patterns([as_collected(pattern)]).unmatched(files if pattern in uploaded else paths):
-            yield pattern

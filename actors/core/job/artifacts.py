@@ -123,6 +123,11 @@ def first_skipped(skipped: Sequence[tuple[str, str]]) -> tuple[str, ...]:
     return (*told, f"{others:,} more") if others else told
 
 
+def runs_apart(spec: JobSpec) -> bool:
+    """Return whether a job can't see the node's disk, so that its supervisor copies its files."""
+    return JOB_TYPES[spec.type].files == "container" or spec.placement.pool is not None
+
+
 def has_own_folder(spec: JobSpec) -> bool:
     """Return whether a job works in a folder that its node would delete."""
     files = JOB_TYPES[spec.type].files

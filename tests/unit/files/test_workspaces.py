@@ -12,7 +12,7 @@ from actors import limits
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.work_port import ARCHIVE
 from actors.core.job.artifacts import Collected
-from actors.execution import workspaces as module
+from actors.execution import file_errors
 from actors.folders.archives import TAR_END, tar_header
 from actors.folders.packing import pack, walk
 from actors.model.job_files import FileSource
@@ -65,7 +65,7 @@ async def test_one_upload_repairs_a_large_set_after_a_job_has_found_damage(
 @pytest.mark.limits(FILE_SETS=2)
 @on_loop
 async def test_finished_work_waits_until_an_idle_set_has_made_room(tmp_path, monkeypatch, caplog):
-    monkeypatch.setattr(module, "_BUSY_PAUSE_S", 0.01)
+    monkeypatch.setattr(file_errors, "_BUSY_PAUSE_S", 0.01)
     async with bench(tmp_path) as it:
         oldest = (await it.run(0)).artifacts.set
         it.node.refer(used := (await it.run(1)).artifacts.set, sent=False)
@@ -110,7 +110,7 @@ async def test_the_archive_from_a_pool_is_looked_for_in_a_thread(tmp_path, monke
             return has_archive(name)
 
         monkeypatch.setattr(it.directories, "has_archive", watched)
-        collect = partial(it.workspaces.collect, attempt(0), spec, True, it.files)
+        collect = partial(it.workspaces.artifacts.collect, attempt(0), spec, True, it.files)
         assert await it.prepare(0, spec) == ""
         assert await collect() == Collected()
         archive = it.directories.path(attempt(0)) / ARCHIVE
@@ -209,7 +209,10 @@ async def test_work_on_many_empty_files_stops_when_it_is_cancelled(tmp_path, mon
             await it.prepare(0, spec)
         work, call = {
             "fill": (lambda: it.prepare(0, spec), "mkdir"),
-            "collect": (lambda: it.workspaces.collect(attempt(0), spec, True, it.files), "scandir"),
+            "collect": (
+                lambda: it.workspaces.artifacts.collect(attempt(0), spec, True, it.files),
+                "scandir",
+            ),
             "discard": (lambda: it.workspaces.discard(attempt(0), False, it.files), "unlink"),
         }[step]
         calls, is_cancelled, original = [], threading.Event(), getattr(os, call)

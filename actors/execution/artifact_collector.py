@@ -1,0 +1,170 @@
+"""Store the artifacts of attempts that have exited, and upload them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+
+from msgspec.structs import replace
+
+from actors.core.files.kept import Selection
+from actors.core.files.patterns import Patterns
+from actors.core.files.work_port import Stage
+from actors.core.job.artifacts import (
+    SKIPPED_TOLD,
+    Collected,
+    carries_artifacts,
+    first_skipped,
+    how_to_fetch,
+    runs_apart,
+    secret_places,
+    works_in_job_folder,
+)
+from actors.core.job.copies import copy_every_ms
+from actors.core.job.work import brief
+from actors.core.python.variables import RESULT_FILES
+from actors.core.text.artifact_paths import all_as_collected, as_collected, relative_only
+from actors.core.text.sizes import size_text
+from actors.errors import Busy, JobdError, ReadOnly
+from actors.execution.file_errors import final_cause, patiently
+from actors.execution.folders.attempts import AttemptFolders
+from actors.execution.uploads import Uploads
+from actors.execution.work_store import WorkStore
+from actors.files.node_files import NodeFiles
+from actors.files.threads import Worker
+from actors.folders.packing import Packed, Store
+from actors.model import keys
+from actors.model.job_files import ArtifactRecord, Artifacts
+from actors.model.spec import JobSpec
+
+
+class ArtifactCollector:
+    """Reads artifacts from an attempt's directory, its job folder or its container's archive."""
+
+    def __init__(self, store: WorkStore, folders: AttemptFolders, uploads: Uploads) -> None:
+        self._store = store
+        self._folders = folders
+        self._uploads = uploads
+
+    async def collect(
+        self,
+        attempt: str,
+        spec: JobSpec,
+        has_succeeded: bool,
+        files: NodeFiles,
+        is_stopping: Callable[[], bool] = bool,
+    ) -> Collected:
+        """Store the artifacts of an attempt that has exited, and make them durable here."""
+        stay, stage_of = how_to_fetch(attempt), self._store.stage
+        if spec.artifacts is None:
+            spec = replace(spec, artifacts=Artifacts(()), cwd=None, checkpoint=None)
+            stage_of = self._stage_of_result
+            stay = "they are the function's result, which `jobctl job download --folder` may get"
+        elif spec.cwd and not runs_apart(spec):
+            stay = f"they are in {spec.cwd}"
+        assert spec.artifacts is not None, "a result counts as artifacts"
+        try:
+            stage = await files.threads.run(stage_of, attempt)
+            if stage == "new":
+                return Collected()
+            is_copied_out = runs_apart(spec) and not spec.is_resumable
+            # After a restart, a container's artifacts are still in its volume, unlike a pool's.
+            is_in_volume = stage == "restarted" and spec.placement.pool is None
+            needs_archive = is_copied_out and not is_in_volume
+            if needs_archive and not await files.threads.run(self._store.has_archive, attempt):
+                return Collected()
+            if stage == "restarted":
+                cause = "the machine was restarted, so its artifacts may be incomplete"
+                return Collected(problem=f"{cause}; {stay}", is_lost=True)
+            pack = partial(self._pack, attempt, self._folders.job_folder_of(attempt), spec)
+            take = partial(
+                files.take_from, "disk", pack, "one", at_any_size=copy_every_ms(spec) > 0
+            )
+            packed = await patiently(attempt, take, is_stopping)
+        except Exception as error:
+            size = await self._size(attempt, spec, files) if isinstance(error, ReadOnly) else ""
+            return Collected(
+                problem=f"its artifacts{size} could not be kept ({final_cause(error)}); {stay}",
+                is_cancelled=isinstance(error, Busy) and is_stopping(),
+            )
+        record = await files.threads.run(_record_of, packed, spec.artifacts)
+        if not (has_succeeded and spec.artifacts.uploads):
+            return Collected(record)
+        task = keys.attempt_parts(attempt)[1] if spec.fanned_out else None
+        try:
+            links = await self._uploads.write(spec.artifacts.uploads, packed, task, files)
+        except Exception as error:
+            problem = f"its artifacts were kept, but could not be uploaded: {final_cause(error)}"
+            return Collected(record, problem)
+        return Collected(record, links=tuple(map(brief, links[:SKIPPED_TOLD])))
+
+    def _stage_of_result(self, attempt: str) -> Stage:
+        """A function syncs the files of its result, so a restart doesn't matter."""
+        has_files = self._store.has_result_files(attempt) or self._store.has_archive(attempt)
+        return "ready" if has_files else "new"
+
+    async def _size(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
+        """Describe the size of artifacts. The chunk store's error names only their next part."""
+        assert spec.artifacts is not None, "only a job with artifacts has them collected"
+        name, cwd = (
+            (self._folders.job_folder_of(attempt), None)
+            if works_in_job_folder(spec)
+            else (attempt, spec.cwd)
+        )
+        size = partial(self._store.artifact_bytes, name, cwd, Patterns(spec.artifacts.paths))
+        with suppress(JobdError):
+            size_bytes = await files.threads.run_long("disk", lambda worker: size(worker.check))
+            return f" of {size_text(size_bytes)}"
+        return ""
+
+    def _pack(
+        self, attempt: str, folder: str, spec: JobSpec, store: Store, worker: Worker
+    ) -> Packed:
+        return self._pack_matches(attempt, folder, spec, store, worker).without(secret_places(spec))
+
+    def _pack_matches(
+        self, attempt: str, folder: str, spec: JobSpec, store: Store, worker: Worker
+    ) -> Packed:
+        assert spec.artifacts is not None, "only a job with artifacts has them collected"
+        paths, check = spec.artifacts.paths, worker.check
+        if works_in_job_folder(spec):
+            self._folders.store.admit(folder, {}, None, check)  # which deletes its secret files
+            in_folder = Selection(folder, relative_only(paths))
+            packed = self._folders.contents.pack(in_folder, None, store, check)
+            if self._store.has_archive(
+                attempt
+            ):  # from elsewhere in a container, or a pool's result
+                return packed.overlaid(self._store.pack_archive(attempt, store, check))
+            result = self._store.pack_directory(attempt, None, Patterns(()), store, check)
+            return packed.overlaid(result)
+        if runs_apart(spec):
+            packed = self._store.pack_archive(attempt, store, check)
+        else:
+            packed = self._store.pack_directory(attempt, spec.cwd, Patterns(paths), store, check)
+        if not carries_artifacts(spec):
+            return packed
+        own = Selection(attempt, all_as_collected(paths), is_artifacts=True)
+        return self._folders.with_carried(packed, own, folder, store, check)
+
+
+def _record_of(packed: Packed, artifacts: Artifacts) -> ArtifactRecord:
+    """Return the record of artifacts. The finish adds the attempt and the times."""
+    paths = [each.path for each in packed.entries] + [each.path for each in packed.skipped]
+    return ArtifactRecord(
+        set=packed.summary.digest,
+        files=packed.summary.files,
+        size_bytes=packed.summary.size_bytes,
+        unmatched=tuple(_unmatched(artifacts, packed, paths)),
+        skipped=first_skipped(packed.skipped),
+        has_result=any(path.startswith(f"{RESULT_FILES}/") for path in paths),
+    )
+
+
+def _unmatched(artifacts: Artifacts, packed: Packed, paths: Sequence[str]) -> Iterator[str]:
+    """Yield the patterns without a match. An empty folder is no match for an upload."""
+    uploaded = {upload.path for upload in artifacts.uploads}
+    files = [entry.path for entry in packed.entries if entry.kind == "file"]
+    for pattern in artifacts.paths:
+        if Patterns([as_collected(pattern)]).unmatched(files if pattern in uploaded else paths):
+            yield pattern
