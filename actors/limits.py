@@ -337,8 +337,8 @@ CERTIFICATE_DAYS: Final = 90
 EXPIRED_TOKEN_KEEP_S: Final = 30 * 24 * 3600
 # The grants of a narrow token. More are rejected with InvalidInput (400).
 TOKEN_GRANTS: Final = 32
-# Unfinished runs that one narrow token has started, not counting their sub-runs. A further run is
-# rejected with Busy (429).
+# Unfinished runs of pipelines and saved jobs that one narrow token has started, not counting
+# sub-runs. A further run is rejected with Busy (429).
 RUNS_PER_NARROW_TOKEN: Final = 100
 # Login links and sessions of one token. A new link replaces whichever would expire first.
 LOGINS_PER_TOKEN: Final = 100

@@ -149,9 +149,9 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     left: Leftovers | None = None  # the files that exist only on its nodes
     callers: tuple[str, ...] = ()  # the first `CALLERS` jobs for which a server's job `is_awaited`
     cache_lookup: CacheLookup | None = None  # replaces that of its spec once its commits are known
-    caller: str = ""  # of a call by name: the token that submitted it; `principal` is the deployer
+    caller: str = ""  # the token that made a call by name, or the narrow token that started it
     unused_gpu: UnusedGpu | None = None
-    date: str = ""  # that of the job or run behind its event, if its trigger inherits it
+    date: str = ""  # if it has taken over the date of another job or run
 
     @property
     def repeats(self) -> str:

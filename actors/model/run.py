@@ -66,6 +66,13 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     timeout_ms: int = 0  # of the step that began it; its pipeline may have a shorter one
     after: Place | None = None  # its steps take the events that follow this position
 
+    @property
+    def repeats(self) -> str:
+        """The id of the run that it repeats, with the same inputs or with others, or ""."""
+        if self.cause is not None and self.cause.kind == "retry":
+            return self.cause.id
+        return self.parent_run
+
 
 class Wait(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """A step's trigger, with its templates filled in. Without events or a time, it is manual."""

@@ -22,6 +22,7 @@ from actors.model.key_facts import UNCACHED, CachePart, Requires
 from actors.model.origin import ORIGIN_SCHEMA, Origin
 from actors.model.recurrence import Recurrence
 from actors.model.resources import Resources
+from actors.model.run_changes import RUN_CHANGES_SCHEMA, RunChanges
 from actors.model.topic import Batch
 from actors.model.trigger import (
     EventSource,
@@ -271,6 +272,8 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     isolated: Annotated[bool, Requires(8)] = False
     # added by the node from a header, so that no digest of a request includes it
     origin: Annotated[Origin | None, Requires(ORIGIN_SCHEMA), UNCACHED] = None
+    # added by the node to a job that a person or a schedule has started from a definition
+    changes: Annotated[RunChanges | None, Requires(RUN_CHANGES_SCHEMA), UNCACHED] = None
 
     @property
     def executor(self) -> str:

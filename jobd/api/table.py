@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from jobd.api import kv
+from jobd.api import kv, starts
 from jobd.api.access import invites, providers, secrets, sessions, sign_in, tokens
 from jobd.api.broadcasts import broadcasts
 from jobd.api.cluster import (
@@ -52,7 +52,7 @@ from jobd.api.jobs import (
 from jobd.api.overview import app_status, attention, changes, definitions, series, sources, why
 from jobd.api.pipelines import pipelines, runs
 from jobd.api.routing.route import Route
-from jobd.api.schedules import schedule_preview, schedules
+from jobd.api.schedules import backfills, schedule_preview, schedules
 from jobd.api.streams import consumers, groups, topic_records, topic_tail, topics
 from jobd.api.triggers import events, hooks, registrations, servers, triggers, webhooks
 
@@ -103,6 +103,8 @@ ROUTES: Final[tuple[Route, ...]] = (
     *registrations.ROUTES,
     *schedule_preview.ROUTES,
     *schedules.ROUTES,
+    *backfills.ROUTES,
+    *starts.ROUTES,
     *definitions.ROUTES,
     *sources.ROUTES,
     *tokens.ROUTES,

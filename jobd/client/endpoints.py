@@ -263,6 +263,8 @@ class Ops:
     resume_schedule = Endpoint("POST /schedules/{name}/resume", "safe")
     fire_schedule = Endpoint("POST /schedules/{name}/fire", "keyed")
     backfill_schedule = Endpoint("POST /schedules/{name}/backfill", "keyed")
+    get_backfill = Endpoint("GET /backfills/{id}", "read")
+    cancel_backfill = Endpoint("POST /backfills/{id}/cancel", "once")
     get_job_source = Endpoint("GET /jobs/{id}/source", "read")
     get_schedule_source = Endpoint("GET /schedules/{name}/source", "read")
     get_trigger_source = Endpoint("GET /triggers/{name}/source", "read")

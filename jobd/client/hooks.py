@@ -27,9 +27,8 @@ from jobd.api.views.trigger_views import (
 )
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Items, pages
-from jobd.client.json_value import json_fields
 from jobd.client.operation import Operation, Spec
-from jobd.client.sent_files import with_spec
+from jobd.client.sent_files import with_run_changes, with_spec
 from jobd.client.verb import Section, listing, verb
 
 C = TypeVar("C")
@@ -106,10 +105,13 @@ class Triggers(Section[C]):
         environment: Mapping[str, str] | None = None,
         args: Sequence[str] | None = None,
         tasks: int | None = None,
-    ) -> Operation[Fired]:
+        files: Sequence[Any] = (),
+    ) -> Flow[Fired]:
         """Run a saved job or a trigger's job now, with changes for this run. Raises NotFound."""
-        body = json_fields(input=given, environment=environment, args=args, tasks=tasks)
-        return Ops.fire_trigger(name, body=body).into(Fired)
+        fire = Ops.fire_trigger(name).into(Fired)
+        return with_run_changes(
+            fire, files, input=given, environment=environment, args=args, tasks=tasks
+        )
 
     @verb
     def pause(self, name: str) -> Operation[None]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +14,14 @@ from actors.errors import InvalidInput
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow
 from jobd.client.operation import body_of
-from jobd.client.sent_again import StrPath, absolute, is_sent_by, sent_paths, with_fresh_copies
+from jobd.client.sent_again import (
+    StrPath,
+    absolute,
+    is_sent_by,
+    sent_paths,
+    with_fresh_copies,
+    with_sent,
+)
 from jobd.client.spec_changes import changed
 from jobd.files.spec_values import read_spec_values
 
@@ -30,11 +37,26 @@ def inherited_spec(job_id: str, keys: Mapping[str, Any]) -> Flow[dict[str, Any]]
         ) from None
     spec = dict(read_spec_values(reply["source"].encode()))
     paths = [each for each in (*_local_paths(keys), keys.get("project")) if each]
-    for entry in spec.get("files", ()):
+    yield from _name_files(spec.get("files", []), paths)
+    return spec
+
+
+def files_to_send(spec: Mapping[str, Any], paths: Sequence[StrPath]) -> Flow[list[Any]]:
+    """Return the entries of `files` that put local paths where a stored spec has their copies."""
+    saved = [dict(entry) for entry in spec.get("files", ())]
+    yield from _name_files(saved, paths)
+    files = saved
+    for path in paths:
+        files = with_sent(files, path)
+    return [entry for entry in files if entry not in saved]
+
+
+def _name_files(files: list[Any], paths: Sequence[StrPath]) -> Flow[None]:
+    """Add its `name` in the job to the entry of each single file that the paths send again."""
+    for entry in files:
         is_file = "set" in entry and absolute(source := entry.get("source", "")).is_file()
         if is_file and any(is_sent_by(source, path) for path in paths):
             entry["name"] = yield from _name_in(entry["set"])
-    return spec
 
 
 def _name_in(digest: str) -> Flow[str]:

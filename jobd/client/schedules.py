@@ -9,6 +9,7 @@ from jobd.api.views.fire_views import Preview, PreviewedFire, Upcoming, Upcoming
 from jobd.api.views.job_views import Source
 from jobd.api.views.schedule_views import (
     Backfilled,
+    BackfillWork,
     Fired,
     ScheduleDetail,
     SchedulePage,
@@ -16,9 +17,9 @@ from jobd.api.views.schedule_views import (
 )
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Items, pages
-from jobd.client.json_value import json_fields, json_of
+from jobd.client.json_value import json_of
 from jobd.client.operation import Operation
-from jobd.client.sent_files import with_spec
+from jobd.client.sent_files import with_run_changes, with_spec
 from jobd.client.verb import Section, listing, verb
 
 C = TypeVar("C")
@@ -72,10 +73,13 @@ class Schedules(Section[C]):
         environment: Mapping[str, str] | None = None,
         args: Sequence[str] | None = None,
         tasks: int | None = None,
-    ) -> Operation[Fired]:
+        files: Sequence[Any] = (),
+    ) -> Flow[Fired]:
         """Run a schedule's job now, with changes for this run. Raises NotFound, Conflict."""
-        body = json_fields(input=given, environment=environment, args=args, tasks=tasks)
-        return Ops.fire_schedule(name, body=body).into(Fired)
+        fire = Ops.fire_schedule(name).into(Fired)
+        return with_run_changes(
+            fire, files, input=given, environment=environment, args=args, tasks=tasks
+        )
 
     @verb
     def backfill(
@@ -85,6 +89,16 @@ class Schedules(Section[C]):
         body = {"from": first, "to": last, "at_once": at_once}
         body |= {} if given is None else {"input": given}  # an older node would refuse the key
         return Ops.backfill_schedule(name, body=json_of(body)).into(Backfilled)
+
+    @verb
+    def get_backfill(self, backfill_id: str) -> Operation[BackfillWork]:
+        """Return the work that a backfill has left. Raises NotFound once it has finished."""
+        return Ops.get_backfill(backfill_id).into(BackfillWork)
+
+    @verb
+    def cancel_backfill(self, backfill_id: str) -> Operation[BackfillWork]:
+        """Cancel a backfill with its unfinished jobs or runs. Raises NotFound."""
+        return Ops.cancel_backfill(backfill_id).into(BackfillWork)
 
     @verb
     def preview(

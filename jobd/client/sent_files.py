@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -13,7 +13,7 @@ from actors.errors import InvalidSpec, Problem, TooLarge
 from actors.limits import SPEC_BYTES
 from jobd.client.durations import with_durations
 from jobd.client.flow import Flow, Work
-from jobd.client.json_value import json_of
+from jobd.client.json_value import json_fields, json_of
 from jobd.client.operation import Operation, Spec
 from jobd.files.local_paths import has_local_paths
 from jobd.files.spec_values import default_warnings, read_spec_values, with_whole_steps
@@ -30,6 +30,15 @@ def with_spec(
         spec = yield from sent_values(values, start, uploads=uploads, resumed=resumed)
         operation = (yield from with_origin(operation, values, start)) if uploads else operation
     result: T = yield operation.with_body(_document(spec))
+    return result
+
+
+def with_run_changes(operation: Operation[T], files: Sequence[Any], **changes: Any) -> Flow[T]:
+    """Start a definition with changes for one run. `files` has local paths, as in a spec."""
+    if files:
+        sent = yield from sent_values({"type": "command", "files": files})
+        changes["files"] = sent["files"]
+    result: T = yield operation.with_body(json_fields(**changes))
     return result
 
 

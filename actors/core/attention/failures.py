@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-import msgspec
-
 from actors import limits
 from actors.core.attention.item import Item
+from actors.core.attention.same_work import as_text, descriptions_of
 from actors.core.attention.seen import is_seen
 from actors.core.health.apps import app_of
 from actors.core.health.origin import origin_of
@@ -30,7 +29,7 @@ class _Failure(NamedTuple):
     name: str
     input: str
     finding: HealthFinding
-    same_work: tuple[object, ...]  # its success repairs the failure
+    same_work: tuple[object, ...]  # a success with one of these descriptions repairs it
 
 
 class PastFailures:
@@ -73,7 +72,7 @@ class PastFailures:
             if failure.finding.at_ms > self._from_ms:
                 key = failure.finding.work or f"{subject}/{i}"
                 same_input = (subject, failure.input) if failure.input else (key,)
-                same_work = self._same_as_success(key) or same_input
+                same_work = self._same_as_success(key) or (same_input,)
                 found = _Failure(subject, "", failure.input, failure.finding, same_work)
                 self._failures.setdefault(key, found)
 
@@ -95,7 +94,7 @@ class PastFailures:
             return
         if not empty_upload(self._view, key):  # which its health record lists as a failure
             self._note_original(key, work)
-            for each in self._first(key), self._same_work(key, work, spec):
+            for each in self._first(key), *self._same_work(key, work, spec):
                 self._successes[each] = max(work.since_ms, self._successes.get(each, 0))
 
     def items(self) -> Iterator[Item]:
@@ -103,7 +102,7 @@ class PastFailures:
         groups: dict[str, dict[str, _Failure]] = {}
         for key, failure in sorted(self._failures.items(), key=lambda each: each[1].finding.at_ms):
             first = self._first(key)
-            repaired_ms = max(self._successes.get(each, 0) for each in (first, failure.same_work))
+            repaired_ms = max(self._successes.get(each, 0) for each in (first, *failure.same_work))
             if repaired_ms < failure.finding.at_ms and not self._has_dead_letters(failure.subject):
                 groups.setdefault(failure.subject or failure.name, {})[first] = failure
         for group in groups.values():
@@ -125,14 +124,14 @@ class PastFailures:
         return starter_of(self._view, work.cause) or (app_of(work, spec) if spec else "")
 
     def _same_work(self, key: str, work: Job | Run, spec: JobSpec | None) -> tuple[object, ...]:
-        """Return what a repeat by hand has in common with this work. Its code may differ."""
+        """Return descriptions of which a repeat by hand shares any. Its code may differ."""
         subject = self._subject(work, spec)
         if given := origin_of(self._view, key, work.cause).input:
-            return subject, given
+            return ((subject, given),)
         if isinstance(work, Run):
-            return subject, work.inputs_digest, _text(work.inputs)
-        call = spec and (spec.argv, spec.input_digest, _text(spec.input))
-        return subject, display_name(work), call
+            return ((subject, work.inputs_digest, as_text(work.inputs)),)
+        calls = descriptions_of(self._view, keys.last(key), spec) if spec else ()
+        return tuple((subject, display_name(work), call) for call in calls)
 
     def _has_dead_letters(self, subject: str) -> bool:
         """A trigger's dead letters stand for its failures, because only a redrive repeats them."""
@@ -141,8 +140,8 @@ class PastFailures:
         return stream is not None and stream.on_failure == "dead_letter"
 
     def _note_original(self, key: str, work: Job | Run) -> None:
-        if isinstance(work, Run) and work.parent_run:
-            self._originals[key] = keys.run(work.parent_run)
+        if isinstance(work, Run) and work.repeats:
+            self._originals[key] = keys.run(work.repeats)
         elif isinstance(work, Job) and work.repeats:
             self._originals[key] = keys.job(work.repeats)
 
@@ -160,7 +159,3 @@ class PastFailures:
 
 def _is_part(work: Job | Run) -> bool:
     return bool(work.of_run if isinstance(work, Run) else work.run or work.parent)
-
-
-def _text(value: object) -> bytes:
-    return msgspec.json.encode(value, order="sorted")

@@ -26,6 +26,7 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
+from actors.model.job import TERMINAL
 from actors.model.keys import Key
 from actors.model.pipeline import PipelineSpec
 
@@ -58,8 +59,13 @@ def trigger_for(
     )
     if isinstance(begun, NotBegun):
         return begun
+    return seated(view, begun, caller, run_id)
+
+
+def seated(view: View, begun: Txn, caller: str, run_id: str) -> Txn | NotBegun:
+    """Add a seat to the transaction that starts a run of a pipeline or of a saved job."""
     seats = [(key, view.get(key)) for key in seats_of(caller)]
-    free = [(key, held) for key, held in seats if held is None or not is_open(view, held.record)]
+    free = [(key, held) for key, held in seats if held is None or not _is_open(view, held.record)]
     if not free:
         return NotBegun(
             "busy", f"this token already has {len(seats)} unfinished runs (RUNS_PER_NARROW_TOKEN)"
@@ -67,6 +73,12 @@ def trigger_for(
     key, held = free[crc32(run_id.encode()) % len(free)]  # simultaneous requests rarely conflict
     check = absent(key) if held is None else at(key, held.revision)
     return replace(begun, checks=(*begun.checks, check), ops=(*begun.ops, (key, encode(run_id))))
+
+
+def _is_open(view: View, work_id: str) -> bool:
+    if job := view.get(keys.job(work_id)):
+        return job.record.state not in TERMINAL
+    return is_open(view, work_id)
 
 
 def seats_of(token_id: str) -> list[Key[str]]:

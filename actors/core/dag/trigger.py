@@ -26,7 +26,7 @@ from actors.core.dag.definition import current_plan, plan_of, refer
 from actors.core.dag.draft import run_event
 from actors.core.dag.run_datasets import keep_datasets
 from actors.core.dag.states import first_run
-from actors.core.job.run_date import DATE_SCHEMA, date_of
+from actors.core.job.run_date import DATE_SCHEMA, date_of, inherited_date
 from actors.core.records import buckets
 from actors.core.spec.json_schema import value_problems
 from actors.core.spec.problems import format_path, shown
@@ -141,7 +141,7 @@ def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
         return NotBegun("pipeline", f"the definition of {run.pipeline} no longer exists")
     check, op = reference
     if level_of(view) >= DATE_SCHEMA:
-        run = replace(run, date=date_of(view, run))
+        run = replace(run, date=run.date or inherited_date(view, run) or date_of(view, run))
     run, named = keep_datasets(view, run_id, run, plan)
     try:
         run, held = keep_inputs(view, run_id, run)

@@ -14,9 +14,9 @@ A6  A call by name gets its app's current version (see `deployed.py`). If that f
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import msgspec
 
@@ -24,11 +24,12 @@ from actors.core.job import cache, permits, rates
 from actors.core.job.child_inputs import add_to_ancestors
 from actors.core.job.deployed import as_deployed
 from actors.core.job.files import keep_files
-from actors.core.job.input import keep_input
-from actors.core.job.latest import latest_spec
+from actors.core.job.input import keep_input, whole
 from actors.core.job.lost_inputs import check_inputs
 from actors.core.job.modules import keep_module
 from actors.core.job.resume import resumed_spec, take_checkpoint
+from actors.core.job.run_changes import changed_files, changes_of_repeat
+from actors.core.job.run_date import inherited_date
 from actors.core.job.shared_code import share_code
 from actors.core.job.states import first
 from actors.core.job.work import Work, event, pipeline_of, put
@@ -75,6 +76,7 @@ def accept(
     resumes: str = "",
     older_copy: bool = False,
     date: str = "",
+    caller: str = "",
 ) -> Txn:
     """Return the transaction that accepts a job.
 
@@ -84,11 +86,13 @@ def accept(
     input that is too large, and Busy if the store holds too many large inputs or permits.
 
     `resumes` is a job whose checkpoint the new job takes over. That raises NotFound or Conflict.
+    `caller` is the narrow token that has started a saved job.
     """
-    caller = ""
+    spec = _with_inherited_changes(view, retry_of, spec)
     if spec.app_call is not None:
         app, old = view.get(keys.app(spec.app_call.app)), view.get(keys.job(retry_of or job_id))
-        caller = (old and old.record.caller) or principal  # a site can read the retry of its call
+        # A site can read the retry of its call.
+        caller = (old and old.record.caller) or caller or principal
         principal = principal if app is None else app.record.principal
         spec = spec if resumes else with_current_version(view, spec)
     if busy := rates.lack_of_permits(view, spec):
@@ -113,7 +117,23 @@ def accept(
         resumes=directory,
         date=date,
     )
-    return _stored(view, job_id, spec, record, held, idempotency, code)
+    return _stored(view, job_id, spec, _dated(view, record), held, idempotency, code)
+
+
+def _dated(view: View, job: Job) -> Job:
+    if job.date or not (date := inherited_date(view, job)):
+        return job
+    return msgspec.structs.replace(job, date=date)
+
+
+def _with_inherited_changes(view: View, old_id: str | None, spec: JobSpec) -> JobSpec:
+    """A client that edits a job's spec sends it as text, which lacks the record of its changes."""
+    if not old_id or spec.changes is not None:
+        return spec
+    old = view.get(keys.spec(old_id))
+    if old is None or old.record.changes is None:
+        return spec
+    return msgspec.structs.replace(spec, changes=changes_of_repeat(whole(view, old.record), spec))
 
 
 def _new_job(view: View, spec: JobSpec, now_ms: int) -> Job:
@@ -227,8 +247,7 @@ def retry_job(
     cause: Cause | None = None,
     resume: bool = False,
     older_copy: bool = False,
-    latest: bool = False,
-    given_input: Any = None,
+    latest: Callable[[], JobSpec] | None = None,
 ) -> Txn | None:
     """Return the transaction that runs a finished job again at once, as a new job.
 
@@ -237,19 +256,20 @@ def retry_job(
     check at(job) ensures that the copy is of the job that the client saw. `cause` is the job that
     made the request, or None for a person. Raises Conflict for a batch or a server.
 
-    With `latest`, the new job has the current definition, and the old input or `given_input`.
+    `latest` returns the spec to use instead of the old job's.
     """
     old, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
     if old is None or spec is None or old.record.state not in TERMINAL:
         return None
     _check_repeatable(job_id, spec.record)
-    again = (
-        latest_spec(view, job_id, old.record, spec.record, given_input) if latest else spec.record
-    )
+    again = latest() if latest else spec.record
     if not latest:
         check_inputs(
             view, job_id, old.record, again if resume else with_current_version(view, again)
         )
+    elif again.changes is not None:  # the definition holds its other files
+        sent = msgspec.structs.replace(again, files=tuple(changed_files(again, again.changes)))
+        check_inputs(view, job_id, old.record, sent)
     resumed = resumed_spec(view, job_id) if resume and not latest else None
     txn = accept(
         view,

@@ -1,4 +1,4 @@
-"""Compare a job with the current definition of its name, and give that the job's input."""
+"""Find the current definition of a job's name, and compare the job with it."""
 
 from __future__ import annotations
 
@@ -6,20 +6,18 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from actors.core.job.input import whole, with_input
+from actors.core.job.run_changes import arguments_key
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.job import Job
+from actors.model.run_changes import RunChanges
 from actors.model.spec import JobSpec, Trigger
 
 
-def latest_spec(view: View, job_id: str, job: Job, spec: JobSpec, given: Any = None) -> JobSpec:
-    """Return the current definition with the job's input, or with `given` instead.
-
-    Keys that the definition's own input has gained are added. Raises Conflict, InvalidInput.
-    """
+def find_template(view: View, job_id: str, job: Job) -> JobSpec:
+    """Return the current definition of a job. Raises Conflict."""
     template = template_of(view, job)
     if template is None:
         raise Conflict(
@@ -30,10 +28,7 @@ def latest_spec(view: View, job_id: str, job: Job, spec: JobSpec, given: Any = N
             if job.run
             else "Retry the job without --latest, or submit its new spec.",
         )
-    value, own = whole(view, spec).input if given is None else given, template.record.input
-    if isinstance(value, dict) and isinstance(own, dict):
-        value = own | value
-    return with_input(replace(template.record, idempotency_key=None), value)
+    return template.record
 
 
 def is_outdated(view: View, job_id: str) -> bool:
@@ -41,7 +36,8 @@ def is_outdated(view: View, job_id: str) -> bool:
     job, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
     if job is None or spec is None or spec.record.batch or spec.record.server:
         return False
-    template, essence = template_of(view, job.record), _essence(spec.record)
+    own = spec.record
+    template, essence = template_of(view, job.record), _essence(own)
     if template is None or _first(view, job.record).cause is None:
         return False
     while job and job.record.retry_of:  # a plain retry has only copied the spec
@@ -49,7 +45,40 @@ def is_outdated(view: View, job_id: str) -> bool:
         if earlier is None or _essence(earlier.record) != essence:
             break
         job, spec = view.get(keys.job(job.record.retry_of)), earlier
-    return template.revision > spec.revision and _essence(template.record) != essence
+    return template.revision > spec.revision and _differs(template.record, own)
+
+
+def _differs(template: JobSpec, spec: JobSpec) -> bool:
+    """Return whether a definition differs from a job in more than the changes for that job."""
+    if (changes := spec.changes) is None:
+        return _essence(template) != _essence(spec)
+    if _unchanged_part(template, changes) != _unchanged_part(spec, changes):
+        return True
+    if changes.whole_input or spec.input_digest:
+        return False
+    saved_input: object = _without(template.input or {}, changes.input_keys)
+    kept_input: object = _without(spec.input or {}, changes.input_keys)
+    return saved_input != kept_input
+
+
+def _unchanged_part(spec: JobSpec, changes: RunChanges) -> JobSpec:
+    if changes.args:
+        backend = _without(spec.backend, (arguments_key(spec),))
+        spec = replace(spec, argv=spec.argv[:1], backend=backend)
+    if changes.tasks:
+        spec = replace(spec, tasks=1)
+    return replace(
+        _essence(spec),
+        environment=_without(spec.environment, changes.variables),
+        secrets=_without(spec.secrets, changes.variables),
+        files=tuple(source for source in spec.files if source.set not in changes.file_sets),
+    )
+
+
+def _without(value: Any, names: tuple[str, ...]) -> Any:
+    if not isinstance(value, dict):
+        return value
+    return {name: item for name, item in value.items() if name not in names}
 
 
 def template_of(view: View, job: Job) -> Entry[JobSpec] | None:
@@ -72,6 +101,6 @@ def _essence(spec: JobSpec) -> JobSpec:
     """Return a spec without the fields in which the jobs of one definition differ."""
     cache = spec.cache and replace(spec.cache, refresh=False)
     spec = replace(spec, source="", origin=None, trigger=Trigger(), idempotency_key=None)
-    spec = replace(spec, input=None, has_input=False, input_digest="")
+    spec = replace(spec, input=None, has_input=False, input_digest="", changes=None)
     limits = tuple(replace(each, key="") for each in spec.concurrency)
     return replace(spec, cache=cache, cache_lookup=None, concurrency=limits)

@@ -37,6 +37,8 @@ def _is_lost(view: View, job_id: str, source: FileSource) -> bool:
 def _remedy(view: View, job_id: str, job: Job, spec: JobSpec, lost: list[FileSource]) -> str:
     if job.run:
         return f"Repeat its run with the current files: `jobctl retry {job.run} --latest`."
+    if spec.changes and any(source.set in spec.changes.file_sets for source in lost):
+        return f"Send them again with `jobctl start {job.name} --send PATH`."
     if template_of(view, job) is not None:
         return f"Use the files of its current definition: `jobctl retry {job_id} --latest`."
     if spec.type == "python" and not any(source.source for source in lost):

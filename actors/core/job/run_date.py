@@ -2,7 +2,8 @@
 
 It is the date of the scheduled time, or else of the creation, in the time zone of the schedule or
 else in UTC. Steps, sub-runs, durable calls, retries and reruns have the date of their origin. A
-trigger with `inherit_date` passes on the date of the job or run behind its event.
+trigger with `inherit_date` passes on the date of the job or run behind its event, and the jobs of
+a backfill pass on theirs to the work that they submit.
 """
 
 from __future__ import annotations
@@ -13,11 +14,13 @@ from typing import Final
 
 from actors import limits
 from actors.core.recurrence.zone import stretch_at
+from actors.core.store.level import level_of
 from actors.core.store.view import Entry, View
 from actors.model import keys
 from actors.model.event import Event, cause_of
 from actors.model.job import Job
 from actors.model.run import Run
+from actors.model.trigger import INHERITED_DATE_SCHEMA
 
 DATE_SCHEMA: Final = 7
 
@@ -36,6 +39,43 @@ def date_of(view: View, record: Job | Run) -> str:
     if isinstance(record, Run):
         return _local_date(view, record.pipeline, record.created_ms // 1000)
     return _local_date(view, "", record.submitted_ms // 1000)
+
+
+def inherited_date(view: View, record: Job | Run) -> str:
+    """Return the date to store with a new job or run, whose source may leave the store, or ""."""
+    if isinstance(record, Job) and record.retry_of:
+        source = view.get(keys.job(record.retry_of))
+    else:
+        source = _submitter(view, record)
+        if source is None or not _is_of_backfill(view, source.record):
+            return ""  # other jobs may run for days, and submit the work of each day
+    if source is None or level_of(view) < INHERITED_DATE_SCHEMA:
+        return ""
+    return date_of(view, source.record)
+
+
+def _submitter(view: View, record: Job | Run) -> Entry[Job] | None:
+    """Return the job that has submitted this work as a part of its own."""
+    if record.cause is None or record.cause.kind != "job":
+        return None
+    if isinstance(record, Run) and (record.parent_run or record.caller):
+        return None  # a rerun keeps its date, and a narrow token can't choose a date
+    if isinstance(record, Job) and record.state == "scheduled" and not record.date:
+        return None  # a delayed job may be its submitter's successor for the next day
+    return view.get(keys.job(record.cause.id))
+
+
+def _is_of_backfill(view: View, record: Job | Run) -> bool:
+    for _depth in range(limits.CAUSE_DEPTH):
+        if record.cause is not None and record.cause.kind == "backfill":
+            return True
+        origin = _origin(view, record)
+        if origin is None and record.date:
+            origin = _submitter(view, record)
+        if origin is None:
+            break
+        record = origin.record
+    return False
 
 
 def date_behind(view: View, event: Event) -> str | None:
@@ -58,7 +98,7 @@ def date_behind(view: View, event: Event) -> str | None:
 
 def _origin(view: View, record: Job | Run) -> Entry[Job] | Entry[Run] | None:
     if isinstance(record, Run):
-        return view.get(keys.run(record.of_run or record.parent_run))
+        return view.get(keys.run(record.of_run or record.repeats))
     if record.run:
         return view.get(keys.run(record.run))
     job_id = record.parent or record.retry_of

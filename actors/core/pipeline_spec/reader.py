@@ -456,6 +456,13 @@ class _Reader:
         given = scheduled_inputs(self._obj.get("schedule"))
         if not given or not self._problems.clean("inputs"):
             return
+        for name, value in given.items():
+            if "${" in str(value):
+                self._warn(
+                    ("schedule", "inputs", name),
+                    "a schedule's inputs aren't templates, so this text stays as it is; "
+                    "use a template such as ${run.date} in the steps instead",
+                )
         declared = {"properties": {name: {"default": item} for name, item in given.items()}}
         spec = PipelineSpec(name="", steps=(), inputs=values.setdefault("inputs", declared))
         if isinstance(found := inputs_of(spec, given), NotBegun):

@@ -11,7 +11,7 @@ from actors.core.records import buckets
 from actors.core.store.view import Entry, View
 from actors.model import keys
 from actors.model.cause import Cause
-from actors.model.ids import make_id
+from actors.model.ids import id_time_ms, make_id
 from actors.model.job import Job
 from actors.model.run import Run
 
@@ -54,5 +54,15 @@ def fire_id(view: View, of: str, nominal_ms: int, now_ms: int) -> str:
     long past, or its ids are no longer accepted, the id contains a later time that is accepted.
     """
     wanted_ms = nominal_ms if now_ms - nominal_ms < _RECENT_MS else now_ms
+    return make_id(buckets.open_from_ms(view, wanted_ms), _id_bits(of, nominal_ms))
+
+
+def is_fire_of(work_id: str, of: str, nominal: str) -> bool:
+    """Return whether `fire_id` has derived an id from this origin and this RFC 3339 time."""
+    nominal_ms = round(datetime.datetime.fromisoformat(nominal).timestamp() * 1000)
+    return work_id == make_id(id_time_ms(work_id), _id_bits(of, nominal_ms))
+
+
+def _id_bits(of: str, nominal_ms: int) -> int:
     digest = hashlib.blake2b(f"{of}\0{nominal_ms}".encode(), digest_size=10, person=b"jobd-fire")
-    return make_id(buckets.open_from_ms(view, wanted_ms), int.from_bytes(digest.digest(), "big"))
+    return int.from_bytes(digest.digest(), "big")

@@ -1,4 +1,4 @@
-"""Start a trigger's job or run for a person, who answers for it instead of the trigger's token."""
+"""Start a trigger's job or run on request, instead of for an event."""
 
 from __future__ import annotations
 
@@ -6,14 +6,18 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from actors.core.dag import NotBegun
+from actors.core.dag.narrow import seated
 from actors.core.store.txn import Txn, at, with_checks
 from actors.core.store.view import View
 from actors.core.trigger.definition import find_trigger
 from actors.core.trigger.start import Adaptation, Refused, start
-from actors.errors import Conflict
+from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.spec import JobSpec
+from actors.model.target import Target
+from actors.model.trigger import TriggerRecord
 
 
 def fire_trigger(
@@ -27,10 +31,11 @@ def fire_trigger(
     override: Adaptation,
     cause: Cause | None,
     trace: str,
+    caller: str = "",
 ) -> Txn | Refused:
     """Return the transaction that starts a trigger's target now. Raises NotFound, Conflict.
 
-    `cause` is the job that made the request, or None for a person.
+    The work acts as `principal`. `cause` is the job that made the request, or None for a person.
     """
     key, entry = keys.trigger(name), find_trigger(view, name)
     record = entry.record
@@ -59,6 +64,37 @@ def fire_trigger(
         now_ms=now_ms,
         principal=principal,
         trace=trace,
+        caller=caller,
         override=for_person,
     )
     return made if isinstance(made, Refused) else with_checks(made, (at(key, entry.revision),))
+
+
+def fire_for_narrow_token(
+    view: View, name: str, *, new_id: str, principal: str, **request: Any
+) -> Txn | Refused:
+    """Like `fire_trigger`, under the rules for a narrow token's pipeline runs (`dag/narrow.py`)."""
+    owner = find_saved_job(view, name).principal
+    txn = fire_trigger(view, name, new_id=new_id, principal=owner, caller=principal, **request)
+    if isinstance(txn, Refused):
+        return txn
+    with_seat = seated(view, txn, principal, new_id)
+    return Refused(*with_seat) if isinstance(with_seat, NotBegun) else with_seat
+
+
+def saved_job(view: View, name: str) -> TriggerRecord | None:
+    """Return the trigger of a job with `trigger: manual`, which the grant `job/NAME` can start."""
+    entry = view.get(keys.trigger(name))
+    if entry is None or not entry.record.is_manual or entry.record.target != Target("job", name):
+        return None
+    return entry.record
+
+
+def find_saved_job(view: View, name: str) -> TriggerRecord:
+    """Like `saved_job`. Raises NotFound, which says nothing about other definitions."""
+    if (record := saved_job(view, name)) is None:
+        raise NotFound(
+            f"there is no saved job {name}",
+            remedy="The grant job/NAME starts only a job with `trigger: manual`.",
+        )
+    return record

@@ -24,6 +24,7 @@ from actors.core.job.end_causes import sentence
 from actors.core.job.input import with_input
 from actors.core.job.rates import lack_of_permits
 from actors.core.records.content import lack_of_space
+from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.errors import Busy, InvalidInput, TooLarge
@@ -32,6 +33,7 @@ from actors.model.cause import Cause
 from actors.model.idempotency import hash_key
 from actors.model.job import TERMINAL
 from actors.model.run import RUN_TERMINAL
+from actors.model.run_changes import RUN_CHANGES_SCHEMA, RunChanges
 from actors.model.spec import JobSpec
 from actors.model.target import Target
 
@@ -64,6 +66,7 @@ def start(
     principal: str,
     trace: str = "",
     date: str = "",
+    caller: str = "",
     override: Adaptation = unchanged,
     adapt: Adaptation = unchanged,
 ) -> Txn | Refused:
@@ -76,7 +79,13 @@ def start(
     """
     if refused := too_deep(cause):
         return refused
-    origin: dict[str, Any] = {"cause": cause, "principal": principal, "trace": trace, "date": date}
+    origin: dict[str, Any] = {
+        "cause": cause,
+        "principal": principal,
+        "trace": trace,
+        "date": date,
+        "caller": caller,
+    }
     if target.kind == "pipeline":
         name = target.name
         begun = trigger(view, name, run_id=new_id, inputs=given_input, now_ms=now_ms, **origin)
@@ -84,7 +93,7 @@ def start(
     key = keys.template(target.name)
     if (template := view.get(key)) is None:
         return Refused("no_template", f"there is no {key}")
-    overridden = override(template.record)
+    overridden = _with_record(view, override(template.record), cause, given_input)
     try:
         spec = with_input(overridden, given_input)
     except InvalidInput as error:
@@ -101,6 +110,16 @@ def start(
     except TooLarge as error:
         return Refused("input", error.message)
     return msgspec.structs.replace(txn, checks=(*txn.checks, at(key, template.revision)))
+
+
+def _with_record(view: View, spec: JobSpec, cause: Cause, given_input: Any) -> JobSpec:
+    """Give a scheduled job its record of changes, unless older nodes couldn't read the record."""
+    if level_of(view) < RUN_CHANGES_SCHEMA:
+        return msgspec.structs.replace(spec, changes=None)
+    if spec.changes is None and cause.kind in ("schedule", "backfill"):
+        changes = RunChanges(whole_input=given_input is not None)
+        return msgspec.structs.replace(spec, changes=changes)
+    return spec
 
 
 def shortage(view: View, target: Target) -> str:

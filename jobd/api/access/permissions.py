@@ -12,6 +12,7 @@ from actors.core.dag.risky_templates import risky_templates
 from actors.core.records.names import unknown
 from actors.core.server.status import find_server
 from actors.core.store.view import View
+from actors.core.trigger.by_hand import saved_job
 from actors.errors import InvalidInput
 from actors.model.token import GRANT_RE, granted
 
@@ -38,7 +39,7 @@ def permissions_of(scopes: Scopes, only: Grants) -> tuple[tuple[str, ...], tuple
         if not GRANT_RE.fullmatch(grant):
             raise InvalidInput(
                 f"{grant[:_SHOWN_CHARS]!r} is not a valid grant",
-                remedy="Use app/NAME, pipeline/NAME or trigger/NAME, with an exact name.",
+                remedy="Use app/NAME, job/NAME, pipeline/NAME or trigger/NAME, with an exact name.",
             )
     return tuple(sorted(set(scopes))), grants
 
@@ -52,6 +53,11 @@ def grant_warnings(view: View, grants: tuple[str, ...]) -> list[str]:
         unknown(view, "trigger", name) or _not_a_server(view, name)
         for name in granted(grants, "trigger")
     ]
+    missing += [
+        f"there is no saved job {name}; its grant starts only a job with `trigger: manual`"
+        for name in granted(grants, "job")
+        if saved_job(view, name) is None
+    ]
     specs = filter(None, narrow.reached_from(view, pipelines).values())
     risks = [warning for spec in specs for _, warning in risky_templates(spec)]
     return [*filter(None, missing), *risks]
@@ -60,4 +66,6 @@ def grant_warnings(view: View, grants: tuple[str, ...]) -> list[str]:
 def _not_a_server(view: View, name: str) -> str:
     if find_server(view, name) is not None:
         return ""
+    if saved_job(view, name) is not None:
+        return f"{name} is a saved job, so trigger/{name} allows nothing; grant job/{name} instead"
     return f"the trigger {name} is not a server, so its grant allows nothing"

@@ -32,6 +32,7 @@ from jobd.api.gateway import RequestKey, StagedBackup, Written
 from jobd.api.gateway.access import Access
 from jobd.api.gateway.actor_rows import ActorRows
 from jobd.api.gateway.apps import Apps
+from jobd.api.gateway.backfills import Backfills
 from jobd.api.gateway.broadcasts import Broadcasts
 from jobd.api.gateway.cluster import Cluster
 from jobd.api.gateway.consumers import Consumers
@@ -59,6 +60,7 @@ from jobd.api.gateway.schedules import Schedules
 from jobd.api.gateway.secrets import Secrets
 from jobd.api.gateway.servers import Servers
 from jobd.api.gateway.sso import SingleSignOn
+from jobd.api.gateway.starts import Starts
 from jobd.api.gateway.stopping import Stopping
 from jobd.api.gateway.tokens import Tokens
 from jobd.api.gateway.topics import Topics
@@ -104,6 +106,8 @@ class Gateway:
         self.cluster = Cluster(repeats, peers, contact, self._others, own)
         self.stopping = Stopping(host, state, peers.node, own, self.jobs, self.cluster)
         self.schedules = Schedules(repeats, self._check_spec)
+        self.backfills = Backfills(repeats)
+        self.starts = Starts(repeats)
         self.access = Access(repeats, reads, self.cluster, own)
         self.handout = Handout(state, clock.now_ms, own.view, own.release)
         self.changes = NodeChanges(repeats, host, peers.node, own)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import msgspec
 
 from actors import limits
@@ -26,29 +24,23 @@ from actors.core.trigger import (
     remove_hook,
     remove_trigger,
 )
-from actors.core.trigger.by_hand import fire_trigger
 from actors.core.trigger.definition import remove_own_secret
 from actors.core.trigger.deliveries import OwnMessage, backlog, enqueue_own
-from actors.core.trigger.start import Adaptation, Refused
 from actors.errors import (
     Busy,
     Conflict,
     NotFound,
 )
 from actors.model import keys
-from actors.model.cause import Cause
 from actors.model.codec import encode
 from actors.model.event import event_id
 from actors.model.hook import Alert, HookRecord
 from actors.model.spec import JobSpec
 from actors.model.target import Target
 from actors.model.trigger import TriggerRecord
-from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import RequestKey, Written
 from jobd.api.gateway.consumers import Consumers
-from jobd.api.gateway.refusal import refusal
 from jobd.api.gateway.repeats import Repeats
-from jobd.api.gateway.schedules import check_input
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_place
 
@@ -152,37 +144,6 @@ class Hooks:
 
         await self._writer.catch_up()  # it applies to the events that happen next
         return await self._writer.write(decide, frees=True)
-
-    async def fire(
-        self,
-        name: str,
-        given: Any,
-        override: Adaptation,
-        *,
-        request: RequestKey,
-        cause: Cause | None,
-    ) -> tuple[Written, str]:
-        """Start a trigger's target once, and return the id. Raises NotFound, Conflict."""
-        check_input(given)
-        new_id = self._repeats.new_id()
-
-        def decide() -> Txn:
-            txn = fire_trigger(
-                self._state,
-                name,
-                new_id=new_id,
-                now_ms=self._clock.now_ms(),
-                principal=request.owner,
-                given_input=given,
-                override=override,
-                cause=cause,
-                trace=CURRENT.get() or "",
-            )
-            if isinstance(txn, Refused):
-                raise refusal(txn, remedy="update the trigger")
-            return txn
-
-        return await self._repeats.write(decide, request, made=new_id)
 
     # -- hooks
 

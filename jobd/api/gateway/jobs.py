@@ -15,7 +15,6 @@ from actors.core.job.cache import forget
 from actors.core.job.calls import record_call
 from actors.core.job.deployed import as_deployed
 from actors.core.job.inheritance import as_child
-from actors.core.job.latest import latest_spec
 from actors.core.job.work import Work, load_job
 from actors.core.records import buckets
 from actors.core.security.succession import key_owner
@@ -42,6 +41,7 @@ from jobd.api.gateway.writer import check_match
 from jobd.api.view_builders.jobs import revision_of
 
 Steering = Callable[[View, Work, int], Txn | None]  # a function of `actors.core.job.steering`
+Latest = Callable[[View, str, Job, JobSpec, Any], JobSpec]  # see `jobd/api/jobs/overrides.py`
 
 
 class _Identity(msgspec.Struct, frozen=True):
@@ -127,7 +127,7 @@ class Jobs:
         cause: Cause | None = None,
         resume: bool = False,
         older_copy: bool = False,
-        latest: bool = False,
+        latest: Latest | None = None,
         given_input: Any = None,
     ) -> Submitted:
         """Submit a finished job's spec, or with `latest` its current definition, as a new job.
@@ -143,6 +143,9 @@ class Jobs:
             job, spec = self.find(job_id), self._state.get(keys.spec(job_id))
             assert spec is not None, "a job has its spec"
             check_match(revision_of(self._state, job_id, job), if_match)
+            current = None
+            if latest is not None:
+                current = partial(latest, self._state, job_id, job.record, spec.record, given_input)
             txn = retry_job(
                 self._state,
                 job_id,
@@ -155,16 +158,15 @@ class Jobs:
                 cause=cause,
                 resume=resume,
                 older_copy=older_copy,
-                latest=latest,
-                given_input=given_input,
+                latest=current,
             )
             if txn is None:
                 raise Conflict(
                     f"job {job_id} has not finished",
                     remedy="wait for it to finish, or cancel it first",
                 )
-            if latest:
-                return latest_spec(self._state, job_id, job.record, spec.record, given_input), txn
+            if current:
+                return current(), txn
             return spec.record if resume else with_current_version(self._state, spec.record), txn
 
         return await self._once(make, known_as, principal, body_hash, now_ms)

@@ -230,6 +230,7 @@ class Pipelines:
         principal: str,
         request: RequestKey,
         cause: Cause | None = None,
+        date: str = "",
         is_narrow: bool = False,
         no_cache: bool = False,
     ) -> tuple[Written, str]:
@@ -242,7 +243,7 @@ class Pipelines:
             start = (
                 partial(trigger_for, caller=principal)
                 if is_narrow
-                else partial(dag.trigger, principal=principal)
+                else partial(dag.trigger, principal=principal, date=date)
             )
             return _begun(
                 start(

@@ -12,14 +12,10 @@ from actors.core.job_schedule import schedule_job
 from actors.core.registration import deregister, registered_by
 from actors.core.store.state import State
 from actors.core.store.txn import Txn, with_checks
-from actors.core.trigger.start import Adaptation, Refused
 from actors.errors import Conflict, InvalidInput
 from actors.model import keys
-from actors.model.cause import Cause
 from actors.model.spec import JobSpec
-from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import RequestKey, Written
-from jobd.api.gateway.refusal import refusal
 from jobd.api.gateway.repeats import Repeats
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_place
@@ -33,7 +29,6 @@ class Schedules:
         self._state = repeats.state
         self._writer = repeats.writer
         self._clock = repeats.clock
-        self._new_id = repeats.new_id
         self._check = check
 
     async def define(self, spec: JobSpec, *, principal: str, request: RequestKey) -> Written:
@@ -100,65 +95,6 @@ class Schedules:
             return entry.revision if entry is not None else 0
 
         return await self._writer.write(decide, frees=True)
-
-    async def fire(
-        self,
-        name: str,
-        given: Any,
-        override: Adaptation,
-        *,
-        request: RequestKey,
-        cause: Cause | None,
-    ) -> tuple[Written, str]:
-        """Start what a schedule starts, once; return its id.
-
-        Raises NotFound, Conflict, and InvalidInput for an input that can't be stored.
-        """
-        check_input(given)
-        new_id = self._new_id()
-
-        def decide() -> Txn:
-            txn = schedule.fire_now(
-                self._state,
-                name,
-                new_id=new_id,
-                now_ms=self._clock.now_ms(),
-                principal=request.owner,
-                given_input=given,
-                cause=cause,
-                override=override,
-                trace=CURRENT.get() or "",
-            )
-            if isinstance(txn, Refused):
-                raise refusal(txn, remedy="update the schedule")
-            return txn
-
-        return await self._repeats.write(decide, request, made=new_id)
-
-    async def backfill(
-        self, name: str, from_ms: int, to_ms: int, given: Any, *, at_once: bool, request: RequestKey
-    ) -> tuple[Written, str]:
-        """Have a schedule fire for a range, once; return the backfill's id.
-
-        Raises NotFound, InvalidInput, TooLarge, Busy.
-        """
-        check_input(given)
-        new_id = self._new_id()
-
-        def decide() -> Txn:
-            return schedule.backfill(
-                self._state,
-                name,
-                new_id=new_id,
-                from_ms=from_ms,
-                to_ms=to_ms,
-                at_once=at_once,
-                now_ms=self._clock.now_ms(),
-                given_input=given,
-                principal=request.owner,
-            )
-
-        return await self._repeats.write(decide, request, made=new_id)
 
 
 def check_input(given: Any) -> None:

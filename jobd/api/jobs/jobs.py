@@ -50,6 +50,7 @@ from jobd.api.jobs.job_deletion import erase_job
 from jobd.api.jobs.job_filter import SortedJobList, matching_jobs, past_filter
 from jobd.api.jobs.job_metrics import with_progress
 from jobd.api.jobs.maps import Folding
+from jobd.api.jobs.overrides import latest_spec
 from jobd.api.jobs.pools import with_pool_waits
 from jobd.api.jobs.references import definition_warnings
 from jobd.api.jobs.repeat_warnings import resume_warnings, retry_warnings
@@ -318,7 +319,7 @@ async def retry_job(call: Call[RetryQuery, RetryBody]) -> Reply:
     from scratch, and a warning mentions any checkpoint.
 
     With `latest`, the new job has the current spec of the saved job, schedule, trigger or hook,
-    and the old job's input and date.
+    the old job's date, and the input and other changes that were given for the old job.
     """
     if call.body.input is not None and not call.query.latest:
         raise Conflict("`input` works only with `latest`")
@@ -334,7 +335,7 @@ async def retry_job(call: Call[RetryQuery, RetryBody]) -> Reply:
         cause=await submitter_of(call),
         resume=call.query.resume,
         older_copy=call.query.older_copy,
-        latest=call.query.latest,
+        latest=latest_spec if call.query.latest else None,
         given_input=call.body.input,
     )
     view, old_id, query = call.gateway.view, call.path("id"), call.query

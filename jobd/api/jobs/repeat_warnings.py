@@ -16,6 +16,7 @@ from actors.core.spec.form import PROGRAM_KEYS
 from actors.core.spec.problems import shown
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.run_changes import RunChanges
 from actors.model.spec import JobSpec
 from jobd.api.base.problem import Place
 from jobd.api.jobs.written_job import written_job
@@ -78,7 +79,7 @@ def resume_warnings(view: View, old_id: str, new_id: str, given: JobSpec) -> Ite
 
 
 def _latest_warnings(view: View, old: Work, new_id: str) -> Iterator[Place]:
-    """Name the old input that hides the definition's, and the changes that one run may have had."""
+    """Name the old input that hides the definition's, and the values that the new job lacks."""
     new, template = view.get(keys.spec(new_id)), template_of(view, old.job)
     if new is None or template is None:
         return
@@ -89,10 +90,24 @@ def _latest_warnings(view: View, old: Work, new_id: str) -> Iterator[Place]:
                 f"the input {key} is {shown(given.get(key))}, not the definition's {shown(value)}"
             )
             yield Place("$.input", 0, 0, text)
+    if (changes := new.record.changes) is not None:
+        yield from _recorded_changes(changes, has_other_input=given != whole(view, old.spec).input)
+        return
+    # Without a record, any of these differences may have been a change for the old job alone.
     before, after = written_job(old.spec), written_job(new.record)
     if others := [key for key in _OF_ONE_RUN if before.get(key) != after.get(key)]:
         text = f"the new job has the definition's {' and '.join(others)}, not the old job's"
         yield Place("$", 0, 0, text)
+
+
+def _recorded_changes(changes: RunChanges, *, has_other_input: bool) -> Iterator[Place]:
+    parts = {"arguments": changes.args, "tasks": changes.tasks, "sent files": changes.file_sets}
+    kept = [*changes.variables, *(part for part, is_changed in parts.items() if is_changed)]
+    if kept:
+        yield Place("$", 0, 0, f"the new job keeps the changes of the old job: {', '.join(kept)}")
+    if has_other_input and not changes.whole_input:
+        text = "the new job has the definition's current input, except for the keys that you set"
+        yield Place("$.input", 0, 0, text)
 
 
 def _has_sent_files(spec: JobSpec) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable
-from typing import Final, TypeVar
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -20,6 +20,7 @@ from actors.model import keys
 from actors.model.ids import make_id
 from actors.model.job import Job
 from actors.model.run import RUN_SUCCEEDED
+from jobd.api.base.pacing import paced
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.history.merged_pages import promptly
@@ -30,8 +31,6 @@ from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import Route
 from jobd.api.views.health_views import AttentionItem, AttentionList
 
-_T = TypeVar("_T")
-_PER_TURN: Final = 100
 _FAILED: Final = JobList(state=["failed", "expired"])
 _FIRST: Final = ("node", "run")  # then definitions, whose failures nobody may have seen
 _LAST: Final = ("job", "map")
@@ -77,18 +76,11 @@ async def mark_job_seen(call: Call[ChangeQuery, None]) -> Reply:
     return Reply(revision=await call.gateway.jobs.mark_seen(call.path("id")))
 
 
-async def _paced(rows: Iterable[_T]) -> AsyncIterator[_T]:
-    for number, row in enumerate(rows, 1):
-        yield row
-        if number % _PER_TURN == 0:
-            await asyncio.sleep(0)
-
-
 async def _read_jobs(gateway: Gateway, failures: PastFailures, now_ms: int, from_ms: int) -> bool:
     """Read the store's failed jobs and their repairs. Return whether no recent one is left out."""
     view = gateway.view
     failed = await live.newest_jobs(gateway, _FAILED, now_ms)
-    async for key, job in _paced(failed):
+    async for key, job in paced(failed):
         if spec := view.get(keys.spec(keys.last(key))):
             failures.add_failure(key, job, spec.record)
     repairs = gateway.job_index.repairs()[-limits.ATTENTION_JOBS :]
@@ -98,7 +90,7 @@ async def _read_jobs(gateway: Gateway, failures: PastFailures, now_ms: int, from
     if failures.job_names:
         namesakes = JobList(state=["succeeded"], name=list(failures.job_names))
         succeeded += await live.newest_jobs(gateway, namesakes, now_ms)
-    async for key, job in _paced(succeeded):
+    async for key, job in paced(succeeded):
         if spec := view.get(keys.spec(keys.last(key))):
             failures.add_success(key, job, spec.record)
     return len(failed) < limits.ATTENTION_JOBS or failed[-1][1].since_ms <= from_ms
@@ -106,7 +98,7 @@ async def _read_jobs(gateway: Gateway, failures: PastFailures, now_ms: int, from
 
 async def _read_runs(gateway: Gateway, failures: PastFailures) -> AsyncIterator[Item]:
     """Read the finished runs, and yield those that need approval."""
-    async for key, entry in _paced(walk(gateway.view, keys.RUNS)):
+    async for key, entry in paced(walk(gateway.view, keys.RUNS)):
         if entry.record.state == "failed":
             failures.add_failure(key, entry.record)
         elif entry.record.state in RUN_SUCCEEDED:
@@ -117,7 +109,7 @@ async def _read_runs(gateway: Gateway, failures: PastFailures) -> AsyncIterator[
 
 async def _read_health(gateway: Gateway, failures: PastFailures) -> AsyncIterator[Item]:
     """Read the recorded failures, and yield the problems that last."""
-    async for key, entry in _paced(walk(gateway.view, keys.HEALTH)):
+    async for key, entry in paced(walk(gateway.view, keys.HEALTH)):
         subject = key.removeprefix(keys.HEALTH)
         failures.add_recorded(subject, entry.record)
         if item := standing_problem(gateway.view, subject, entry.record):
@@ -132,12 +124,12 @@ async def _read_history(gateway: Gateway, failures: PastFailures, from_ms: int) 
     try:
         wanted = ListJobs(oldest=oldest, limit=limits.LIST_ITEMS, states=tuple(_FAILED.state))
         page = await promptly(gateway.past.list(wanted))
-        async for each in _paced(page.jobs):
+        async for each in paced(page.jobs):
             if gateway.view.get(keys.job(each.id)) is None:
                 failures.add_failure(keys.job(each.id), each.job, each.spec)
         if names := tuple(failures.job_names):
             wanted = replace(wanted, states=("succeeded",), names=names)
-            async for each in _paced((await promptly(gateway.past.list(wanted))).jobs):
+            async for each in paced((await promptly(gateway.past.list(wanted))).jobs):
                 failures.add_success(keys.job(each.id), each.job, each.spec)
     except Unavailable:
         return False
@@ -152,7 +144,7 @@ async def _of_hooks(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
 
 
 async def _of_webhooks(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
-    async for key, entry in _paced(walk(gateway.view, keys.TRIGGERS)):
+    async for key, entry in paced(walk(gateway.view, keys.TRIGGERS)):
         trigger = gateway.webhooks.counts.added_to(keys.last(key), entry)
         if item := rejected_request(key, trigger, from_ms):
             yield item
@@ -160,7 +152,7 @@ async def _of_webhooks(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
 
 async def _of_deletions(gateway: Gateway, from_ms: int) -> Iterable[Item]:
     lost = LostResults(gateway.view, from_ms)
-    async for key, entry in _paced(walk(gateway.view, keys.DELETIONS)):
+    async for key, entry in paced(walk(gateway.view, keys.DELETIONS)):
         lost.add(key, entry.record)
     return lost.items()
 

@@ -15,6 +15,7 @@ from actors.core.dag import narrow
 from actors.core.dag.limit import sharing_warning
 from actors.core.dag.risky_templates import risky_templates
 from actors.core.health.references import references_of_filter, references_of_steps
+from actors.core.job.run_date import date_of
 from actors.core.pipeline_spec import ReadPipeline, parse_pipeline, pipeline_schema, written_form
 from actors.core.records.names import check_known
 from actors.core.spec.job import readable_part
@@ -22,21 +23,25 @@ from actors.core.spec.problems import TooManyProblemsError
 from actors.core.store.view import View
 from actors.errors import InvalidInput, InvalidSpec, NotFound, Problem
 from actors.model import keys
+from actors.model.cause import retried
 from actors.model.pipeline import PipelineSpec
+from actors.model.run import Run
 from actors.model.token import granted
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.problem import Place
 from jobd.api.base.reading import read_text
+from jobd.api.history.past_runs import summary_of
 from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import reference_warnings
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
-from jobd.api.routing.grants import named
+from jobd.api.routing.grants import forbidden, named
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
 from jobd.api.routing.submitter import origin_in, submitter_of
 from jobd.api.view_builders.fires import cron_preview
 from jobd.api.view_builders.runs import find_pipeline, pipeline_detail, pipeline_view
+from jobd.api.view_builders.used_values import used_values
 from jobd.api.views.run_views import (
     GraphStep,
     PipelineDetail,
@@ -64,10 +69,12 @@ class TriggerBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The inputs for a run. Any that you omit get the pipeline's defaults.
 
     With `no_cache`, steps run even if their results are cached, and replace those results.
+    With `repeats`, the run counts as a retry of the run with that id, and has its date.
     """
 
     inputs: dict[str, Any] = {}
     no_cache: bool = False
+    repeats: str = ""
 
 
 async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
@@ -155,17 +162,39 @@ async def delete_pipeline(call: Call[ChangeQuery, None]) -> Reply:
 async def trigger_pipeline(call: Call[ChangeQuery, TriggerBody]) -> Reply:
     """Start a run of a pipeline. The response is 202 once the run is stored durably."""
     name = call.path("name")
+    cause, date = await submitter_of(call), ""
+    if call.body.repeats:
+        old = await _repeated_run(call)
+        cause = cause or retried(call.body.repeats, old.cause)
+        date = date_of(call.gateway.view, old)
     written, run_id = await call.gateway.pipelines.trigger(
         name,
         call.body.inputs,
         principal=call.principal.token_id,
         request=call.request_key(f"trigger {name}"),
-        cause=await submitter_of(call),
+        cause=cause,
+        date=date,
         is_narrow=call.principal.is_narrow,
         no_cache=call.body.no_cache,
     )
     location = {"Location": f"/api/v1/runs/{run_id}"}
-    return once(written, RunBegun(run_id, written.key), headers=location)
+    date, inputs = used_values(call.gateway.view, run_id)
+    if not (call.principal.may("read") or call.principal.is_narrow):  # it can't read the run
+        inputs = ""
+    begun = RunBegun(run_id, written.key, date=date, inputs_summary=inputs)
+    return once(written, begun, headers=location)
+
+
+async def _repeated_run(call: Call[ChangeQuery, TriggerBody]) -> Run:
+    """Return the run that `repeats` names. Raises Forbidden, NotFound, InvalidInput."""
+    if call.principal.is_narrow:
+        raise forbidden(call.gateway.view, call.principal, "the scope run")
+    old = (await summary_of(call.gateway, call.body.repeats)).run
+    if old.pipeline != call.path("name"):
+        raise InvalidInput(
+            f"run {call.body.repeats} belongs to another pipeline", remedy="Leave out `repeats`."
+        )
+    return old
 
 
 async def _read(call: Call[Any, bytes]) -> ReadPipeline:

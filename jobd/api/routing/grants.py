@@ -24,7 +24,7 @@ _SHOWN_CHARS: Final = 80
 
 
 def named(kind: GrantKind) -> Subject:
-    """Return the subject of a route whose parameter `name` is a pipeline or a trigger."""
+    """Return the subject of a route whose parameter `name` is the name in a grant."""
 
     async def subject(call: Call[Any, Any]) -> str:
         return f"{kind}/{call.path('name')}"

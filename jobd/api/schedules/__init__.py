@@ -1,5 +1,5 @@
 """Routes for schedules."""
 
-from actors.moved_modules import classes_of_namesake
+from jobd.api.views.schedule_views import Backfilled, Fired
 
-__getattr__ = classes_of_namesake(__name__)
+__all__ = ["Backfilled", "Fired"]  # an earlier release had these classes here

@@ -6,6 +6,7 @@ from typing import Any
 
 from actors.core.recurrence.times import due_ms
 from actors.core.registration import registered_by
+from actors.core.schedule.backfills import remaining_runs
 from actors.core.schedule.preview import reasons
 from actors.core.store.view import Entry, View
 from actors.core.trigger.start import is_open
@@ -39,6 +40,7 @@ def detail_of(view: View, name: str, entry: Entry[Schedule], now_ms: int) -> Sch
                 done_until=stamp(each.cursor_ms),
                 at_once=each.at_once,
                 fires=each.fires,
+                remaining=remaining_runs(name, schedule, each),
             )
             for each in schedule.backfills
         ],

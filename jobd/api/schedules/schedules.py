@@ -1,37 +1,31 @@
-"""Handlers for /schedules: manage, pause, resume, run and backfill schedules."""
+"""Handlers for /schedules: manage, pause and resume schedules."""
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterable
 from functools import partial
 from typing import Any, Final
 
 import msgspec
 
-from actors import limits
 from actors.core.records.source_text import with_source
-from actors.core.recurrence.times import nominal_times
-from actors.core.recurrence.zone import day_span_ms
 from actors.core.spec import job_schema
-from actors.core.spec.quantity import moment_ms
-from actors.errors import InvalidInput, InvalidSpec, Problem
+from actors.errors import InvalidSpec, Problem
 from actors.model import keys
 from actors.model.spec import JobSpec
 from jobd.api.base.problem import Place
 from jobd.api.jobs.code_warnings import code_warnings
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
-from jobd.api.jobs.overrides import FireBody
 from jobd.api.jobs.references import definition_warnings
-from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
-from jobd.api.routing.submitter import submitter_of, with_origin
+from jobd.api.routing.submitter import with_origin
 from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.schedules.schedule_views import detail_of, view_of
-from jobd.api.views.schedule_views import Backfilled, Fired, ScheduleDetail, SchedulePage
+from jobd.api.views.schedule_views import ScheduleDetail, SchedulePage
 
 EXAMPLE: Final = {
     "name": "nightly",
@@ -45,21 +39,6 @@ class ScheduleQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=
     """Schedules whose names begin with `prefix`."""
 
     prefix: str = ""
-
-
-class BackfillBody(
-    msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename={"from_": "from"}
-):
-    """A range that includes both ends. Each is an RFC 3339 time, or a day in the schedule's zone.
-
-    With `at_once`, each job starts without waiting for the previous job to finish. Each job or
-    run gets the `input`. If it is null, the input in the spec is used.
-    """
-
-    from_: str
-    to: str
-    at_once: bool = False
-    input: Any = None
 
 
 async def list_schedules(call: Call[ScheduleQuery, None]) -> Reply:
@@ -115,54 +94,6 @@ async def resume_schedule(call: Call[ChangeQuery, None]) -> Reply:
     return _detail(call, call.path("name"), revision)
 
 
-async def fire_schedule(call: Call[ChangeQuery, FireBody]) -> Reply:
-    """Run a schedule's job now, regardless of its scheduled times."""
-    call.body.check_target(entry_of(call.gateway.view, call.path("name")).record.target)
-    written, made = await call.gateway.schedules.fire(
-        call.path("name"),
-        call.body.input,
-        call.body.override,
-        request=call.request_key(f"fire {call.path('name')}"),
-        cause=await submitter_of(call),
-    )
-    return once(written, Fired(made, written.key))
-
-
-async def backfill_schedule(call: Call[ChangeQuery, BackfillBody]) -> Reply:
-    """Run a schedule once for each of its scheduled times in a past range."""
-    zone = entry_of(call.gateway.view, call.path("name")).record.recurrence.timezone
-    first, _ = _span("from", call.body.from_, zone)
-    begins, ends = _span("to", call.body.to, zone)
-    last = max(begins, min(ends, call.clock()))  # today counts as far as it has passed
-    await _check_range(call, first, last)
-    written, made = await call.gateway.schedules.backfill(
-        _name(call),
-        first,
-        last,
-        call.body.input,
-        at_once=call.body.at_once,
-        request=call.request_key(f"backfill {call.path('name')}"),
-    )
-    return once(written, Backfilled(made, written.key))
-
-
-async def _check_range(call: Call[Any, Any], first_ms: int, last_ms: int) -> None:
-    """Refuse a range with too many times; counting them takes a while. Raises InvalidInput."""
-    name = call.path("name")
-    recurrence = entry_of(call.gateway.view, name).record.recurrence
-    for found, nominal_ms in enumerate(nominal_times(recurrence, name, first_ms - 1), 1):
-        if nominal_ms > last_ms:
-            return
-        if found > limits.BACKFILL_FIRES:
-            raise InvalidInput(
-                f"this range contains more than {limits.BACKFILL_FIRES} scheduled runs "
-                "(BACKFILL_FIRES)",
-                remedy="backfill it in smaller ranges",
-            )
-        if found % 16 == 0:
-            await asyncio.sleep(0)
-
-
 def _check_put(name: str, spec: JobSpec) -> None:
     problems = []
     if spec.name != name:
@@ -192,18 +123,6 @@ def _name(call: Call[Any, Any]) -> str:
     """The name of a schedule that there is."""
     entry_of(call.gateway.view, call.path("name"))
     return call.path("name")
-
-
-def _span(name: str, text: str, zone: str) -> tuple[int, int]:
-    """Return the first and the last millisecond of a time or a day. Raises InvalidInput."""
-    if (time_ms := moment_ms(text)) is not None:
-        return time_ms, time_ms
-    if day := day_span_ms(zone, text):
-        return day
-    raise InvalidInput(
-        f"{name} must be a date such as 2026-12-01, or a timestamp such as 2026-12-01T09:00:00Z, "
-        f"not {text!r}"
-    )
 
 
 ROUTES: Final = (
@@ -270,29 +189,5 @@ ROUTES: Final = (
         returns=ScheduleDetail,
         etag=True,
         conditional=True,
-    ),
-    Route(
-        "POST",
-        "/schedules/{name}/fire",
-        "run",
-        fire_schedule,
-        "Run a schedule's job now",
-        body=FireBody,
-        returns=Fired,
-        status=202,
-        repeatable=True,
-        errors=("conflict", "invalid_spec"),
-    ),
-    Route(
-        "POST",
-        "/schedules/{name}/backfill",
-        "run",
-        backfill_schedule,
-        "Run a schedule for a past time range",
-        body=BackfillBody,
-        example={"from": "2026-11-01T00:00:00Z", "to": "2026-11-03T00:00:00Z"},
-        returns=Backfilled,
-        status=202,
-        repeatable=True,
     ),
 )

@@ -25,18 +25,16 @@ from actors.model.trigger import EventSource, StreamSource, TriggerRecord
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.jobs.jobs import YAML
-from jobd.api.jobs.overrides import FireBody
 from jobd.api.jobs.references import definition_warnings
-from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
-from jobd.api.routing.submitter import submitter_of, with_origin
+from jobd.api.routing.submitter import with_origin
 from jobd.api.triggers.servers import server_view
 from jobd.api.triggers.source_warnings import source_warnings, with_pipeline_warnings
 from jobd.api.view_builders.health import health_view
 from jobd.api.view_builders.jobs import normal_form
-from jobd.api.views.schedule_views import Fired
 from jobd.api.views.trigger_views import (
     SourceView,
     StreamView,
@@ -129,23 +127,6 @@ async def resume_trigger(call: Call[ChangeQuery, None]) -> Reply:
     """Resume a trigger, with any partitions of its stream that a failed record has paused."""
     name = name_of(call.path("name"))
     return Reply(revision=await call.gateway.hooks.set_paused(name, paused=False))
-
-
-async def fire_trigger(call: Call[ChangeQuery, FireBody]) -> Reply:
-    """Start a saved job, or the job or pipeline of another trigger, now and with your token."""
-    name = name_of(call.path("name"))
-    record = find_trigger(call.gateway.view, name).record
-    call.body.check_target(record.target)
-    written, made = await call.gateway.hooks.fire(
-        name,
-        call.body.input,
-        call.body.override,
-        request=call.request_key(f"fire trigger {name}"),
-        cause=await submitter_of(call),
-    )
-    if record.is_manual and not written.replayed:  # other triggers count their events
-        call.gateway.webhooks.counts.fire(name, made)
-    return once(written, Fired(made, written.key))
 
 
 def name_of(name: str) -> str:
@@ -310,17 +291,5 @@ ROUTES: Final = (
         "Resume a trigger",
         status=204,
         errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/triggers/{name}/fire",
-        "run",
-        fire_trigger,
-        "Run a saved job or a trigger's job now",
-        body=FireBody,
-        returns=Fired,
-        status=202,
-        repeatable=True,
-        errors=("conflict", "invalid_spec"),
     ),
 )

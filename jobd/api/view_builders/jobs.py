@@ -12,6 +12,7 @@ import msgspec
 
 from actors.core.cluster.pool_lease import node_of
 from actors.core.files.references import holders_of
+from actors.core.health.subjects import starter_of
 from actors.core.history.past_job import PastJob
 from actors.core.job import whole
 from actors.core.job.checkpoint import resumed_by, saved
@@ -21,6 +22,8 @@ from actors.core.job.display_name import display_name
 from actors.core.job.finish import adoption_note
 from actors.core.job.leftovers import left_files
 from actors.core.job.moves import keeps_copies, where_earlier
+from actors.core.job.run_changes import changed_files
+from actors.core.job.run_date import date_of
 from actors.core.job.saves import has_saved
 from actors.core.job.sentence import sentence_of
 from actors.core.job.unused_gpu import unused_gpu_warning
@@ -50,6 +53,7 @@ from jobd.api.views.job_views import (
     AttemptView,
     BatchView,
     CauseView,
+    ChangesView,
     CheckpointCopyView,
     CheckpointView,
     ImageView,
@@ -90,12 +94,34 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
             _left_view(work, *each) for work in with_files for each in left_files(view, work)
         ],
         file_warnings=[text for work in with_files for text in _file_warnings(work)],
+        date=_date(view, job),
+        definition=starter_of(view, job.cause) or None,
+        changes=_changes_view(spec.record) if spec is not None else None,
         commits=job.commits or {},
         image=image_view(_last_image(view, job_id, job)),
         **(_copies(view, job_id, job, spec.record) if spec and spec.record.checkpoint else {}),
         task_states=dict(Counter(states)) if states else {},
         failed_task=_failed_task(states) if job.state in ("failed", "expired") else None,
         addresses=addresses_of(ports, node.record) if node is not None else [],
+    )
+
+
+def _date(view: View, job: Job) -> str | None:
+    if isinstance(view, PastJob):  # it lacks the run and the schedule from which a date is derived
+        return job.date or None
+    return date_of(view, job)
+
+
+def _changes_view(spec: JobSpec) -> ChangesView | None:
+    if (changes := spec.changes) is None:
+        return None
+    return ChangesView(
+        input=list(changes.input_keys),
+        whole_input=changes.whole_input,
+        environment=list(changes.variables),
+        args=changes.args,
+        tasks=changes.tasks,
+        files=[sent.source or sent.set for sent in changed_files(spec, changes)],
     )
 
 
@@ -421,6 +447,7 @@ def normal_form(struct: msgspec.Struct) -> dict[str, Any]:
     if isinstance(struct, JobSpec):
         shown.pop("source", None)  # it has a route of its own
         shown.pop("origin", None)  # it must not make two specs differ
+        shown.pop("changes", None)  # the job has a field for them
         shown.pop("cache_lookup", None)  # the explanation of the job shows it
     elif isinstance(struct, Upload):
         shown.pop("has_variables", None)

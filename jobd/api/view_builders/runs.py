@@ -238,6 +238,7 @@ def _run(view: View, run_id: str, run: Run, revision: int, steps: dict[str, int]
         "cause": None if cause is None else {"kind": cause.kind, "id": cause.id},
         "revision": revision,
         "archived": view.get(keys.run(run_id)) is None,
+        "date": run.date or None,
         "caller": run.caller or None,
         "inputs_summary": _inputs_summary(view, run),
     }

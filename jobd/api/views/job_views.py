@@ -190,6 +190,21 @@ class DeletedView(msgspec.Struct, frozen=True):
     detail: str
 
 
+class ChangesView(msgspec.Struct, frozen=True, kw_only=True):
+    """The parts of a definition that were changed for one job. Their values are in its spec.
+
+    `input` has the keys that were set, unless the `whole_input` was replaced. `environment` has the
+    names of variables, and `files` the paths that were sent.
+    """
+
+    input: list[str]
+    whole_input: bool
+    environment: list[str]
+    args: bool
+    tasks: bool
+    files: list[str]
+
+
 class JobDetail(JobView, frozen=True, kw_only=True):
     """A job with its normalized spec and, for a fan-out, the number of tasks in each state.
 
@@ -221,6 +236,8 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     `image` is that of the last finished attempt. `GET /jobs/{id}/usage` has a running attempt's.
 
     `outdated` means that the job's definition has changed, so a retry with `latest` would differ.
+    Such a retry keeps the `date` and the `changes`, which are null if they weren't recorded.
+    `definition` is the schedule, trigger or hook behind the job, such as `trigger/backup`.
     """
 
     spec: dict[str, Any]
@@ -228,6 +245,9 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     addresses: list[str] = []
     failed_task: int | None = None
     outdated: bool = False
+    date: str | None = None
+    definition: str | None = None
+    changes: ChangesView | None = None
     checkpoints: list[CheckpointView] = []
     resumed_by: str | None = None
     left_files: list[LeftFilesView] = []

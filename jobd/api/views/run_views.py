@@ -118,6 +118,7 @@ class RunView(msgspec.Struct, frozen=True, kw_only=True):
     cause: dict[str, Any] | None
     revision: int
     inputs_summary: str = ""
+    date: str | None = None
     gates: list[WaitingGate] = []
     caller: str | None = None
     archived: bool = False
@@ -182,7 +183,8 @@ class RunBegun(msgspec.Struct, frozen=True, omit_defaults=True):
 
     In a rerun, `lost_artifacts` lists the steps that run again because their artifacts are gone.
     `unused_checkpoints` lists the steps that `resume` would have continued. `outdated` is true if
-    the pipeline has a newer definition than the run.
+    the pipeline has a newer definition than the run. Other runs have their `date` and their
+    `inputs_summary`.
     """
 
     run_id: str
@@ -190,6 +192,8 @@ class RunBegun(msgspec.Struct, frozen=True, omit_defaults=True):
     lost_artifacts: list[str] = []
     unused_checkpoints: list[str] = []
     outdated: bool = False
+    date: str = ""
+    inputs_summary: str = ""
 
 
 class PlannedStep(msgspec.Struct, frozen=True):

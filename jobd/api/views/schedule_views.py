@@ -33,7 +33,7 @@ class FireView(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class BackfillView(msgspec.Struct, frozen=True, kw_only=True):
-    """A backfill in progress: its range, its position, and how many runs it has started."""
+    """A backfill in progress: its range, its position, and its started and remaining runs."""
 
     id: str
     first: Stamp
@@ -41,6 +41,7 @@ class BackfillView(msgspec.Struct, frozen=True, kw_only=True):
     done_until: Stamp
     at_once: bool
     fires: int
+    remaining: int | None = None
 
 
 class ScheduleView(msgspec.Struct, frozen=True, kw_only=True):
@@ -95,14 +96,30 @@ class SchedulePage(Page[ScheduleView], frozen=True):
 
 
 class Fired(msgspec.Struct, frozen=True):
-    """The job or run that was started manually."""
+    """The job or run that was started manually, with its date.
+
+    `inputs_summary` shows its inputs to people, and is empty without the scope `read`.
+    """
 
     id: str
     idempotency_key: str
+    date: str = ""
+    inputs_summary: str = ""
 
 
 class Backfilled(msgspec.Struct, frozen=True):
-    """A backfill that has been started."""
+    """A new backfill with the number of its `runs`. They wait while the schedule is `paused`."""
 
     id: str
     idempotency_key: str
+    runs: int | None = None
+    paused: bool = False
+
+
+class BackfillWork(msgspec.Struct, frozen=True):
+    """A backfill's `remaining` runs have yet to start, and its `unfinished` runs have started."""
+
+    id: str
+    schedule: str
+    remaining: int
+    unfinished: int

@@ -24,7 +24,8 @@ only_option = click.option(
     "--only",
     metavar="KIND/NAME",
     multiple=True,
-    help="Instead of scopes, allow only app/NAME, pipeline/NAME or trigger/NAME. Repeatable.",
+    help="Instead of scopes, allow only app/NAME, job/NAME, pipeline/NAME or trigger/NAME. "
+    "Repeatable.",
 )
 
 

@@ -57,6 +57,11 @@ def input_key(texts: Sequence[str], spec: Any = None) -> dict[str, Any]:
     return {"input": read_input(texts, old.get("input"), old.get("input_schema"))} if texts else {}
 
 
+def only_sets_keys(texts: Sequence[str]) -> bool:
+    """Return whether --input sets keys of an input, instead of replacing it."""
+    return bool(texts) and all(map(_is_pair, texts))
+
+
 def _is_pair(text: str) -> bool:
     return "=" in text and not text.lstrip().startswith(("{", "[", '"', "@", "="))
 

@@ -41,7 +41,7 @@ def retry(
     other flags, use `jobctl run --resume JOB --send .`.
 
     With --latest, the current spec of a saved job, schedule, trigger or hook gets the old job's
-    input and date.
+    date, and the input, variables, arguments, tasks and files that were given for that run.
     """
     if file is not None and not resume:
         remedy = "To run another spec from scratch, use `jobctl job create -f`."

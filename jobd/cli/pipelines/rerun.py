@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any, Final
 
 import click
 
+from actors.errors import Forbidden
+from jobd.api.base.exchange import ApiReply
+from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import (
     Column,
@@ -16,8 +20,8 @@ from jobd.cli.base.output import (
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.starting import print_started
-from jobd.cli.pipelines.run_request import run_request
-from jobd.cli.pipelines.starting import start, stay_with_run
+from jobd.cli.pipelines.run_request import run_inputs
+from jobd.cli.pipelines.starting import after_start, stay_with_run
 from jobd.client.endpoints import Ops
 from jobd.client.operation import as_it_is, json_body
 
@@ -51,23 +55,20 @@ def rerun(
     then run again too, unless they come before the step of `--from`.
 
     With --input, no earlier result is reused. All steps of the current definition run, and your
-    values replace those of the old run.
+    values replace those of the old run. The date stays the same.
 
     A pipeline's name means its newest finished run.
     """
+    if wait or follow:
+        outlive_output()
     if inputs:
         if resume or since not in ("failed", "start"):
             cause = "--input runs every step again, so it can't be combined with --from or --resume"
             raise Failure(cause, exit_code=USAGE)
-        old = session.client.call(Ops.get_run(old_id))
-        request = run_request(
-            session.client, old["pipeline"], inputs, old["inputs"], no_cache=no_cache
-        )
         note("every step runs again with the current definition, because --input was given")
-        start(session.client, "run", request, wait=wait, follow=follow, form=form)
+        reply = _start_with_inputs(session.client, old_id, inputs, no_cache=no_cache)
+        after_start(session.client, "run", reply, wait=wait, follow=follow, form=form)
         return
-    if wait or follow:
-        outlive_output()
     if latest:
         _announce(session.client.call(Ops.plan_rerun(old_id, since=since, latest=True)), since)
     chosen = {"no_cache": no_cache, "resume": resume, "latest": latest}
@@ -84,6 +85,22 @@ def rerun(
     print_started(form, begun, "run", run_id)
     if wait or follow:
         stay_with_run(session.client, run_id, answer, follow=follow)
+
+
+def _start_with_inputs(
+    client: Client, old_id: str, inputs: tuple[str, ...], *, no_cache: bool
+) -> ApiReply:
+    old = client.call(Ops.get_run(old_id))
+    body = {"inputs": run_inputs(client, old["pipeline"], inputs, old["inputs"])}
+    if no_cache:
+        body["no_cache"] = True
+    if "date" in old:  # older nodes know neither this field nor `repeats`
+        repeat = Ops.trigger_pipeline(old["pipeline"], body=body | {"repeats": old["id"]})
+        with suppress(Forbidden):  # a narrow token can only start new runs
+            return client.call(repeat.reading(as_it_is))
+    reply = client.call(Ops.trigger_pipeline(old["pipeline"], body=body).reading(as_it_is))
+    note("the new run has today's date, because this node or token can't keep the old date")
+    return reply
 
 
 def _announce(plan: dict[str, Any], since: str) -> None:

@@ -15,10 +15,10 @@ from jobd.client.operation import Operation
 
 
 def run_request(
-    client: Client, name: str, texts: Sequence[str], before: Any = None, *, no_cache: bool = False
+    client: Client, name: str, texts: Sequence[str], *, no_cache: bool = False
 ) -> Operation[Any]:
-    """Return the request. `before` has the inputs to which each K=V adds. Raises Failure."""
-    body = {"inputs": run_inputs(client, name, texts, before)}
+    """Return the request. Raises Failure."""
+    body = {"inputs": run_inputs(client, name, texts)}
     return Ops.trigger_pipeline(name, body=body | ({"no_cache": True} if no_cache else {}))
 
 

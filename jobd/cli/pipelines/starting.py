@@ -20,7 +20,17 @@ def start(
     if wait or follow:
         outlive_output()
     reply = client.call(request.reading(as_it_is))
+    after_start(client, kind, reply, wait=wait, follow=follow, form=form)
+
+
+def after_start(
+    client: Client, kind: str, reply: ApiReply, *, wait: bool, follow: bool, form: str
+) -> None:
+    """Like `start`, once the node has responded."""
     made = json_body(reply)
+    if date := made.get("date"):  # older nodes don't send it
+        inputs = f", with {made['inputs_summary']}" if made.get("inputs_summary") else ""
+        note(f"jobctl: running for {date}{inputs}")
     id_ = str(made.get("run_id") or made["id"])
     if kind == "job":
         after_job_start(client, made, wait=wait, follow=follow, form=form)

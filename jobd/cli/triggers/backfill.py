@@ -1,19 +1,66 @@
-"""Stay with a backfill until all of its jobs or runs have ended."""
+"""Start a backfill, stay until all of its jobs or runs have ended, or cancel it."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
+from actors.errors import Forbidden
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.words import count
 from jobd.cli.base.failure import FAILED
-from jobd.cli.base.output import note
+from jobd.cli.base.given_input import input_key
+from jobd.cli.base.output import note, print_one
+from jobd.cli.base.session import Session, Target
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.starting import stay_with_job
 from jobd.cli.pipelines.run_follow import report_run_end, wait_for_run
+from jobd.cli.pipelines.run_request import run_inputs
 from jobd.cli.verbs.started import NewWork, Started
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 from jobd.client.retry import outlasting
+
+
+def backfill_input(client: Client, name: str, inputs: Sequence[str]) -> dict[str, Any]:
+    """Return the key that --input gives the request for a backfill."""
+    try:
+        schedule = client.call(Ops.get_schedule(name))
+    except Forbidden:
+        return input_key(inputs)
+    if schedule["starts"] == "job":
+        return input_key(inputs, schedule["spec"])
+    return {"input": run_inputs(client, name, inputs)}
+
+
+def start_backfill(client: Client, name: str, request: Operation[Any]) -> dict[str, Any]:
+    """Send the request for a backfill, and say how much work that starts."""
+    made: dict[str, Any] = client.call(request)
+    if runs := made.get("runs"):  # older nodes don't count them
+        note(
+            f"jobctl: the backfill starts {count(runs, 'run')}; "
+            f"to stop it, use `jobctl cancel {made['id']}`"
+        )
+    if made.get("paused"):
+        note(f"jobctl: {name} is paused, so the backfill waits for `jobctl resume {name}`")
+    return made
+
+
+def show(session: Session, backfill_id: str, *, form: str) -> None:
+    """Show the work that a backfill has left."""
+    work = session.client.call(Ops.get_backfill(backfill_id))
+    print_one(form, work, name=f"backfill/{backfill_id}")
+
+
+def cancel(session: Session, targets: list[Target]) -> None:
+    """Cancel backfills with their unfinished jobs or runs."""
+    for target in targets:
+        work = session.client.call(Ops.cancel_backfill(target.name))
+        note(
+            f"backfill/{target.name} of {work['schedule']} cancelled, with "
+            f"{count(work['unfinished'], 'unfinished run')}; "
+            f"{count(work['remaining'], 'more run')} won't start"
+        )
 
 
 def see_backfill_end(client: Client, name: str, request: Operation[Any], *, follow: bool) -> int:
@@ -24,7 +71,7 @@ def see_backfill_end(client: Client, name: str, request: Operation[Any], *, foll
     outlive_output()
     started = Started.by(client, "schedule", name)
     work, before = NewWork(started), started.definition
-    backfill_id = client.call(request)["id"]
+    backfill_id = start_backfill(client, name, request)["id"]
     codes: dict[str, int] = {}  # by the schedule's name and the time
 
     def is_over() -> bool:

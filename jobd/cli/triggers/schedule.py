@@ -35,9 +35,9 @@ from jobd.cli.base.output import (
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.starting import print_started
-from jobd.cli.pipelines.saved import schedule_input, start_command
 from jobd.cli.specs.working_directory import read_settled
-from jobd.cli.triggers.backfill import see_backfill_end
+from jobd.cli.triggers.backfill import backfill_input, see_backfill_end, start_backfill
+from jobd.cli.triggers.start import start_command
 from jobd.cli.verbs.definition_screens import print_definition
 from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
@@ -249,15 +249,15 @@ def backfill(
 ) -> None:
     """Run a schedule for a past time range and print the backfill's id.
 
-    One job is started for each scheduled time in the range.
+    One job is started for each scheduled time in the range. `jobctl cancel ID` stops the backfill.
     """
     body = {"from": from_, "to": to, "at_once": at_once}
     if inputs:
-        body |= schedule_input(session.client, name, inputs)
+        body |= backfill_input(session.client, name, inputs)
     request = Ops.backfill_schedule(name, body=body).with_key(idempotency_key)
     if wait or follow:
         raise SystemExit(see_backfill_end(session.current, name, request, follow=follow))
-    made = session.client.call(request)
+    made = start_backfill(session.client, name, request)
     print_started(form, made, "backfill", made["id"])
 
 

@@ -12,8 +12,8 @@ from jobd.cli.base.health_columns import HEALTH_COLUMNS, readable
 from jobd.cli.base.output import Column, age
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session
-from jobd.cli.pipelines.saved import start_command
 from jobd.cli.specs.working_directory import read_settled
+from jobd.cli.triggers.start import start_command
 from jobd.cli.verbs.definition_screens import print_definition
 from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs

@@ -31,6 +31,10 @@ KINDS: Final = {
         "wait": "jobd.cli.broadcast:wait",
         "cancel": "jobd.cli.broadcast:cancel",
     },
+    "backfill": {
+        "get": "jobd.cli.triggers.backfill:show",
+        "cancel": "jobd.cli.triggers.backfill:cancel",
+    },
     "pipeline": {"get": "jobd.cli.pipelines.pipeline:show"},
     "schedule": {"get": "jobd.cli.triggers.schedule:show"},
     "trigger": {"get": "jobd.cli.triggers.trigger:show"},

@@ -53,9 +53,10 @@ class _Finder:
 
     def of_kind(self, kind: str, name: str) -> Target:
         if self._verb not in verbs_of(kind):
+            group = "schedule backfill" if kind == "backfill" else kind
             raise Failure(
                 f"`{self._verb}` doesn't apply to {kind}s",
-                remedy=f"See `jobctl {kind} --help`.",
+                remedy=f"See `jobctl {group} --help`.",
                 exit_code=USAGE,
             )
         if kind in DEFINITIONS and self._verb != "get":
@@ -74,7 +75,8 @@ class _Finder:
 
     def _bare(self, text: str) -> Target:
         if is_id(text):
-            kinds = (kind for kind in WORK if peek(self._session.client, kind, text))
+            with_ids = (*WORK, "backfill")
+            kinds = (kind for kind in with_ids if peek(self._session.client, kind, text))
             return self.of_kind(next(kinds, "job"), text)
         definitions = self._session.client.run(visible_definitions(text))
         # The job to resume is chosen by its checkpoint and its folder, and not by its age alone.

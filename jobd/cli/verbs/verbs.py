@@ -139,7 +139,10 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
                 help="Repeat a run from its failed steps, from the start, or from this step.",
             ),
         ),
-        (("job", "run"), _flag("--latest", text="Use the current definition, with the old input.")),
+        (
+            ("job", "run"),
+            _flag("--latest", text="Use the current definition, with the old run's changes."),
+        ),
         (("run",), no_cache_option),
         (("job", "run"), input_option),
         *((("job", "run", "app"), each) for each in (wait_option, follow_option)),

@@ -63,3 +63,7 @@ def succeeded(node: NodeProcess, job_id: str) -> str:
 
 def work_directories(node: NodeProcess, job_id: str) -> list:
     return list(node.data.glob(f"work/{job_id}.*"))
+
+
+def output(node, job_id):
+    return node.call("GET", f"/jobs/{succeeded(node, job_id)}/output")

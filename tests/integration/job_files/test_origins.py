@@ -9,7 +9,7 @@ import shutil
 import pytest
 
 from jobd.client import Client
-from tests.integration.job_files.conftest import artifacts, succeeded
+from tests.integration.job_files.conftest import artifacts, output, succeeded
 from tests.integration.node_process import until
 from tests.support.jobctl import MODULE, Jobctl
 from tests.unit.files.local_files import write
@@ -47,10 +47,6 @@ def copy_of(top):
 
 def jobctl_in(node, folder):
     return Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, folder, MODULE)
-
-
-def output(node, job_id):
-    return node.call("GET", f"/jobs/{succeeded(node, job_id)}/output")
 
 
 @pytest.mark.skipif(not shutil.which("make"), reason="make isn't installed")

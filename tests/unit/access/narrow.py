@@ -1,4 +1,4 @@
-"""A node in memory with two pipelines, and a narrow token for one of them."""
+"""A node in memory with two pipelines and a saved job, and a narrow token for one pipeline."""
 
 from __future__ import annotations
 
@@ -21,11 +21,19 @@ class Shop(ControlledNode):
         self.define("payroll")
         function = {"name": "f", "type": "python", "code": HIDDEN, "function": "f"}
         self.call("PUT", "/apps/site", {"bases": [function], "functions": {"site": {}}})
+        self.save("ship")
         self.narrow = self.mint("pipeline/embed", "trigger/ollama")
 
     def define(self, name: str, token: str = "", **steps: Any) -> Any:
         spec = {"name": name, "inputs": INPUTS, "jobs": steps or {"a": STEP}}
         return self.call("PUT", f"/pipelines/{name}", spec, token=token)
+
+    def save(self, name: str, token: str = "", **keys: Any) -> None:
+        saved = {"name": name, "trigger": "manual", "input": {"key": HIDDEN}}
+        self.call("POST", "/jobs", STEP | saved | keys, token=token)
+
+    def start(self, token: str, **body: Any) -> str:
+        return self.call("POST", "/triggers/ship/fire", body, token=token)["id"]
 
     def mint(self, *grants: str) -> str:
         return self.call("POST", "/tokens", {"name": "shop", "only": grants})["token"]

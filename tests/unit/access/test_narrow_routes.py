@@ -30,6 +30,7 @@ OPEN = {
     "add_chunks": "upload",
     "get_pipeline": "pipeline",
     "trigger_pipeline": "pipeline",
+    "fire_trigger": "saved",
     "get_run": "run",
     "draw_run": "run",
     "cancel_run": "run",
@@ -70,7 +71,7 @@ Ask = Callable[[Route, str], tuple[int, str]]
 @pytest.fixture(scope="module")
 def shop() -> Iterator[Shop]:
     with closing(Shop()) as node:
-        node.narrow = node.mint("app/site", "pipeline/embed", "trigger/ollama")
+        node.narrow = node.mint("app/site", "job/ship", "pipeline/embed", "trigger/ollama")
         yield node
 
 
@@ -98,6 +99,7 @@ def subjects(shop: Shop) -> dict[str, tuple[str, ...]]:
         "upload": ("0" * 64,),
         "pipeline": ("embed", "payroll", "ollama"),
         "trigger": ("ollama", "whisper", "embed"),
+        "saved": ("ship", "embed", "ollama"),
         "app": ("site", "embed"),
         "call": (*map(shop.call_by_name, (shop.narrow, shop.token)), shop.submit()),
         "run": run_ids,
@@ -162,10 +164,30 @@ def test_a_listed_route_serves_only_its_own_subject_and_shows_no_spec(ask, subje
             assert HIDDEN not in text, route.operation
             for other in others:
                 status, text = ask(route, other)
-                if kind in ("app", "pipeline", "trigger"):
+                if kind == "saved":
+                    assert (status, f"grant job/{other}" in text) == (403, True)
+                elif kind in ("app", "pipeline", "trigger"):
                     assert (status, f"grant {kind}/{other}" in text) == (403, True), route.operation
                 else:
                     assert (status, "there is no" in text) == (404, True), (route.operation, text)
+
+
+@pytest.mark.slow
+def test_a_saved_job_is_closed_except_for_the_tokens_own_executions(ask, shop):
+    own, *others = map(shop.start, (shop.narrow, shop.mint("job/ship"), shop.token))
+    shop.run_pending()
+    for route in GUARDED:
+        if OPEN.get(route.operation) in ("job", "call"):
+            status, text = ask(route, own)
+            assert status < 500 and status != 403 and "there is no job" not in text, text
+            assert HIDDEN not in text, route.operation
+            for other in others:
+                status, text = ask(route, other)
+                assert (status, "there is no job" in text) == (404, True), route.operation
+        elif route.path.startswith("/jobs/{id}"):
+            assert ask(route, own)[0] == 403, route.operation
+        elif "name" in route.parameters and route.operation != "fire_trigger":
+            assert ask(route, "ship")[0] == 403, route.operation
 
 
 def test_the_greeting_of_a_client_is_not_rejected_and_shows_no_node(ask):

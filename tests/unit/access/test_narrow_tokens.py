@@ -47,7 +47,7 @@ def test_a_narrow_token_has_grants_and_no_scopes(shop):
 
 
 def test_invalid_grants_are_rejected(shop):
-    wrong = ("embed", "job/embed", "pipeline/", "pipeline/*", "pipeline/a/b", "pipeline/a\n", "own")
+    wrong = ("embed", "run/embed", "pipeline/", "pipeline/*", "pipeline/a/b", "pipeline/a\n", "own")
     bodies = [{}, {"scopes": []}, {"scopes": ["read"], "only": ["pipeline/embed"]}]
     for body in (*bodies, *({"only": [grant]} for grant in wrong)):
         for path in ("/tokens", "/invites"):

@@ -17,35 +17,22 @@ from jobd.cli.base.client import Client as CommandClient
 from jobd.cli.base.health_columns import readable
 from jobd.client import Client
 from tests.unit.cli.jobs import newest, spec_of, worker
-
-JOB = {"name": "ship", "type": "command", "cmd": "echo", "args": ["old"], "trigger": "manual"}
-OPEN = {"path": "in", "auth": {"scheme": "none"}}
-TRIGGERS = {
-    "manual": "manual",
-    "schedule": {"cron": "0 2 * * *"},
-    "event": {"event": "x", "filter": {"size_bytes": [1, 2]}, "inherit_date": True},
-    "webhook": {"webhook": OPEN | {"wait": "2s", "filter": {"body.a": 1}}},
-    "stream": {"stream": {"topic": "t", "start_from": {"0": 3}, "batch_timeout": "1m"}},
-}
-PIPELINE = {"name": "p", "jobs": {"a": {"type": "command", "cmd": "true"}}}
-
-
-def save(served, **keys):
-    answer = served.api("POST", "/jobs", {k: v for k, v in (JOB | keys).items() if v})
-    assert answer.status == 201, answer.json
+from tests.unit.cli.saved_jobs import (
+    JOB,
+    OPEN,
+    PIPELINE,
+    TRIGGERS,
+    failed,
+    jobs,
+    save,
+    set_level,
+    started,
+)
 
 
-def started(jobctl, *words):
-    return jobctl(*words, code=0).text.strip()
-
-
-def failed(served, job_id):
-    served.do(served.node.run, job_id, code=1)
-    return job_id
-
-
-def jobs(served):
-    return served.api("GET", "/jobs").json["items"]
+@pytest.fixture(autouse=True)
+def current_cluster(served):
+    set_level(served)
 
 
 @pytest.mark.slow
@@ -331,8 +318,8 @@ def test_the_client_library_runs_and_retries_a_saved_job(served):
         old = failed(served, client.triggers.fire("ship", {"a": 1}, args=["x"]).id)
         assert spec_of(served, old)["argv"] == ["echo", "x"]
         again = client.retry(old, latest=True)
-    assert spec_of(served, again.id)["argv"] == ["echo", "old"]
-    assert "the definition's args" in again.warnings[0].message
+    assert spec_of(served, again.id)["argv"] == ["echo", "x"]
+    assert "keeps the changes of the old job: arguments" in again.warnings[0].message
 
 
 def test_run_starts_a_manual_spec_once_and_names_that_way_for_a_schedule(jobctl, served, tmp_path):

@@ -83,7 +83,7 @@ def test_the_table_of_verbs_and_kinds(served, jobctl, kind):
         if verb not in verbs_of(kind):
             refused = jobctl(verb, target)
             assert (refused.code, "doesn't apply" in refused.err) == (64, True)
-        elif not work:
+        elif not work and kind != "backfill":  # it has no group of commands
             assert jobctl(verb, target) == jobctl(kind, verb, name)
     if not work:
         return

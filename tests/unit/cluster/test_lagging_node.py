@@ -381,6 +381,14 @@ async def backfill_schedule(a: Node, b: Node) -> None:
     assert (await b.ask("backfill_schedule", span, name="s")).value.id
 
 
+@case
+async def cancel_backfill(a: Node, b: Node) -> None:
+    await a.ask("put_schedule", TIMED | {"trigger": {"cron": "0 * * * *"}}, name="s")
+    span = {"from": "2026-11-01T00:00:00Z", "to": "2026-11-01T03:00:00Z"}
+    made = await a.ask("backfill_schedule", span, name="s")
+    assert (await b.ask("cancel_backfill", id=made.value.id)).value.remaining == 4
+
+
 # -- events, triggers and hooks
 
 

@@ -72,6 +72,7 @@ def test_every_field_of_a_spec_is_written_back() -> None:
     by_the_node = {
         "batch",
         "cache_lookup",
+        "changes",
         "input_digest",
         "module_digest",
         "origin",

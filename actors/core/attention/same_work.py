@@ -1,0 +1,44 @@
+"""Describe a job's work, so that a later job with the same description repairs its failure."""
+
+from __future__ import annotations
+
+import msgspec
+
+from actors.core.job.run_changes import (
+    arguments_of,
+    changed_files,
+    changed_input,
+    changed_variables,
+)
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.run_changes import RunChanges
+from actors.model.spec import JobSpec
+
+
+def descriptions_of(view: View, job_id: str, spec: JobSpec) -> list[bytes]:
+    """Return a description by the job's values, and another by its recorded changes alone.
+
+    The second still matches after you have fixed the definition's own arguments or input.
+    """
+    changes = spec.changes or RunChanges()
+    if changes.variables:
+        # The history has no values of variables, so only a retry can repair a job there.
+        if (stored := view.get(keys.spec(job_id))) is None:
+            return []
+        spec = stored.record
+    besides_input = (
+        changed_variables(spec, changes),
+        arguments_of(spec) if changes.args else None,
+        spec.tasks if changes.tasks else None,
+        changed_files(spec, changes),
+    )
+    by_values = as_text((besides_input, spec.argv, spec.input_digest, spec.input))
+    if spec.changes is None or spec.input_digest:
+        return [by_values]
+    return [by_values, as_text((besides_input, changed_input(spec, changes)))]
+
+
+def as_text(value: object) -> bytes:
+    """Return a value in a form that doesn't depend on the order of its keys."""
+    return msgspec.json.encode(value, order="sorted")

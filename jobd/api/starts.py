@@ -1,0 +1,109 @@
+"""Handlers that start a saved job, or the work of a schedule or a trigger, now."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from actors.core.schedule import fire_now
+from actors.core.trigger import by_hand
+from actors.core.trigger.definition import find_trigger
+from actors.errors import Forbidden
+from actors.model.target import Target
+from jobd.api.gateway import Written
+from jobd.api.gateway.schedules import check_input
+from jobd.api.gateway.starts import Fire
+from jobd.api.jobs.overrides import FireBody
+from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.grants import named
+from jobd.api.routing.query import ChangeQuery
+from jobd.api.routing.route import Route
+from jobd.api.routing.submitter import submitter_of
+from jobd.api.schedules.schedule_preview import entry_of
+from jobd.api.triggers.triggers import name_of
+from jobd.api.view_builders.used_values import used_values
+from jobd.api.views.schedule_views import Fired
+
+_Starting = Call[ChangeQuery, FireBody]
+
+
+async def fire_schedule(call: _Starting) -> Reply:
+    """Run a schedule's job now, regardless of its scheduled times."""
+    target = entry_of(call.gateway.view, call.path("name")).record.target
+    written, new_id = await _start(call, fire_now, target, "fire")
+    return _reply(call, written, new_id)
+
+
+async def fire_trigger(call: _Starting) -> Reply:
+    """Start a saved job, or the job or pipeline of another trigger, now and with your token.
+
+    A narrow token with the grant `job/NAME` can start that saved job with an `input`. The job then
+    acts as the token that saved it.
+    """
+    view, name = call.gateway.view, name_of(call.path("name"))
+    fire: Fire
+    if call.principal.is_narrow:
+        _check_only_input(call.body)
+        record, fire = by_hand.find_saved_job(view, name), by_hand.fire_for_narrow_token
+    else:
+        record, fire = find_trigger(view, name).record, by_hand.fire_trigger
+    written, new_id = await _start(call, fire, record.target, "fire trigger")
+    if record.is_manual and not written.replayed:  # other triggers count their events
+        call.gateway.webhooks.counts.fire(name, new_id)
+    return _reply(call, written, new_id)
+
+
+def _check_only_input(body: FireBody) -> None:
+    if body.changes_spec:
+        raise Forbidden(
+            "a narrow token can't change a saved job's arguments, variables, tasks or files",
+            remedy="Pass the values in `input`, or use a token with the scope run.",
+        )
+
+
+async def _start(
+    call: _Starting, fire: Fire, target: Target | None, operation: str
+) -> tuple[Written, str]:
+    call.body.check_target(target)
+    check_input(call.body.input)
+    name = call.path("name")
+    cause = None if call.principal.is_narrow else await submitter_of(call)
+    request = call.request_key(f"{operation} {name}")
+    return await call.gateway.starts.start(
+        fire, name, target, call.body, request=request, cause=cause
+    )
+
+
+def _reply(call: _Starting, written: Written, new_id: str) -> Reply:
+    date, inputs = used_values(call.gateway.view, new_id)
+    if not call.principal.may("read"):  # the saved input is a part of the spec
+        inputs = ""
+    return once(written, Fired(new_id, written.key, date, inputs))
+
+
+ROUTES: Final = (
+    Route(
+        "POST",
+        "/schedules/{name}/fire",
+        "run",
+        fire_schedule,
+        "Run a schedule's job now",
+        body=FireBody,
+        returns=Fired,
+        status=202,
+        repeatable=True,
+        errors=("conflict", "invalid_spec"),
+    ),
+    Route(
+        "POST",
+        "/triggers/{name}/fire",
+        "run",
+        fire_trigger,
+        "Run a saved job or a trigger's job now",
+        body=FireBody,
+        returns=Fired,
+        status=202,
+        repeatable=True,
+        errors=("conflict", "invalid_spec"),
+        subject=named("job"),
+    ),
+)

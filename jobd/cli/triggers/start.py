@@ -1,0 +1,202 @@
+"""The command that starts a saved job, a schedule or a pipeline, with changes for that run."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+import click
+
+from actors.errors import Forbidden, InvalidInput, JobdError, NotFound
+from jobd.api.base.exchange import ApiReply
+from jobd.cli.base.complete import BY_KIND, DEFINITION
+from jobd.cli.base.failure import USAGE, Failure, too_old
+from jobd.cli.base.given_input import input_key, only_sets_keys, read_input
+from jobd.cli.base.options import follow_option, input_option, wait_option
+from jobd.cli.base.output import note, output_option
+from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.stdio import outlive_output
+from jobd.cli.pipelines.run_request import run_inputs, run_request
+from jobd.cli.pipelines.starting import after_start
+from jobd.cli.specs.documents import as_single_job
+from jobd.cli.specs.job_spec import pairs
+from jobd.cli.specs.working_directory import with_sent_files
+from jobd.cli.verbs.definitions import parts_to_start, split_kind
+from jobd.client.endpoints import Ops
+from jobd.client.operation import Operation, as_it_is
+from jobd.client.resuming import files_to_send
+from jobd.client.sent_again import sent_paths
+
+# The kind of a definition with its details, which are None if the token may not read them.
+Candidate = tuple[str, dict[str, Any] | None]
+
+_FIRE: Final = {"trigger": Ops.fire_trigger, "schedule": Ops.fire_schedule}
+
+
+class _ArgumentsAfterDashes(click.Command):
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Refuse a stray word, which would silently replace the job's arguments."""
+        after = args[args.index("--") + 1 :] if "--" in args else []
+        left = super().parse_args(ctx, args)
+        if (
+            len(words := list(ctx.params.get("args") or ())) > len(after)
+            and not ctx.resilient_parsing
+        ):
+            ctx.fail(f"Got unexpected extra argument ({words[0]}). A job's arguments follow `--`.")
+        return left
+
+
+def start_command(verb: str, text: str, group: str = "") -> click.Command:
+    """Return the command that starts a definition now, for a group or for the top level."""
+
+    @click.command(
+        verb,
+        cls=_ArgumentsAfterDashes,
+        help=f"{text}\n\nThe flags change only this run and its retries. ARGS, after `--`, replace "
+        "a job's arguments, or a container's `command`. A pipeline takes only --input. The run's "
+        "date and inputs are printed on stderr.",
+    )
+    @click.argument("name", type=BY_KIND.get(group, DEFINITION))
+    @click.argument("args", nargs=-1, metavar="[-- ARGS…]")
+    @input_option
+    @click.option(
+        "-e", "--env", multiple=True, metavar="K=V", help="Set an environment variable. Repeatable."
+    )
+    @click.option(
+        "--send",
+        multiple=True,
+        metavar="PATH",
+        help="Add this file or folder to the saved files, or replace its saved copy. Repeatable.",
+    )
+    @click.option("--tasks", type=int, help="Split the job into this many numbered tasks.")
+    @wait_option
+    @follow_option
+    @click.option(
+        "--idempotency-key",
+        metavar="KEY",
+        help="Repeating the command with the same key within 24 hours doesn't start a second job.",
+    )
+    @output_option
+    @pass_session
+    def command(
+        session: Session, /, name: str, wait: bool, follow: bool, form: str, **flags: Any
+    ) -> None:
+        _, bare_name = split_kind(name)
+        start = _Start(session, bare_name, **flags)
+        if wait or follow:
+            outlive_output()
+        (noun, found), kind, reply = start.first_of(parts_to_start(session.client, name, group))
+        try:
+            after_start(session.client, kind, reply, wait=wait, follow=follow, form=form)
+        except SystemExit as end:
+            has_saved_files = kind == "job" and found and sent_paths(found["spec"] or {})
+            if end.code and has_saved_files and not start.send:
+                note(
+                    f"jobctl: the {noun} keeps the files that were sent when you saved it",
+                    "  If you have edited them, repeat its `jobctl job create` or `apply`, or try "
+                    "them with --send.",
+                )
+            raise
+
+    return command
+
+
+class _Start(NamedTuple):
+    """Turns the command's flags into the request that suits a definition."""
+
+    session: Session
+    name: str
+    args: tuple[str, ...]
+    inputs: tuple[str, ...]
+    env: tuple[str, ...]
+    send: tuple[str, ...]
+    tasks: int | None
+    idempotency_key: str | None
+
+    @property
+    def changes_spec(self) -> bool:
+        return bool(self.args or self.env or self.send) or self.tasks is not None
+
+    def first_of(self, candidates: Sequence[Candidate]) -> tuple[Candidate, str, ApiReply]:
+        """Start the first candidate that exists for this token. Its work is a `job` or a `run`."""
+        errors: dict[str, JobdError] = {}
+        for noun, found in candidates:
+            if errors and noun == "pipeline" and self.changes_spec:
+                continue  # it would refuse the flags, and so hide the real error
+            try:
+                return (noun, found), *self._start(noun, found)
+            except (Forbidden, NotFound) as error:
+                errors[noun] = error
+        # Only the trigger's error tells a narrow token why it can't start a saved job.
+        raise errors.get("trigger", errors[candidates[0][0]])
+
+    def _start(self, noun: str, found: dict[str, Any] | None) -> tuple[str, ApiReply]:
+        if noun == "pipeline":
+            return "run", self._start_pipeline(noun, self.name)
+        if found is None:
+            return "job", self._start_job(noun, {})
+        kind, _, target = (found["starts"] or "").partition("/")
+        can_fire = noun == "schedule" or "paused" in found  # triggers can since 0.6.0
+        if kind == "pipeline":
+            # A trigger with a name of its own later finds only the runs that went through it.
+            if noun == "trigger" and (target == self.name or not can_fire):
+                noun = "pipeline"
+            return "run", self._start_pipeline(noun, target or self.name)
+        if not kind or found.get("serve"):
+            cause = f"the trigger {self.name} has no job that can run by itself"
+            raise Failure(cause, remedy="Send it a request.", exit_code=USAGE)
+        if not can_fire:
+            return "job", self._submit_source()
+        return "job", self._start_job(noun, found["spec"] or {})
+
+    def _start_pipeline(self, noun: str, pipeline: str) -> ApiReply:
+        client = self.session.client
+        if self.changes_spec:
+            raise Failure(f"{self.name} is a pipeline, so it takes only --input", exit_code=USAGE)
+        if noun == "pipeline":
+            return self._call(run_request(client, pipeline, self.inputs))
+        body = {"input": run_inputs(client, pipeline, self.inputs)} if self.inputs else {}
+        return self._call(_FIRE[noun](self.name, body=body))
+
+    def _submit_source(self) -> ApiReply:
+        if self.changes_spec:
+            raise too_old("changes for one run")
+        source = self.session.client.call(Ops.get_trigger_source(self.name))["source"]
+        spec = as_single_job(source, self.inputs)
+        return self._call(Ops.submit_job(body=spec, trigger=self.name))
+
+    def _start_job(self, noun: str, spec: dict[str, Any]) -> ApiReply:
+        """`spec` is empty if the token may not read it."""
+        changes = self._changes(spec)
+        with_whole_input = _FIRE[noun](self.name, body=changes | input_key(self.inputs, spec))
+        if not only_sets_keys(self.inputs):
+            return self._call(with_whole_input)
+        own_keys = read_input(self.inputs, None, spec.get("input_schema"))
+        body = changes | {"input": own_keys, "merge_input": True}
+        try:
+            return self._call(_FIRE[noun](self.name, body=body))
+        except InvalidInput as refusal:
+            try:
+                return self._call(with_whole_input)  # a node before 0.7.0 can't merge
+            except InvalidInput:
+                if spec:
+                    raise
+                raise refusal from None  # the second error may only be about the saved keys
+
+    def _changes(self, spec: dict[str, Any]) -> dict[str, Any]:
+        changes: dict[str, Any] = {}
+        if self.env:
+            changes["environment"] = pairs("--env", self.env)
+        if self.args:
+            changes["args"] = self.args
+        if self.tasks is not None:
+            changes["tasks"] = self.tasks
+        if self.send:
+            local = self.session.client.run(files_to_send(spec, self.send))
+            job = {"type": spec.get("type", "command"), "files": local}
+            changes["files"] = with_sent_files(self.session, job, Path())["files"]
+        return changes
+
+    def _call(self, request: Operation[Any]) -> ApiReply:
+        return self.session.client.call(request.with_key(self.idempotency_key).reading(as_it_is))

@@ -1,0 +1,48 @@
+"""Save jobs and pipelines on a node in memory, and finish their work."""
+
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.level import Level
+
+JOB = {"name": "ship", "type": "command", "cmd": "echo", "args": ["old"], "trigger": "manual"}
+OPEN = {"path": "in", "auth": {"scheme": "none"}}
+TRIGGERS = {
+    "manual": "manual",
+    "schedule": {"cron": "0 2 * * *"},
+    "event": {"event": "x", "filter": {"size_bytes": [1, 2]}, "inherit_date": True},
+    "webhook": {"webhook": OPEN | {"wait": "2s", "filter": {"body.a": 1}}},
+    "stream": {"stream": {"topic": "t", "start_from": {"0": 3}, "batch_timeout": "1m"}},
+}
+PIPELINE = {"name": "p", "jobs": {"a": {"type": "command", "cmd": "true"}}}
+
+
+def set_level(served, schema=SCHEMA):
+    served.do(served.node.commit, Txn((), ((keys.LEVEL, encode(Level(schema))),)))
+
+
+def save(served, **keys):
+    answer = served.api("POST", "/jobs", {k: v for k, v in (JOB | keys).items() if v})
+    assert answer.status == 201, answer.json
+
+
+def started(jobctl, *words):
+    return jobctl(*words, code=0).text.strip()
+
+
+def failed(served, job_id):
+    served.do(served.node.run, job_id, code=1)
+    return job_id
+
+
+def jobs(served):
+    return served.api("GET", "/jobs").json["items"]
+
+
+def succeed(served, job_id):
+    served.node.clock.time_ms += 1000
+    served.do(served.node.run, job_id)
+
+
+def is_listed(served, job_id):
+    return job_id in str(served.api("GET", "/attention").json["items"])

@@ -1,0 +1,137 @@
+"""A run records its changes, which its retries keep and the attention list compares."""
+
+import json
+
+import msgspec
+import pytest
+
+from actors.model import keys
+from actors.model.codec import decode, encode
+from tests.unit.cli.jobs import spec_of
+from tests.unit.cli.saved_jobs import (
+    PIPELINE,
+    TRIGGERS,
+    failed,
+    is_listed,
+    save,
+    set_level,
+    started,
+    succeed,
+)
+
+pytestmark = pytest.mark.slow
+SAVED = {"environment": {"CUSTOMER": "acme", "DRY": "1", "URL": "a"}, "input": {"a": 1, "b": 1}}
+FIXED = {"environment": {"CUSTOMER": "acme", "DRY": "0", "URL": "b"}, "input": {"a": 2, "b": 2}}
+CONTAINER = {"type": "container", "cmd": None, "args": None, "image": "alpine"}
+
+
+@pytest.fixture(autouse=True)
+def current_cluster(served):
+    set_level(served)
+
+
+def start(jobctl, *flags):
+    return started(jobctl, "start", "ship", *flags)
+
+
+@pytest.mark.parametrize("kind", ["manual", "schedule", "event"])
+def test_latest_applies_the_changes_to_the_new_definition(jobctl, served, kind):
+    save(served, trigger=TRIGGERS[kind], **SAVED)
+    flags = ("-e", "CUSTOMER=beta", "-e", "DRY=1", "--input", "a=1", "--tasks", "2", "--", "mine")
+    jobctl("cancel", old := start(jobctl, *flags), code=0)
+    save(served, trigger=TRIGGERS[kind], cmd="printf", **FIXED)
+    for flags in (), ("--input", "c=3"), ("--latest", "--input", "d=4"), ("--latest",):
+        ran = jobctl("retry", old, *flags, code=0)
+        jobctl("cancel", old := ran.text.strip(), code=0)
+    spec = spec_of(served, old)
+    assert spec["environment"] == {"CUSTOMER": "beta", "DRY": "1", "URL": "b"}
+    assert spec["input"] == {"a": 1, "b": 2, "c": 3, "d": 4}
+    assert (spec["argv"], spec["tasks"]) == (["printf", "mine"], 2)
+    assert "CUSTOMER, DRY, arguments, tasks" in ran.err and "beta" not in ran.err
+    assert "beta" not in repr(served.node.state.get(keys.spec(old)).record.changes)
+
+
+def test_latest_refuses_changes_that_no_longer_fit(jobctl, served):
+    save(served)
+    old = failed(served, start(jobctl, "--", "mine"))
+    save(served, cmd=None, args=None, shell="true")
+    assert "don't fit the current definition" in jobctl("retry", old, "--latest").err
+
+
+def test_a_job_is_outdated_only_if_latest_would_differ(jobctl, served):
+    save(served, **SAVED)
+    old = start(jobctl, "--input", "a=5", "--", "mine")
+    for saved_input, is_outdated in ({"a": 2, "b": 1}, False), ({"a": 1, "b": 2}, True):
+        save(served, **SAVED | {"args": ["new"], "input": saved_input})
+        assert served.api("GET", f"/jobs/{old}").json["outdated"] is is_outdated
+
+
+@pytest.mark.parametrize("kind", ["manual", "schedule"])
+@pytest.mark.parametrize("flag", ["-e", "--input", "--"])
+def test_only_the_same_changes_repair_a_failure(jobctl, served, kind, flag):
+    save(served, trigger=TRIGGERS[kind], **SAVED)
+    bad = failed(served, start(jobctl, flag, "CUSTOMER=beta"))
+    for flags in (flag, "CUSTOMER=acme"), ():
+        succeed(served, start(jobctl, *flags))
+        assert is_listed(served, bad)
+    save(served, trigger=TRIGGERS[kind], args=["fixed"], **FIXED)
+    succeed(served, start(jobctl, flag, "CUSTOMER=beta"))
+    assert not is_listed(served, bad)
+
+
+def test_latest_keeps_a_containers_command(jobctl, served):
+    save(served, **CONTAINER, command=["old"])
+    jobctl("cancel", old := start(jobctl, "--", "mine"), code=0)
+    save(served, **CONTAINER | {"image": "debian"})
+    backend = spec_of(served, started(jobctl, "retry", old, "--latest"))["backend"]
+    assert (backend["image"], backend["command"]) == ("debian", ["mine"])
+
+
+def test_beside_older_nodes_a_job_has_no_record_and_is_retried_as_before(jobctl, served):
+    set_level(served, 9)
+    save(served, **SAVED)
+    old = failed(served, start(jobctl, "--", "mine"))
+    spec = served.node.state.get(keys.spec(old)).record
+    fields = msgspec.msgpack.decode(encode(spec)[1:])[: spec.__struct_fields__.index("changes")]
+    assert decode("spec", b"\x01" + msgspec.msgpack.encode(fields)) == spec
+    save(served, **FIXED)
+    ran = jobctl("retry", old, "--latest", code=0)
+    assert "the definition's args" in ran.err
+    assert spec_of(served, ran.text.strip())["input"] == SAVED["input"]
+
+
+def test_a_large_input_with_many_keys_survives_latest(jobctl, served):
+    save(served)
+    given = {f"key{number}": number for number in range(9000)}
+    made = served.api("POST", "/triggers/ship/fire", {"input": given, "merge_input": True})
+    new = started(jobctl, "retry", failed(served, made.json["id"]), "--latest")
+    assert spec_of(served, new)["input"] == given
+
+
+def test_a_start_prints_its_date_and_inputs_but_no_variable(jobctl, served):
+    save(served, **SAVED)
+    ran = jobctl("start", "ship", "--input", "b=two words", "-e", "KEY=hush", code=0)
+    today = served.api("GET", f"/jobs/{ran.text.strip()}").json["submitted_at"][:10]
+    assert ran.err == f'jobctl: running for {today}, with a=1 b="two words"\n'
+    inputs = {"properties": {"target": {"default": "staging"}}}
+    schedule = TRIGGERS["schedule"] | {"inputs": {"target": "prod"}}
+    served.api("PUT", "/pipelines/p", PIPELINE | {"inputs": inputs, "schedule": schedule})
+    assert "target=prod" in jobctl("start", "p", code=0).err
+    assert "target=staging" in jobctl("pipeline", "trigger", "p", code=0).err
+
+
+def test_a_template_in_a_schedules_inputs_gets_a_warning(served):
+    schedule = TRIGGERS["schedule"] | {"inputs": {"day": "${run.date}"}}
+    answer = served.api("PUT", "/pipelines/p", PIPELINE | {"schedule": schedule})
+    assert "aren't templates" in json.dumps(answer.json["warnings"])
+
+
+def test_a_narrow_token_starts_its_job_and_its_pipeline(jobctl, served, monkeypatch):
+    save(served, **SAVED)
+    served.api("PUT", "/pipelines/p", PIPELINE)
+    made = served.api("POST", "/tokens", {"name": "site", "only": ["job/ship", "pipeline/p"]})
+    monkeypatch.setenv("JOBD_TOKEN", made.json["token"])
+    assert spec_of(served, start(jobctl, "--input", "b=2"))["input"] == {"a": 1, "b": 2}
+    assert "can't change" in jobctl("start", "ship", "-e", "A=1").err
+    run_id = started(jobctl, "start", "p")
+    assert "today's date" in jobctl("runs", "rerun", run_id, "--input", "{}", code=0).err
