@@ -73,18 +73,21 @@ def changes_of_repeat(old: JobSpec, new: JobSpec) -> RunChanges | None:
         for name, value in new.environment.items()
         if name in before.variables or value != old.environment.get(name)
     ]
-    saved_sets = set(old.file_sets) - set(before.file_sets)
-    sent_sets = [
-        source.set for source in new.files if source.set and not (source.job or source.dataset)
-    ]
     has_other_args = arguments_of(new) != arguments_of(old) and not script_in(new.argv)
     return replace(
         _with_edited_input(before, old.input, new.input),
         variables=tuple(sorted(variables)),
         args=before.args or has_other_args,
         tasks=before.tasks or new.tasks != old.tasks,
-        file_sets=tuple(digest for digest in sent_sets if digest not in saved_sets),
+        file_sets=_own_sets(before, old, new),
     )
+
+
+def _own_sets(before: RunChanges, old: JobSpec, new: JobSpec) -> tuple[str, ...]:
+    """Return the sets that were sent for a repeat or its original, and not with the definition."""
+    saved = set(old.file_sets) - set(before.file_sets)
+    sent = [source.set for source in new.files if not (source.job or source.dataset)]
+    return tuple(digest for digest in sent if digest and digest not in saved)
 
 
 def _with_edited_input(changes: RunChanges, old: Any, new: Any) -> RunChanges:
