@@ -25,7 +25,6 @@ from jobd.cli.specs.working_directory import with_sent_files
 from jobd.cli.verbs.definitions import parts_to_start, split_kind
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation, as_it_is
-from jobd.client.resuming import files_to_send
 from jobd.client.sent_again import sent_paths
 
 # The kind of a definition with its details, which are None if the token may not read them.
@@ -193,6 +192,8 @@ class _Start(NamedTuple):
         if self.tasks is not None:
             changes["tasks"] = self.tasks
         if self.send:
+            from jobd.client.resuming import files_to_send  # it loads the code for files
+
             local = self.session.client.run(files_to_send(spec, self.send))
             job = {"type": spec.get("type", "command"), "files": local}
             changes["files"] = with_sent_files(self.session, job, Path())["files"]
