@@ -132,9 +132,9 @@ def test_jobctl_sends_the_program_of_a_cached_step_and_marks_the_hit(node, tmp_p
     for line in ("true", "echo"):
         (tmp_path / "check.sh").write_text(f"#!/bin/sh\n{line}")
         jobctl("apply", "-f", "q.json", code=0)
-        run_id = jobctl("pipeline", "trigger", "q", code=0).both.strip()
+        run_id = jobctl("pipeline", "trigger", "q", code=0).text.strip()
         assert steps_that_ran(node, run_id) == {"check"}
-    run_id = jobctl("pipeline", "trigger", "q", code=0).both.strip()
+    run_id = jobctl("pipeline", "trigger", "q", code=0).text.strip()
     assert not steps_that_ran(node, run_id)
     assert "check succeeded (cached)" in jobctl("runs", "graph", run_id, code=0).both
     run_id = jobctl("runs", "rerun", run_id, "--from=start", "--no-cache", code=0).both.strip()

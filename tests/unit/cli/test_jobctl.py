@@ -334,6 +334,7 @@ def test_whoever_leaves_a_run_says_that_it_goes_on(served: Facade, sent: signal.
         time.sleep(0.01)
     served.do(advance, served, items[0]["id"])
     assert ctl.stderr is not None
+    assert b"with n=3" in ctl.stderr.readline()
     assert b"list" in ctl.stderr.readline()
     ctl.send_signal(sent)
     _, err = ctl.communicate(timeout=30)
