@@ -15,20 +15,21 @@ from __future__ import annotations
 import hashlib
 
 import msgspec
-from msgspec.structs import asdict
+from msgspec.structs import asdict, replace
 
 from actors import limits
-from actors.core.consumer.definition import Starts, with_group
-from actors.core.job.files import drop_files, keep_files
+from actors.core.consumer.definition import Starts
+from actors.core.define.define import define
+from actors.core.define.request import DefineRequest, Script
+from actors.core.job.files import drop_files
 from actors.core.job.modules import with_module
 from actors.core.records.content import Change, hold, release
-from actors.core.schedule import define_schedule
 from actors.core.spec.job_types.js import JS
 from actors.core.spec.registration import RegistrationSpec
 from actors.core.spec.stream import BATCH_RETRY
-from actors.core.store.txn import Check, Txn, absent, at
+from actors.core.store.txn import Check, Txn, absent, at, merged
 from actors.core.store.view import View
-from actors.core.trigger import define_trigger, released
+from actors.core.trigger import released
 from actors.errors import Conflict, NotFound, TooLarge
 from actors.model import keys
 from actors.model.codec import encode
@@ -36,8 +37,7 @@ from actors.model.keys import Key
 from actors.model.recurrence import Recurrence
 from actors.model.registration import Registration
 from actors.model.schedule import Schedule
-from actors.model.spec import JobSpec, NodeLost, Placement, Retry
-from actors.model.target import Target
+from actors.model.spec import JobSpec, NodeLost, Placement, Retry, Trigger
 from actors.model.trigger import TriggerRecord
 
 
@@ -60,30 +60,20 @@ def register(
     fingerprint = _fingerprint(template, wanted, principal)
     if before and before.fingerprint == fingerprint and not before.has_expired(now_ms):
         return None
-    schedule, trigger = keys.schedule(name), keys.trigger(name)
-    source, other = (schedule, trigger) if wanted.cron else (trigger, schedule)
+    source = keys.schedule(name) if wanted.cron else keys.trigger(name)
     record = Registration(
         wanted.job,
         fingerprint,
         max_fires=_fires(view, source) + wanted.limit if wanted.limit else 0,
         expires_ms=now_ms + wanted.ttl_ms if wanted.ttl_ms else 0,
     )
-    defined = _source(view, name, wanted, record, principal, now_ms)
+    spec = replace(template, trigger=_trigger(wanted, record))
+    owner = Script(starts_over=is_finished(view, name, now_ms))
+    request = DefineRequest.of_job(spec, principal, owner)._replace(starts=starts)
+    defined = define(view, request, now_ms)
+    registered = Txn((), ((keys.registration(name), encode(record)),))
     unpinned = _unpin(view, name, keep=template.module_digest)
-    _, files = keep_files(view, keys.template(name), template)
-    records = (
-        *dict((*drop_files(view, keys.template(name)), *files.ops)).items(),
-        (keys.template(name), encode(template)),
-        (keys.registration(name), encode(record)),
-    )
-    replaced = released(view, name) if wanted.cron else ()
-    txn = Txn(
-        (*_as_seen(view, name), *defined.checks, *files.checks, *pinned.checks, *unpinned.checks),
-        (*defined.ops, (other, None), *replaced, *records, *pinned.ops, *unpinned.ops),
-        defined.events,
-        now_ms=now_ms,
-    )
-    return with_group(view, txn, wanted.stream, starts)
+    return merged(now_ms, defined.txn, registered, Txn(*pinned), Txn(*unpinned))
 
 
 def deregister(view: View, name: str, now_ms: int) -> Txn:
@@ -100,16 +90,6 @@ def registered_by(view: View, name: str) -> str | None:
     """Return the job that registered a name, None if it isn't registered."""
     entry = view.get(keys.registration(name))
     return entry.record.job if entry is not None else None
-
-
-def unregistered(view: View, name: str) -> Check:
-    """Return the check that no script has registered a name (G2). Raises Conflict."""
-    if job := registered_by(view, name):
-        raise Conflict(
-            f"{name} was registered by the JavaScript code of job {job}",
-            remedy=f"choose another name, or delete it first: `jobctl delete {name}`",
-        )
-    return absent(keys.registration(name))
 
 
 def is_finished(view: View, name: str, now_ms: int) -> bool:
@@ -167,37 +147,17 @@ def _fires(view: View, key: Key[Schedule | TriggerRecord]) -> int:
     return entry.record.fires if entry is not None else 0
 
 
-def _source(
-    view: View,
-    name: str,
-    wanted: RegistrationSpec,
-    record: Registration,
-    principal: str,
-    now_ms: int,
-) -> Txn:
-    """Return what puts the schedule or the trigger."""
-    target = Target("job", name)
-    if wanted.cron:
-        times = Recurrence(
-            cron=wanted.cron,
-            timezone=wanted.timezone or "UTC",
-            overlap=wanted.overlap or "skip",
-            max_fires=record.max_fires,
-            not_after_ms=record.expires_ms,
-        )
-        parts = define_schedule(
-            view, name, times, target, now_ms=now_ms, principal=principal, takes_over=True
-        )
-        return Txn(*parts)
-    trigger = TriggerRecord(
-        principal=principal,
-        created_ms=now_ms,
-        updated_ms=now_ms,
-        target=target,
-        events=wanted.events,
-        stream=wanted.stream,
+def _trigger(wanted: RegistrationSpec, record: Registration) -> Trigger:
+    if not wanted.cron:
+        return Trigger(events=wanted.events, stream=wanted.stream)
+    times = Recurrence(
+        cron=wanted.cron,
+        timezone=wanted.timezone or "UTC",
+        overlap=wanted.overlap or "skip",
+        max_fires=record.max_fires,
+        not_after_ms=record.expires_ms,
     )
-    return Txn(*define_trigger(view, name, trigger, resumes=not is_finished(view, name, now_ms)))
+    return Trigger(recurrence=times)
 
 
 def _template(view: View, name: str, wanted: RegistrationSpec) -> tuple[JobSpec, Change]:

@@ -120,6 +120,8 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     paused_after: int = 0
     resumed_after: int = 0
     skipped: int = 0
+    # The revision before the last edit. An older node resets it to 0, which means unknown.
+    defined_after: int = 0
 
     @property
     def is_manual(self) -> bool:

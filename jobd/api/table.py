@@ -22,6 +22,7 @@ from jobd.api.cluster import (
     node_disk,
     retention,
 )
+from jobd.api.define import routes as define
 from jobd.api.files import dataset_pushes, datasets, file_sets
 from jobd.api.history import sql
 from jobd.api.jobs import (
@@ -106,6 +107,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *backfills.ROUTES,
     *starts.ROUTES,
     *definitions.ROUTES,
+    *define.ROUTES,
     *sources.ROUTES,
     *tokens.ROUTES,
     *invites.ROUTES,

@@ -257,6 +257,8 @@ class Ops:
     preview_schedule = Endpoint("GET /schedules/{name}/preview", "read")
     list_schedules = Endpoint("GET /schedules", "read")
     get_schedule = Endpoint("GET /schedules/{name}", "read")
+    put_definition = Endpoint("PUT /definitions/{name}", "safe", _YAML)
+    plan_definition = Endpoint("POST /definitions/{name}/plan", "read", _YAML)
     put_schedule = Endpoint("PUT /schedules/{name}", "safe", _YAML)
     delete_schedule = Endpoint("DELETE /schedules/{name}", "once")
     pause_schedule = Endpoint("POST /schedules/{name}/pause", "safe")

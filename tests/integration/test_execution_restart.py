@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from actors import addresses
+from actors.core.define.request import DefineRequest
 from actors.core.spec import job_from_mapping
 from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot, SlotFree
@@ -122,7 +123,7 @@ def test_an_event_that_crashed_the_bus_starts_its_job_all_the_same(
         spec = {"name": "each", "type": "command", "cmd": "true", "trigger": {"event": "x"}}
         wanted = job_from_mapping(spec, now_ms=node.host.clock.now_ms())
         define, emit = (RequestKey("test", key, "") for key in ("define", "emit"))
-        await node.gateway.hooks.define_job(wanted, principal="test", request=define)
+        await node.gateway.definitions.put_once(DefineRequest.of_job(wanted, "test"), define)
         crash_once(monkeypatch, EventBus, "published")
         await node.gateway.emit_event("x", "", {}, request=emit)
         error = await asyncio.wait_for(asyncio.shield(node.fatal), 60)

@@ -37,13 +37,15 @@ def define_schedule(
     now_ms: int,
     principal: str,
     takes_over: bool = False,
+    is_from_file: bool = False,
+    inherits_pause: bool = False,
 ) -> Parts:
     """Return the checks, ops and events that create or change a schedule.
 
     There are no ops if nothing changes. New times apply from now on, and their past is not caught
     up. Runs that were due at the old times but haven't started are recorded as missed. With
     `takes_over`, or if its token has ended, the schedule runs as `principal` from now on, even if
-    its times stay the same.
+    its times stay the same. If it `inherits_pause`, a new schedule begins as if paused by hand.
 
     Raises Conflict if the name belongs to the schedule of another target, Busy at the limit of
     schedules, and InvalidInput for the reserved name.
@@ -66,8 +68,9 @@ def define_schedule(
             principal=principal,
             cursor_ms=now_ms,
             next_ms=next_ms(timed, name, now_ms) or 0,
-            paused=bool(recurrence.paused),
+            paused=inherits_pause,
         )
+        made = _with_pause(made, recurrence.paused, is_from_file)
         return (absent(key),), ((key, encode(made)),), ()
     before = entry.record
     if before.target != target:
@@ -76,7 +79,7 @@ def define_schedule(
             remedy="choose another name, or delete the existing one first",
         )
     turn = Turn(view, name, entry, now_ms)
-    _redefine(turn, name, recurrence, now_ms)
+    _redefine(turn, name, recurrence, now_ms, is_from_file)
     if turn.schedule == before and not (takes_over or has_ended(view, before.principal, now_ms)):
         return (at(key, entry.revision),), (), ()
     turn.change(principal=principal)
@@ -92,12 +95,12 @@ def delete_schedule(view: View, name: str) -> Parts:
 
 
 def pause(view: View, name: str, now_ms: int) -> Txn | None:
-    """Return the transaction that pauses a schedule, or None if it is paused. Raises NotFound."""
+    """Return the transaction that pauses a schedule, or None if a person has. Raises NotFound."""
     entry = _entry(view, name)
-    if entry.record.paused:
+    if entry.record.paused and not entry.record.is_paused_by_file:
         return None
     turn = Turn(view, name, entry, now_ms)
-    turn.change(paused=True)
+    turn.change(paused=True, is_paused_by_file=False)
     return turn.txn()
 
 
@@ -111,7 +114,7 @@ def resume(view: View, name: str, now_ms: int) -> Txn | None:
     if not schedule.paused:
         return None
     turn = Turn(view, name, entry, now_ms)
-    turn.change(paused=False)
+    turn.change(paused=False, is_paused_by_file=False)
     _miss_until(turn, name, "paused", now_ms)
     turn.move_cursor(max(schedule.cursor_ms, now_ms))
     return turn.txn()
@@ -242,18 +245,31 @@ def _miss_until(turn: Turn, name: str, reason: str, now_ms: int) -> None:
         turn.miss(schedule.next_ms, reason, until_ms=times[-1], count=count)
 
 
-def _redefine(turn: Turn, name: str, recurrence: Recurrence, now_ms: int) -> None:
+def _with_pause(schedule: Schedule, asked: bool | None, is_from_file: bool) -> Schedule:
+    """Return a schedule that follows its spec's `paused`, which is None if the spec lacks it."""
+    if asked and not schedule.paused:
+        return msgspec.structs.replace(schedule, paused=True, is_paused_by_file=is_from_file)
+    has_lost_its_line = asked is None and is_from_file and schedule.is_paused_by_file
+    if asked is False or has_lost_its_line:
+        return msgspec.structs.replace(schedule, paused=False, is_paused_by_file=False)
+    return schedule
+
+
+def _redefine(
+    turn: Turn, name: str, recurrence: Recurrence, now_ms: int, is_from_file: bool
+) -> None:
     before = turn.schedule
     timed = msgspec.structs.replace(
         _anchored(recurrence, before.recurrence, now_ms), paused=before.recurrence.paused
     )
-    paused = before.paused if recurrence.paused is None else recurrence.paused
+    after = _with_pause(before, recurrence.paused, is_from_file)
+    is_resumed = before.paused and not after.paused
     cursor_ms = before.cursor_ms
     is_revived = timed != before.recurrence and not before.next_ms
-    if _when(timed) != _when(before.recurrence) or before.paused > paused or is_revived:
+    if _when(timed) != _when(before.recurrence) or is_resumed or is_revived:
         _miss_until(turn, name, "paused" if before.paused else "changed", now_ms)
         cursor_ms = max(cursor_ms, now_ms)
-    turn.change(recurrence=timed, paused=paused)
+    turn.change(recurrence=timed, paused=after.paused, is_paused_by_file=after.is_paused_by_file)
     turn.move_cursor(cursor_ms)
 
 

@@ -130,7 +130,12 @@ SCHEDULE: Final[dict[str, Field]] = {
     ),
     "not_before": Field("not_before_ms", MOMENT, "no runs before this time", "none"),
     "not_after": Field("not_after_ms", MOMENT, "no runs after this time", "none"),
-    "paused": Field("paused", BOOLEAN, "whether the schedule is paused", "unchanged"),
+    "paused": Field(
+        "paused",
+        BOOLEAN,
+        "whether the schedule is paused; a pause that `jobctl apply` has set ends with this key",
+        "unchanged",
+    ),
     "max_fires": Field(
         "max_fires", integer(1, 10**9), "the schedule ends after this many runs", "no limit"
     ),

@@ -175,15 +175,6 @@ def _secrets(view: View, without_hook: str) -> Iterator[str]:
         yield from template.record.secret_names
 
 
-def no_schedule(view: View, name: str) -> Check:
-    """Return the check that no schedule uses the template of this name. Raises Conflict."""
-    if view.get(keys.schedule(name)) is not None:
-        raise Conflict(
-            f"{name} is a schedule", remedy="delete it first, or choose another name for the job"
-        )
-    return absent(keys.schedule(name))
-
-
 def _kind(record: TriggerRecord) -> str:
     """Who owns the name: a trigger by itself emits, the others start something."""
     return record.target.kind if record.target is not None else "trigger"

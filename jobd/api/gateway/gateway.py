@@ -38,6 +38,7 @@ from jobd.api.gateway.cluster import Cluster
 from jobd.api.gateway.consumers import Consumers
 from jobd.api.gateway.contact import Contact
 from jobd.api.gateway.datasets import Datasets
+from jobd.api.gateway.definitions import Definitions
 from jobd.api.gateway.evacuations import Evacuations
 from jobd.api.gateway.groups import Groups
 from jobd.api.gateway.handout import Handout
@@ -105,9 +106,9 @@ class Gateway:
         self.past = NodeHistory(host, history, self._others)
         self.cluster = Cluster(repeats, peers, contact, self._others, own)
         self.stopping = Stopping(host, state, peers.node, own, self.jobs, self.cluster)
-        self.schedules = Schedules(repeats, self._check_spec)
         self.backfills = Backfills(repeats)
         self.starts = Starts(repeats)
+        self.schedules = Schedules(repeats)
         self.access = Access(repeats, reads, self.cluster, own)
         self.handout = Handout(state, clock.now_ms, own.view, own.release)
         self.changes = NodeChanges(repeats, host, peers.node, own)
@@ -115,7 +116,8 @@ class Gateway:
         self.topics = Topics(repeats, host, peers, contact)
         self.groups = Groups(repeats, host, self.topics, contact, peers.node)
         self.consumers = Consumers(repeats, self.topics, self.groups)
-        self.hooks = Hooks(repeats, self._check_spec, self.consumers)
+        self.hooks = Hooks(repeats)
+        self.definitions = Definitions(repeats, self._check_spec, self.consumers)
         self.registrations = Registrations(state, writer, self.consumers, clock=clock)
         self.webhooks = Webhooks(repeats, vault)
         self.servers = Servers(repeats, reads, own.explain)

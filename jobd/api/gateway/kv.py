@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from actors import limits
+from actors.core.records.values import check_room_for_value
 from actors.core.store.txn import Txn, absent, at
-from actors.errors import Busy
 from actors.model import keys
 from actors.model.codec import encode
 from jobd.api.gateway.repeats import Repeats
@@ -37,11 +36,8 @@ class KeyValues:
         def decide() -> Txn:
             if if_match is not None or if_none_match:
                 check_place(self._state, name, if_match, if_none_match)
-            if self._state.raw(name) is None and self._state.count("kv") >= limits.KV_KEYS:
-                raise Busy(
-                    f"the limit of {limits.KV_KEYS} keys (KV_KEYS) has been reached",
-                    remedy="delete the keys that you no longer need",
-                )
+            if self._state.raw(name) is None:
+                check_room_for_value(self._state)
             checks = (at(name, if_match),) if if_match is not None else ()
             checks = (absent(name),) if if_none_match else checks
             return Txn(checks, ((name, encode(value)),), now_ms=self._now_ms())

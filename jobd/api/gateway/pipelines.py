@@ -1,47 +1,31 @@
-"""Define pipelines, start and stop runs, and approve or reject gates for the API."""
+"""Delete pipelines, start and stop runs, and approve or reject gates for the API."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
-from actors import limits
-from actors.core import dag, schedule
+from actors.core import dag
 from actors.core.dag.evict import in_use
 from actors.core.dag.narrow import trigger_for
-from actors.core.dag.step_files import refer_to_sets
-from actors.core.pipeline_spec import ReadPipeline
+from actors.core.define.removal import remove_definition
 from actors.core.records.names import unknown
-from actors.core.records.source_text import with_source
-from actors.core.registration import unregistered
-from actors.core.security.expired_tokens import has_ended
-from actors.core.store.txn import Txn, absent, at
+from actors.core.store.txn import Txn
 from actors.core.store.view import Entry
-from actors.core.trigger.definition import (
-    Change,
-    define_trigger,
-    remove_trigger,
-)
 from actors.core.trigger.start import Refused
-from actors.core.trigger.step_webhooks import define_step_webhooks
-from actors.errors import Busy, Conflict, Forbidden, NotFound
+from actors.errors import Conflict, Forbidden, NotFound
 from actors.model import keys
 from actors.model.cause import Cause
-from actors.model.codec import encode
-from actors.model.origin import Origin
 from actors.model.pipeline import Pipeline
 from actors.model.run import RUN_TERMINAL, Run
-from actors.model.target import Target
-from actors.model.trigger import TriggerRecord, WebhookSource
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import RequestKey, Written
 from jobd.api.gateway.eviction import evict_now
 from jobd.api.gateway.refusal import refusal
 from jobd.api.gateway.repeats import Repeats
-from jobd.api.gateway.writer import check_match, check_place
+from jobd.api.gateway.writer import check_match
 
-_OWN: Final = "of the pipeline"  # in the spec of a trigger that is put and deleted with it
 Wait = Callable[[str, Callable[[], bool], float], Awaitable[None]]
 
 
@@ -64,124 +48,6 @@ class Pipelines:
 
     # -- definitions
 
-    async def put(
-        self,
-        read: ReadPipeline,
-        text: bytes = b"",
-        *,
-        principal: str,
-        if_match: int | None = None,
-        if_none_match: bool = False,
-        origin: Origin | None = None,
-    ) -> int:
-        """Put a pipeline; the same content changes nothing. Raises PreconditionFailed, TooLarge."""
-        spec, key = read.spec, keys.pipeline(read.spec.name)
-        digest, ops = dag.define(spec, origin)
-        warnings = tuple([f"{warning.path}: {warning.message}" for warning in read.warnings])
-
-        def decide() -> Txn | int:
-            entry = check_place(self._state, key, if_match, if_none_match)
-            starts_itself = read.recurrence is not None or read.source is not None
-            free = [unregistered(self._state, spec.name)] if starts_itself else []
-            timed, started = self._schedule(read, principal), self._trigger(read, principal)
-            if entry is None and self._state.count("pipeline") >= limits.PIPELINES:
-                raise Busy(
-                    f"the limit of {limits.PIPELINES} pipelines has been reached",
-                    remedy="delete the pipelines that you no longer need",
-                )
-            now_ms = self._clock.now_ms()
-            record = Pipeline(
-                definition=digest,
-                steps=len(spec.steps),
-                updated_ms=now_ms,
-                created_ms=now_ms if entry is None else entry.record.created_ms,
-                principal=principal,
-                labels=spec.labels,
-                description=spec.description,
-                warnings=warnings,
-            )
-            record = with_source(self._state, record, text)
-            started = self._with_webhooks(started, spec.name, read.webhooks, principal)
-            is_same = entry is not None and _is_same(entry.record, record)
-            if entry and is_same and not (timed[1] or started.ops or self._is_orphan(entry.record)):
-                return entry.revision
-            seen = absent(key) if entry is None else at(key, entry.revision)
-            checks, puts, events = timed
-            files = refer_to_sets(self._state, keys.definition(digest), spec)
-            put = (*ops, *files.ops, (key, encode(record)), *puts, *started.ops)
-            checks = (seen, *free, *checks, *started.checks, *files.checks)
-            return Txn(checks, put, events, now_ms=now_ms)
-
-        return await self._writer.write(decide)
-
-    def _is_orphan(self, pipeline: Pipeline) -> bool:
-        """Return whether the token that defined a pipeline has ended, so that a put takes it over.
-
-        The runs of narrow tokens act as that token.
-        """
-        return has_ended(self._state, pipeline.principal, self._clock.now_ms())
-
-    def _schedule(self, read: ReadPipeline, principal: str) -> schedule.Parts:
-        """Return what makes the schedule of a pipeline what its spec says; no ops when it is so.
-
-        Raises Conflict for the schedule of a job of that name.
-        """
-        name = read.spec.name
-        target = Target("pipeline", name)
-        if read.recurrence is not None:
-            now_ms = self._clock.now_ms()
-            return schedule.define_schedule(
-                self._state, name, read.recurrence, target, now_ms=now_ms, principal=principal
-            )
-        return self._unschedule(target)
-
-    def _unschedule(self, target: Target) -> schedule.Parts:
-        entry = self._state.get(keys.schedule(target.name))
-        if entry is None or entry.record.target != target:
-            return (), (), ()
-        return schedule.delete_schedule(self._state, target.name)
-
-    def _trigger(self, read: ReadPipeline, principal: str) -> Change:
-        """Return what makes the trigger of a pipeline what its spec says; no ops when it is so.
-
-        One that was put by itself is left alone, unless the spec has one too.
-        """
-        name, source, now_ms = read.spec.name, read.source, self._clock.now_ms()
-        entry = self._state.get(keys.trigger(name))
-        if source is None:
-            return self._untrigger(name)
-        record = TriggerRecord(
-            principal=principal,
-            created_ms=now_ms,
-            updated_ms=now_ms,
-            target=Target("pipeline", name),
-            events=source.events,
-            webhook=source.webhook,
-            spec={_OWN: read.spec.trigger},
-        )
-        if (
-            entry is not None
-            and entry.record.target == record.target
-            and ((entry.record.events, entry.record.webhook) == (record.events, record.webhook))
-            and not has_ended(self._state, entry.record.principal, now_ms)
-        ):
-            return Change((at(keys.trigger(name), entry.revision),), ())
-        return define_trigger(self._state, name, record)
-
-    def _with_webhooks(
-        self, change: Change, name: str, webhooks: Sequence[WebhookSource], principal: str
-    ) -> Change:
-        """Add what makes the webhooks of a pipeline's steps those that its spec names."""
-        now_ms = self._clock.now_ms()
-        more = define_step_webhooks(self._state, name, webhooks, principal=principal, now_ms=now_ms)
-        return Change((*change.checks, *more.checks), (*change.ops, *more.ops))
-
-    def _untrigger(self, name: str) -> Change:
-        entry = self._state.get(keys.trigger(name))
-        if entry is None or _OWN not in entry.record.spec:
-            return Change((), ())
-        return remove_trigger(self._state, name)
-
     async def delete(self, name: str, *, if_match: int | None = None) -> int:
         """Delete a pipeline with its schedule; its runs continue.
 
@@ -192,14 +58,7 @@ class Pipelines:
         def decide() -> Txn:
             entry = self._pipeline(name)
             check_match(entry.revision, if_match)
-            checks, ops, events = self._unschedule(Target("pipeline", name))
-            started = self._with_webhooks(self._untrigger(name), name, (), "")
-            return Txn(
-                (at(key, entry.revision), *checks, *started.checks),
-                ((key, None), *ops, *started.ops),
-                events,
-                now_ms=self._clock.now_ms(),
-            )
+            return remove_definition(self._state, key, self._clock.now_ms())
 
         return await self._writer.write(decide, frees=True)
 
@@ -390,8 +249,3 @@ def _begun(made: Txn | dag.NotBegun) -> Txn:
     if made.reason == "pipeline":
         raise NotFound(made.detail)
     raise refusal(Refused(*made))
-
-
-def _is_same(stored: Pipeline, new: Pipeline) -> bool:
-    """Return whether a put changes nothing. A changed comment counts, the same as JSON does not."""
-    return stored.definition == new.definition and new.source in ("", stored.source)

@@ -76,6 +76,8 @@ class TriggerCounts:
             written = _Count()
         return msgspec.structs.replace(
             record,
+            # If an older node has stored the definition, it is at least as old as this entry.
+            defined_after=record.defined_after or entry.revision - 1,
             fires=record.fires + count.fires - written.fires,
             last=count.last or record.last,
             last_ms=max(record.last_ms, count.last_ms),

@@ -240,11 +240,17 @@ def check_place(
     entry = view.get(key)
     revision = entry.revision if entry is not None else 0
     check_match(revision, if_match)
-    if if_none_match and revision:
-        raise PreconditionFailed(
-            f"{key} already exists", revision=revision, remedy="to update it, send If-Match"
-        )
+    if if_none_match:
+        check_absent(view, key)
     return entry
+
+
+def check_absent(view: View, key: str) -> None:
+    """Raise PreconditionFailed if a key exists."""
+    if (entry := view.get(key)) is not None:
+        raise PreconditionFailed(
+            f"{key} already exists", revision=entry.revision, remedy="to update it, send If-Match"
+        )
 
 
 def deletion(view: View, key: str, shown: str, if_match: int | None, now_ms: int) -> Txn:

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.consumer.definition import stream_warnings
+from actors.core.define.request import DefineRequest
 from actors.core.history.list_order import Order
 from actors.core.job.latest import is_outdated
 from actors.core.job.output import output_of
@@ -362,12 +363,10 @@ async def _define(call: Call[SubmitQuery, bytes], spec: JobSpec, warnings: list[
         )
     noun = "schedule" if spec.trigger.recurrence is not None else "trigger"
     gateway = call.gateway
-    define = gateway.schedules.define if noun == "schedule" else gateway.hooks.define_job
     warnings = [*warnings, *replacement_warnings(gateway.view, spec, noun)]
     warnings += [Place(*warning) for warning in await code_warnings(gateway, spec)]
-    written = await define(
-        spec, principal=call.principal.token_id, request=call.request_key("submit_job")
-    )
+    request = DefineRequest.of_job(spec, call.principal.token_id)
+    written = await gateway.definitions.put_once(request, call.request_key("submit_job"))
     of_topic = stream_warnings(gateway.view, spec.trigger.stream)
     warnings = [*warnings, *[Place("$.trigger.stream.topic", 0, 0, each) for each in of_topic]]
     warnings += definition_warnings(gateway.view, f"{noun}/{spec.name}")

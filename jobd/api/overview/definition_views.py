@@ -8,6 +8,7 @@ from msgspec.structs import asdict
 
 from actors.core import dag
 from actors.core.dag.trigger import defaults_of
+from actors.core.define.marks import mark_of
 from actors.core.pipeline_spec import written_form
 from actors.core.python.app_name import APP
 from actors.core.registration import registered_by
@@ -16,11 +17,12 @@ from actors.core.store.view import View
 from actors.core.trigger.health_subject import subject_of
 from actors.core.trigger.step_webhooks import pipeline_of
 from actors.model import keys
+from actors.model.mark import is_named
 from actors.model.pipeline import scheduled_inputs
 from actors.model.schedule import Schedule
 from actors.model.target import Target
 from actors.model.trigger import TriggerRecord
-from jobd.api.base.stamp import Stamp, stamp, stamp_or_none
+from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.schedules.schedule_views import view_of
 from jobd.api.triggers.triggers import trigger_view
 from jobd.api.view_builders.health import health_view
@@ -103,7 +105,7 @@ def definition_view(gateway: Gateway, stored: Stored) -> DefinitionView:
         next_at=schedule.next_at if schedule else None,
         results=_results(view, stored),
         health=health_view(view, stored.key),
-        owner=_owner(view, stored, created_at),
+        owner=_owner(view, stored),
         created_at=created_at,
         schedule=schedule,
         trigger=trigger,
@@ -175,18 +177,15 @@ def _results(view: View, stored: Stored) -> list[DefinitionResult]:
     ]
 
 
-def _owner(view: View, stored: Stored, created_at: Stamp | None) -> DefinitionOwner | None:
+def _owner(view: View, stored: Stored) -> DefinitionOwner | None:
     if stored.kind != "pipeline":
         if job := registered_by(view, stored.name):
             return DefinitionOwner("job", job)
         template = view.get(keys.template(stored.name))
         if template and APP in template.record.labels:
             return DefinitionOwner("app", template.record.labels[APP])
-    for key, mark in view.scan(keys.kv("applied", f"{stored.key}@")):
-        made, _, file = mark.record.decode(errors="replace").partition("\n")
-        if made == created_at:
-            set_name = key.partition("@")[2]
-            return DefinitionOwner("apply", "" if set_name.startswith("files-") else set_name, file)
+    if mark := mark_of(view, stored.key):
+        return DefinitionOwner("apply", mark.set if is_named(mark.set) else "", mark.shown_file)
     return None
 
 

@@ -76,7 +76,10 @@ async def get_schedule_source(call: Call[ReadQuery, None]) -> Reply:
         raise NotFound(
             f"the schedule {name} is part of a pipeline", remedy=f"Read /pipelines/{name}/source."
         )
-    spec = replace(template.record, trigger=Trigger(recurrence=entry.record.recurrence))
+    recurrence = entry.record.recurrence
+    if entry.record.is_paused_by_file:  # without the line, applying this text would end the pause
+        recurrence = replace(recurrence, paused=True)
+    spec = replace(template.record, trigger=Trigger(recurrence=recurrence))
     return Reply(Source(spec.source or await _yaml(written_job(spec)), entry.revision))
 
 

@@ -14,6 +14,7 @@ from actors.core.alert.announce import destinations
 from actors.core.dag import narrow
 from actors.core.dag.limit import sharing_warning
 from actors.core.dag.risky_templates import risky_templates
+from actors.core.define.request import DefineRequest
 from actors.core.health.references import references_of_filter, references_of_steps
 from actors.core.job.run_date import date_of
 from actors.core.pipeline_spec import ReadPipeline, parse_pipeline, pipeline_schema, written_form
@@ -30,6 +31,7 @@ from actors.model.token import granted
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.problem import Place
 from jobd.api.base.reading import read_text
+from jobd.api.gateway.definitions import Expected
 from jobd.api.history.past_runs import summary_of
 from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import reference_warnings
@@ -83,6 +85,22 @@ async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
     Every error in the spec is reported with its location. Anything that can't be verified in
     advance is reported as a warning.
     """
+    request, read = await pipeline_request(call)
+    call.principal.check_defines()
+    revision = await call.gateway.definitions.put(
+        request, Expected(call.if_match, call.if_none_match)
+    )
+    body = PipelinePut(
+        name=request.name,
+        revision=revision,
+        steps=len(read.spec.steps),
+        warnings=await pipeline_warnings(call.gateway.view, read),
+    )
+    return Reply(body, revision=revision, etag=revision)
+
+
+async def pipeline_request(call: Call[Any, bytes]) -> tuple[DefineRequest, ReadPipeline]:
+    """Return the request to store the pipeline in a call's body, and that pipeline."""
     read, name = await _read(call), call.path("name")
     if read.spec.name != name:
         raise InvalidInput(
@@ -92,22 +110,8 @@ async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
         await catch_up_of_request().by(call.gateway.barrier)  # names, and where its trigger begins
     _check_names(call.gateway.view, read)
     await _check_pools(call, read.spec)
-    call.principal.check_defines()
-    revision = await call.gateway.pipelines.put(
-        read,
-        call.body,
-        principal=call.principal.token_id,
-        if_match=call.if_match,
-        if_none_match=call.if_none_match,
-        origin=origin_in(call),
-    )
-    body = PipelinePut(
-        name=name,
-        revision=revision,
-        steps=len(read.spec.steps),
-        warnings=await _warnings(call.gateway.view, read),
-    )
-    return Reply(body, revision=revision, etag=revision)
+    principal = call.principal.token_id
+    return DefineRequest(name, read, principal, text=call.body, origin=origin_in(call)), read
 
 
 async def validate_pipeline(call: Call[ReadQuery, bytes]) -> Reply:
@@ -123,7 +127,7 @@ async def validate_pipeline(call: Call[ReadQuery, bytes]) -> Reply:
         PipelineRead(
             spec=spec,
             steps=len(read.spec.steps),
-            warnings=await _warnings(view, read),
+            warnings=await pipeline_warnings(view, read),
             differs=spec != stored,
             graph=[
                 GraphStep(name, node.kind, sorted(node.waits_for), node.spec.is_final)
@@ -221,8 +225,8 @@ async def _check_pools(call: Call[Any, bytes], spec: PipelineSpec) -> None:
             await asyncio.sleep(0)
 
 
-async def _warnings(view: View, read: ReadPipeline) -> list[Place]:
-    """What could not be proved, and the names that don't exist yet."""
+async def pipeline_warnings(view: View, read: ReadPipeline) -> list[Place]:
+    """Return warnings about anything that can't be verified, and about missing objects."""
     events = read.source.events if read.source else None
     named = *references_of_steps(read.spec), *references_of_filter(events)
     lines = {child.path: (child.line, child.column) for child in read.children}

@@ -8,12 +8,14 @@ from typing import Any, Final
 
 import msgspec
 
+from actors.core.define.request import DefineRequest
 from actors.core.records.source_text import with_source
 from actors.core.spec import job_schema
 from actors.errors import InvalidSpec, Problem
 from actors.model import keys
 from actors.model.spec import JobSpec
 from jobd.api.base.problem import Place
+from jobd.api.gateway.definitions import Expected
 from jobd.api.jobs.code_warnings import code_warnings
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
@@ -67,11 +69,10 @@ async def put_schedule(call: Call[ChangeQuery, bytes]) -> Reply:
     _check_put(name, spec)
     call.principal.check_defines()
     found += await code_warnings(call.gateway, spec)
-    revision = await call.gateway.schedules.put(
-        with_origin(call, with_source(call.gateway.view, spec, call.body)),
-        principal=call.principal.token_id,
-        if_match=call.if_match,
-        if_none_match=call.if_none_match,
+    spec = with_origin(call, with_source(call.gateway.view, spec, call.body))
+    request = DefineRequest.of_job(spec, call.principal.token_id)
+    revision = await call.gateway.definitions.put(
+        request, Expected(call.if_match, call.if_none_match)
     )
     return _detail(call, name, revision, found + fit_warnings(call.gateway, spec))
 

@@ -6,7 +6,8 @@ import re
 from typing import Any, Final
 
 from actors.core.attention.standing import last_failure
-from actors.core.spec.hook import hook_schema, hook_warnings, parse_hook
+from actors.core.define.request import DefineRequest
+from actors.core.spec.hook import HookSpec, hook_schema, hook_warnings, parse_hook
 from actors.core.spec.problems import placed_warnings
 from actors.core.store.view import Entry, View
 from actors.core.trigger.deliveries import backlog, webhook_id
@@ -16,8 +17,10 @@ from actors.model import keys
 from actors.model.event import parse_event_id
 from actors.model.hook import Delivery, HookRecord
 from actors.model.target import Target
+from jobd.api.base.problem import Place
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp, stamp_or_none
+from jobd.api.gateway.definitions import Expected
 from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply
@@ -70,8 +73,25 @@ async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
     disabled hook is enabled again. Supports `If-Match` and `If-None-Match: *`.
     """
     name = name_of(call.path("name"))
-    body, now_ms = call.body, call.clock()
-    spec = await read_text(lambda: parse_hook(body, now_ms=now_ms, name=name), len(body))
+    spec = await read_hook(call)
+    check_may_put_hook(call, spec)
+    request = DefineRequest(name, spec, call.principal.token_id)
+    revision = await call.gateway.definitions.put(
+        request, Expected(call.if_match, call.if_none_match)
+    )
+    warnings = await warnings_of_hook(call.gateway.view, spec)
+    warnings += definition_warnings(call.gateway.view, keys.hook(name))
+    return Reply(HookPut(name, revision, warnings), revision=revision, etag=revision)
+
+
+async def read_hook(call: Call[Any, bytes]) -> HookSpec:
+    """Return the hook in a request's body. Raises InvalidSpec, TooLarge."""
+    name, body, now_ms = name_of(call.path("name")), call.body, call.clock()
+    return await read_text(lambda: parse_hook(body, now_ms=now_ms, name=name), len(body))
+
+
+def check_may_put_hook(call: Call[Any, bytes], spec: HookSpec) -> None:
+    """Raise Forbidden unless the caller has the further scopes that a hook needs."""
     if spec.sends is None or spec.sends.told_secrets:
         call.principal.check_defines()
     if spec.alert is not None and spec.alert.log_lines and not call.principal.may("read"):
@@ -79,16 +99,12 @@ async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
             "this alert needs the scope read, because its messages contain log lines",
             remedy="Use a token that also has the scope read, or set `log_lines: 0`.",
         )
-    revision = await call.gateway.hooks.put_hook(
-        spec,
-        principal=call.principal.token_id,
-        if_match=call.if_match,
-        if_none_match=call.if_none_match,
-    )
+
+
+async def warnings_of_hook(view: View, spec: HookSpec) -> list[Place]:
+    """Return the warnings about a hook's spec, and about the pipeline that it starts."""
     target = Target("pipeline", spec.pipeline) if spec.pipeline else None
-    warnings = await with_pipeline_warnings(call.gateway.view, spec.warnings, target, spec.events)
-    warnings += definition_warnings(call.gateway.view, keys.hook(name))
-    return Reply(HookPut(name, revision, warnings), revision=revision, etag=revision)
+    return await with_pipeline_warnings(view, spec.warnings, target, spec.events)
 
 
 async def delete_hook(call: Call[ChangeQuery, None]) -> Reply:

@@ -9,10 +9,11 @@ import msgspec
 
 from actors.core.consumer.consumer import consumers_of
 from actors.core.consumer.definition import waits_for
+from actors.core.define.request import DefineRequest
 from actors.core.records.source_text import with_source
 from actors.core.registration import is_finished, registered_by
 from actors.core.server.status import find_server
-from actors.core.spec.trigger_document import parse_trigger_or_job, trigger_schema
+from actors.core.spec.trigger_document import TriggerSpec, parse_trigger_or_job, trigger_schema
 from actors.core.store.view import Entry, View
 from actors.core.trigger.definition import find_trigger
 from actors.core.trigger.start import shortage
@@ -24,6 +25,7 @@ from actors.model.spec import Trigger
 from actors.model.trigger import EventSource, StreamSource, TriggerRecord
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp, stamp_or_none
+from jobd.api.gateway.definitions import Expected
 from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply
@@ -68,7 +70,7 @@ async def get_trigger(call: Call[ReadQuery, None]) -> Reply:
     found = source_warnings(entry.record.events or entry.record.webhook)
     detail = TriggerDetail(
         **_fields(call.gateway, name, entry),
-        spec=_spec(view, entry.record),
+        spec=trigger_spec(view, entry.record),
         registered_by=registered_by(view, name),
         finished=is_finished(view, name, call.clock()),
         warnings=await with_pipeline_warnings(
@@ -86,25 +88,29 @@ async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
     Supports `If-Match` and `If-None-Match: *`.
     """
     name = name_of(call.path("name"))
-    now_ms = call.clock()
-    spec = await read_text(lambda: parse_trigger_or_job(call.body, name, now_ms), len(call.body))
-    if spec.template is not None:
-        template = with_source(call.gateway.view, spec.template, call.body)
-        spec = spec._replace(template=with_origin(call, template))
+    spec = await read_trigger(call)
     if spec.target is not None:
         call.principal.check_defines()
-    revision = await call.gateway.hooks.put_trigger(
-        name,
-        spec,
-        principal=call.principal.token_id,
-        if_match=call.if_match,
-        if_none_match=call.if_none_match,
+    request = DefineRequest(name, spec, call.principal.token_id)
+    revision = await call.gateway.definitions.put(
+        request, Expected(call.if_match, call.if_none_match)
     )
     warnings = await with_pipeline_warnings(
         call.gateway.view, spec.warnings, spec.target, spec.events
     )
     warnings += definition_warnings(call.gateway.view, keys.trigger(name))
     return Reply(TriggerPut(name, revision, warnings), revision=revision, etag=revision)
+
+
+async def read_trigger(call: Call[Any, bytes]) -> TriggerSpec:
+    """Return the trigger in a request's body. Raises InvalidSpec, TooLarge."""
+    name = name_of(call.path("name"))
+    now_ms = call.clock()
+    spec = await read_text(lambda: parse_trigger_or_job(call.body, name, now_ms), len(call.body))
+    if spec.template is not None:
+        template = with_source(call.gateway.view, spec.template, call.body)
+        spec = spec._replace(template=with_origin(call, template))
+    return spec
 
 
 async def delete_trigger(call: Call[ChangeQuery, None]) -> Reply:
@@ -221,7 +227,8 @@ def _stream_fields(view: View, source: StreamSource, *, paused: bool) -> dict[st
     }
 
 
-def _spec(view: View, record: TriggerRecord) -> dict[str, Any] | None:
+def trigger_spec(view: View, record: TriggerRecord) -> dict[str, Any] | None:
+    """Return a trigger's normalized spec, or None if it is part of a pipeline."""
     if record.target is not None and record.target.kind == "job":
         template = view.get(keys.template(record.target.name))
         if template is None:

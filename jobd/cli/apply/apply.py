@@ -13,13 +13,19 @@ import click
 
 from actors.errors import InvalidSpec, JobdError
 from actors.model.ids import NAME_RE
-from jobd.cli.apply.applied import Applied, set_of
+from jobd.cli.apply.absent_programs import note_absent_modules, note_absent_scripts
+from jobd.cli.apply.applied import Applied, name_of, set_of
 from jobd.cli.apply.apply_outlook import note_unplaceable
-from jobd.cli.apply.apply_pipeline import apply_pipeline, plan_pipeline, stored_pipeline
-from jobd.cli.apply.apply_written import apply_written, plan_written
-from jobd.cli.apply.job_definition import apply_definition, schedule_spec
-from jobd.cli.apply.leftovers import is_agreed, leftovers, prune, replacing, without_running
+from jobd.cli.apply.definition import apply_definition, plan_definition
+from jobd.cli.apply.leftovers import (
+    cancel_replaced_jobs,
+    is_agreed,
+    leftovers,
+    prune,
+    without_running,
+)
 from jobd.cli.apply.plain_job import apply_job, mark_id
+from jobd.cli.apply.spec_tree import read_tree, recursive_option
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.display import coloured
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure, of_error, remedy_of
@@ -44,11 +50,11 @@ from jobd.cli.specs.documents import (
     is_valid,
     kind_of,
     noun_of,
-    read_documents,
     values_of,
 )
+from jobd.cli.specs.file_notes import holding_file_notes
 from jobd.cli.specs.working_directory import settle_document
-from jobd.client.endpoints import Ops, endpoint_named
+from jobd.client.endpoints import Ops
 
 DIFFERENT: Final = 1
 _APPLIED: Final[tuple[Column, ...]] = (
@@ -77,6 +83,7 @@ _set_option: Final = click.option(
 
 @click.command()
 @file_option
+@recursive_option
 @click.option(
     "--prune",
     "prunes",
@@ -84,11 +91,25 @@ _set_option: Final = click.option(
     help="Delete resources that an earlier apply created and that are no longer in the files.",
 )
 @_set_option
+@click.option(
+    "--adopt",
+    "adopts",
+    is_flag=True,
+    help="Take over the definitions of these names that were created by hand or by other files, "
+    "and replace those of another kind.",
+)
 @click.option("--yes", is_flag=True, help="Prune without asking for confirmation.")
 @output_option
 @pass_session
 def apply(
-    session: Session, files: tuple[str, ...], prunes: bool, set_name: str, yes: bool, form: str
+    session: Session,
+    files: tuple[str, ...],
+    recursive: bool,
+    prunes: bool,
+    set_name: str,
+    adopts: bool,
+    yes: bool,
+    form: str,
 ) -> None:
     """Create or update resources from spec files.
 
@@ -100,28 +121,57 @@ def apply(
     are still applied.
 
     Resources that these files created but no longer contain are listed. With --prune, they are
-    deleted once every spec has been applied. Resources created in any other way are never deleted.
+    deleted once every spec has been applied. Resources created in any other way are never deleted,
+    unless you have adopted them. With -R, this also covers deleted subfolders. Without -R,
+    subfolders with specs are listed, and their resources are never pruned. The files of npm and
+    TypeScript, such as `package.json`, are skipped.
+
+    A single file never prunes another file's definitions. A definition stays in a named set if you
+    apply its file without --set, as from another clone.
+
+    If `apply` has paused a schedule because of `paused: true`, removing that line resumes it,
+    unless somebody has also paused it by hand. Other pauses stay, and are listed. Only a schedule
+    that becomes a saved job loses its pause, so that you can start the job.
     """
-    if prunes and not (set_name or set_of(files)):
-        raise Failure("--prune needs --set NAME when the specs come from stdin", exit_code=USAGE)
-    documents = in_order(read_documents(files))
-    marks = Applied(session, files, documents, set_name)
+    if (prunes or adopts) and not (set_name or set_of(files)):
+        flag = "--prune" if prunes else "--adopt"
+        raise Failure(f"{flag} needs --set NAME when the specs come from stdin", exit_code=USAGE)
+    tree = read_tree(files, recursive=recursive)
+    documents = in_order(tree.documents)
+    marks = Applied(session, tree, set_name, adopts=adopts)
     may_prune = partial(is_agreed, prunes=prunes, yes=yes)
     applied: list[dict[str, Any]] = []  # it is printed even if the rest fails
-
-    def apply_one(document: Document) -> None:
-        settled = _settled(session, marks, document)
-        put = partial(_apply, session, marks, settled)
-        applied.extend(replacing(session.client, marks, settled, put, may_prune))
-
     try:
-        list(each_of(documents, apply_one))
+        list(each_of(documents, partial(_apply, session, marks, may_prune, applied)))
         if may_prune(gone := leftovers(session.client, marks)):
             applied.extend(prune(session.client, marks, gone))
         if prunes and marks.refusal:
             raise marks.refusal
     finally:
         print_applied(form, applied)
+
+
+def _apply(
+    session: Session,
+    marks: Applied,
+    may_prune: Callable[[Sequence[str]], bool],
+    applied: list[dict[str, Any]],
+    document: Document,
+) -> None:
+    """Apply a document, and add its rows to `applied`."""
+    with holding_file_notes() as file_notes:
+        settled = _settled(session, marks, document)
+    if noun_of(settled) == "job":
+        applied.append(apply_job(session.client, marks, settled))
+    else:
+        applied.extend(apply_definition(session.current, marks, settled, may_prune))
+    result = applied[-1]["result"]
+    if result == "created":
+        cancel_replaced_jobs(session.client, marks, settled)
+    if result != "unchanged":
+        for line in file_notes:
+            note(line)
+        note_unplaceable(session.client, settled)
 
 
 def print_applied(form: str, applied: list[dict[str, Any]]) -> None:
@@ -136,34 +186,39 @@ def print_applied(form: str, applied: list[dict[str, Any]]) -> None:
 
 @click.command()
 @file_option
-def validate(files: tuple[str, ...]) -> None:
+@recursive_option
+def validate(files: tuple[str, ...], recursive: bool) -> None:
     """Check spec files without contacting a node.
 
     Each problem is printed with its location. If there are any, the exit code is 78.
     """
-    documents = read_documents(files)
+    documents = read_tree(files, recursive=recursive).documents
     check(documents)
+    for document in documents:
+        note_absent_scripts(document)
+        note_absent_modules(document)
     note(f"{len(documents)} spec{'s are' if len(documents) > 1 else ' is'} valid")
 
 
 @click.command()
 @file_option
+@recursive_option
 @_set_option
 @pass_session
-def diff(session: Session, files: tuple[str, ...], set_name: str) -> None:
+def diff(session: Session, files: tuple[str, ...], recursive: bool, set_name: str) -> None:
     """Compare spec files with the jobs and pipelines in the cluster.
 
-    Each spec is compared with the pipeline or the newest job of the same name. The output is a
-    unified diff of the normalized specs. The exit code is 1 if they differ. Resources that the
-    files no longer contain are named on stderr.
+    Each spec is compared with the definition or the newest job of the same name. The output is a
+    unified diff of the normalized specs, and a list of the sent files that have changed. The exit
+    code is 1 if anything differs. Resources that the files no longer contain are named on stderr.
     """
     session.is_dry_run, differ = True, False
-    client, documents = session.client, read_documents(files)
-    marks = Applied(session, files, documents, set_name)
-    for lines in each_of(documents, lambda each: _diff(client, _settled(session, marks, each))):
+    tree = read_tree(files, recursive=recursive)
+    marks = Applied(session, tree, set_name)
+    for lines in each_of(tree.documents, partial(_diff, session, marks)):
         print_lines(lines)
         differ = differ or bool(lines)
-    for id_ in leftovers(client, marks):
+    for id_ in leftovers(session.client, marks):
         note(f"{id_} is no longer in the files")
     if differ:
         raise SystemExit(DIFFERENT)
@@ -171,22 +226,24 @@ def diff(session: Session, files: tuple[str, ...], set_name: str) -> None:
 
 @click.command()
 @file_option
+@recursive_option
 @output_option
 @pass_session
-def plan(session: Session, files: tuple[str, ...], form: str) -> None:
+def plan(session: Session, files: tuple[str, ...], recursive: bool, form: str) -> None:
     """Preview how jobs and pipelines would run.
 
     Nothing is submitted. For each spec, you see its initial state, what it would wait for, which
     requirements each node fails to meet, and the normalized spec.
     """
     session.is_dry_run = True
-    marks = Applied(session, files, documents := read_documents(files))
+    tree = read_tree(files, recursive=recursive)
+    marks = Applied(session, tree)
 
     def plan_one(document: Document) -> tuple[dict[str, Any], str]:
         settled = _settled(session, marks, document)
-        return _plan(session.client, settled), noun_of(settled)
+        return _plan(session.client, marks, settled), noun_of(settled)
 
-    plans = each_of(documents, plan_one)
+    plans = each_of(tree.documents, plan_one)
     if form == "table":
         for item, noun in plans:
             print_lines(_plan_lines(item, noun))
@@ -247,68 +304,62 @@ def each_of(documents: Sequence[Document], do: Callable[[Document], Any]) -> Ite
 
 def _settled(session: Session, marks: Applied, document: Document) -> Document:
     """Return a document as the node gets it, and record that the files contain it."""
-    settled = without_running(marks, settle_document(session, document))
+    note_absent_scripts(document)
+    settled = without_running(session.client, marks, settle_document(session, document))
     is_job = noun_of(settled) == "job"
-    marks.begin(settled, mark_id(values_of(settled)) if is_job else id_of(settled))
+    marks.begin(mark_id(values_of(settled)) if is_job else id_of(settled))
     return settled
 
 
-def _apply(session: Session, marks: Applied, document: Document) -> dict[str, Any]:
-    if noun_of(document) == "job":
-        item = apply_job(session.client, marks, document)
+def _plan(client: Client, marks: Applied, document: Document) -> dict[str, Any]:
+    """Return the plan of a job, or the effect of another kind of spec in the same form."""
+    kind = kind_of(document)
+    if kind == "job":
+        return {"file": document.place, **client.call(Ops.plan_job(body=document.text))}
+    effect = plan_definition(client, marks, document)
+    spec = effect["after"]
+    if kind == "pipeline":
+        steps = len(spec["jobs"]) + len(spec.get("finally", ()))
+        message = f"{steps} steps, {len(effect['warnings'])} warnings"
     else:
-        item = _DEFINES.get(kind_of(document), apply_written)(session.current, document)
-        marks.take(item, document)
-    if item["result"] != "unchanged":
-        note_unplaceable(session.client, document)
-    return item
-
-
-_DEFINES: Final = {"job": apply_definition, "pipeline": apply_pipeline}
-
-
-def _plan(client: Client, document: Document) -> dict[str, Any]:
-    if (kind := kind_of(document)) != "job":
-        return (_pipeline_plan if kind == "pipeline" else plan_written)(client, document)
-    answer = client.call(Ops.plan_job(body=document.text))
-    return {"file": document.place, **answer}
-
-
-def _pipeline_plan(client: Client, document: Document) -> dict[str, Any]:
-    """Return what storing a pipeline would change, in the form of a job's plan."""
-    found = plan_pipeline(client, document)
-    stored = stored_pipeline(client, found["spec"]["name"])
-    state = "created" if stored is None else "updated" if found["differs"] else "unchanged"
-    message = f"{found['steps']} steps, {len(found['warnings'])} warnings"
+        message = f"on {spec.get('on') or spec.get('event') or spec.get('webhook') or 'health'}"
     return {
         "file": document.place,
-        "kind": "pipeline",
-        "spec": found["spec"],
-        "state": state,
+        "kind": kind,
+        "spec": spec,
+        "state": effect["result"],
         "fits": True,
-        "reasons": [{"code": "pipeline", "message": message}],
+        "reasons": [{"code": kind, "message": message}],
         "nodes": [],
     }
 
 
-def _diff(client: Client, document: Document) -> list[str]:
-    spec = _plan(client, document)["spec"]
-    before, old = _stored(client, noun_of(document), spec)
-    return _compared(_yaml(old) if old is not None else [], spec, before, document)
+def _diff(session: Session, marks: Applied, document: Document) -> list[str]:
+    from jobd.cli.apply.changed_files import ChangedFiles  # it loads the code for files
+
+    with holding_file_notes():  # the diff names the files that matter
+        document = _settled(session, marks, document)
+    old_id, before, after = _versions(session.client, marks, document)
+    if before is None:
+        return _compared([], after, f"no {noun_of(document)} {after['name']}", document)
+    files = ChangedFiles(session)
+    lines = _compared(_yaml(files.explained(before, after)), after, old_id, document)
+    if files.changes:
+        lines.append(f"Files of {old_id} ({document.place}):")
+    return lines + [f"  {word}: {path}" for path, word in sorted(files.changes.items())]
 
 
-def _stored(client: Client, noun: str, wanted: dict[str, Any]) -> tuple[str, Any]:
-    """Return what there is of a name, and its spec in the form of a plan's, None for nothing."""
-    name = wanted["name"]
-    if noun == "schedule":
-        return schedule_spec(client, wanted)
-    if noun == "job":
-        newest = items_of(client.call(Ops.list_jobs(name=name, limit=1)), "job")
-        name = newest[0]["id"] if newest else name
-    found = client.find(endpoint_named(f"get_{noun}")(name))
-    if found is None:
-        return f"no {noun} {wanted['name']}", None
-    return f"{noun}/{name}", found["spec"]
+def _versions(client: Client, marks: Applied, document: Document) -> tuple[str, Any, Any]:
+    """Return the id of a document's predecessor, its spec or None, and the document's spec."""
+    name = values_of(document)["name"]
+    if noun_of(document) != "job":
+        effect = plan_definition(client, marks, document)
+        namesakes = (id_ for id_ in effect["replaced"] if name_of(id_) == name)
+        return next(namesakes, effect["id"]), effect["before"], effect["after"]
+    after = client.call(Ops.plan_job(body=document.text))["spec"]
+    newest = items_of(client.call(Ops.list_jobs(name=name, limit=1)), "job")
+    job = client.find(Ops.get_job(newest[0]["id"])) if newest else None
+    return (f"job/{job['id']}", job["spec"], after) if job else ("", None, after)
 
 
 def _compared(old: list[str], spec: Any, before: str, document: Document) -> list[str]:

@@ -1,21 +1,21 @@
-"""Name, replace and prune what the files of an `apply` no longer contain."""
+"""Name and prune the objects that the files of an `apply` no longer contain."""
 
 from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 import click
 
-from actors.errors import Conflict, IdempotencyMismatch, InFlight, PreconditionFailed
+from actors.errors import PreconditionFailed
 from jobd.cli.apply.applied import Applied, name_of, operation_on
 from jobd.cli.base.client import Client
 from jobd.cli.base.deletion import warn_about_referrers
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
-from jobd.cli.specs.documents import Document, id_of, noun_of, values_of
+from jobd.cli.specs.documents import Document, noun_of, values_of
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import all_items
 
@@ -29,7 +29,7 @@ def is_waiting(job: dict[str, Any] | None) -> bool:
 
 def starts_job(definition: dict[str, Any]) -> bool:
     """Return whether a schedule or a trigger is the definition of a job."""
-    return _started_kind(definition) == "job"
+    return str(definition.get("starts")).partition("/")[0] == "job"
 
 
 def registrations(client: Client) -> dict[str, str]:
@@ -43,12 +43,16 @@ def registrations(client: Client) -> dict[str, str]:
     return {id_: each["registered_by"] for id_, each in found.items() if each.get("registered_by")}
 
 
-def without_running(marks: Applied, document: Document) -> Document:
+def without_running(client: Client, marks: Applied, document: Document) -> Document:
     """Return a job's document as manual, if its trigger has been removed since it was applied."""
     values = values_of(document)
     if noun_of(document) != "job" or values.get("trigger"):
         return document
-    if not any(map(starts_job, marks.dropped(values["name"]).values())):
+    saved = (
+        client.find(operation_on("get", id_)) if marks.adopts else marks.marked(id_)
+        for id_ in marks.given_up_for(document)
+    )
+    if not any(map(starts_job, filter(None, saved))):
         return document
     note(
         f"{document.place}: {values['name']} no longer has a trigger, so it runs only by hand",
@@ -57,58 +61,15 @@ def without_running(marks: Applied, document: Document) -> Document:
     return document._replace(text=json.dumps(values | {"trigger": "manual"}).encode())
 
 
-def replacing(
-    client: Client,
-    marks: Applied,
-    document: Document,
-    put: Callable[[], dict[str, Any]],
-    may_prune: Callable[[Sequence[str]], bool],
-) -> Iterator[dict[str, Any]]:
-    """Put a document, and remove what had its name in the files. Yield the results.
-
-    A definition is deleted beforehand only if the node has found no other fault than a conflict.
-    """
-    values, own = values_of(document), id_of(document)
-    name, place = values["name"], document.place
-    replaced: dict[str, dict[str, Any]] = {}
-    try:
-        item = put()
-    except (IdempotencyMismatch, InFlight):
-        raise
-    except Conflict:
-        rivals = marks.dropped(name)
-        if own.startswith("trigger/") and (stored := marks.own(own)):
-            kind = "pipeline" if "pipeline" in values else "" if "emit" in values else "job"
-            rivals |= {own: stored} if _started_kind(stored) != kind else {}
-        holders = [
-            id_
-            for id_, stored in marks.dropped().items()
-            if id_ not in rivals and _claims(stored.get("spec")) & _claims(values)
-        ]
-        if not (rivals or holders) or (holders and not may_prune(holders)):
-            raise
-        from actors.model.trigger import MANUAL_SCHEMA  # it loads msgspec
-
-        is_manual = values.get("trigger") == "manual"
-        if is_manual and client.call(Ops.get_cluster())["level"] < MANUAL_SCHEMA:
-            note(f"{place}: to save a job with `trigger: manual`, upgrade every node first")
-            raise
-        replaced = _replace(marks, rivals, document)
-        yield from prune(client, marks, holders)
-        item = put()
-    if item["result"] == "created" and (noun_of(document) != "job" or values.get("trigger")):
-        replaced |= _replace(marks, marks.dropped(name), document)
-    is_automatic = (
-        noun_of(document) in ("schedule", "trigger") and values.get("trigger") != "manual"
-    )
-    if is_automatic and any(map(_is_paused, replaced.values())):
-        client.call(operation_on("pause", own))
-        note(f"{place}: {own} is paused too; `jobctl trigger resume {name}` resumes it")
-    for id_, jobs in marks.dropped_jobs(name).items() if item["result"] == "created" else ():
+def cancel_replaced_jobs(client: Client, marks: Applied, document: Document) -> None:
+    """Cancel the jobs that earlier versions of a document have left waiting."""
+    for id_, jobs in marks.dropped_jobs(values_of(document)["name"]).items():
         if jobs and _cancel(client, jobs[0]):
-            note(f"{place}: this replaces job {jobs[0]}, which hadn't started and is now cancelled")
+            note(
+                f"{document.place}: this replaces job {jobs[0]}, which hadn't started and is now "
+                "cancelled"
+            )
             marks.forget(id_)
-    yield item
 
 
 def leftovers(client: Client, marks: Applied) -> list[str]:
@@ -150,7 +111,7 @@ def prune(client: Client, marks: Applied, gone: Sequence[str]) -> Iterator[dict[
     for id_ in gone:
         if not id_.startswith("job/"):
             marks.delete(id_)
-            yield {"result": "deleted", "name": name_of(id_), "id": id_, "file": ""}
+            yield deleted_row(id_)
         elif job := _cancel(client, name_of(id_)):
             for spec, jobs in marks.dropped_jobs(job["name"]).items():
                 if job["id"] in jobs:
@@ -160,16 +121,9 @@ def prune(client: Client, marks: Applied, gone: Sequence[str]) -> Iterator[dict[
         warn_about_referrers(client, id_)
 
 
-def _replace(marks: Applied, rivals: dict[str, Any], document: Document) -> dict[str, Any]:
-    for id_, stored in rivals.items():
-        marks.delete(id_)
-        was = "was paused and " if _is_paused(stored) else ""
-        note(f"{document.place}: this replaces {id_}, which {was}is now deleted")
-    return rivals
-
-
-def _is_paused(definition: dict[str, Any]) -> bool:
-    return definition.get("state") == "paused" or bool(definition.get("paused"))
+def deleted_row(id_: str) -> dict[str, Any]:
+    """Return the row of a pruned definition in the output."""
+    return {"result": "deleted", "name": name_of(id_), "id": id_, "file": ""}
 
 
 def _cancel(client: Client, job_id: str) -> dict[str, Any] | None:
@@ -199,18 +153,3 @@ def _have_scripts_run(client: Client, marks: Applied) -> bool:
 
 def _code_of(id_: str) -> str:
     return id_.partition(":")[2].partition(":")[2]
-
-
-def _started_kind(definition: dict[str, Any]) -> str:
-    return str(definition.get("starts") or "").partition("/")[0]
-
-
-def _claims(spec: dict[str, Any] | None) -> set[tuple[str, ...]]:
-    """Return the webhook's path or the consumer group that only one definition can have."""
-    trigger = (spec or {}).get("trigger", spec)
-    match trigger:
-        case {"webhook": {"path": path}}:
-            return {(path,)}
-        case {"stream": {"topic": topic, "group": group}}:
-            return {(topic, group)}
-    return set()

@@ -57,6 +57,10 @@ def apply_job(client: Client, marks: Applied, document: Document) -> dict[str, A
             f"doesn't run again, although job {earlier[0]['id']} with its name came later",
             f"  To run it, use `jobctl retry {job_id}`.",
         )
+    if is_new and values.get("trigger"):  # the name now stands for a job that waits for its time
+        for replaced in marks.dropped(name):
+            marks.delete(replaced)
+            note(f"{document.place}: this replaces {replaced}, which is now deleted")
     result = "created" if is_new else "unchanged"
     return {"result": result, "name": name, "id": job_id, "file": document.place}
 
@@ -120,6 +124,7 @@ def _note_namesakes(
     for id_ in {f"schedule/{name}", f"trigger/{name}"} - marks.contained - {*marks.dropped(name)}:
         if starts_job(client.find(operation_on("get", id_)) or {}):
             note(f"{place}: warning: {id_} stays as it is, because these files didn't create it")
+            note("  To replace it with a saved job, add `trigger: manual` and apply with --adopt.")
 
 
 def _earlier(client: Client, marks: Applied, name: str) -> list[dict[str, Any]]:

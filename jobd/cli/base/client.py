@@ -26,7 +26,13 @@ T = TypeVar("T")
 TIMEOUT_S: Final = 90.0  # above the longest wait of the API
 PATIENCE_S: Final = 60.0  # how long a node that was there may be away
 QUIET_S: Final = 3.0  # a shorter outage isn't mentioned
-_WITH_ORIGIN: Final = ("submit_job", "submit_batch", "put_schedule", "put_pipeline")
+_WITH_ORIGIN: Final = (
+    "submit_job",
+    "submit_batch",
+    "put_schedule",
+    "put_pipeline",
+    "put_definition",
+)
 
 
 class Client(Runner):

@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import click
 from click.core import ParameterSource
@@ -31,6 +31,9 @@ from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.job_names import without_namesake_steps
 from jobd.client.short_ids import id_with_end, id_with_part
 from jobd.discovery.choice import Given, discover
+
+if TYPE_CHECKING:
+    from jobd.files.sources import Prepared
 
 LISTED: Final = 10  # of those that a name may mean
 STATES: Final[dict[tuple[str, bool | None], tuple[str, ...]]] = {  # (noun, whether it has ended)
@@ -56,6 +59,7 @@ class Session:
         self.given = given
         self.data = given.data
         self.is_dry_run = False  # whether the command must leave the cluster as it is
+        self.unsent_sets: dict[str, Prepared] = {}  # those of a dry run, by their digests
         self.needs_quorum = True  # or else a node that is cut off may resolve names
         self.inherits_code = False  # whether a spec's `code` is that of a resumed job
         self.resumed = ""  # the id of the job that the spec resumes

@@ -7,7 +7,7 @@ from typing import Any, Final
 import click
 
 from jobd.cli.apply.apply import each_of, print_applied
-from jobd.cli.apply.apply_pipeline import apply_pipeline
+from jobd.cli.apply.definition import note_node_warnings, row_of
 from jobd.cli.base.complete import PIPELINE
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.health_columns import HEALTH_COLUMNS, readable
@@ -30,7 +30,14 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.pipelines.run import print_runs, state_option
 from jobd.cli.pipelines.run_request import run_request
 from jobd.cli.pipelines.starting import start
-from jobd.cli.specs.documents import Document, file_option, in_order, kind_of, read_documents
+from jobd.cli.specs.documents import (
+    Document,
+    file_option,
+    in_order,
+    kind_of,
+    read_documents,
+    values_of,
+)
 from jobd.cli.specs.working_directory import settle_document
 from jobd.cli.verbs.definition_screens import print_definition
 from jobd.cli.verbs.pausing import add_pause_and_resume
@@ -101,7 +108,14 @@ def apply(session: Session, files: tuple[str, ...], form: str) -> None:
                 remedy="Use `jobctl apply` for other kinds of spec.",
                 exit_code=INVALID_SPEC,
             )
-        return apply_pipeline(session.client, settle_document(session, document))
+        settled, name = settle_document(session, document), values_of(document)["name"]
+        before = session.client.find(Ops.get_pipeline(name))
+        after = session.client.call(Ops.put_pipeline(name, body=settled.text))
+        note_node_warnings(settled, after["warnings"])
+        if before is None:
+            return row_of(settled, "created")
+        is_same = before["revision"] == after["revision"]
+        return row_of(settled, "unchanged" if is_same else "updated")
 
     applied: list[dict[str, Any]] = []
     try:

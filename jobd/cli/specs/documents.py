@@ -22,6 +22,7 @@ import click
 from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.errors import InvalidInput, InvalidSpec, Problem, TooLarge
 from actors.model.ids import NAME_RE
+from actors.model.spec_kind import kind_of_spec
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note, note_problems, note_warnings
@@ -32,13 +33,9 @@ from jobd.files.spec_values import default_warnings, read_spec_values
 _KEPT: Final = 1024  # documents that are asked about again and again, and read once
 SUFFIXES: Final = (".json", ".yaml", ".yml")
 _BROADCAST_KEYS: Final = ("$.broadcast", "$.reduce")
-_KINDS: Final = {
-    "jobs": "pipeline",
-    "on": "hook",
-    "alert": "hook",
-    "emit": "trigger",
-    "pipeline": "trigger",
-}
+_OF_OTHER_TOOLS: Final = re.compile(
+    r"(\.?package(-lock)?|npm-shrinkwrap|[jt]sconfig(\..+)?|deno)\.json|pnpm-(lock|workspace)\.yaml"
+)
 _TRIGGERS: Final = (
     (("cron", "every", "every_secs", "every_ms"), "schedule"),
     (("event", "webhook", "stream", "serve"), "trigger"),
@@ -111,7 +108,7 @@ def read_documents(files: Iterable[str]) -> list[Document]:
         document
         for name in files
         for file in files_of(name)
-        for document in _divide(file, read_spec(file))
+        for document in divide(file, read_spec(file))
     ]
     if not found:
         raise Failure(f"no specs found in {', '.join(files)}", exit_code=USAGE)
@@ -155,11 +152,7 @@ def kind_of(document: Document) -> str:
         values = values_of(document)
     except (InvalidSpec, TooLarge):
         return "job"  # the reader of jobs reports what is wrong
-    if not isinstance(values, dict):
-        return "job"
-    if "type" in values and "jobs" not in values:
-        return "job"
-    return next((kind for key, kind in _KINDS.items() if key in values), "job")
+    return kind_of_spec(values)
 
 
 def noun_of(document: Document) -> str:
@@ -381,15 +374,18 @@ def check(documents: Iterable[Document], *, warns: bool = True) -> None:
 
 
 def files_of(name: str) -> Iterator[str]:
-    """Yield a file itself, or the spec files of a directory."""
+    """Yield a file itself, or the spec files of a directory. Those of npm and TypeScript aren't."""
     path = Path(name)
     if name == "-" or not path.is_dir():
         yield name
         return
-    yield from (str(file) for file in sorted(path.iterdir()) if file.suffix in SUFFIXES)
+    for file in sorted(path.iterdir()):
+        if file.suffix in SUFFIXES and not _OF_OTHER_TOOLS.fullmatch(file.name):
+            yield str(file)
 
 
-def _divide(file: str, text: bytes) -> Iterator[Document]:
+def divide(file: str, text: bytes) -> Iterator[Document]:
+    """Yield the documents in the text of a file."""
     if file.endswith(".json") or _JSON.match(text):
         yield Document(file, 1, text)
         return

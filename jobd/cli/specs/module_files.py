@@ -8,6 +8,7 @@ files instead (`jobd/files/sources.py`). A module that the job gets from Git isn
 
 from __future__ import annotations
 
+import os
 import re
 import tokenize
 from collections.abc import Callable
@@ -54,10 +55,15 @@ def map_steps(pipeline: dict[str, Any], change: Callable[[dict[str, Any]], Any])
 def _with_files(spec: dict[str, Any], start: Path, shared: Any = None) -> dict[str, Any]:
     module = spec.get("module")
     if isinstance(module, str) and spec.get("code") is None and spec.get("type") != "wasm":
-        for file in (start / module, start / _DIRECTORY / module):
-            if file.is_file():
-                return _with_module(spec, file, shared)
+        file = local_module(module, start)
+        return _with_module(spec, file, shared) if file else spec
     return spec
+
+
+def local_module(module: str, start: Path) -> Path | None:
+    """Return the file of a module that is beside its spec, or in the folder `modules` there."""
+    places = start / module, start / _DIRECTORY / module
+    return next(filter(os.path.isfile, places), None)
 
 
 def _with_module(spec: dict[str, Any], file: Path, shared: Any) -> dict[str, Any]:

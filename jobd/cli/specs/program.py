@@ -7,6 +7,7 @@ from pathlib import Path, PurePosixPath
 from typing import Any
 
 from jobd.cli.base.output import note
+from jobd.cli.specs.file_notes import note_files
 from jobd.files.local_paths import has_local_paths
 
 
@@ -36,7 +37,9 @@ def sending_program(job: dict[str, Any], *, is_alone: bool = True) -> dict[str, 
     if not isinstance(files, list):
         return job
     if is_alone and not has_local_paths({"files": files}):
-        note(f"jobctl: the job gets {cmd} without the files beside it; `files: [.]` sends them all")
+        note_files(
+            f"jobctl: the job gets {cmd} without the files beside it; `files: [.]` sends them all"
+        )
     return job | {"files": [cmd, *files]}
 
 

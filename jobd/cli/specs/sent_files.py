@@ -8,9 +8,10 @@ from typing import Any
 
 from actors.core.text.sizes import size_text
 from jobd.api.base.origin_header import origin_headers
-from jobd.cli.base.output import note, warn
+from jobd.cli.base.output import warn
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
+from jobd.cli.specs.file_notes import note_files
 from jobd.client.ignored_lock import ignored_lock_warning
 from jobd.client.transfers import SetUploads, earlier_jobs
 from jobd.files.env_files import with_env_files
@@ -49,6 +50,7 @@ def _send(session: Session, source: Source) -> str:
         prepared = prepare(source, progress)
         if session.is_dry_run:
             done = "would send"
+            session.unsent_sets[prepared.packed.summary.digest] = prepared
         else:
             done = _outcome(
                 upload(SetUploads(session.client.persist), prepared, progress), prepared
@@ -56,9 +58,9 @@ def _send(session: Session, source: Source) -> str:
     summary = prepared.packed.summary
     if source.has_only_folders:
         return summary.digest
-    note(f"jobctl: {source.written}: {done} {files_text(summary.files, summary.size_bytes)}")
+    note_files(f"jobctl: {source.written}: {done} {files_text(summary.files, summary.size_bytes)}")
     for reason, paths in sorted(prepared.left_out.items()):
-        note(f"  left out ({reason}): {some_of(paths)}")
+        note_files(f"  left out ({reason}): {some_of(paths)}")
     for warning in prepared.warnings:
         warn(warning)
     return summary.digest

@@ -34,6 +34,7 @@ from jobd.cli.specs.documents import (
     relative_paths,
     values_of,
 )
+from jobd.cli.specs.file_notes import note_files
 from jobd.cli.specs.job_spec import read_spec
 from jobd.cli.specs.module_files import map_steps, with_module_files
 from jobd.cli.specs.program import local_program, sending_program, with_program
@@ -193,7 +194,7 @@ def _note_pinned_steps(document: Document, placed: dict[str, Any]) -> None:
         and step.get("placement") != values_of(document)[key][name].get("placement")
     }
     for name, node in nodes.items():
-        note(
+        note_files(
             f"{document.place}: step {name} is pinned to node {node}, because it uses a folder of "
             "this machine",
             "  To run the step on any node, leave out `cwd`, and list the files that it needs in "

@@ -19,6 +19,7 @@ from typing import Any
 import msgspec
 
 from actors import addresses
+from actors.core.define.request import DefineRequest
 from actors.core.ownership.homes import ranks
 from actors.core.spec.hook import parse_hook
 from actors.core.spec.trigger_document import TriggerSpec
@@ -53,21 +54,21 @@ class EventCluster(Simulation):
         self.boot()
         assert self.run_until(lambda: self.is_ready, 10)
         source, webhook = EventSource(("order:*",)), WebhookSource("in", "none")
-        self._put("put_trigger", "in", TriggerSpec(None, webhook, None, "order:made", None, {}))
+        self._put("in", TriggerSpec(None, webhook, None, "order:made", None, {}))
         for name in _TRIGGERS:
             spec = msgspec.structs.replace(_SPEC, name=name)
             wanted = TriggerSpec(source, None, Target("job", name), "", spec, {})
-            self._put("put_trigger", name, wanted)
+            self._put(name, wanted)
         text = b"{on: 'order:*', webhook: {url: https://e.com}}"
-        self._put("put_hook", parse_hook(text, now_ms=0, name="h"))
+        self._put("h", parse_hook(text, now_ms=0, name="h"))
         self.run_for(0.5)  # every node has them
 
-    def _put(self, what: str, *args: Any) -> None:
+    def _put(self, name: str, spec: Any) -> None:
         answers: list[Any] = []
         process = self.machines["a"].process
         assert process is not None
         process.door.loop.start(
-            getattr(process.door.gateway.hooks, what)(*args, principal="me"), answers.append
+            process.door.gateway.definitions.put(DefineRequest(name, spec, "me")), answers.append
         )
         assert self.run_until(lambda: bool(answers), 10)
         assert isinstance(answers[0], int), answers

@@ -26,6 +26,7 @@ from typing import Any
 import msgspec
 
 from actors import addresses
+from actors.core.define.request import DefineRequest
 from actors.core.server.status import server_named, state_of
 from actors.core.server.stopping import Served
 from actors.core.server.traffic import Connection
@@ -129,7 +130,7 @@ class ServerCluster(Simulation):
     def define(self, name: str, source: ServeSource = SOURCE, **fields: Any) -> None:
         template = JobSpec(name=name, **{"type": "command", "argv": _FOREVER} | fields)
         wanted = TriggerSpec(None, None, Target("job", name), "", template, {}, None, source)
-        self.call(lambda gateway: gateway.hooks.put_trigger(name, wanted, principal="me"))
+        self.call(lambda gateway: gateway.definitions.put(DefineRequest(name, wanted, "me")))
 
     def request(self, name: str, node: str = "", takes_s: float = 0.01) -> Request:
         """Send a request through a node, or through any that is running."""

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from actors.core.cluster.node_state import DrainMode
+from actors.core.define.request import DefineRequest
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.errors import AskTimeout, Conflict, InFlight, JobdError, NotFound, Unavailable
 from actors.model import keys
@@ -118,7 +119,7 @@ class Clients:
     def put_pipeline(self, mapping: dict[str, Any]) -> None:
         """Put a pipeline."""
         read = pipeline_from_mapping(mapping, now_ms=0)
-        self.ask(lambda gateway: gateway.pipelines.put(read, principal="me"))
+        self.ask(lambda gateway: gateway.definitions.put(DefineRequest(read.spec.name, read, "me")))
 
     def trigger(self, name: str, begun: Callable[[str], None]) -> None:
         """Begin a run of a pipeline; `begun` gets its id."""

@@ -16,6 +16,7 @@ from multiprocessing import get_context
 from typing import Any, Final
 
 from actors import addresses
+from actors.core.define.request import DefineRequest
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.model import keys
 from actors.model.event import Event
@@ -60,7 +61,7 @@ class Life:
         sim = self.sim
         sim.boot()
         read = pipeline_from_mapping(_PIPELINE, now_ms=0)
-        self.ask(lambda gateway: gateway.pipelines.put(read, principal="me"))
+        self.ask(lambda gateway: gateway.definitions.put(DefineRequest(read.spec.name, read, "me")))
         request = RequestKey("me", "one", "hash")
         begun = self.ask(
             lambda gateway: gateway.pipelines.trigger("p", {}, principal="me", request=request)

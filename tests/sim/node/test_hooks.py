@@ -12,6 +12,7 @@ from collections.abc import Callable
 import pytest
 
 from actors import addresses, limits
+from actors.core.define.request import DefineRequest
 from actors.core.security.fetch_port import Outgoing, Received
 from actors.core.spec.hook import parse_hook
 from actors.core.spec.trigger_document import TriggerSpec
@@ -38,12 +39,12 @@ def prepared(seed: int) -> Simulation:
     sim.boot()
     sim.run_until(lambda: sim.node.is_ready, 10.0)
     source, target = EventSource(("order:*",)), Target("job", "t")
-    hooks = sim.node.gateway.hooks
+    definitions = sim.node.gateway.definitions
     spec = TriggerSpec(source, None, target, "", SPEC, {})
-    put = ask(sim, hooks.put_trigger("t", spec, principal="me"))
+    put = ask(sim, definitions.put(DefineRequest("t", spec, "me")))
     assert isinstance(put, int), put
     hook = parse_hook(b"{on: 'order:*', webhook: {url: https://e.com}}", now_ms=0, name="h")
-    put = ask(sim, hooks.put_hook(hook, principal="me"))
+    put = ask(sim, definitions.put(DefineRequest("h", hook, "me")))
     assert isinstance(put, int), put
     return sim
 

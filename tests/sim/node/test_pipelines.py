@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from actors import addresses
+from actors.core.define.request import DefineRequest
 from actors.core.pipeline_spec import pipeline_from_mapping
 from jobd.api.gateway import RequestKey
 from tests.sim.node.pipeline_boundaries import Life, broken_at, live
@@ -39,7 +40,7 @@ def test_of_runs_that_come_at_once_the_newest_is_left() -> None:
     limit = {"max": 1, "on_limit": "cancel_running"}
     jobs = {"a": {"type": "command", "cmd": "60000:0"}}
     read = pipeline_from_mapping({"name": "p", "concurrency": limit, "jobs": jobs}, now_ms=0)
-    life.ask(lambda gateway: gateway.pipelines.put(read, principal="me"))
+    life.ask(lambda gateway: gateway.definitions.put(DefineRequest(read.spec.name, read, "me")))
     for n in range(3):
         request = RequestKey("me", f"{n}", "hash")
         begin = partial(_begin, request=request)

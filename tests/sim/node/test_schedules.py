@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from actors.core.define.request import DefineRequest
 from actors.core.recurrence.times import nominal_times
 from actors.core.schedule.moment import fire_name
 from actors.model import keys
@@ -40,7 +41,8 @@ def started(spec: JobSpec) -> Simulation:
     request = RequestKey("me", "k", "b")
     answers: list[Any] = []
     sim.node.loop.start(
-        sim.node.gateway.schedules.define(spec, principal="me", request=request), answers.append
+        sim.node.gateway.definitions.put_once(DefineRequest.of_job(spec, "me"), request),
+        answers.append,
     )
     assert sim.run_until(lambda: bool(answers), 10.0)
     return sim

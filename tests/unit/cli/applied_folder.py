@@ -11,6 +11,7 @@ from actors.model.level import Level
 
 AT, LATER = {"at": "2029-01-01T00:00:00Z"}, {"at": "2030-01-01T00:00:00Z"}  # by the node's clock
 CRON = {"cron": "@daily"}
+PAUSED = CRON | {"paused": True}
 EVENT = {"event": "order:made"}
 RECORD_TYPES = ("schedule", "trigger", "pipeline", "hook")
 
@@ -41,6 +42,7 @@ class Folder:
         """Write a file for each spec, and delete the files whose spec is None."""
         for stem, spec in specs.items():
             file = self.path / f"{stem}.json"
+            file.parent.mkdir(parents=True, exist_ok=True)
             file.unlink() if spec is None else file.write_text(json.dumps(spec))
 
     def apply(self, *flags, only="", code=0, **specs):
@@ -59,6 +61,10 @@ class Folder:
             for noun in RECORD_TYPES
             for item in self.served.api("GET", f"/{noun}s").json["items"]
         }
+
+    def is_paused(self, name):
+        entries = map(self.served.node.state.get, (keys.schedule(name), keys.trigger(name)))
+        return any(entry.record.paused for entry in entries if entry)
 
     def jobs(self, state=""):
         """Return the ids of the jobs, newest first."""

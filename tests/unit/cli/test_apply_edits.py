@@ -7,7 +7,9 @@ import json
 import pytest
 
 from actors import limits
+from actors.core.store.level import not_yet
 from actors.model.trigger import MANUAL_SCHEMA
+from jobd.api.gateway.writer import Writer
 from tests.unit.cli.applied_folder import AT, CRON, EVENT, LATER, Folder, job, pipeline, webhook
 
 pytestmark = pytest.mark.slow
@@ -207,13 +209,22 @@ def test_apply_warns_about_code_that_would_fail_at_its_first_run(folder, keys, e
     assert [expected in line for line in warnings] == ([True, True] if expected else [])
 
 
-def test_a_schedule_stays_while_the_cluster_cannot_store_its_manual_successor(folder):
+def test_a_schedule_stays_while_the_cluster_cannot_store_its_manual_successor(folder, monkeypatch):
+    submit = Writer._submit
+
+    def submit_as_a_replica(writer, txn, *flags):  # the facade's store takes any schema
+        if error := not_yet(folder.served.node.state, txn):
+            raise error
+        return submit(writer, txn, *flags)
+
+    monkeypatch.setattr(Writer, "_submit", submit_as_a_replica)
+    monkeypatch.setattr(limits, "LEVEL_WAIT_S", 0)
     folder.apply(a=job("a", CRON))
     folder.set_level(MANUAL_SCHEMA - 1)
     folder.write(a=job("a"))
     for _ in range(2):
         refused = folder.jobctl("apply", "-f", str(folder.path))
-        assert "upgrade every node first" in refused.err
+        assert "upgrade every node" in refused.err
         assert (folder.there(), folder.jobs()) == ({"schedule/a"}, [])
 
 

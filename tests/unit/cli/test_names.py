@@ -87,8 +87,8 @@ def test_who_changes_by_what_a_node_shows_has_it_catch_up(
     jobctl("job", "cancel", "same", code=0)
     assert served.node.replica.barriers == before + 1
     jobctl("apply", "-f", str(hook), code=0)
-    # Its own look, a second for a hook that it does not find, and one for where the hook begins.
-    assert served.node.replica.barriers == before + 4
+    # One barrier is for reading the marks, and one for where the hook begins.
+    assert served.node.replica.barriers == before + 3
 
 
 def test_an_empty_name_is_no_filter_that_all_jobs_pass(served: Facade, jobctl: InProcess) -> None:

@@ -349,6 +349,15 @@ async def put_schedule(a: Node, b: Node) -> None:
 
 
 @case
+async def put_definition(a: Node, b: Node) -> None:
+    name = await scheduled(a)
+    b.replica.catch_up()
+    await a.ask("put_definition", TIMED | {"priority": 7}, name=name)
+    assert (await b.ask("put_definition", TIMED, name=name)).revision
+    assert seen(a, keys.template(name)).priority != 7
+
+
+@case
 async def delete_schedule(a: Node, b: Node) -> None:
     await b.ask("delete_schedule", name=await scheduled(a))
     assert seen(a, keys.schedule("s")) is None

@@ -8,6 +8,7 @@ import pytest
 
 from actors import addresses
 from actors.core import job
+from actors.core.define.request import DefineRequest
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Committed, Conflict, exists, with_checks
@@ -109,7 +110,7 @@ def _begin_chain(sim: Simulation) -> str:
         {"name": "p", "jobs": {"a": step, "b": {**step, "needs": ["a"]}}}, now_ms=0
     )
     pipelines = sim.node.gateway.pipelines
-    ask(sim, pipelines.put(read, principal="me"))
+    ask(sim, sim.node.gateway.definitions.put(DefineRequest("p", read, "me")))
     request = RequestKey("me", "one", "hash")
     return keys.run(ask(sim, pipelines.trigger("p", {}, principal="me", request=request))[1])
 

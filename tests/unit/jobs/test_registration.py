@@ -9,9 +9,12 @@ from typing import Any
 import pytest
 
 from actors.core import schedule
+from actors.core.define.define import define
+from actors.core.define.request import DefineRequest
 from actors.core.job.modules import delete_module, put_module, with_module
-from actors.core.registration import deregister, register, unregistered
+from actors.core.registration import deregister, register
 from actors.core.spec.registration import RegistrationSpec, parse_registration
+from actors.core.spec.trigger_document import parse_trigger
 from actors.core.store.txn import Txn
 from actors.core.trigger import SearchResult, fire
 from actors.errors import Conflict, InvalidSpec, TooLarge
@@ -156,7 +159,9 @@ def test_it_keeps_its_code_but_not_its_node() -> None:
 
 def test_of_those_that_want_a_name_at_once_one_gets_it() -> None:
     given = Scripts()
-    by_hand, other = Txn((unregistered(given.state, "r"),), ()), given.register("2", **EVENTS)
+    spec = parse_trigger(b"{event: x, pipeline: p}", name="r")
+    by_hand = define(given.state, DefineRequest("r", spec, "me"), 0).txn
+    other = given.register("2", **EVENTS)
     given.commit(given.register(**CRON))
     assert given.conflicts(by_hand)
     assert given.conflicts(other)

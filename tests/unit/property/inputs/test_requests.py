@@ -48,6 +48,8 @@ DEFINED = [
     ("put_topic", {"partitions": 1}),
     ("put_pipeline", PIPELINE),
     ("put_schedule", JOB | {"trigger": CRON}),
+    ("put_definition", JOB | {"trigger": CRON}),
+    ("plan_definition", JOB | {"trigger": CRON}),
     ("put_hook", {"on": ON_EVENT["event"], "webhook": SENDS}),
     ("submit_job", COMMAND | {"name": "on-event", "trigger": ON_EVENT}),
     ("submit_job", COMMAND | {"name": "on-webhook", "trigger": {"webhook": WEBHOOK}}),

@@ -1,0 +1,96 @@
+"""Write a hook. It continues from its position, unless it was disabled."""
+
+from __future__ import annotations
+
+import msgspec
+
+from actors import limits
+from actors.core.alert.announce import destinations
+from actors.core.define.request import Files
+from actors.core.define.starters import Writing
+from actors.core.job.files import put_template
+from actors.core.security.expired_tokens import has_ended
+from actors.core.spec.hook import HookSpec
+from actors.core.store.txn import Txn, merged
+from actors.core.store.view import View
+from actors.core.trigger.definition import next_place, remove_hook
+from actors.errors import Busy
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.hook import Alert, HookRecord
+from actors.model.target import Target
+
+
+def put_hook(writing: Writing, spec: HookSpec) -> Txn:
+    """Return the change that stores a hook. Raises Busy at a limit."""
+    view, now_ms, key = writing.view, writing.now_ms, keys.hook(spec.name)
+    held, target = view.get(key), _target_of(spec)
+    if held is not None and _is_applied_again(writing, held.record, spec):
+        return Txn((), ())
+    if held is None and view.count("hook") >= limits.HOOKS:
+        raise Busy(
+            f"the limit of {limits.HOOKS} hooks has been reached",
+            remedy="delete the ones that you no longer need",
+        )
+    if spec.alert is not None:
+        _check_alert(view, spec.name, spec.alert)
+    record = HookRecord(
+        principal=writing.request.principal,
+        created_ms=now_ms,
+        updated_ms=now_ms,
+        events=spec.events,
+        sends=spec.sends,
+        alert=spec.alert,
+        target=target,
+        after=next_place(view),
+        spec=spec.written,
+    )
+    outdated = None
+    if held is not None:
+        record = _continuing(record, held.record)
+        if _action_of(held.record) != _action_of(record):  # its deliveries and template are useless
+            outdated = Txn(*remove_hook(view, spec.name))
+    template = Txn(*put_template(view, target.name, spec.job)) if target and spec.job else None
+    return merged(now_ms, outdated, Txn((), ((key, encode(record)),)), template)
+
+
+def _target_of(spec: HookSpec) -> Target | None:
+    if spec.pipeline:
+        return Target("pipeline", spec.pipeline)
+    return Target("job", f"hook:{spec.name}") if spec.job is not None else None
+
+
+def _is_applied_again(writing: Writing, stored: HookRecord, spec: HookSpec) -> bool:
+    """Return whether a file repeats a working hook, which then keeps its token."""
+    if stored.disabled or has_ended(writing.view, stored.principal, writing.now_ms):
+        return False
+    return isinstance(writing.request.owner, Files) and stored.spec == spec.written
+
+
+def _check_alert(view: View, name: str, alert: Alert) -> None:
+    others = sum(keys.kind(destination) != name for destination in destinations(view))
+    if others + len(alert.to) > limits.ALERT_DESTINATIONS:
+        raise Busy(
+            f"alerts can have {limits.ALERT_DESTINATIONS} URLs in all (ALERT_DESTINATIONS)",
+            remedy="delete the alerts that you no longer need",
+        )
+
+
+def _continuing(record: HookRecord, before: HookRecord) -> HookRecord:
+    """Return a record with the earlier counts, and the position of a hook that wasn't disabled."""
+    return msgspec.structs.replace(
+        record,
+        created_ms=before.created_ms,
+        after=record.after if before.disabled else before.after,
+        fires=before.fires,
+        refused=before.refused,
+        failed_events=before.failed_events,
+        last=before.last,
+        last_ms=before.last_ms,
+    )
+
+
+def _action_of(record: HookRecord) -> str:
+    if record.target is not None:
+        return record.target.kind
+    return "alert" if record.alert else "webhook"

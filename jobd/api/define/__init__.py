@@ -1,0 +1,1 @@
+"""Store a definition of any kind, or preview the effect."""

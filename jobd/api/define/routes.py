@@ -1,0 +1,215 @@
+"""Handlers that store a definition of any kind, or preview the effect."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+from msgspec import Meta
+from msgspec.structs import replace
+
+from actors.core.consumer.definition import stream_warnings
+from actors.core.define.define import Defined
+from actors.core.define.request import DefineRequest, Files
+from actors.core.pipeline_spec import ReadPipeline
+from actors.core.records.source_text import with_source
+from actors.core.spec.document import read_document
+from actors.core.spec.form import AS_WRITTEN
+from actors.core.spec.hook import HookSpec
+from actors.core.spec.trigger_document import TriggerSpec
+from actors.errors import InvalidInput, InvalidSpec, Problem
+from actors.model import keys
+from actors.model.ids import NAME_RE
+from actors.model.spec_kind import kind_of_spec
+from jobd.api.base.problem import Place
+from jobd.api.base.reading import read_text
+from jobd.api.define.effect import effect_of
+from jobd.api.gateway.definitions import Expected
+from jobd.api.jobs.code_warnings import code_warnings
+from jobd.api.jobs.fit import fit_warnings
+from jobd.api.jobs.jobs import YAML, read_spec
+from jobd.api.jobs.references import definition_warnings
+from jobd.api.pipelines.pipelines import pipeline_request, pipeline_warnings
+from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.query import ChangeQuery, ReadQuery
+from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.submitter import with_origin
+from jobd.api.schedules.schedules import EXAMPLE
+from jobd.api.triggers.hooks import check_may_put_hook, read_hook, warnings_of_hook
+from jobd.api.triggers.source_warnings import with_pipeline_warnings
+from jobd.api.triggers.triggers import name_of, read_trigger
+from jobd.api.views.define_views import DefinitionPut
+
+_Id = Annotated[str, Meta(pattern=f"^(?:schedule|trigger|pipeline|hook)/{NAME_RE.pattern}$")]
+_SetName = Annotated[str, Meta(pattern=f"^{NAME_RE.pattern}$")]
+_Path = Annotated[str, Meta(min_length=1, max_length=4096)]
+
+
+class DefineQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """`replace` names definitions that may be deleted. The other parameters are for `apply`."""
+
+    replace: tuple[_Id, ...] = ()
+    file: _Path | None = None
+    set: _SetName | None = None
+    adopt: bool = False
+
+
+class PlanQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """The parameters with which the definition would be stored."""
+
+    replace: tuple[_Id, ...] = ()
+    file: _Path | None = None
+    set: _SetName | None = None
+    adopt: bool = False
+
+
+async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
+    """Create or update a saved job, a schedule, a trigger, a pipeline or a hook from its spec.
+
+    To change a definition's kind, pass its id, as in `replace=schedule/backup`. The old definition
+    is deleted in the same transaction, and the new one keeps its pause. A definition with another
+    name is deleted only if it has the webhook path or the consumer group that the spec needs.
+
+    With `If-None-Match: *`, no saved job, schedule, trigger or pipeline may have the name.
+    `If-Match` fails after an edit, but not after a run or a pause.
+
+    `jobctl apply` also sends the spec's `file`, which is `-` for stdin, and its `set`. Such a
+    request replaces only definitions that `apply` has created, unless you add `adopt`.
+    """
+    request, warnings = await _read(call)
+    _check_scopes(call, request)
+    view, effects = call.gateway.view, list[DefinitionPut]()
+
+    def observe(defined: Defined) -> None:
+        effects.append(effect_of(view, request, defined))
+
+    revision = await call.gateway.definitions.put(request, _expected(call, request), observe)
+    if not isinstance(request.spec, ReadPipeline):  # its own warnings name the missing objects
+        warnings += definition_warnings(view, request.key)
+    effect = replace(effects[-1], revision=revision, warnings=warnings)
+    if not call.principal.may("read"):
+        effect = replace(effect, before=None, applied_from=None)
+    return Reply(effect, revision=revision, etag=revision)
+
+
+async def plan_definition(call: Call[PlanQuery, bytes]) -> Reply:
+    """Return the effect or the error of `PUT /definitions/{name}`, without storing anything.
+
+    The spec's file sets don't have to exist yet, nor do the secrets and the pipeline that a job, a
+    trigger or a hook names.
+    """
+    request, warnings = await _read(call)
+    defined = call.gateway.definitions.plan(request, _expected(call, request))
+    return Reply(replace(effect_of(call.gateway.view, request, defined), warnings=warnings))
+
+
+async def _read(call: Call[Any, bytes]) -> tuple[DefineRequest, list[Place]]:
+    """Return the request that a call makes, and the warnings about its spec."""
+    owner = _owner_in(call.query)
+    request, warnings = await _read_spec(call, name_of(call.path("name")))
+    return request._replace(owner=owner, may_replace=call.query.replace), warnings
+
+
+def _owner_in(query: DefineQuery | PlanQuery) -> Files | None:
+    if query.file is not None:
+        return Files(query.set or "", "" if query.file == "-" else query.file, query.adopt)
+    if query.set or query.adopt:
+        raise InvalidInput("`set` and `adopt` need `file`", remedy="Add the path of the spec.")
+    return None
+
+
+async def _read_spec(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, list[Place]]:
+    view, principal = call.gateway.view, call.principal.token_id
+    kind = await read_text(lambda: _kind_of(call.body), len(call.body))
+    if kind == "pipeline":
+        request, pipeline = await pipeline_request(call)
+        return request, await pipeline_warnings(view, pipeline)
+    if kind == "hook":
+        hook = await read_hook(call)
+        return DefineRequest(name, hook, principal), await warnings_of_hook(view, hook)
+    if kind == "trigger":
+        spec = await read_trigger(call)
+        warnings = await with_pipeline_warnings(view, spec.warnings, spec.target, spec.events)
+        return DefineRequest(name, spec, principal), warnings
+    return await _read_job(call, name)
+
+
+def _kind_of(text: bytes) -> str:
+    return kind_of_spec(read_document(text, "", AS_WRITTEN).value)
+
+
+async def _read_job(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, list[Place]]:
+    view, found = call.gateway.view, list[Problem]()
+    spec = await read_spec(call.body, call.clock(), found)
+    if spec.name != name:
+        raise InvalidSpec([Problem("$.name", 0, 0, f"the name must match the request's, {name}")])
+    if not spec.trigger.defines:
+        message = "this job would run only once; to save it, give it `trigger: manual`"
+        raise InvalidSpec([Problem("$.trigger", 0, 0, message)])
+    found += fit_warnings(call.gateway, spec)
+    if call.principal.may("run"):  # checking the code starts a process
+        found += await code_warnings(call.gateway, spec)
+    for message in stream_warnings(view, spec.trigger.stream):
+        found.append(Problem("$.trigger.stream.topic", 0, 0, message))
+    spec = with_origin(call, with_source(view, spec, call.body))
+    warnings = [Place(*warning) for warning in found]
+    return DefineRequest.of_job(spec, call.principal.token_id), warnings
+
+
+def _check_scopes(call: Call[Any, bytes], request: DefineRequest) -> None:
+    spec = request.spec
+    only_emits = isinstance(spec, TriggerSpec) and spec.target is None
+    if isinstance(spec, HookSpec):
+        check_may_put_hook(call, spec)
+    elif not only_emits:
+        call.principal.check_defines()
+
+
+def _expected(call: Call[Any, bytes], request: DefineRequest) -> Expected:
+    if isinstance(request.spec, HookSpec):  # a hook often has the name of the work that it watches
+        return Expected(call.if_match, call.if_none_match)
+    name = request.name
+    namesakes = keys.schedule(name), keys.trigger(name), keys.pipeline(name)
+    return Expected(call.if_match, call.if_none_match, namesakes)
+
+
+def _any_spec() -> dict[str, Any]:
+    return {
+        "title": "JobD definition",
+        "description": "The spec of a job with a trigger, a pipeline, a trigger or a hook.",
+        "type": "object",
+    }
+
+
+ROUTES: Final = (
+    Route(
+        "PUT",
+        "/definitions/{name}",
+        "write",
+        put_definition,
+        "Create, update or replace a definition",
+        query=DefineQuery,
+        body=bytes,
+        accepts=(JSON, *YAML),
+        content=_any_spec,
+        example=EXAMPLE,
+        returns=DefinitionPut,
+        etag=True,
+        conditional=True,
+        errors=("invalid_spec", "conflict"),
+    ),
+    Route(
+        "POST",
+        "/definitions/{name}/plan",
+        "read",
+        plan_definition,
+        "Preview the effect of storing a definition",
+        query=PlanQuery,
+        body=bytes,
+        accepts=(JSON, *YAML),
+        content=_any_spec,
+        example=EXAMPLE,
+        returns=DefinitionPut,
+        conditional=True,
+        errors=("invalid_spec", "conflict"),
+    ),
+)

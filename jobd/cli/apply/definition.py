@@ -1,0 +1,184 @@
+"""Send the spec of a definition to the node, and report the effect.
+
+The node compares, replaces and marks definitions. jobctl only says which ones the files gave up.
+"""
+
+from __future__ import annotations
+
+import ast
+import warnings
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Final
+
+from actors.errors import Conflict, NotFound
+from actors.model.mark import Mark, is_named
+from jobd.api.base.failure import NO_ROUTE
+from jobd.cli.apply import older_node
+from jobd.cli.apply.applied import Applied, name_of
+from jobd.cli.apply.leftovers import deleted_row
+from jobd.cli.base.client import Client
+from jobd.cli.base.deletion import warn_about_referrers
+from jobd.cli.base.output import note, note_warnings
+from jobd.cli.base.remarks import say_next_run
+from jobd.cli.specs.documents import Document, findings, id_of, kind_of, noun_of, values_of
+from jobd.client.endpoints import Endpoint, Ops
+
+Effect = dict[str, Any]  # a `DefinitionPut`
+# `apply` is meant to replace the work of a name, and has its own warnings about placement.
+_UNWANTED: Final = ("$.name", "$.placement.pool", "$.resources.gpu")
+_OFFERED: Final = 64  # the ids that fit into the URL of a request
+
+
+def apply_definition(
+    client: Client,
+    marks: Applied,
+    document: Document,
+    may_prune: Callable[[Sequence[str]], bool],
+) -> Iterator[dict[str, Any]]:
+    """Store a definition. Yield a row for each one that was pruned for it, and then its own row."""
+    name = values_of(document)["name"]
+    effect = _put(client, marks, document, may_prune) or older_node.put(client, marks, document)
+    note_node_warnings(document, effect["warnings"])
+    _note_owner(marks, document, effect)
+    for id_ in effect["replaced"]:
+        marks.note_deletion(id_)
+        if name_of(id_) == name:
+            note(f"{document.place}: this replaces {id_}, which is now deleted")
+        else:
+            warn_about_referrers(client, id_)
+            yield deleted_row(id_)
+    _note_pause(document, effect)
+    if effect["result"] != "unchanged":
+        _note_syntax_error(document)
+        if _has_schedule(document) and not effect["paused"]:
+            say_next_run(client, name)
+    yield row_of(document, effect["result"])
+
+
+def plan_definition(client: Client, marks: Applied, document: Document) -> Effect:
+    """Return the effect that `apply --prune` would have on a definition."""
+    try:
+        effect = _send(client, Ops.plan_definition, marks, document, _offered(marks, document))
+    except Conflict as conflict:  # another of the files may be about to resolve it
+        note(f"{document.place}: warning: {conflict.message}", f"  {conflict.remedy}")
+        effect = None
+    effect = effect or older_node.plan(client, document)
+    if kind_of(document) == "pipeline":
+        note_node_warnings(document, effect["warnings"])
+    return effect
+
+
+def row_of(document: Document, result: str) -> dict[str, Any]:
+    """Return a definition's row in the output. For jobs, the released word is `changed`."""
+    if result == "updated" and kind_of(document) == "job":
+        result = "changed"
+    name = values_of(document)["name"]
+    return {"result": result, "name": name, "id": id_of(document), "file": document.place}
+
+
+def note_node_warnings(document: Document, found: list[dict[str, Any]]) -> None:
+    """Print a node's warnings, except for those that the check of the file has printed."""
+    if found and kind_of(document) != "pipeline":
+        printed = {warning.message for warning in findings(document)[1]}
+        found = [warning for warning in found if warning["message"] not in printed]
+        found = [warning for warning in found if warning["path"] not in _UNWANTED]
+    note_warnings(document.file, document.placed_in_file(found))
+
+
+def _put(
+    client: Client, marks: Applied, document: Document, may_prune: Callable[[Sequence[str]], bool]
+) -> Effect | None:
+    given_up = marks.given_up_for(document)
+    try:
+        return _send(client, Ops.put_definition, marks, document, given_up)
+    except Conflict:
+        # After a rename, the old name still has the webhook's path or the consumer group.
+        plan = _send(client, Ops.plan_definition, marks, document, _offered(marks, document))
+        replaced = plan["replaced"] if plan else []
+        holders = [id_ for id_ in replaced if name_of(id_) != values_of(document)["name"]]
+        if not may_prune(holders):
+            raise
+    return _send(client, Ops.put_definition, marks, document, [*given_up, *holders])
+
+
+def _offered(marks: Applied, document: Document) -> list[str]:
+    """Return the definitions that a document may replace or prune."""
+    others = [id_ for id_ in marks.dropped_ids() if id_.startswith(("trigger/", "pipeline/"))]
+    return [*marks.given_up_for(document), *others][:_OFFERED]
+
+
+def _send(
+    client: Client, endpoint: Endpoint, marks: Applied, document: Document, replace: list[str]
+) -> Effect | None:
+    """Return the node's response, or None if the node is too old for the request."""
+    name, owner = values_of(document)["name"], marks.owner_query(document)
+    try:
+        effect: Effect = client.call(endpoint(name, body=document.text, replace=replace, **owner))
+    except NotFound as error:
+        if error.message != NO_ROUTE:
+            raise
+        return None
+    return effect
+
+
+def _note_owner(marks: Applied, document: Document, effect: Effect) -> None:
+    """Say so if a definition existed, but didn't come from these files."""
+    subject, own_set = f"{document.place}: {effect['id']}", marks.set_for(document)
+    is_updated = effect["result"] == "updated"
+    if effect["result"] == "created" or marks.refusal:
+        return
+    if not own_set:
+        if is_updated:
+            note(f"{subject} already existed and has been replaced")
+        return
+    mark = Mark(**effect["applied_from"] or {})
+    if marks.adopts:
+        if mark.set != own_set:
+            note(f"{subject} now belongs to these files")
+    elif not mark.set:
+        note(
+            f"{subject} wasn't created by `apply`, so these files only update it",
+            "  To let them also replace and prune it, apply them once with --adopt.",
+        )
+    elif is_updated and not marks.is_from(document, mark):
+        note(f"{subject} was defined by another file and has been replaced")
+        if is_named(mark.set) and not is_named(own_set):
+            note(f"  It stays in the set {mark.set}. To move it to these files, add --adopt.")
+
+
+def _note_pause(document: Document, effect: Effect) -> None:
+    subject = f"{document.place}: {effect['id']}"
+    if not effect["paused"]:
+        if effect["was_paused"]:
+            note(f"{subject} is no longer paused")
+    elif _timing(document).get("paused"):
+        note(f"{subject} is paused, as its spec says")
+    else:
+        state = "paused too" if effect["result"] == "created" else "paused"
+        note(f"{subject} is {state}; `jobctl resume {name_of(effect['id'])}` resumes it")
+
+
+def _timing(document: Document) -> dict[str, Any]:
+    values = values_of(document)
+    timing = values.get("schedule") or values.get("trigger")
+    return timing if isinstance(timing, dict) else {}
+
+
+def _has_schedule(document: Document) -> bool:
+    if kind_of(document) != "pipeline":
+        return noun_of(document) == "schedule"
+    timing = _timing(document)
+    is_timed = timing and not timing.keys() & {"event", "webhook"}
+    return bool(is_timed or values_of(document).get("schedule"))
+
+
+def _note_syntax_error(document: Document) -> None:
+    """The node checks only JavaScript, because each job may have another version of Python."""
+    values = values_of(document)
+    if values.get("type") != "python" or not values.get("code"):
+        return
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            ast.parse(values["code"])
+    except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
+        note(f"{document.place}: warning: jobctl's Python can't read the job's code: {error}")

@@ -1,0 +1,134 @@
+"""Find the specs of `apply`, `diff`, `plan` and `validate` in folders and their subfolders."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Final, NamedTuple
+
+import click
+
+from actors import limits
+from actors.model.spec_kind import KIND_BY_KEY
+from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.output import note
+from jobd.cli.specs.documents import Document, divide, files_of, id_of, read_documents, values_of
+from jobd.files.local_paths import has_project, jobs_in, local_build, map_sources
+from jobd.files.sizes import some_of
+
+recursive_option: Final = click.option(
+    "-R",
+    "--recursive",
+    is_flag=True,
+    help="Include subfolders, except for hidden and ignored folders, `node_modules`, and folders "
+    "that a spec sends to its job.",
+)
+
+
+class SpecTree(NamedTuple):
+    """The files and folders of one command, and their documents."""
+
+    given: Sequence[str]
+    is_recursive: bool
+    paths: list[str]  # the given paths, and the subfolders that are included
+    documents: list[Document]
+    left_out: list[Document]  # the specs in the other subfolders, which may be invalid
+
+
+def read_tree(given: Sequence[str], *, recursive: bool) -> SpecTree:
+    """Read the specs of a command, and name the subfolders with other specs. Raises Failure."""
+    tops = [Path(path) for path in given if path != "-" and Path(path).is_dir()]
+    found = {folder.resolve(): folder for top in tops for folder in _subfolders(top)}
+    named = {Path(path).resolve() for path in given}
+    subfolders = [folder for resolved, folder in found.items() if resolved not in named]
+    specs = {folder: list(_likely_specs(folder)) for folder in (*tops, *subfolders) if subfolders}
+    sent = {path for documents in specs.values() for spec in documents for path in _sent_by(spec)}
+
+    paths, left_out = list(given), []
+    skipped: dict[str, list[str]] = {}  # by the advice for them
+    for folder in subfolders:
+        is_sent = _is_sent(folder.resolve(), sent)
+        if recursive and not is_sent:
+            paths.append(str(folder))
+            continue
+        others = [spec for spec in specs[folder] if Path(spec.file).resolve() not in named]
+        left_out += others
+        if any(map(id_of, others)):
+            advice = "add -R to include subfolders"
+            if is_sent:
+                advice = "a folder that is sent to a job is included only if you name it with -f"
+            skipped.setdefault(advice, []).append(str(folder))
+    for advice, folders in skipped.items():
+        note(f"jobctl: the specs in {some_of(folders)} are left out; {advice}")
+    try:
+        documents = list(dict.fromkeys(read_documents(paths)))
+    except OSError as error:
+        raise Failure(
+            f"{error.filename} can't be read: {error.strerror}", exit_code=USAGE
+        ) from None
+    return SpecTree(given, recursive, paths, documents, left_out)
+
+
+def _subfolders(top: Path) -> Iterator[Path]:
+    """Yield the folders below a folder that are neither hidden nor ignored. Links are skipped."""
+    rules = None
+    for parent, names, _ in os.walk(top):
+        visible = sorted(name for name in names if name[0] != "." and name != "node_modules")
+        names.clear()
+        for name in visible:
+            from jobd.files.ignore import IgnoreRules  # a flat folder needn't load Git's rules
+
+            rules = rules or IgnoreRules(top.resolve())
+            folder = Path(parent, name)
+            is_ignored = rules.reason_to_leave_out(folder.relative_to(top).as_posix(), True)
+            if not is_ignored and not folder.is_symlink():
+                names.append(name)
+                yield folder
+
+
+def _likely_specs(folder: Path) -> Iterator[Document]:
+    """Yield the documents of a folder that are specs, or may be specs with a syntax error."""
+    with suppress(OSError):  # nobody has asked for this folder yet
+        for file in files_of(str(folder)):
+            for document in divide(file, _text_if_spec(Path(file))):
+                if document.text and (not id_of(document) or _has_kind(document)):
+                    yield document
+
+
+def _text_if_spec(file: Path) -> bytes:
+    """Return a file's text, or nothing if it is clearly data, which would be slow to parse."""
+    with suppress(OSError):
+        if file.is_file() and file.stat().st_size <= limits.SPEC_FILE_BYTES:
+            text = file.read_bytes()
+            return text if b"name" in text else b""
+    return b""
+
+
+def _has_kind(document: Document) -> bool:
+    return bool(values_of(document).keys() & KIND_BY_KEY)
+
+
+def _sent_by(document: Document) -> Iterator[tuple[Path, Path]]:
+    """Yield each local path that a spec sends, together with the spec's own folder."""
+    if not id_of(document):
+        return
+    values, sources = values_of(document), list[str]()
+    map_sources(values, lambda source, _: sources.append(source))
+    for job in jobs_in(values):
+        if has_project(job):
+            sources.append(job["project"])
+        if build := local_build(job):
+            sources.append(build["context"])
+    home = document.folder.resolve()
+    for source in sources:
+        yield Path(os.path.normpath(home / source)), home
+
+
+def _is_sent(folder: Path, sent: set[tuple[Path, Path]]) -> bool:
+    """A spec hides neither its own folder nor, by sending the whole repository, all the others."""
+    return any(
+        folder.is_relative_to(path) and folder != home and path not in home.parents
+        for path, home in sent
+    )

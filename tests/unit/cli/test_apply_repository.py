@@ -1,0 +1,113 @@
+"""`apply` makes a cluster match a repository with subfolders, pauses, clones and other files."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+
+from tests.unit.cli.applied_folder import CRON, EVENT, PAUSED, Folder, job, pipeline
+
+pytestmark = pytest.mark.slow
+PRUNE = ("--prune", "--yes")
+WEB = ("--set", "web")
+
+
+@pytest.fixture
+def folder(served, jobctl, tmp_path):
+    return Folder(served, jobctl, tmp_path / "jobs")
+
+
+def run(folder, verb, *flags, code=None):
+    return folder.jobctl(verb, "-f", str(folder.path), *flags, code=code)
+
+
+@pytest.mark.parametrize("verb", ["apply", "diff", "plan", "validate"])
+def test_subfolders_with_specs_are_named(folder, verb):
+    folder.write(**{"a": job("a", CRON), "etl/b": job("b"), "data/c": {"name": "Ada"}})
+    assert f"specs in {folder.path}/etl are left out; add -R" in run(folder, verb).err
+    assert folder.jobs() == []
+
+
+def test_recursion_skips_folders_and_files_that_are_not_for_it(folder):
+    skipped = (".github", "node_modules/x", "old", "etl/config", "site/deep")
+    folder.write(**{f"{path}/x": job("x", CRON) for path in skipped})
+    folder.write(**{stem: {"name": "x"} for stem in ("package", "package-lock", "tsconfig.app")})
+    folder.write(**{"etl/b": job("b", CRON) | {"files": ["."]}})
+    folder.write(a=job("a", CRON) | {"files": ["site"]})
+    (folder.path / ".gitignore").write_text("old/\n")
+    err = run(folder, "validate", "-R", code=0).err
+    assert "2 specs are valid" in err
+    assert "site/deep are left out; a folder that is sent" in err
+
+
+@pytest.mark.parametrize("named", [(), WEB])
+def test_prune_spares_a_moved_spec_and_covers_a_deleted_subfolder(folder, named):
+    folder.apply(*named, a=job("a", CRON), b=job("b", CRON))
+    folder.apply(*named, *PRUNE, **{"b": None, "etl/deep/b": job("b", EVENT)})
+    (folder.path / "etl/deep/b.json").write_text('{"name": "b",')
+    folder.apply(*named, *PRUNE)
+    assert folder.there() == {"schedule/a", "schedule/b"}
+    folder.apply(*named, "-R", **{"etl/deep/b": job("b", EVENT)})
+    folder.apply(*named, only=".own/c", **{".own/c": job("c", CRON)})
+    shutil.rmtree(folder.path / "etl")
+    folder.apply(*named, "-R", *PRUNE)
+    assert folder.there() == {"schedule/a", "schedule/c"}
+
+
+@pytest.mark.parametrize("make", [job, pipeline])
+def test_a_pause_ends_with_its_line_unless_it_was_also_set_by_hand(folder, make):
+    assert "is paused, as its spec says" in folder.apply(a=make("a", PAUSED)).err
+    run(folder, "diff", code=0)
+    folder.write(a=make("a", CRON))
+    assert "-paused: true" in run(folder, "diff", code=1).text
+    assert "is no longer paused" in folder.apply().err
+    assert not folder.is_paused("a")
+
+    folder.apply(a=make("a", PAUSED))
+    folder.jobctl("schedule", "pause", "a", code=0)
+    folder.apply()
+    assert "is paused; `jobctl resume a`" in folder.apply(a=make("a", CRON)).err
+    assert folder.is_paused("a")
+    run(folder, "diff", code=0)
+
+
+def test_a_named_set_keeps_its_members_when_a_clone_is_applied(folder, tmp_path):
+    folder.apply(*WEB, a=job("a", CRON), b=job("b", CRON), c=job("c", CRON))
+    clone = Folder(folder.served, folder.jobctl, shutil.copytree(folder.path, tmp_path / "clone"))
+    assert clone.apply().err == ""
+    clone.apply(*PRUNE, a=None, c=job("c"))
+    assert (folder.there(), folder.jobs()) == ({"schedule/a", "schedule/b", "trigger/c"}, [])
+    folder.apply(*WEB, *PRUNE, b=None, c=None)
+    assert folder.there() == {"schedule/a"}
+
+
+@pytest.mark.parametrize("trigger", [CRON, "manual", None])
+def test_a_definition_that_was_created_by_hand_can_be_adopted(folder, trigger):
+    folder.served.api("POST", "/jobs", job("a", {"every": "1h"}))
+    assert "--adopt" in folder.apply(a=job("a", CRON)).err
+    assert "--adopt" in folder.apply(a=job("a", "manual"), code=76).err
+    folder.apply("--adopt", a=job("a", trigger))
+    folder.apply(*PRUNE, a=None, b=job("b", CRON))
+    assert (folder.there(), folder.jobs()) == ({"schedule/b"}, [])
+
+
+def test_two_files_cannot_replace_each_other(folder):
+    for flags in ((), (), ("--adopt",)):
+        folder.apply(*flags, a=job("a", CRON), b=job("a", EVENT), code=76)
+        assert folder.there() == {"schedule/a"}
+
+
+def test_diff_needs_neither_the_scope_write_nor_the_other_definitions(folder, monkeypatch):
+    folder.write(a=pipeline("a"), b={"name": "b", "on": "x", "pipeline": "a"})
+    monkeypatch.setenv("JOBD_TOKEN", folder.served.do(folder.served.node.mint, "read"))
+    assert "no hook b" in run(folder, "diff", code=1).text
+
+
+def test_a_missing_script_or_module_gets_a_warning(folder):
+    folder.write(a=job("a", CRON) | {"cmd": "./gone.sh"})
+    folder.write(b={"name": "b", "type": "python", "module": "gone.py", "trigger": CRON})
+    folder.write(c=job("c", CRON) | {"cmd": "./there.sh", "cwd": "/srv"})
+    for verb in ("validate", "apply"):
+        err = run(folder, verb, code=0).err
+        assert [err.count(name) for name in ("gone.sh", "gone.py", "there.sh")] == [1, 1, 0]
