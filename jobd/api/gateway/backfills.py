@@ -16,7 +16,7 @@ from actors.core.schedule.backfills import (
 )
 from actors.core.store.txn import Txn
 from actors.core.store.view import walk
-from actors.errors import NotFound
+from actors.errors import Busy, NotFound
 from actors.model import keys
 from jobd.api.base.pacing import paced
 from jobd.api.gateway import RequestKey, Written
@@ -80,13 +80,25 @@ class Backfills:
     async def cancel(self, backfill_id: str) -> BackfillWork:
         """End a backfill, and then its work. Return the work that it had. Raises NotFound."""
         await self._writer.catch_up()
-        found, now_ms = await self.find(backfill_id), self._clock.now_ms()
-        drop = partial(drop_backfill, self._state, found.schedule, backfill_id, now_ms)
-        await self._writer.write(drop, frees=True)
+        found = await self._drop(await self.find(backfill_id))
         async for key, _ in self._unfinished(backfill_id):
             stop = partial(cancel_work, self._state, key, self._clock.now_ms())
             await self._writer.write(stop, frees=True)
         return found
+
+    async def _drop(self, found: BackfillWork) -> BackfillWork:
+        """Remove a backfill's record, and return the work that it had just before."""
+        while True:
+            now_ms = self._clock.now_ms()
+            drop = partial(drop_backfill, self._state, found.schedule, found.id, now_ms)
+            try:
+                await self._writer.write(drop, frees=True)
+                return found
+            except Busy:
+                # With `at_once`, each start rewrites the schedule, and may overtake this write.
+                before, found = found, await self.find(found.id)
+                if found.remaining >= before.remaining:
+                    raise
 
     async def _unfinished(self, backfill_id: str) -> AsyncIterator[tuple[str, str]]:
         """Yield the key of each unfinished job or run of a backfill, with its schedule's name."""
