@@ -65,8 +65,7 @@ def stored_under(view: View, name: str) -> list[Stored]:
     starters: dict[DefinitionKind, Schedule | TriggerRecord] = {}
     if schedule := view.get(keys.schedule(name)):
         starters["schedule"] = schedule.record
-    trigger = view.get(keys.trigger(name))
-    if trigger and not pipeline_of(trigger.record):  # a step's webhook is part of that step
+    if trigger := view.get(keys.trigger(name)):
         starters["trigger"] = trigger.record
 
     found = []
@@ -79,6 +78,14 @@ def stored_under(view: View, name: str) -> list[Stored]:
         if kind not in of_pipeline:
             found.append(Stored(name, (kind,), starter.target, starter.created_ms))
     return found
+
+
+def waiting_pipeline(view: View, stored: Stored) -> str:
+    """Return the pipeline whose steps wait for a trigger's webhook, or ""."""
+    trigger = view.get(keys.trigger(stored.name))
+    if trigger is None or stored.kind != "trigger":
+        return ""
+    return pipeline_of(trigger.record)
 
 
 def definition_view(gateway: Gateway, stored: Stored) -> DefinitionView:
@@ -178,6 +185,8 @@ def _results(view: View, stored: Stored) -> list[DefinitionResult]:
 
 
 def _owner(view: View, stored: Stored) -> DefinitionOwner | None:
+    if pipeline := waiting_pipeline(view, stored):
+        return DefinitionOwner("pipeline", pipeline)
     if stored.kind != "pipeline":
         if job := registered_by(view, stored.name):
             return DefinitionOwner("job", job)

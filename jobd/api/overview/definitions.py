@@ -15,6 +15,7 @@ from jobd.api.overview.definition_views import (
     definition_detail,
     definition_view,
     stored_under,
+    waiting_pipeline,
 )
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_cursor
@@ -61,6 +62,8 @@ def _after_cursor(view: View, query: DefinitionsQuery) -> Iterator[Stored]:
     names = _names_from(view, last_name) if query.name is None else [query.name]
     for name in names:
         for stored in stored_under(view, name):
+            if query.name is None and waiting_pipeline(view, stored):
+                continue  # the list has its pipeline
             if (name, stored.kind) > (last_name, last_kind):
                 yield stored
 

@@ -26,8 +26,9 @@ class DefinitionResult(msgspec.Struct, frozen=True, kw_only=True):
 class DefinitionOwner(msgspec.Struct, frozen=True):
     """The source of a definition, which will overwrite changes that you make elsewhere.
 
-    `kind` is `apply`, `app` or `job`. `name` is the named set of files if there is one, the app, or
-    the id of the JavaScript job that registered the definition. `file` is the applied file.
+    `kind` is `apply`, `app`, `job` or `pipeline`. `name` is the named set of files if there is one,
+    the app, the id of the JavaScript job that registered the definition, or the pipeline whose
+    steps wait for this webhook. `file` is the applied file.
     """
 
     kind: str

@@ -61,4 +61,10 @@ def _of_other(client: Client, target: Target) -> str:
 
 def _with_name(detail: dict[str, Any]) -> str:
     """Return the spec of a hook or a trigger, whose name may have been given only in the URL."""
+    if detail["spec"] is None:
+        raise Failure(
+            f"{detail['name']} is part of a pipeline, and has no spec of its own",
+            remedy="Give the pipeline's name instead.",
+            exit_code=USAGE,
+        )
     return as_yaml([detail["spec"] | {"name": detail["name"]}])

@@ -197,7 +197,8 @@ def test_the_job_group_still_means_jobs(served, jobctl, named):
 
 
 @pytest.mark.parametrize("which", ALL)
-def test_the_printed_spec_applies_as_unchanged(jobctl, named, tmp_path, which):
+def test_the_printed_spec_applies_as_unchanged(served, jobctl, named, tmp_path, which):
+    set_level(served, SCHEMA)  # so that the node keeps the text of a spec
     named.define(which)
     named.job()
     jobctl("pause", "deploy")
@@ -255,6 +256,14 @@ def test_the_released_commands_show_a_pause_and_a_command(jobctl, named):
     named.define("scheduled pipeline")
     jobctl("pause", "deploy", code=0)
     assert jobctl("pipeline", "list").text.count("paused") == 1
+
+
+def test_the_webhook_of_a_step_is_found_only_by_its_name(served, jobctl):
+    served.api("PUT", "/pipelines/p", {"name": "p", "jobs": {"a": STEP | {"trigger": WEBHOOK}}})
+    assert jobctl("definitions", "-o", "name").text == "pipeline/p\n"
+    assert served.api("GET", "/definitions/step.in").json["owner"]["name"] == "p"
+    jobctl("trigger", "pause", "step.in", code=0)
+    jobctl("get", "step.in", "--spec", code=64)
 
 
 def test_several_names_are_checked_before_any_is_changed(jobctl, named):
