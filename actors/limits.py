@@ -435,6 +435,14 @@ REUSED_WORKER_FREE_PERCENT: Final = 10
 REUSED_WORKER_EXIT_S: Final = 5
 # How long an idle worker keeps its GPU from jobs that a new call would overtake in the queue.
 GPU_WORKER_YIELD_S: Final = 10
+# Python jobs that wait for calls, for each slot of a node. Further calls of their functions stay in
+# the queue. With four times as many, all Python jobs do, unless a running job waits for them.
+WAITING_CALLS: Final = 4
+# The memory that a node needs for each of these jobs. A smaller node takes fewer, but at least one
+# for each slot.
+WAITING_CALL_BYTES: Final = 256 * 2**20
+# How far one chain of calls may go beyond `WAITING_CALLS`. The wait for a deeper call fails.
+NESTED_CALLS: Final = 12
 # Items of a function's `map` in one job. The rest go into other jobs.
 MAP_GROUP_ITEMS: Final = 10_000
 # The size of the items in one job of a `map`. A job always gets at least one item.

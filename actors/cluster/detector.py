@@ -31,6 +31,7 @@ from actors.model.devices import NodeDevices
 from actors.model.gpu import Card, GpuWorker
 from actors.model.keys import Key
 from actors.model.session import Session
+from actors.model.wait import Wait
 from actors.runtime import After, Context, Effect, Effects, Tell, handles
 from actors.runtime.messages.address import at_node, node_of
 from actors.store.store_actor import StoreActor
@@ -61,6 +62,7 @@ class NodeReport(NamedTuple):
     warm_servers: tuple[str, ...] = ()
     devices: NodeDevices = NodeDevices()
     gpu_workers: tuple[GpuWorker, ...] = ()
+    waits: tuple[Wait, ...] = ()
 
 
 class Detector(StoreActor):
@@ -193,6 +195,7 @@ class Detector(StoreActor):
             devices=report.devices,
             gpus=report.gpus,
             gpu_workers=report.gpu_workers,
+            waits=report.waits,
             script_slots=report.offers["js"].slots if "js" in report.offers else 0,
             offers=report.offers,
             pools=report.pools,

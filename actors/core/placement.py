@@ -34,6 +34,7 @@ import msgspec
 from msgspec.structs import astuple, replace
 
 from actors.core.gpu.admission import CardRoom, beside, choose, keep, lack
+from actors.core.python.function_name import function_of
 from actors.core.python.worker_settings import gpu_worker_kind
 from actors.core.supervisor.container_rules import IMAGE_BUILDS, NO_BUILDS
 from actors.core.supervisor.isolation import ISOLATED_JOBS
@@ -43,6 +44,7 @@ from actors.model.gpu import GpuGrant, GpuWorker
 from actors.model.resources import Resources
 from actors.model.spec import JobSpec
 from actors.model.trigger import ServerJob
+from actors.model.wait import Wait
 
 Shape = tuple[object, ...]
 
@@ -173,12 +175,28 @@ class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
         return reasons
 
 
+class HeldBack(NamedTuple):
+    """The functions whose calls stay in the queue, because many calls already wait on a node."""
+
+    functions: frozenset[str] = frozenset()
+    has_all: bool = False
+
+    def covers(self, spec: JobSpec) -> bool:
+        """Return whether a job is held back."""
+        if not self.functions:
+            return False
+        if self.has_all:
+            return bool(function_of(spec))
+        return spec.gpu is None and function_of(spec) in self.functions  # GPUs bound their calls
+
+
 class NodeRoom(NamedTuple):
     """What a node has free, its cards included.
 
     `own_slots` are by executor (P2), and the `pools` that it holds are by name (P7). Its
     `conditions` are by name too, each with its message. `lacked` has the digests of the file sets
     that only other nodes hold (P8). `cards` counts the grants of the idle `workers` too (P10).
+    The free slots include those that the attempts in `waits` have lent.
     """
 
     capacity: NodeCapacity
@@ -189,6 +207,8 @@ class NodeRoom(NamedTuple):
     lacked: Container[str] = ()
     devices: NodeDevices = NodeDevices()
     workers: tuple[GpuWorker, ...] = ()
+    waits: tuple[Wait, ...] = ()
+    held_back: HeldBack = HeldBack()
 
     @property
     def node(self) -> str:
@@ -242,6 +262,8 @@ class NodeRoom(NamedTuple):
             self.lacked,
             self.devices,
             workers,
+            self.waits,
+            self.held_back,
         )
 
     def _beside(
@@ -300,6 +322,9 @@ def feasible(spec: JobSpec, room: NodeRoom) -> list[Reason]:
     if slots.free <= 0:
         text = f"all {slots.total} slots are in use"
         reasons.append(Reason("slots", text, slots.total == 0))
+    if room.held_back.covers(spec):
+        text = "too many jobs on the node already wait for their calls (WAITING_CALLS)"
+        reasons.append(Reason("waiting_calls", text, False))
     free = node.free
     for kind in asked.beyond(free):
         text = f"needs {asked.text(kind)} {kind}, {free.text(kind)} free"
@@ -319,6 +344,7 @@ def fits(spec: JobSpec, room: NodeRoom) -> bool:
         room.slots_for(spec).free <= 0
         or spec.resources.beyond(node.free)
         or _wrong_node(spec, node)
+        or (room.waits and room.held_back.covers(spec))
         or (spec.files and _without_data(spec, room))
         or (spec.devices and _without_devices(spec, room))
         or (room.conditions and _out_of_space(spec, room))
@@ -464,7 +490,7 @@ def shape_of(spec: JobSpec) -> Shape:
         spec.checkpoint is None,
         spec.isolated,
         spec.build is None,
-        spec.gpu and gpu_worker_kind(spec),
+        gpu_worker_kind(spec) if spec.gpu else function_of(spec),
         *where,
     )
 

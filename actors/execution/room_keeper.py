@@ -20,6 +20,7 @@ from actors.core.placement import (
     feasible,
 )
 from actors.core.scheduling.explain import explain, forecast
+from actors.core.scheduling.lending import with_loans
 from actors.core.scheduling.listing import QueueListing, list_queue
 from actors.core.scheduling.plan_inputs import askers_on, tenancy_of
 from actors.core.scheduling.plan_reasons import Prospect, plan_reasons
@@ -102,6 +103,7 @@ class RoomKeeper(SlotKeeper):
         held, lacked = self._held, LackedSets(self.view, self._node)
         cards, conditions = self._cards(), self._disk_conditions
         room = room_beside(total, cards, taken, held.offers, held.pools, conditions, lacked, idle)
+        room = with_loans(room, [wait for wait in held.waits if wait.attempt not in tenants])
         if self._devices.listed:
             room = room._replace(devices=self._devices)
         if not self._are_cards_withheld:

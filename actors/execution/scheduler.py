@@ -30,6 +30,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.job.local_stops import LocalStops
 from actors.core.job.permits import hash_of, in_use
 from actors.core.placement import (
+    HeldBack,
     NodeCapacity,
     NodeRoom,
     Offer,
@@ -39,12 +40,14 @@ from actors.core.placement import (
     fits,
     place,
 )
+from actors.core.scheduling.lending import borrowers
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.plan_actions import next_reservation, servers_to_stop
 from actors.core.scheduling.planner import Plan
 from actors.core.scheduling.room import cordoned
 from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.tenancy import Booking, ServerUse, Tenancy, Tenant
+from actors.core.scheduling.wait_graph import WaitGraph
 from actors.core.scheduling.waiting import record_of, spec_of, work_of
 from actors.core.storage.disk_users import Disks
 from actors.core.store.extension import ViewAfter
@@ -64,13 +67,14 @@ from actors.model.gpu import Card, GpuGrant
 from actors.model.job import Job, Task
 from actors.model.keys import Key
 from actors.model.spec import Concurrency, JobSpec
+from actors.model.wait import Wait
 from actors.runtime import After, Answered, Context, Effect, Effects, PassOn, Tell, handles
 from actors.store.replica_messages import ExtendTxn, SubmitTxn
 
 _WORK: Final[tuple[Key[Job | Task], ...]] = (keys.JOBS, keys.TASKS)
 _PREEMPTION: Final = "preemption"  # the entity of every change to a reservation
 _WORKERS_LINK: Final = addresses.supervisor("python")
-_LOOK_S: Final = 1.0  # between two plans for the whole queue, while there are GPU workers
+_LOOK_S: Final = 1.0  # between two plans for the whole queue, while GPU workers or waits exist
 
 
 class CardsChanged(msgspec.Struct, frozen=True):
@@ -84,9 +88,19 @@ class DisksMeasured(msgspec.Struct, frozen=True):
 
 
 class AttemptsWait(msgspec.Struct, frozen=True):
-    """The complete set of attempts that lend their slots while they wait for a job or broadcast."""
+    """The complete set of scripts that lend their slots while they wait for a job or broadcast."""
 
     attempts: frozenset[str]
+
+
+class WaitsChanged(msgspec.Struct, frozen=True):
+    """All attempts of this node that have a waiting request, with the jobs that they await."""
+
+    waits: tuple[Wait, ...]
+
+
+class _LookAtWaits(msgspec.Struct, frozen=True):
+    """A timer: an awaited job may have been queued, or a job on another node may wait for it."""
 
 
 class _Turn(msgspec.Struct, frozen=True):
@@ -125,6 +139,7 @@ class Scheduler(RoomKeeper):
         )
         self._free_port = free_port
         self._about_to_reserve: Mapping[str, Booking] = {}
+        self._may_have_borrowers = False
 
     @property
     def _open_room(self) -> NodeRoom:
@@ -232,7 +247,9 @@ class Scheduler(RoomKeeper):
             plans = [each for each in answers if isinstance(each, Plan)]
             yield from self._carry_out(node, plans)
         if self._held.waiting:
-            yield from self._lend()
+            yield from self._lend_to_scripts()
+        if self._may_have_borrowers:
+            yield from self._lend_to_awaited()
         if free := self._held.free_for(backlog.executors):
             yield from self._fill(free)
         for entry in list(self._waiting.awaited.values()):
@@ -315,7 +332,38 @@ class Scheduler(RoomKeeper):
         self._held.waiting = message.attempts
         return self.decide()
 
-    def _lend(self) -> Iterator[Effect]:
+    @handles(WaitsChanged)
+    def waits_changed(self, message: WaitsChanged, context: Context) -> Iterator[Effect]:
+        """Claim for the slots that functions have lent. Most reports only follow a new poll."""
+        if message.waits != self._held.reported_waits:
+            self._held.reported_waits = message.waits
+            yield from self.look_at_waits(_LookAtWaits(), context)
+
+    @handles(_LookAtWaits)
+    def look_at_waits(self, message: _LookAtWaits, context: Context) -> Iterator[Effect]:
+        """Look for borrowers, which is too expensive to do after every change."""
+        yield from self.read_feed()
+        self._may_have_borrowers = bool(self._held.reported_waits)
+        yield from self.decide()
+        if self._held.reported_waits:
+            yield After(_LOOK_S, message, key="waits")
+
+    def _lend_to_awaited(self) -> Iterator[Effect]:
+        """Claim the jobs for which functions wait, ahead of the queue."""
+        if not self._held.free_for(["python"]):
+            return
+        room = self._open_room
+        for child in borrowers(WaitGraph(self.view, self.rooms), room, self._held):
+            work = child.job_id, child.task_index
+            asker = self._waiting.asker(child) if work in self._waiting.backlog else None
+            if asker is not None and fits(asker.spec, room._replace(held_back=HeldBack())):
+                yield from self._claim(*work)
+                room = self._open_room
+            if room.capacity.slots_free <= 0:
+                return
+        self._may_have_borrowers = False
+
+    def _lend_to_scripts(self) -> Iterator[Effect]:
         """Claim the newest child jobs for lent slots (`actors/core/scheduling/lending.py`)."""
         for entry in self._waiting.newest_children():
             if not (lenders := self._held.lenders):

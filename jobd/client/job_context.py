@@ -6,7 +6,11 @@ import os
 from collections.abc import Mapping
 from typing import Final
 
-_TOLD: Final = {"JobD-Job": "JOBD_JOB_ID", "traceparent": "TRACEPARENT"}
+_TOLD: Final = {
+    "JobD-Job": "JOBD_JOB_ID",
+    "JobD-Task": "JOBD_TASK_INDEX",
+    "traceparent": "TRACEPARENT",
+}
 
 
 def worker_token() -> str | None:

@@ -93,11 +93,18 @@ def wait_for_output(job_id: str, timeout_s: float | None) -> Flow[JobDetail]:
     return (yield from wait_for(job_id, "terminal", max(0, round(deadline - time.monotonic(), 1))))
 
 
-def wait_for(job: JobLike, state: Until, timeout_s: float | None, **query: bool) -> Flow[JobDetail]:
-    """Wait until a job has reached a state. Raises AskTimeout."""
+def wait_for(
+    job: JobLike, state: Until, timeout_s: float | None, *, repeats: bool = False, **query: bool
+) -> Flow[JobDetail]:
+    """Wait until a job has reached a state. Raises AskTimeout, after which the caller `repeats`.
+
+    Inside a job, it raises Conflict instead of waiting for ever.
+    """
     states = _ENDED if state == "terminal" else _ENDED | {"running"}
     remedy = f"`jobctl job why {id_of(job)}` shows what it is waiting for."
     get = Ops.get_job(id_of(job), until=state, **query).into(JobDetail)
+    if repeats or timeout_s in (None, math.inf):
+        get = get.with_headers({"JobD-Wait": "untimed"})
     return until(states, get, "job", timeout_s, remedy)
 
 

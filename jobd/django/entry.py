@@ -16,10 +16,11 @@ import django
 from django.core.exceptions import ImproperlyConfigured
 
 from actors.core.python.django_folders import storage_locations
+from actors.core.python.function_name import DJANGO_ENTRY
 from jobd.functions.app import App
 from jobd.functions.function import JobFunction
 
-FUNCTION: Final = "run_django_task"
+FUNCTION: Final = DJANGO_ENTRY
 _SETTINGS: Final = "DJANGO_SETTINGS_MODULE"
 _MODULE: Final = "jobd_django_entry"
 _CODE: Final = f"""\

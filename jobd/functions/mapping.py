@@ -46,6 +46,7 @@ from actors.errors import AskTimeout, Conflict, JobdError, NodeUnreachable, NotF
 from actors.limits import MAP_WAITING_BYTES, REQUEUES
 from actors.model.spec import Retry
 from jobd.client import JobDetail
+from jobd.client.jobs import wait_for
 from jobd.client.operation import mint_key
 from jobd.client.retry import REFUSALS, outlasting
 from jobd.functions.arguments import with_argument_files
@@ -279,7 +280,7 @@ class _Map:
         """Replace a group by its outcome if its job finishes in time, and return whether it did."""
         try:
             with outlasting(unless=REFUSALS):
-                job = self._client.wait(group.job_id, timeout_s=wait_s)
+                job = self._client.run(wait_for(group.job_id, "terminal", wait_s, repeats=True))
         except AskTimeout:
             return False
         parts = list(self._outcome(group, job))

@@ -12,6 +12,7 @@ from itertools import islice
 from typing import Any, Final
 
 from actors.errors import AskTimeout, Conflict, JobdError, NotFound
+from jobd.client.jobs import wait_for
 from jobd.client.retry import REFUSALS, outlasting
 from jobd.functions.call import Call
 from jobd.functions.failure import JobFailed
@@ -74,4 +75,4 @@ def _first_to_finish(window: dict[int, Call[Any]]) -> int:
             if call.done():
                 return index
         with suppress(AskTimeout):
-            earliest._client.wait(earliest.id, timeout_s=_POLL_S)
+            earliest._client.run(wait_for(earliest.id, "terminal", _POLL_S, repeats=True))

@@ -13,6 +13,7 @@ import msgspec
 from actors.core.placement import NodeCapacity, Offer, PoolRoom
 from actors.model.devices import NodeDevices
 from actors.model.gpu import Card, GpuWorker
+from actors.model.wait import Wait
 
 # Conditions: what keeps a node from all that it could do.
 CLOCK_SKEW: Final = "clock_skew"  # its clock is off: it decides nothing that depends on time
@@ -61,6 +62,7 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     devices: NodeDevices = NodeDevices()
     warm_servers: tuple[str, ...] = ()
     gpu_workers: tuple[GpuWorker, ...] = ()
+    waits: tuple[Wait, ...] = ()
 
     @property
     def all_offers(self) -> dict[str, Offer]:

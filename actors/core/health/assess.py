@@ -14,7 +14,8 @@ H5  Separate failures (`origin.py`) are also listed and counted, and no success 
     Work with its own input neither repairs nor replaces the failure of a schedule's regular run.
 H6  A hook has a problem while it is disabled.
 H7  An app needn't be deployed, so its health exists only for `HEALTH_APP_S` after a failed call. A
-    call's delay is no problem of its app. A deploy that fails after a wait counts like a call.
+    call's delay is no problem of its app, unless the call is stuck behind waiting jobs. A deploy
+    that fails after a wait counts like a call.
 H8  Older nodes don't know that hooks and apps have health. What failed before the last of them was
     upgraded is no news.
 H9  A definition has a problem while a name in it leads nowhere, or its cursor is in the future.
@@ -31,7 +32,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.health.apps import failed_deploy, result_of_call
-from actors.core.health.delays import delay_of, has_slept, with_obstacle
+from actors.core.health.delays import behind_waiters, delay_of, has_slept, with_obstacle
 from actors.core.health.origin import REGULAR, Origin, origin_of
 from actors.core.health.results import is_inconclusive, listed, result_of, with_log
 from actors.core.health.setup import setup_problem
@@ -74,7 +75,7 @@ def assess(
     if is_older and subject.startswith(_NEW_SUBJECTS):
         return None
     if subject.startswith(keys.APPS):
-        return _assess_app(view, subject, work, now_ms)
+        return _assess_app(view, rooms, subject, work, now_ms)
     defined, stored = view.get(subject), view.get(keys.health(subject))
     if defined is None:
         return None
@@ -108,6 +109,8 @@ def assess(
     elif found := setup_problem(schedule, work.missing, now_ms):
         is_known = health.problem is not None and health.problem.detail == shortened(found).detail
         health = with_problem(health, health.problem if is_known else found, now_ms)
+    elif stuck := behind_waiters(view, rooms, unfinished, now_ms):
+        health = with_problem(health, stuck, now_ms)
     elif delay := next(filter(None, delays), None):
         delay = with_obstacle(view, rooms, with_log(view, delay), now_ms)
         health = with_problem(health, delay, now_ms)
@@ -116,7 +119,9 @@ def assess(
     return None if health == blank else health
 
 
-def _assess_app(view: View, subject: str, work: SubjectWork, now_ms: int) -> HealthRecord | None:
+def _assess_app(
+    view: View, rooms: Sequence[NodeRoom], subject: str, work: SubjectWork, now_ms: int
+) -> HealthRecord | None:
     stored, from_ms = view.get(keys.health(subject)), now_ms - limits.HEALTH_APP_S * 1000
     health = stored.record if stored else HealthRecord(created_ms=from_ms + 1)
     health, results = _new_results(view, subject, health, work, now_ms)
@@ -125,7 +130,12 @@ def _assess_app(view: View, subject: str, work: SubjectWork, now_ms: int) -> Hea
         health = replace(health, unstarted_ms=failure.at_ms)
         results.append((failure, Origin(True, "a deploy")))
     health = _counted(health, results, is_scheduled=False)
-    if all(each.finding.at_ms <= from_ms for each in health.separate):
+    if stuck := behind_waiters(view, rooms, work.open, now_ms):
+        return with_problem(health, stuck, now_ms)
+    # Without its record, an app that was stuck couldn't announce its recovery.
+    is_announced = any(each.news == "broken" for each in health.announced.values())
+    owes_recovery = is_announced and not health.failures
+    if not owes_recovery and all(each.finding.at_ms <= from_ms for each in health.separate):
         return None
     return with_problem(health, health.last if health.failures else None, now_ms)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
@@ -13,6 +13,7 @@ from actors.core.job.files import holders_for
 from actors.core.job.work import load_job
 from actors.core.placement import NodeRoom, feasible
 from actors.core.scheduling.explain import explain
+from actors.core.scheduling.stalls import Stalls
 from actors.core.spec.quantity import duration_text
 from actors.core.store.view import View
 from actors.model import keys
@@ -47,6 +48,20 @@ def delay_of(
                 return HealthFinding("stuck", stuck_ms, detail, key)
     due_ms = max(spec.trigger.at_ms or 0, work.submitted_ms + (spec.trigger.delay_ms or 0))
     return _overdue(key, due_ms, spec.warn_after_ms, now_ms)
+
+
+def behind_waiters(
+    view: View, rooms: Sequence[NodeRoom], unfinished: Iterable[str], now_ms: int
+) -> HealthFinding | None:
+    """Return a problem if any of these jobs is stuck behind jobs that wait for their calls."""
+    jobs = [key for key in unfinished if key.startswith(keys.JOBS)]
+    if not jobs:
+        return None
+    stalls = Stalls(view, rooms, now_ms)
+    for key in jobs:
+        if stall := stalls.of(keys.last(key)):
+            return HealthFinding("stuck", stall.since_ms, stall.detail, key)
+    return None
 
 
 def with_obstacle(

@@ -43,6 +43,7 @@ from actors.core.placement import DISK_FULL, NodeRoom
 from actors.core.recurrence.times import next_ms
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.scheduling.precedence import lends_on
+from actors.core.scheduling.stalls import BEHIND_WAITERS, Stalls
 from actors.core.scheduling.waiting import as_placed
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.quantity import duration_text
@@ -120,7 +121,9 @@ def explain(
     timer = due_at(view, keys.job(job_id))
     if timer is not None:
         answer["next_due_ms"] = max(timer, now_ms)
-    return answer | {"reasons": [*reasons, *_cache(work)]}
+    return answer | {
+        "reasons": [*_behind_waiters(view, work, nodes, now_ms), *reasons, *_cache(work)]
+    }
 
 
 def _facts(job_id: str, job: Job) -> dict[str, Any]:
@@ -177,10 +180,25 @@ def _cache(work: Work) -> Iterable[dict[str, Any]]:
 
 def _running(view: View, work: Work, nodes: Sequence[NodeRoom]) -> list[dict[str, Any]]:
     reasons = [*_lost(view, work), *_unseen(view, work, nodes), *_fetching(view, work)]
+    reasons += islice(_awaited_calls(view, work, nodes), 1)
     if asker := work.job.displaced_by:
         text = f"the job is exiting to make room for {named(view, asker)}"
         reasons.append(_reason("displaced", text, job=asker))
     return [*reasons, *_no_more_sets(view, work.spec), *_unsaved(work.job)]
+
+
+def _awaited_calls(view: View, work: Work, nodes: Sequence[NodeRoom]) -> Iterable[dict[str, Any]]:
+    for wait in (wait for node in nodes for wait in node.waits):
+        if wait.jobs and wait.attempt.startswith(keys.attempts_of(work.job_id)):
+            text = f"the job is waiting for {_names(view, wait.jobs)}"
+            yield _reason("child", text, job=wait.jobs[0])
+
+
+def _behind_waiters(
+    view: View, work: Work, nodes: Sequence[NodeRoom], now_ms: int
+) -> Iterable[dict[str, Any]]:
+    if work.job.state not in TERMINAL and (stall := Stalls(view, nodes, now_ms).of(work.job_id)):
+        yield _reason(BEHIND_WAITERS, stall.detail)
 
 
 def _unsaved(record: Job | Task) -> Iterable[dict[str, Any]]:
@@ -520,7 +538,7 @@ def _node(view: View, spec: JobSpec, node: NodeRoom) -> dict[str, Any]:
         elif reason.code == NOT_READY and NOT_READY in node.conditions:
             message += f": it {node.conditions[NOT_READY]}"
         elif reason.code in ("slots", *spec.resources.kinds) and not reason.permanent:
-            holders = _holders(view, node.node, reason.code)
+            holders = _holders(view, node, reason.code)
             message += f" (held by {_names(view, holders)})" if holders else ""
         reasons.append(_reason(reason.code, message, **data))
     return {"node": node.node, "name": node.capacity.name, "reasons": reasons}
@@ -554,16 +572,18 @@ def gpu_holders(view: View, node: str) -> Iterator[Holder]:
             yield Holder(job_id, entry.record.gpus, ends_ms)
 
 
-def _holders(view: View, node: str, what: str) -> list[str]:
+def _holders(view: View, node: NodeRoom, what: str) -> list[str]:
     """The jobs whose attempts hold a node's slots, or a kind of its resources."""
     holders = []
+    lenders = {wait.attempt for wait in node.waits if wait.function}
     for key, entry in view.scan(keys.ATTEMPTS):
-        if entry.record.node != node:
+        if entry.record.node != node.node:
             continue
         work = load_job(view, keys.attempt_parts(key)[0])
         if work is None or work.spec.placement.pool is not None:
             continue
-        if what in work.spec.resources.kinds or (what == "slots" and not work.job.is_awaited):
+        has_slot = not work.job.is_awaited and key not in lenders
+        if what in work.spec.resources.kinds or (what == "slots" and has_slot):
             holders.append(work.job_id)
     return holders
 

@@ -30,6 +30,7 @@ from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.admission import CardRoom, card_rooms
 from actors.core.placement import NodeCapacity, NodeRoom, Offer, Placed, PoolRoom, Slots
+from actors.core.scheduling.lending import with_loans
 from actors.core.scheduling.worker_calls import idle_among
 from actors.core.store.view import View
 from actors.model import keys
@@ -186,18 +187,19 @@ class Room:
         node = said.node
         heartbeat = self._peers.heartbeat(node)
         assert heartbeat is not None, "it brought the capacity"
-        held = [taken for key, taken in self._held.get(node, {}).items() if key not in tenants]
+        held = {key: taken for key, taken in self._held.get(node, {}).items() if key not in tenants}
         total = said._replace(cordoned=cordoned(self._view, node))
-        return room_beside(
+        room = room_beside(
             total,
             heartbeat.gpus,
-            held,
+            held.values(),
             heartbeat.all_offers,
             heartbeat.pools,
             heartbeat.details,
             LackedSets(self._view, node),
             [each for each in self.idle_workers_on(node) if each.key not in tenants],
         )._replace(devices=heartbeat.devices)
+        return with_loans(room, [wait for wait in heartbeat.waits if wait.attempt in held])
 
 
 class ClaimTurns:

@@ -24,6 +24,7 @@ from actors.core.placement import Offer, PoolRoom
 from actors.core.scheduling.lending import OwnSlots
 from actors.core.scheduling.room import Taken
 from actors.model.spec import pool_executor
+from actors.model.wait import Wait
 
 
 class SlotTable:
@@ -41,7 +42,8 @@ class SlotTable:
     ) -> None:
         self.holders: list[str | None] = [None] * actors
         self.ending: set[str] = set()  # attempts whose room counts as free
-        self.waiting: frozenset[str] = frozenset()  # attempts that lend their slots
+        self.waiting: frozenset[str] = frozenset()  # the scripts that lend their slots
+        self.reported_waits: tuple[Wait, ...] = ()
         self._shared = shared
         self._offers = offers
         self._held: dict[str, tuple[int, Taken, str]] = {}  # slot, reservation, an attempt's job
@@ -120,15 +122,22 @@ class SlotTable:
             return self._offers
         return {name: Offer(self._own(name).total) for name in self._offers}
 
+    @property
+    def waits(self) -> list[Wait]:
+        """The waits of the attempts that still use the node's room."""
+        held = [wait for wait in self.reported_waits if wait.attempt in self._local]
+        return [wait for wait in held if wait.attempt not in self.ending]
+
     def free_for(self, executors: Iterable[str]) -> int:
         """Return how many attempts of these executors may start now."""
         offers, free = self.offers, 0
+        shared = self._shared + len([wait for wait in self.waits if wait.function])
         in_pools = {pool_executor(name): pool.free for name, pool in self.pools.items()}
         for name in {name if name in offers or name in in_pools else "" for name in executors}:
             if name in in_pools:
                 free += in_pools[name]
                 continue
-            free += max((offers[name].slots if name else self._shared) - self._used[name], 0)
+            free += max((offers[name].slots if name else shared) - self._used[name], 0)
         return free
 
     @property

@@ -20,6 +20,7 @@ from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON, SSE, Route
 from jobd.api.routing.submitter import submitter_of
+from jobd.api.routing.waiter import lending
 from jobd.api.views.broadcast_views import (
     BroadcastDetail,
     BroadcastPage,
@@ -85,7 +86,8 @@ async def list_broadcasts(call: Call[BroadcastList, None]) -> Reply:
 
 async def get_broadcast(call: Call[BroadcastGet, None]) -> Reply:
     """Return a broadcast with its nodes and result. With `wait`, first wait for it to finish."""
-    await call.gateway.broadcasts.wait(call.path("id"), wait_seconds(call.query.wait))
+    with lending(call):
+        await call.gateway.broadcasts.wait(call.path("id"), wait_seconds(call.query.wait))
     return Reply(_detail(call.gateway, call.path("id")))
 
 

@@ -44,6 +44,7 @@ from jobd.api.gateway.groups import Groups
 from jobd.api.gateway.handout import Handout
 from jobd.api.gateway.hooks import Hooks
 from jobd.api.gateway.job_files import JobFiles
+from jobd.api.gateway.job_waits import JobWaits
 from jobd.api.gateway.jobs import Jobs
 from jobd.api.gateway.kv import KeyValues
 from jobd.api.gateway.logins import Logins
@@ -98,6 +99,7 @@ class Gateway:
         self.reads = reads = Reads(host, state, outputs, self._others)
         self.secrets = Secrets(vault, state, writer, clock=clock)
         self.jobs = Jobs(repeats, self._check_spec)
+        self.job_waits = JobWaits(host, state, reads, node=peers.node, clock=clock, rooms=own.rooms)
         self.job_files = JobFiles(repeats, own.files)
         self.job_folders = JobFolders(host, state, peers, own.files)
         self.evacuations = Evacuations(host, state, peers, self.job_folders)
@@ -194,10 +196,21 @@ class Gateway:
         await self.reads.wait(ANYTHING, lambda: self._state.revision > after, timeout_s)
         return self._state.revision
 
-    async def wait_job(self, job_id: str, until: Until, timeout_s: float) -> None:
+    async def wait_job(
+        self,
+        job_id: str,
+        until: Until,
+        timeout_s: float,
+        *,
+        attempt: str = "",
+        is_untimed: bool = False,
+    ) -> None:
         """Wait until a job has reached `until` or is gone, or until the timeout."""
         states = {*TERMINAL, "running"} if until == "running" else TERMINAL
-        await self.reads.wait_for_state(job_id, states, timeout_s)
+        if attempt:
+            await self.job_waits.wait(attempt, job_id, states, timeout_s, is_untimed=is_untimed)
+        else:
+            await self.reads.wait_for_state(job_id, states, timeout_s)
 
     # -- files
 

@@ -40,6 +40,7 @@ from jobd.api.routing.query import ChangeQuery, Wait, wait_seconds
 from jobd.api.routing.route import ANY_TYPE, Route, decode_body
 from jobd.api.routing.submitter import permitted, submitter_of
 from jobd.api.routing.validity import Validity
+from jobd.api.routing.waiter import wait_for_job
 from jobd.api.views.job_views import Accepted, CallOutcome
 
 _Short = Annotated[str, Meta(min_length=1, max_length=200)]
@@ -103,7 +104,7 @@ async def call_and_wait(call: Call[CallQuery, FunctionCall]) -> Reply:
     reply = accepted(made := await _submit(call))
 
     async def outcome() -> Reply | Pieces:
-        await call.gateway.wait_job(made.job_id, "terminal", wait_s)
+        await wait_for_job(call, made.job_id, "terminal", wait_s)
         answer = await outcome_of(call.gateway, made.job_id)
         return replace(answer, headers=reply.headers) if isinstance(answer, Reply) else answer
 

@@ -61,6 +61,7 @@ from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.query import ChangeQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON, Route
 from jobd.api.routing.submitter import permitted, submitter_of, with_origin
+from jobd.api.routing.waiter import wait_for_job
 from jobd.api.view_builders.jobs import detail_of, find_job
 from jobd.api.view_builders.kept import with_kept
 from jobd.api.views.job_views import (
@@ -256,11 +257,14 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
 
     With `output`, the response has a small output in `output_json`, and an empty `spec`.
     `GET /jobs/{id}/outcome` has an output of any size.
+
+    A job that will repeat its wait without end sends `JobD-Wait: untimed`. It gets a conflict if no
+    node could run the awaited job beside the jobs that wait for it.
     """
     job_id = call.path("id")
     view = await view_of(call.gateway, job_id)
     if call.query.wait is not None and view is call.gateway.view:
-        await call.gateway.wait_job(job_id, call.query.until, wait_seconds(call.query.wait))
+        await wait_for_job(call, job_id, call.query.until, wait_seconds(call.query.wait))
         view = await view_of(call.gateway, job_id)
     detail = detail_of(view, job_id, find_job(view, job_id), has_spec=not call.query.output)
     detail = _with_local_end(call, _with_local_cancel(call, detail))
@@ -454,6 +458,7 @@ ROUTES: Final = (
         get_job,
         "Get a job",
         query=JobGet,
+        errors=("conflict",),
         returns=JobDetail,
         etag=True,
         subject=own_job,

@@ -24,6 +24,7 @@ from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.file_pieces import pieces_from
 from jobd.api.routing.query import ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.waiter import wait_for_job
 from jobd.api.view_builders.jobs import find_job
 from jobd.api.views.job_views import CallOutcome
 
@@ -56,7 +57,7 @@ async def get_outcome(call: Call[OutcomeQuery, None]) -> Reply | Pieces:
     """Return a job's state with its whole result. The status is 202 until the job has finished."""
     job_id = call.path("id")
     if call.query.wait is not None:
-        await call.gateway.wait_job(job_id, "terminal", wait_seconds(call.query.wait))
+        await wait_for_job(call, job_id, "terminal", wait_seconds(call.query.wait))
     return await outcome_of(call.gateway, job_id)
 
 

@@ -14,7 +14,9 @@ from actors.core.job.checkpoint_wait import checkpoint_warning
 from actors.core.job.copies import copy_warning
 from actors.core.job.display_name import display_name
 from actors.core.job.unused_gpu import unused_gpu_warning
+from actors.core.job.work import is_queued
 from actors.core.python.map_progress import MAP, has_failed_items, map_of
+from actors.core.scheduling.stalls import BEHIND_WAITERS
 from actors.core.store.view import Entry, View, walk
 from actors.errors import NotFound
 from actors.model import keys
@@ -30,7 +32,14 @@ from jobd.api.view_builders.runs import run_view
 from jobd.api.views.topic_views import TopicView
 
 _NAMES: Final = 20  # explaining a job and counting a map are slow
-_NEVER_STARTS: Final = ("no_node", "executor", "pool_unknown", "pool_unfit", "disk_full")
+_NEVER_STARTS: Final = (
+    "no_node",
+    "executor",
+    "pool_unknown",
+    "pool_unfit",
+    "disk_full",
+    BEHIND_WAITERS,
+)
 
 
 async def newest_jobs(gateway: Gateway, query: JobList, now_ms: int) -> list[tuple[str, Job]]:
@@ -119,13 +128,13 @@ async def _dead_letters(gateway: Gateway, source: StreamSource, letters: TopicVi
 async def of_queue(gateway: Gateway, now_ms: int) -> AsyncIterator[Item]:
     """Yield the unfinished jobs with warnings, and the oldest of each name if it can't start."""
     oldest: dict[str, tuple[str, Job]] = {}
-    for state in ("running", "pending"):
+    for state in ("running", "waiting", "pending"):
         for key, job in await newest_jobs(gateway, JobList(state=[state]), now_ms):
             of_job = gateway.view, keys.last(key), job
             texts = unused_gpu_warning(*of_job), checkpoint_warning(job), copy_warning(*of_job)
             if detail := "; ".join(filter(None, texts)):
                 yield Item(key, display_name(job), "has a warning", detail, level="warning")
-            elif state == "pending" or job.tasks > 1:  # a fan-out runs even if no task can start
+            elif is_queued(job) or job.tasks > 1:  # a fan-out runs even if no task can start
                 oldest[job.name] = key, job
     for key, job in sorted(oldest.values(), key=lambda each: each[0])[:_NAMES]:
         with suppress(NotFound):

@@ -19,6 +19,7 @@ from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import Route
+from jobd.api.routing.waiter import lending
 from jobd.api.triggers.events import JobEventQuery, events_about
 from jobd.api.view_builders.runs import find_pipeline, run_detail
 from jobd.api.views.event_views import EventPageView
@@ -79,7 +80,8 @@ async def get_run(call: Call[RunGet, None]) -> Reply:
     run_id = call.path("id")
     run = await summary_of(call.gateway, run_id)
     if call.query.wait is not None and run.run.state not in RUN_TERMINAL:
-        await call.gateway.pipelines.wait(run_id, wait_seconds(call.query.wait))
+        with lending(call):
+            await call.gateway.pipelines.wait(run_id, wait_seconds(call.query.wait))
         run = await summary_of(call.gateway, run_id)
     return Reply(_detail(call, run), etag=run.revision)
 

@@ -49,6 +49,7 @@ def heartbeat_report(parts: NodeParts) -> NodeReport:
         busy_servers=servers.busy,
         warm_servers=servers.warm,
         gpu_workers=tuple(parts.inspector.scheduler.gpu_workers),
+        waits=room.waits,
     )
 
 

@@ -12,7 +12,8 @@ from actors.core.python.groups import summary
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.ids import make_id
-from actors.model.spec import Retry
+from actors.model.spec import Concurrency, Retry
+from actors.model.wait import Wait
 from tests.unit.health.orders import SHIP, Orders
 from tests.unit.health.watched import HOUR_MS
 
@@ -111,3 +112,17 @@ def test_the_items_of_a_map_count_unless_they_run_again(
     world.put_job(job_id, detail=summary(4, [2], 0), **failure)
     world.look(SHOP)
     assert ("1 of 4 items failed: 2" in world.text()) == is_final
+
+
+def test_a_call_that_is_stuck_behind_a_waiting_call_is_reported_and_recovers() -> None:
+    world, key = Shop(), (Concurrency("db", 1),)
+    parent = world.claim(world.call(concurrency=key))
+    world.waits = (Wait(parent, "shop:pay", (world.call(concurrency=key),)),)
+    assert not world.is_stored()
+    world.now += limits.HEALTH_UNPLACED_S * 1000
+    world.look(SHOP)
+    assert [message.title for message in world.deliver()] == ["App shop is stuck"]
+    world.finish(parent)
+    world.look(SHOP)
+    assert [message.tone for message in world.deliver()] == ["success"]
+    assert not world.is_stored()

@@ -20,6 +20,7 @@ from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from actors.model.spec import JobSpec
 from actors.model.trigger import EventSource
+from actors.model.wait import Wait
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST
 from tests.unit.schedule.scheduled import KEY, NAME, Scheduled
@@ -29,6 +30,8 @@ HOUR_MS = 3_600_000
 
 class Watched(Scheduled):
     """Each look starts from a new index, as a voter does when it takes over."""
+
+    waits: tuple[Wait, ...] = ()
 
     def __init__(self, spec: dict[str, Any] | None = None, **recurrence: Any) -> None:
         super().__init__(JobSpec(name=NAME, type="command", **spec or {}), **recurrence)
@@ -43,6 +46,7 @@ class Watched(Scheduled):
     def look(self, subject: str = KEY) -> HealthRecord:
         index, room = WorkIndex(self.state), recorded_room(self.state, NODE)
         assert room is not None
+        room = room._replace(waits=self.waits)
         for key, _ in self.state.scan(keys.JOBS):
             index.read(key)
         for key, _ in (*self.state.scan(keys.TRIGGERS), *self.state.scan(keys.HOOKS)):

@@ -1,0 +1,22 @@
+"""Identify the function that a job calls, whatever the job's name and however it was submitted."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from actors.core.python.app_name import APP
+from actors.model.spec import JobSpec
+
+DJANGO_ENTRY: Final = "run_django_task"
+
+
+def function_of(spec: JobSpec) -> str:
+    """Return a name that all calls of a function share, or "" if the job is no call on a node."""
+    if spec.type != "python" or spec.server is not None or spec.placement.pool is not None:
+        return ""
+    if spec.app_call is not None:
+        return f"{spec.app_call.app}:{spec.app_call.function}"
+    function = spec.backend.get("function")
+    if function == DJANGO_ENTRY:  # it runs every task, and each job is named after its task
+        function = spec.name
+    return f"{spec.labels.get(APP) or spec.backend.get('module')}:{function}"

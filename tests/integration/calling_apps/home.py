@@ -1,0 +1,62 @@
+"""A voter with one slot, and a PC with two slots and a simulated GPU."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from tests.integration.access.conftest import public_node
+from tests.integration.node_process import NodeProcess
+from tests.integration.tunnels.forwards import on_machine
+from tests.support.jobctl import Jobctl
+from tests.support.nvml.machine import RTX_4090, Machine
+from tests.support.parts import need
+
+
+class Home(NamedTuple):
+    voter: NodeProcess
+    pc: NodeProcess
+    jobctl: Jobctl
+    folder: Path
+
+    def deploy(self, app: str, source: str) -> Path:
+        path = self.folder / f"{app}.py"
+        path.write_text(source)
+        self.jobctl("app", "deploy", app, code=0)
+        return path
+
+    def call(self, app: str, function: str, **arguments: Any) -> str:
+        path = f"/apps/{app}/functions/{function}"
+        return self.voter.call("POST", path, {"kwargs": arguments})["id"]
+
+    def result(self, job_id: str) -> Any:
+        job = self.voter.ended(job_id)
+        assert job["state"] == "succeeded", job["detail"]
+        return self.voter.call("GET", f"/jobs/{job_id}/output")
+
+    def jobs(self, state: str) -> list[dict[str, Any]]:
+        return self.voter.call("GET", f"/jobs?state={state}&limit=500")["items"]
+
+
+@contextmanager
+def two_nodes(root: Path, **limits: float) -> Iterator[Home]:
+    need("compiler", shutil.which("cc") is not None, "cc")
+    for name in ("nvidia", "laptop"):
+        (root / name).mkdir()
+    machine = Machine(root / "nvidia")
+    machine.set(RTX_4090)
+    with ExitStack() as stack:
+        voter = on_machine(public_node(root / "cloud", "--slots=1", "--stop-jobs"), "cloud")
+        stack.callback(voter.end)
+        voter.lower(**limits).start()
+        jobctl = Jobctl(os.environ | {"JOBD_DATA": str(voter.data)}, root / "laptop")
+        invite = jobctl("invite", "--node").text.strip()
+        pc = NodeProcess(root / "pc", "--slots=2", "--stop-jobs", "--join", invite)
+        on_machine(pc, "pc").environment |= machine.environment
+        stack.callback(pc.end)
+        pc.lower(**limits).start()
+        yield Home(voter, pc, jobctl, root / "laptop")

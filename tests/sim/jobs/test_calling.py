@@ -1,0 +1,149 @@
+"""A few seeds of functions that call each other, planted bugs, and the waits that can't end."""
+
+import pytest
+
+from actors import limits
+from actors.core.health.delays import behind_waiters
+from actors.core.placement import HeldBack
+from actors.execution import room_keeper, scheduler
+from actors.model import keys
+from actors.model.gpu import GpuRequest
+from actors.model.resources import Resources
+from actors.model.spec import Concurrency
+from tests.sim.jobs.calling import Calling
+from tests.sim.jobs.calling_node import CallingNode
+from tests.sim.marks import slow_except
+from tests.sim.outcome import broken_by
+
+GPU = {"gpu": GpuRequest()}
+LONG_S = limits.HEALTH_UNPLACED_S + 1
+
+
+@pytest.fixture
+def node():
+    return CallingNode()
+
+
+def call_and_wait(node, parent, function, **spec):
+    child = node.call(function, **spec)
+    node.wait(parent, child)
+    return child
+
+
+def problem_of(node, job_id):
+    given = node.given
+    return behind_waiters(given.state, node.scheduler.rooms, [keys.job(job_id)], given.now)
+
+
+@pytest.mark.parametrize("seed", slow_except([1, 2, 3, 4], 1))
+def test_functions_call_each_other(seed):
+    Calling(seed).run()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("where", "name", "bug", "broken"),
+    [
+        (room_keeper, "with_loans", lambda room, waits: room, "mail"),
+        (HeldBack, "covers", lambda *_: False, "bound"),
+        (scheduler, "borrowers", lambda *_: [], "end"),
+    ],
+)
+def test_a_planted_bug_is_detected(where, name, bug, broken, monkeypatch):
+    monkeypatch.setattr(where, name, bug)
+    assert any(broken_by(Calling(seed).run)[0] == broken for seed in range(30))
+
+
+@pytest.mark.parametrize(
+    ("spec", "kept"),
+    [
+        (GPU, "the GPU of node n0 (held by outer)"),
+        ({"resources": Resources(5000)}, "the CPU of node n0 (held by outer)"),
+        ({"concurrency": (Concurrency("db", 1),)}, "the concurrency key db"),
+    ],
+)
+def test_a_wait_for_the_room_of_an_ancestor_fails_unless_that_has_a_timeout(node, spec, kept):
+    outer = node.call("outer", **spec)
+    middle = call_and_wait(node, outer, "middle")
+    inner = call_and_wait(node, middle, "inner", **spec)
+    assert f"keep {kept}; call the function directly" in node.why_endless(inner)
+    node.wait(outer, middle, has_timeout=True)
+    assert not node.why_endless(inner)
+
+
+@pytest.mark.parametrize("cordoned", [False, True])
+def test_a_wait_continues_if_a_sleeping_node_could_run_the_child(node, cordoned):
+    node.record_node("pc", cordoned=cordoned)
+    child = call_and_wait(node, node.call("outer", **GPU), "inner", **GPU)
+    assert not node.why_endless(child)
+
+
+def test_a_wait_for_a_call_that_suits_no_node_fails_after_a_while(node):
+    child = call_and_wait(node, node.call("outer"), "inner", gpu=GpuRequest(2))
+    assert not node.why_endless(child)
+    node.settle(LONG_S)
+    assert "add a node" in node.why_endless(child)
+
+
+@pytest.mark.limits(NESTED_CALLS=6)
+def test_an_endless_recursion_fails_with_a_remedy(node):
+    chain = [node.call("again")]
+    while chain[-1] in node.running():
+        assert len(chain) <= limits.WAITING_CALLS + limits.NESTED_CALLS
+        chain.append(call_and_wait(node, chain[-1], "again"))
+    assert "(NESTED_CALLS)" in node.why_endless(chain[-1])
+    assert node.call("mail") in node.running()
+
+
+def test_parents_that_together_keep_the_room_of_their_children_need_attention(node):
+    half = {"resources": Resources(4000)}
+    node.measure("GPU-0", state="yielding")
+    first, second = node.call("outer", **half), node.call("outer", **half)
+    child = call_and_wait(node, first, "inner", **half, **GPU)
+    call_and_wait(node, second, "inner", **half, **GPU)
+    node.measure("GPU-0", state="ok")
+    assert not problem_of(node, first)
+    node.settle(LONG_S)
+    assert not node.why_endless(child)
+    assert "keep the CPU" in problem_of(node, first).detail
+    assert "keep the CPU" in node.why(child)["behind_waiters"]
+
+
+def test_a_backlog_behind_a_game_needs_attention_only_after_a_day(node):
+    node.measure("GPU-0", state="yielding")
+    for _ in range(limits.WAITING_CALLS):
+        call_and_wait(node, node.call("index"), "embed", **GPU)
+    queued = node.call("index")
+    node.settle(LONG_S)
+    assert queued in node.pending() and not problem_of(node, queued)
+    node.given.now += limits.HEALTH_AWAY_S * 1000
+    assert "WAITING_CALLS" in problem_of(node, queued).detail
+
+
+def test_many_different_functions_are_bounded_too(node):
+    node.measure("GPU-0", state="yielding")
+    for number in range(4 * limits.WAITING_CALLS):
+        call_and_wait(node, node.call(f"index{number}"), "embed", **GPU)
+    mail = node.call("mail")
+    assert node.submit() in node.running()
+    node.settle(LONG_S)
+    assert problem_of(node, mail).state == "stuck"
+
+
+def test_calls_of_different_functions_keep_their_order_behind_a_key(node):
+    calls = [node.call(name, concurrency=(Concurrency("db", 1),)) for name in "aabbabcca"]
+    for call in calls:
+        assert list(node.running()) == [call]
+        node.end(call)
+
+
+@pytest.mark.parametrize(("reserved", "starts"), [({}, False), (GPU, True)])
+def test_far_beyond_the_bound_an_old_chain_grows_only_if_it_keeps_resources(node, reserved, starts):
+    old = node.call("old", **reserved)
+    call_and_wait(node, old, "unplaced", gpu=GpuRequest(2))
+    newest = node.call("deep")
+    for _ in range(2 * limits.WAITING_CALLS):
+        newest = call_and_wait(node, newest, "deep")
+    assert newest in node.running()
+    call_and_wait(node, newest, "unplaced", gpu=GpuRequest(2))
+    assert (call_and_wait(node, old, "deep") in node.running()) == starts
