@@ -52,6 +52,7 @@ from jobd.api.gateway.modules import Modules
 from jobd.api.gateway.node_changes import NodeChanges
 from jobd.api.gateway.own_node import OwnNode
 from jobd.api.gateway.past import HistoryDoor, NodeHistory
+from jobd.api.gateway.pauses import Pauses
 from jobd.api.gateway.peer_reader import PeerReader
 from jobd.api.gateway.pipelines import Pipelines
 from jobd.api.gateway.reads import Reads
@@ -109,8 +110,9 @@ class Gateway:
         self.cluster = Cluster(repeats, peers, contact, self._others, own)
         self.stopping = Stopping(host, state, peers.node, own, self.jobs, self.cluster)
         self.backfills = Backfills(repeats)
+        self.pauses = Pauses(repeats)
         self.starts = Starts(repeats)
-        self.schedules = Schedules(repeats)
+        self._add_definition_services(repeats)
         self.access = Access(repeats, reads, self.cluster, own)
         self.handout = Handout(state, clock.now_ms, own.view, own.release)
         self.changes = NodeChanges(repeats, host, peers.node, own)
@@ -156,6 +158,9 @@ class Gateway:
         self.health = own.health
         self.node = own.view
         self.diagnostics = own.diagnostics
+
+    def _add_definition_services(self, repeats: Repeats) -> None:
+        self.schedules = Schedules(repeats)
 
     def _check_spec(self, spec: JobSpec) -> tuple[Check, ...]:
         """Return the checks that a spec's secrets and files exist. Raises InvalidSpec, NotFound."""

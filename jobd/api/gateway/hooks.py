@@ -1,9 +1,8 @@
-"""Pause, test and delete triggers and hooks for the API."""
+"""Delete triggers, and test and delete hooks, for the API."""
 
 from __future__ import annotations
 
 from actors.core.define.removal import remove_definition
-from actors.core.pausing import set_paused
 from actors.core.records.content import Change
 from actors.core.registration import deregister, registered_by
 from actors.core.store.txn import Txn, at, with_checks
@@ -46,16 +45,6 @@ class Hooks:
                 return deregister(self._state, name, now_ms)
             return removal
 
-        return await self._writer.write(decide, frees=True)
-
-    async def set_paused(self, name: str, *, paused: bool) -> int:
-        """Pause or resume a trigger. Raises NotFound."""
-
-        def decide() -> Txn | int:
-            txn = set_paused(self._state, name, self._clock.now_ms(), paused=paused)
-            return txn or self._state.revision
-
-        await self._writer.catch_up()  # it applies to the events that happen next
         return await self._writer.write(decide, frees=True)
 
     # -- hooks

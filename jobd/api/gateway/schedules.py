@@ -1,15 +1,12 @@
-"""Pause, resume and delete schedules for the API."""
+"""Delete schedules for the API."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any
 
-from actors.core import schedule
 from actors.core.dag.carried import not_carried
 from actors.core.define.removal import remove_definition
 from actors.core.registration import deregister, registered_by
-from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, InvalidInput
 from actors.model import keys
@@ -38,26 +35,6 @@ class Schedules:
                     remedy="update the pipeline and leave out its schedule",
                 )
             return remove_definition(self._state, keys.schedule(name), self._clock.now_ms())
-
-        return await self._writer.write(decide, frees=True)
-
-    async def pause(self, name: str, *, if_match: int | None) -> int:
-        """Pause a schedule; one that is stays as it is. Raises NotFound, PreconditionFailed."""
-        return await self._change(schedule.pause, name, if_match)
-
-    async def resume(self, name: str, *, if_match: int | None) -> int:
-        """Resume a schedule; one that runs stays as it is. Raises NotFound, PreconditionFailed."""
-        return await self._change(schedule.resume, name, if_match)
-
-    async def _change(
-        self, change: Callable[[State, str, int], Txn | None], name: str, if_match: int | None
-    ) -> int:
-        def decide() -> Txn | int:
-            entry = check_place(self._state, keys.schedule(name), if_match)
-            txn = change(self._state, name, self._clock.now_ms())
-            if txn is not None:
-                return txn
-            return entry.revision if entry is not None else 0
 
         return await self._writer.write(decide, frees=True)
 

@@ -85,13 +85,15 @@ async def delete_schedule(call: Call[ChangeQuery, None]) -> Reply:
 
 async def pause_schedule(call: Call[ChangeQuery, None]) -> Reply:
     """Pause a schedule. It starts nothing until you resume it."""
-    revision = await call.gateway.schedules.pause(_name(call), if_match=call.if_match)
+    key = keys.schedule(_name(call))
+    revision = await call.gateway.pauses.set(key, paused=True, if_match=call.if_match)
     return _detail(call, call.path("name"), revision)
 
 
 async def resume_schedule(call: Call[ChangeQuery, None]) -> Reply:
     """Resume a paused schedule. Runs that were due during the pause are skipped."""
-    revision = await call.gateway.schedules.resume(_name(call), if_match=call.if_match)
+    key = keys.schedule(_name(call))
+    revision = await call.gateway.pauses.set(key, paused=False, if_match=call.if_match)
     return _detail(call, call.path("name"), revision)
 
 

@@ -126,13 +126,13 @@ async def pause_trigger(call: Call[ChangeQuery, None]) -> Reply:
     server rejects new requests, and its job stops once it isn't busy. A manual job can't be run.
     """
     name = name_of(call.path("name"))
-    return Reply(revision=await call.gateway.hooks.set_paused(name, paused=True))
+    return Reply(revision=await call.gateway.pauses.set(keys.trigger(name), paused=True))
 
 
 async def resume_trigger(call: Call[ChangeQuery, None]) -> Reply:
     """Resume a trigger, with any partitions of its stream that a failed record has paused."""
     name = name_of(call.path("name"))
-    return Reply(revision=await call.gateway.hooks.set_paused(name, paused=False))
+    return Reply(revision=await call.gateway.pauses.set(keys.trigger(name), paused=False))
 
 
 def name_of(name: str) -> str:
