@@ -234,14 +234,14 @@ class Attempt:
             return
         self._report(not_started(why))
 
-    def wrote(self, stream: int, data: bytes) -> None:
+    def wrote(self, stream: int, data: bytes, flags: int = 0) -> None:
         """Log what it wrote to stdout or stderr."""
         if self.crash:
             return
         now = time.monotonic()
         self._heard_at = now
         seq = self.log.chunks.next_seq
-        self.log.feed(stream, data, _now_ms())
+        self.log.feed(stream, data, _now_ms(), flags)
         if self.log.chunks.next_seq != seq:  # the line that was open has ended
             self._open_lines_at.pop(stream, None)
         if self.log.has_open_line(stream):
@@ -295,10 +295,10 @@ class Attempt:
         self._notes.append(text)
         self.log_note(text)
 
-    def log_note(self, text: str) -> None:
+    def log_note(self, text: str, flags: int = 0) -> None:
         """Add a sentence to the log only."""
         if not self.crash:
-            self.log.note(self.masked(text), _now_ms())
+            self.log.note(self.masked(text), _now_ms(), flags)
 
     def ended(
         self,

@@ -28,6 +28,7 @@ from actors.backends.job_supervisor.spool import (
 from actors.core.metrics.names import may_have_metrics
 from actors.core.metrics.redraws import may_be_drawing, superseded
 from actors.core.supervisor.log_record import (
+    PARTIAL,
     SUPERVISOR,
     TRUNCATED,
     LogRecord,
@@ -92,7 +93,7 @@ class LogChunks:
         """Write a record of the job's output; it is on disk when this returns, or counted."""
         self.may_have_metrics = (
             self.may_have_metrics
-            or bool(flags)  # a name may continue in the next piece
+            or bool(flags & PARTIAL)  # a name may continue in the next piece
             or self._chunk_size + len(data) > _SEARCHED_BYTES
             or may_have_metrics(data)
         )
@@ -116,10 +117,10 @@ class LogChunks:
             else:
                 self._drop_oldest(now_ms)
 
-    def note(self, text: str, now_ms: int) -> bool:
+    def note(self, text: str, now_ms: int, flags: int = 0) -> bool:
         """Write a line of the job supervisor's own; False when it could not be."""
         line = f"[jobd] {text}\n".encode()
-        return self._write(LogRecord(self.next_seq, now_ms, SUPERVISOR, 0, line))
+        return self._write(LogRecord(self.next_seq, now_ms, SUPERVISOR, flags, line))
 
     def close(self) -> None:
         """End the chunk that is being written."""

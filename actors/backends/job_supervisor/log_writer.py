@@ -53,40 +53,42 @@ class LogWriter:
         is_searching = any(redactor.is_searching for redactor in self._redactors.values())
         return not (self._open_lines or is_searching or any(self._overlaps.values()))
 
-    def feed(self, stream: int, data: bytes, now_ms: int) -> None:
+    def feed(self, stream: int, data: bytes, now_ms: int, flags: int = 0) -> None:
         """Add output of a stream; whole lines are on disk when this returns."""
         if self._masked and not self._redactors:
             self._redactors = {each: Redactor(self._masked) for each in (STDOUT, STDERR)}
-        self._feed(stream, self._redactors[stream].feed(data) if self._redactors else data, now_ms)
+        if self._redactors:
+            data = self._redactors[stream].feed(data)
+        self._feed(stream, data, now_ms, flags)
 
-    def _feed(self, stream: int, data: bytes, now_ms: int) -> None:
+    def _feed(self, stream: int, data: bytes, now_ms: int, flags: int = 0) -> None:
         if overlap := self._overlaps.get(stream):
             data = overlap.new(data)
         if open_line := self._open_lines.pop(stream, b""):
             data = open_line + data
         if len(data) > self._line_bytes:
-            self._feed_long(stream, data, now_ms)
+            self._feed_long(stream, data, now_ms, flags)
             return
         end = data.rfind(b"\n") + 1
         if end < len(data):
             self._open_lines[stream] = data[end:]
             data = data[:end]
         if data:
-            self._append(stream, data, 0, now_ms)
+            self._append(stream, data, flags, now_ms)
 
-    def _feed_long(self, stream: int, data: bytes, now_ms: int) -> None:
+    def _feed_long(self, stream: int, data: bytes, now_ms: int, flags: int) -> None:
         """Write data that exceeds `line_bytes`, and split the lines that are too long."""
         start = 0
         while start < len(data):
             newline = data.rfind(b"\n", start, start + self._line_bytes)
             if newline >= 0:
-                end, flags = newline + 1, 0
+                end, partial = newline + 1, 0
             elif len(data) - start >= self._line_bytes:
-                end, flags = start + self._line_bytes, PARTIAL
+                end, partial = start + self._line_bytes, PARTIAL
             else:
                 self._open_lines[stream] = data[start:]
                 return
-            self._append(stream, data[start:end], flags, now_ms)
+            self._append(stream, data[start:end], flags | partial, now_ms)
             start = end
 
     def _append(self, stream: int, data: bytes, flags: int, now_ms: int) -> None:
@@ -122,10 +124,10 @@ class LogWriter:
         """Whether a stream ends with bytes that may be the start of a secret."""
         return any(redactor.has_held for redactor in self._redactors.values())
 
-    def note(self, text: str, now_ms: int) -> None:
+    def note(self, text: str, now_ms: int, flags: int = 0) -> None:
         """Add a masked line from the job supervisor after the output so far."""
         self.flush(now_ms)
-        self.chunks.note(text, now_ms)
+        self.chunks.note(text, now_ms, flags)
 
     def close(self, now_ms: int) -> None:
         """Write what is left, and close the log."""

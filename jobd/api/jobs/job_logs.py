@@ -25,6 +25,7 @@ from actors.core.storage.ports import LogPage
 from actors.core.store.view import View
 from actors.core.supervisor.log_record import (
     PARTIAL,
+    PROGRESS,
     STDERR,
     STDOUT,
     SUPERVISOR,
@@ -384,6 +385,7 @@ def _line(task: int, attempt: int, record: LogRecord) -> LogLine:
         base64=record.data if text is None else None,
         partial=bool(record.flags & PARTIAL),
         truncated=bool(record.flags & TRUNCATED),
+        progress=bool(record.flags & PROGRESS),
     )
 
 

@@ -13,6 +13,7 @@ class LogLine(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     The content is in `text` if it is valid UTF-8, and in `base64` otherwise. Each line has a
     sequence number, and `seq` is the number of the first. `truncated` is true if the job wrote more
     than the log can keep. If you ask for it, `number` is the line number, which skips redraws.
+    `progress` marks the output of an installation, an image build or a pull.
     """
 
     seq: int
@@ -25,6 +26,7 @@ class LogLine(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     partial: bool = False
     truncated: bool = False
     number: int | None = None
+    progress: bool = False
 
     @property
     def data(self) -> bytes:

@@ -11,7 +11,8 @@ import os
 import sys
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -31,7 +32,7 @@ from actors.backends.python.environments.choice import (
     environment_of,
 )
 from actors.core.supervisor.launch import Isolation, Volume
-from actors.core.supervisor.log_record import STDERR
+from actors.core.supervisor.log_record import PROGRESS, STDERR
 from actors.limits import PYTHON_INSTALL_S
 
 _FOLDER: Final = "python/environments"
@@ -45,6 +46,7 @@ class _Installation:
     waiting: dict[str, tuple[Waiting, _Then, Step]]  # each step names its own attempt's files
     deadline: float
     why_killed: str = ""
+    began: float = field(default_factory=time.monotonic)
 
 
 def isolated_environments(isolation: Isolation) -> Volume:
@@ -127,7 +129,7 @@ class Installations:
 
     def _progress(self, path: Path, data: bytes) -> None:
         for waiting, *_ in self._running[path].waiting.values():
-            waiting.attempt.guard(waiting.attempt.wrote, STDERR, data)
+            waiting.attempt.guard(waiting.attempt.wrote, STDERR, data, PROGRESS)
 
     def _ended(self, path: Path, code: int) -> None:
         installation = self._running.pop(path)
@@ -135,6 +137,7 @@ class Installations:
 
         def proceed(waiting: Waiting, then: _Then, own: Step) -> None:
             if code == 0:
+                _log_outcome(installation, waiting, own)
                 self._proceed(waiting, then)
             elif is_abandoned and not installation.why_killed:
                 self.run(waiting, own, then)  # the cancellation may have caused the failure
@@ -173,3 +176,11 @@ class Installations:
 def _abort(installation: _Installation, why: str) -> None:
     installation.deadline, installation.why_killed = NEVER, why
     installation.helper.kill()
+
+
+def _log_outcome(installation: _Installation, waiting: Waiting, step: Step) -> None:
+    if not installation.helper.last_output:
+        return  # a silent step has installed nothing
+    took_s = time.monotonic() - installation.began
+    with suppress(OSError):
+        waiting.attempt.log_note(f"{step.outcome()} in {took_s:.1f}s")

@@ -61,7 +61,7 @@ class Builds:
         with self._turns_lock:
             turn = self._turns.setdefault(name, threading.Lock())
         if not turn.acquire(timeout=_LOOK_S):
-            log.note(f"waiting for another job or task that is building {name}")
+            log.progress(f"waiting for another job or task that is building {name}")
             while not turn.acquire(timeout=_LOOK_S):
                 check()
         try:
@@ -75,7 +75,7 @@ class Builds:
                 f"this node's containerd can't build images; {PUSH_INSTEAD}", "image"
             )
         began = time.monotonic()
-        log.note(f"building {container.image}")
+        log.progress(f"building {container.image}")
         try:
             with build_files(container, check) as files:
                 self._engine.build(container, files, log, check)

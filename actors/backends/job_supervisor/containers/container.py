@@ -59,7 +59,7 @@ from actors.backends.memory_controller import (
     MEMORY_NOT_LIMITED,
     lacks_memory_controller,
 )
-from actors.core.supervisor.log_record import STDERR
+from actors.core.supervisor.log_record import PROGRESS, STDERR
 from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, ExitReason
 from actors.limits import OUTPUT_BYTES
 from actors.model.used_image import UsedImage
@@ -87,7 +87,7 @@ class _LostError(Exception):
 class Listener(Protocol):
     """Gets the events of containers, on the loop. Those with `answer` are waited for."""
 
-    def noted(self, container: Container, text: str) -> None:
+    def noted(self, container: Container, text: str, flags: int = 0) -> None:
         """Log a sentence about it."""
 
     def absent(self, container: Container) -> None:
@@ -290,7 +290,7 @@ class Container:
         if wanted.build is not None:
             image = self._images.build(wanted, self, lambda: self.is_given_up)
         else:
-            image, warning = self._images.get(wanted, self.note, lambda: self.is_given_up)
+            image, warning = self._images.get(wanted, self, lambda: self.is_given_up)
         if warning:
             self.note(f"warning: {warning}")
         self.image = UsedImage(image.digest, image.created_ms, warning)
@@ -360,6 +360,10 @@ class Container:
     def note(self, text: str) -> None:
         """Add a sentence of JobD's own."""
         self._tell(self._listener.noted, text)
+
+    def progress(self, text: str) -> None:
+        """Add a line about a build or a pull that is under way."""
+        self._tell(self._listener.noted, text, PROGRESS)
 
     def settle(self) -> int | None:
         """Wait until the spool has all output, and return the number of its next record."""

@@ -118,6 +118,9 @@ class Log(Protocol):
     def note(self, text: str) -> None:
         """Add a sentence of JobD's own."""
 
+    def progress(self, text: str) -> None:
+        """Add a line about a build or a pull that is under way."""
+
     def settle(self) -> int | None:
         """Wait until the spool has all output, and return the number of its next record.
 

@@ -80,28 +80,28 @@ class Images:
         self._file(image).write_text(name)
 
     def get(
-        self, container: Container, note: Callable[[str], None], is_given_up: Callable[[], bool]
+        self, container: Container, log: Log, is_given_up: Callable[[], bool]
     ) -> tuple[Image, str]:
         """Return a job's image with a warning or "", and pull the image if need be.
 
-        `note` gets a sentence for the log. Raises CannotStartError.
+        Raises CannotStartError.
         """
         before = self._engine.find_image(container.image)
         if before is not None and container.pull != "always":
             is_pulled = self._use(before) == short_name(container.image)
-            return before, self._tags.warning(container, before, note, is_pulled=is_pulled)
+            return before, self._tags.warning(container, before, log.note, is_pulled=is_pulled)
         if container.pull == "never":
             raise CannotStartError(
                 f"the image {container.image} is not on this node; pull it there, or leave out"
                 " `pull: never`",
                 "image",
             )
-        self._pull(container, note, is_given_up)
+        self._pull(container, log.progress, is_given_up)
         image = self._engine.find_image(container.image)
         if image is None:
             return NO_IMAGE, ""
         if not is_given_up():
-            note(f"pulled {container.image}: {image.digest}")
+            log.note(f"pulled {container.image}: {image.digest}")
             self._tags.note_pull(container, before, image)
         if before is None or before.id != image.id:
             self._remember(image, container.image)

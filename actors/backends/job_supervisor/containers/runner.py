@@ -257,10 +257,10 @@ class Containers:
                 else "the container has resumed",
             )
 
-    def noted(self, container: Container, text: str) -> None:
+    def noted(self, container: Container, text: str, flags: int = 0) -> None:
         """Log a sentence about it, unless it was given up."""
         if container.stage != "over":
-            container.attempt.log_note(text)
+            container.attempt.log_note(text, flags)
 
     def absent(self, container: Container) -> None:
         """Note that what an earlier instance left has never run."""

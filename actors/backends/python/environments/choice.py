@@ -5,7 +5,7 @@ from __future__ import annotations
 import fcntl
 import os
 import sys
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -16,8 +16,10 @@ from actors.backends.python.environments.interpreters import (
     python_warnings,
 )
 from actors.backends.python.environments.skipped import SETTLED, skipped_warnings
+from actors.backends.python.environments.uv import python_version
 from actors.backends.python.environments.versions import (
     changed_versions,
+    installed_versions,
     previous_environments,
     record_use,
 )
@@ -64,6 +66,7 @@ class Step(NamedTuple):
     path: Path
     arguments: tuple[str, ...]
     variables: dict[str, str]
+    outcome: Callable[[], str]  # describes its success for the log
 
 
 class Environment(NamedTuple):
@@ -105,12 +108,19 @@ class Environment(NamedTuple):
         variables = dict(self.variables)
         if self.project and (previous := previous_environments(self.path.parent, self.project)):
             variables[PREVIOUS_ENVIRONMENTS] = " ".join(path.name for path in previous[-_PREVIOUS:])
-        return Step("actors.backends.python.install", self.path, arguments, variables)
+        return Step(
+            "actors.backends.python.install", self.path, arguments, variables, self._outcome
+        )
+
+    def _outcome(self) -> str:
+        count = len(installed_versions([self.path]))
+        noun = "package" if count == 1 else "packages"
+        return f"installed {count} {noun} for Python {python_version(self.path)}"
 
     def thin(self, path: Path) -> Step:
         """Return the step that builds a command's own environment over it."""
         module = "actors.backends.python.environments.thin"
-        return Step(module, path, (str(self.path),), self.variables)
+        return Step(module, path, (str(self.path),), self.variables, lambda: "prepared the project")
 
     def with_programs(self, path: str) -> str:
         """Return the PATH of a Python job. The programs that it had without packages come first."""

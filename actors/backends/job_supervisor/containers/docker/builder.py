@@ -64,7 +64,7 @@ class Builder:
                 variables["DOCKER_BUILDKIT"] = "0"
                 log.note(_NO_BUILDKIT)
             lines = stack.enter_context(closing(output_of(command + arguments, variables, check)))
-            last_lines = log_lines(lines, log.note)
+            last_lines = log_lines(lines, log.progress)
         if not id_file.exists() or not id_file.read_text():
             raise failed_build(last_lines)
 
