@@ -33,7 +33,7 @@ from jobd.cli.base.watch import Screen
 from jobd.cli.jobs.follow import poll
 from jobd.cli.jobs.job_details import logs_among
 from jobd.cli.jobs.leaving import staying_with
-from jobd.cli.pipelines.run_follow import report_run_end
+from jobd.cli.pipelines.run_ending import end_run
 from jobd.cli.specs.broadcast_spec import broadcast_options, make_broadcast
 from jobd.cli.specs.job_spec import ARGV, SpecCommand
 from jobd.cli.verbs.targets import OPEN_BROADCAST
@@ -162,7 +162,7 @@ def logs(
 def wait(session: Session, group_id: str, deadline: float | None) -> tuple[dict[str, Any], int]:
     """Wait for broadcasts to finish, and exit with 0 only if they all succeed."""
     ended = _ended(session.client, group_id, deadline)
-    return ended, report_run_end(ended | {"id": group_id}, "broadcast")
+    return ended, end_run(session.client, ended | {"id": group_id}, "broadcast")
 
 
 def _ended(client: Client, group_id: str, deadline: float | None) -> dict[str, Any]:
@@ -195,7 +195,7 @@ def _follow(client: Client, group_id: str, form: str) -> None:
                 break
     if not is_live:
         _print(client, form, data)
-    raise SystemExit(report_run_end(data | {"id": group_id}, "broadcast"))
+    raise SystemExit(end_run(client, data | {"id": group_id}, "broadcast"))
 
 
 def _print(client: Client, form: str, body: dict[str, Any]) -> None:

@@ -87,7 +87,13 @@ def test_the_help_loads_no_api_client() -> None:
     modules = loaded_by(JOBCTL, "--help")
     assert not modules & (HEAVY | {"http", "json", "msgspec", "socket"})
     assert below("actors", modules) == {"errors", "moved_modules"}
-    assert below("jobd.cli.base", modules) == {"context_name", "failure", "shown", "stdio"}
+    assert below("jobd.cli.base", modules) == {
+        "context_name",
+        "failure",
+        "shown",
+        "status_line",
+        "stdio",
+    }
 
 
 def test_running_a_command_loads_nothing_for_files_or_other_commands(data: str) -> None:

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, Final
+
+import click
 
 from actors.errors import Forbidden, JobdError
 from jobd.cli.base.client import Client
@@ -39,10 +41,12 @@ _NOT_STARTED: Final = ("scheduled", "waiting", "pending")
 
 
 @contextmanager
-def telling_why(client: Client, job_id: str) -> Iterator[StatusLine]:
+def telling_why(
+    client: Client, job_id: str, on_start: Callable[[], None] | None = None
+) -> Iterator[StatusLine]:
     """Say from time to time how a job stands, and why it does not run, until the line is closed.
 
-    A thread asks, since the waiting one is in a read.
+    A thread asks, since the waiting one is in a read. It calls `on_start` whenever the job runs.
     """
     line, may_explain = StatusLine(), True
 
@@ -61,12 +65,14 @@ def telling_why(client: Client, job_id: str) -> Iterator[StatusLine]:
             pause = AGAIN_S if line.on else min(2 * pause, SELDOM_S)
             with suppress(JobdError), without_waiting():
                 job = client.call(Ops.get_job(job_id))
+                if on_start and job["state"] == "running":
+                    on_start()
                 why = explain(job)
                 if not is_told and not _NO_NODE.isdisjoint(each["code"] for each in why["reasons"]):
                     is_told = True
                     first, *reasons = why_lines(why)
                     note(f"jobctl: {first}", *reasons)
-                standing = pull_of(client, job) or _standing(job, why) if line.on else ""
+                standing = _preparation(client, job) or _standing(job, why) if line.on else ""
                 line.show(f"{standing} ({time.monotonic() - began:.0f}s)")
 
     threading.Thread(target=tell, daemon=True).start()
@@ -98,13 +104,21 @@ def _waits(job: dict[str, Any]) -> bool:
     return job["state"] in _NOT_STARTED or "pending" in (job["task_states"] or ())
 
 
-def pull_of(client: Client, job: dict[str, Any]) -> str:
-    """Return how far the pull of a container's image is; nothing when it is not being pulled."""
-    if job["type"] != "container" or job["state"] != "running":
+def lines_of(record: dict[str, Any]) -> list[str]:
+    """Return the lines of JobD's own note or progress, without their prefix and colors."""
+    lines = click.unstyle(record.get("text", "")).splitlines()
+    return list(filter(None, (line.removeprefix("[jobd] ").strip() for line in lines)))
+
+
+def _preparation(client: Client, job: dict[str, Any]) -> str:
+    """Return how far a job's installation, build or pull is, or "" if none is under way."""
+    if job["state"] != "running":
         return ""
-    notes = client.call(Ops.read_logs(job["id"], **{"from": -1}, stream="jobd"))["items"]
-    text = notes[-1]["text"].removeprefix("[jobd] ").strip() if notes else ""
-    return f"job {display_name(job)} is {text}" if text.startswith("pulling ") else ""
+    with suppress(JobdError):  # the job's node may be away
+        for record in client.call(Ops.read_logs(job["id"], **{"from": -1}))["items"][-1:]:
+            if record.get("progress") and (lines := lines_of(record)):
+                return lines[-1]
+    return ""
 
 
 def _standing(job: dict[str, Any], why: dict[str, Any]) -> str:

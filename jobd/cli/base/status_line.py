@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
-from jobd.cli.base.drawing.display import screen_width
 from jobd.cli.base.shown import draw
 
 ERASE: Final = "\r\x1b[K"
@@ -54,6 +53,7 @@ class StatusLine:
         """Write the line again, cut to the terminal's width; once it is closed, nothing."""
         if not self.on:
             return
+        from jobd.cli.base.drawing.display import screen_width
         from jobd.cli.base.drawing.fitting import shortened
 
         fitted = shortened(text, screen_width(err=True) - 1)
@@ -69,5 +69,6 @@ class StatusLine:
 
     def close(self) -> None:
         """Take the line away for good."""
-        self.closed.set()
-        _erase()
+        if not self.closed.is_set():
+            self.closed.set()
+            _erase()

@@ -1,4 +1,4 @@
-"""Follow a job until it finishes: stream its output, then exit with its exit code.
+"""Follow a job until it finishes, and stream its output.
 
 The job's stdout and stderr are copied byte for byte to those of jobctl. If the node restarts,
 jobctl waits for it and resumes after the last record that it received.
@@ -10,9 +10,11 @@ import base64
 import math
 import sys
 import time
-from collections.abc import Container, Iterator
+from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager
 from typing import Any, BinaryIO, Final
+
+import click
 
 from actors.core.text.unmatched import unmatched_in
 from actors.errors import JobdError
@@ -20,7 +22,6 @@ from actors.limits import LOG_TAIL_LINES
 from jobd.cli.base import failure
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import Failure
-from jobd.cli.base.job_text import sentence
 from jobd.cli.base.output import note
 from jobd.cli.base.progress import telling_why
 from jobd.cli.base.stdio import output_is_lost
@@ -31,6 +32,8 @@ from jobd.client.retry import outlasting
 PAGE_LINES: Final = 500  # the most that a node gives at once
 WAIT_S: Final = 30  # of one long poll; the node's limit is above
 ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
+_LAST_LINES: Final = 10
+_LINE_CHARS: Final = 500
 _line_is_open: Final[dict[bool, bool]] = {}  # by whether the stream is stdout
 
 
@@ -42,11 +45,14 @@ def follow_log(
     task: int | None = None,
     since: str | None = None,
     tail: int = 0,
+    on_start: Callable[[], None] | None = None,
+    on_record: Callable[[dict[str, Any]], None] | None = None,
 ) -> dict[str, Any]:
     """Copy a job's log until the job is over; return the job as it ended.
 
     `attempt` is the first one to tell, 0 the last there is; `tail` how many of the lines that it
     has written, 0 all. Until the first output comes, a terminal is told what the job waits for.
+    `on_record` replaces the plain copying.
     """
     query = {"attempt": attempt, "task": task, "since": since, "stream": None}
     after = ""
@@ -54,20 +60,19 @@ def follow_log(
         task = task or 0
         page = _print_tail(client, job_id, tail, task=task, attempt=attempt or None, since=since)
         after = f"{task}.{page['attempt']}.{page['next_from']}" if page["attempt"] else ""
-    with telling_why(client, job_id) as line:
+    with telling_why(client, job_id, on_start) as line:
         if tail and page["items"]:
             line.close()
         while True:
             for event, place, data in client.stream(Ops.stream_logs(job_id, **query), after):
                 if event == "notice":
-                    line.clear()
                     note(f"jobctl: {data['message']}")
                     continue
                 line.close()
                 if event == "end":
                     ended: dict[str, Any] = data
                     return ended
-                _tell(event, data)
+                _tell(event, data, on_record or write_record)
                 after = place or after
                 if not query["stream"] and output_is_lost():
                     query["stream"] = "stderr"  # the other may go on for long, to nobody
@@ -109,7 +114,7 @@ def print_log(
             break
         if event == "unreachable":
             raise Failure(data["message"])
-        _tell(event, data)
+        _tell(event, data, write_record)
     return False
 
 
@@ -123,7 +128,7 @@ def has_expired(client: Client, job_id: str, task: int, attempt: int | None) -> 
 
 
 def note_unmatched(ended: dict[str, Any]) -> None:
-    """Warn about the artifacts that a job, or the steps of a run, didn't leave."""
+    """Warn about the artifacts that a job didn't leave."""
     for each in unmatched_in(ended.get("detail")):
         note(f"jobctl: warning: {each}")
 
@@ -154,9 +159,9 @@ def _data_of(record: dict[str, Any]) -> bytes:
     return base64.b64decode(record["base64"]) if "base64" in record else record["text"].encode()
 
 
-def _tell(event: str, data: dict[str, Any]) -> None:
+def _tell(event: str, data: dict[str, Any], write: Callable[[dict[str, Any]], None]) -> None:
     if event == "log":
-        write_record(data)
+        write(data)
     elif event == "gap":
         note(f"jobctl: lines {data['from']} to {data['to'] - 1} of the log are lost")
     elif event == "unreachable":
@@ -172,6 +177,17 @@ def write_record(record: dict[str, Any]) -> None:
         _line_is_open[stdout] = not data.endswith(b"\n")
 
 
+def end_open_line() -> None:
+    """Start a new line on the terminal, if the job's output has stopped in the middle of a line."""
+    if not sys.stderr.isatty():
+        return
+    is_open = _line_is_open.pop(False, False)
+    if sys.stdout.isatty():
+        is_open |= _line_is_open.pop(True, False)
+    if is_open:
+        _write(sys.stderr.buffer, b"\n")
+
+
 @contextmanager
 def whole_lines() -> Iterator[None]:
     """Add a newline to each stream on which the block's log has ended without one."""
@@ -183,7 +199,12 @@ def whole_lines() -> Iterator[None]:
 
 
 def wait_for(
-    client: Client, job_id: str, *, until: str = "terminal", deadline: float | None = None
+    client: Client,
+    job_id: str,
+    *,
+    until: str = "terminal",
+    deadline: float | None = None,
+    on_start: Callable[[], None] | None = None,
 ) -> dict[str, Any]:
     """Return the job once it has ended, or runs. Raises Failure at the deadline (monotonic).
 
@@ -191,7 +212,7 @@ def wait_for(
     """
     reached = ENDED if until == "terminal" else ENDED | {"running"}
     remedy = f"`jobctl job why {job_id}` shows what it is waiting for."
-    with outlasting(deadline_s=deadline or math.inf), telling_why(client, job_id):
+    with outlasting(deadline_s=deadline or math.inf), telling_why(client, job_id, on_start):
         read = Ops.get_job(job_id, until=until)
         return poll(client, read, reached, deadline, what=f"job {job_id}", remedy=remedy)
 
@@ -216,17 +237,17 @@ def poll(
             raise Failure(cause, remedy=remedy, exit_code=failure.WAITED_OUT)
 
 
-def report_end(job: dict[str, Any], *, was_followed: bool = False) -> int:
-    """Return a job's exit code. Explain a failure, unless the job exited and its log was shown."""
-    code = failure.of_job(job)
-    if job.get("reason") == "cached":
-        note(f"jobctl: job {job['id']} {job['detail']}; use --no-cache to run it")
-    exited = job.get("reason") in (None, "exit")
-    if code and not (exited and was_followed):
-        note(f"jobctl: job {job['id']} {sentence(job)}")
-        if exited:
-            note(f"  `jobctl job logs {job['id']}` shows its log.")
-    return code
+def last_lines(client: Client, job: dict[str, Any]) -> list[str]:
+    """Return the end of a failed job's log as indented text, if it can be read."""
+    if job["reason"] == "install":
+        return []  # the job's detail has the error
+    try:
+        page = client.call(Ops.read_logs(job["id"], task=job.get("failed_task"), tail=_LAST_LINES))
+    except JobdError:
+        return []
+    texts = [click.unstyle(_data_of(record).decode(errors="replace")) for record in page["items"]]
+    lines = [line for text in texts for line in text.splitlines()]
+    return [f"  {line.expandtabs()[:_LINE_CHARS]}" for line in lines[-_LAST_LINES:]]
 
 
 def _write(to: BinaryIO, data: bytes) -> None:

@@ -34,7 +34,7 @@ from jobd.cli.base.progress import why_lines
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch, watch_option
-from jobd.cli.jobs.follow import ENDED, report_end, wait_for
+from jobd.cli.jobs.follow import ENDED, wait_for
 from jobd.cli.jobs.job_batch import batch
 from jobd.cli.jobs.job_compare import compare
 from jobd.cli.jobs.job_create import create
@@ -46,6 +46,7 @@ from jobd.cli.jobs.job_details import (
     output_files,
     shown_output,
 )
+from jobd.cli.jobs.job_ending import end_job
 from jobd.cli.jobs.job_exec import exec_
 from jobd.cli.jobs.job_files import download, files
 from jobd.cli.jobs.job_forward import forward
@@ -271,8 +272,7 @@ def wait(
     reached = wait_for(session.client, job_id, until=until, deadline=deadline)
     if until != "terminal":
         return reached, 0
-    note_left_files(reached)
-    return reached, report_end(reached)
+    return reached, end_job(session.client, reached)
 
 
 def cancel(session: Session, jobs: list[Target], *, reason: str) -> None:

@@ -17,16 +17,15 @@ from jobd.cli.base.output import (
     note_warnings,
     print_one,
 )
-from jobd.cli.base.remarks import say_next_run
+from jobd.cli.base.remarks import is_watched, say_done, say_next_run
 from jobd.cli.base.session import Session, without_short_id
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.jobs.follow import follow_log, report_end, wait_for
+from jobd.cli.jobs.fetching import before_get, get_artifacts
 from jobd.cli.jobs.job_batch import submit_sweep
+from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.job_exec import interact
-from jobd.cli.jobs.job_files import before_get, get_after_end
 from jobd.cli.jobs.job_forward import forwarding_to, listening
 from jobd.cli.jobs.leaving import cancelling_on_interrupt, staying_with
-from jobd.cli.jobs.missing_program import explain_missing_program
 from jobd.cli.jobs.run_flags import SECTIONS, Request, run_options, take_request
 from jobd.cli.jobs.run_spec import (
     created_noun,
@@ -38,7 +37,9 @@ from jobd.cli.jobs.run_spec import (
     spec_to_run,
     without_manual_trigger,
 )
+from jobd.cli.jobs.starting import print_started, see_job_end
 from jobd.cli.jobs.submission import Spec, submit_spec
+from jobd.cli.jobs.typed_line import TypedLine
 from jobd.cli.specs.docker_flags import RunCommand
 from jobd.cli.specs.documents import (
     Document,
@@ -101,8 +102,9 @@ def create(
         spec = spec_of(name, words, ctx.meta[ARGV], request, options)
     else:
         spec = spec_in(request.file, name, request, options)
-    if ended := _start(session, request, spec, options, is_run=False):
-        raise SystemExit(report_end(ended, was_followed=request.streams))
+    command = ctx.meta[ARGV] or words
+    typed = TypedLine(["job", "create"], ctx.meta[TYPED], command, _sending_flags(options), spec)
+    _start(session, request, typed, options, is_run=False)
 
 
 @click.command(
@@ -141,24 +143,15 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
         spec = spec_to_run(name, words, argv, request, options)
     else:
         spec = spec_in(request.file, name, request, options)
-    if ended := _start(session, request, spec, options, is_run=True):
-        try:
-            raise SystemExit(report_end(ended, was_followed=request.streams))
-        finally:
-            if ended["state"] in ("failed", "expired"):
-                with suppress(JobdError), without_waiting():  # else it is merely listed too
-                    session.client.call(Ops.mark_job_seen(ended["id"]))
-            if ended["state"] == "failed":
-                from jobd.cli.jobs.missing_packages import explain_missing_packages
-
-                if not explain_missing_packages(session.client, ended, ctx.meta[TYPED]):
-                    explain_missing_program(session, words or argv or [""], ended)
+    typed = TypedLine(["run"], ctx.meta[TYPED], argv or words, _sending_flags(options), spec)
+    _start(session, request, typed, options, is_run=True)
 
 
 def _start(
-    session: Session, request: Request, spec: Spec, options: dict[str, Any], *, is_run: bool
-) -> dict[str, Any] | None:
-    """Submit a spec. Return the finished job, if jobctl stays with it."""
+    session: Session, request: Request, typed: TypedLine, options: dict[str, Any], *, is_run: bool
+) -> None:
+    """Submit a spec. If jobctl stays with the job, exit as the job does."""
+    spec = typed.spec
     if volumes := [*options["volumes"], *options["docker_keys"].get("volumes", ())]:
         placement = {"node": options["node"], "pool": options["pool"]}
         warn_of_local_volumes(session, {"volumes": volumes, "placement": placement})
@@ -167,7 +160,8 @@ def _start(
             raise Failure(f"--sweep submits jobs, but this creates a {noun}", exit_code=USAGE)
         spec = refreshing(spec) if request.no_cache else spec
         submit_sweep(session, spec, request.sweeps, request.idempotency_key, request.form)
-        return None
+        _warn_of_missing_files(typed)
+        return
     session.resumed = request.resume or ""
     before = before_get(options["get"] if request.stays else ())
     with ExitStack() as stack:
@@ -195,20 +189,32 @@ def _start(
         )
         note_warnings(None, made.get("warnings", ()))
         if made.get("defined") or not request.stays:
-            _print_made(request.form, made)
-            if noun == "schedule":
-                say_next_run(session.client, made["defined"].partition("/")[2])
-            return None
+            _report_made(session.client, request.form, made, typed)
+            return
         client, job_id = session.client, made["id"]
         stack.enter_context(staying_with(job_id, has_artifacts=before is not None))
         if is_run or request.interactive:
             stack.enter_context(cancelling_on_interrupt(client, job_id))
         stack.enter_context(forwarding_to(client, job_id, listeners))
-        ended = _see_end(client, job_id, request)
-    get_after_end(client, ended, before, _sending_flags(options))
+        ended, stay = _see_end(client, job_id, request)
+    arrival = get_artifacts(client, ended, before)
+    stay = stay._replace(typed=typed, arrival=arrival)
+    raise SystemExit(_finish(client, request, ended, stay, is_run=is_run))
+
+
+def _finish(
+    client: Client, request: Request, ended: dict[str, Any], stay: Stay, *, is_run: bool
+) -> int:
+    """Print a job's ending, and return its exit code. Raises the error of a success's download."""
+    code = end_job(client, ended, stay)
+    if code == 0 and stay.arrival and stay.arrival.error:
+        raise stay.arrival.error
     if request.form != "table" and not request.streams:
-        print_one(request.form, ended, name=f"job/{job_id}")
-    return ended
+        print_one(request.form, ended, name=f"job/{ended['id']}")
+    if is_run and ended["state"] in ("failed", "expired"):
+        with suppress(JobdError), without_waiting():  # else it is merely listed too
+            client.call(Ops.mark_job_seen(ended["id"]))
+    return code
 
 
 def _sending_flags(options: dict[str, Any]) -> list[str]:
@@ -229,15 +235,13 @@ def _check_definition(noun: str, request: Request, *, is_run: bool) -> None:
         )
 
 
-def _see_end(client: Client, job_id: str, request: Request) -> dict[str, Any]:
+def _see_end(client: Client, job_id: str, request: Request) -> tuple[dict[str, Any], Stay]:
     """Return the finished job, after waiting, following the log or attaching the terminal."""
-    if not request.streams:
-        return wait_for(client, job_id)
-    if request.form != "table":
+    if request.streams and request.form != "table":
         note("jobctl: -o has no effect on the job's output; use it with --detach or --wait alone")
     if request.interactive:
-        return interact(client, job_id)
-    return follow_log(client, job_id, attempt=1)
+        return interact(client, job_id), Stay(has_shown_log=True)
+    return see_job_end(client, job_id, follow=request.streams)
 
 
 def _name_given(ctx: click.Context, name: str | None) -> str:
@@ -255,8 +259,28 @@ def _name_given(ctx: click.Context, name: str | None) -> str:
     return name
 
 
-def _print_made(form: str, made: dict[str, Any]) -> None:
+def _report_made(client: Client, form: str, made: dict[str, Any], typed: TypedLine) -> None:
+    """Print a definition that was saved, or a job with which jobctl doesn't stay."""
+    if not (defined := made.get("defined")):
+        print_started(form, made, "job", made["id"])
+        if is_watched():  # the job may well succeed, and then cron must get no mail
+            _warn_of_missing_files(typed)
+        return
     if form == "table":
-        click.echo(made.get("defined") or made["id"])
+        click.echo(defined)
     else:
-        print_one(form, made, name=made.get("defined") or f"job/{made['id']}")
+        print_one(form, made, name=defined)
+    noun, _, name = defined.partition("/")
+    say_done(f"Saved the {noun} {name}.")
+    if noun == "schedule":
+        say_next_run(client, name)
+    if not isinstance(typed.spec, Document):  # a file got this warning when it was settled
+        _warn_of_missing_files(typed)
+
+
+def _warn_of_missing_files(typed: TypedLine) -> None:
+    """Warn at once, because jobctl won't be there to explain the failure."""
+    from jobd.cli.jobs.missing_files import missing_files_advice
+
+    if advice := missing_files_advice(typed):
+        note(f"jobctl: warning: {advice.text}", *advice.command_lines)

@@ -12,6 +12,7 @@ from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items, write_bytes
+from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.event import print_events, tail_events
 from jobd.cli.jobs.follow import (
@@ -22,6 +23,7 @@ from jobd.cli.jobs.follow import (
     print_log,
     whole_lines,
 )
+from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.leaving import staying_with
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation, body_of
@@ -80,7 +82,10 @@ def logs(
         ended = follow_log(
             session.client, job_id, attempt=attempt or 0, task=task, since=since, tail=tail or 0
         )
-    note_unmatched(ended)
+    if is_watched():
+        end_job(session.client, ended, Stay(has_shown_log=True))
+    else:
+        note_unmatched(ended)
 
 
 def logs_among(

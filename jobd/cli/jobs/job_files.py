@@ -2,31 +2,25 @@
 
 from __future__ import annotations
 
-import posixpath
-import shlex
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar
 
 import click
 
-from actors.core.text.artifact_paths import all_as_collected
 from actors.core.text.sizes import size_text
-from actors.core.text.tensorboard_names import is_event_file
 from actors.errors import JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
-from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.jobs.leaving import staying_for_artifacts
+from jobd.cli.jobs.fetching import fetch
 from jobd.cli.jobs.left_files import (
     mention_folder,
     mention_last_success,
-    mention_leftovers,
     mention_tensorboard,
 )
 from jobd.cli.specs.job_spec import with_slashes
@@ -36,8 +30,6 @@ from jobd.files.sizes import files_text
 
 if TYPE_CHECKING:
     from jobd.cli.jobs.live_files import LiveFiles
-    from jobd.files.merge import Before
-    from jobd.files.outcomes import Downloaded
 
 _T = TypeVar("_T")
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -229,7 +221,7 @@ def download(
             raise _unwritten(job_id, paths)
         note("jobctl: the running attempt has no such artifacts yet in its working directory")
         running = None  # an earlier attempt may have left them
-    done = _fetch(
+    done, step = fetch(
         session.client,
         job_id,
         paths,
@@ -241,6 +233,10 @@ def download(
         attempt=attempt,
         checkpoint=checkpoint,
     )
+    if done.files:
+        note(f"jobctl: downloaded {files_text(done.files, done.size_bytes)} to {folder.absolute()}")
+    if step:
+        note(f"jobctl: {step.text}", *step.command_lines)
     flag = " --folder" * is_kept + " --checkpoint" * checkpoint
     if done.unmatched:
         _reject_unmatched(session.client, job_id, done.unmatched, flag)
@@ -274,83 +270,3 @@ def _unwritten(job_id: str, paths: Sequence[str]) -> NotFound:
         f"job {job_id} is running, and has written no {', '.join(paths) or 'files'} there yet",
         remedy=f"`jobctl job files {job_id}` lists its working directory.",
     )
-
-
-def before_get(paths: Sequence[str]) -> Before | None:
-    """Note the local files that `--get` may replace. Call this before any file is sent."""
-    if not paths:
-        return None
-    from jobd.files.merge import Before
-
-    return Before(Path(), all_as_collected(paths))
-
-
-def get_after_end(
-    client: Client, job: dict[str, Any], before: Before | None, sent: Sequence[str]
-) -> None:
-    """Download what `--get` names from a job that has finished. Raises Failure.
-
-    If the job failed, a failure of the download is only reported, so the job's exit code is kept.
-    """
-    if not job["started_at"] and job["reason"] != "cached":
-        return
-    is_unmatched = before is not None and not _get(client, job, before)
-    mention_leftovers(client, job["id"], sent, is_unmatched=is_unmatched)
-
-
-def _get(client: Client, job: dict[str, Any], before: Before) -> bool:
-    """Download the paths of `--get`, and return whether all of them have matched."""
-    again = f"Run `jobctl job download {job['id']}` to try the download again."
-    try:
-        with staying_for_artifacts(job["id"]):
-            unmatched = _fetch(client, job["id"], before.paths, Path(), before=before).unmatched
-    except JobdError as failure:
-        failure.remedy = f"{failure.remedy} {again}".strip()
-        if job["state"] == "succeeded":
-            raise
-        note(
-            f"jobctl: {failure.message}",
-            *([] if of_error(failure) == NOT_FOUND else [f"  {again}"]),
-        )
-        return False
-    for path in unmatched:
-        warn(f"the job left no file that matches {path!r}")
-    return not unmatched
-
-
-def _fetch(
-    client: Client,
-    job_id: str,
-    paths: Sequence[str],
-    folder: Path,
-    overwrite: bool = False,
-    before: Before | None = None,
-    running: tuple[LiveFiles, list[str]] | None = None,
-    **source: Any,
-) -> Downloaded:
-    """Download a job's files, and say what has arrived."""
-    from jobd.cli.base.transfers import transferring
-    from jobd.cli.jobs.outdated_download import edits_since_sending, warn_of_edits
-    from jobd.client.job_download import JobDownload
-    from jobd.files.merge import FilesDiffer
-
-    edited = edits_since_sending(client, job_id, folder)
-    with transferring("files") as meter, ExitStack() as stack:
-        if running:
-            note("jobctl: the job is running, so a file that it is writing may be incomplete")
-            source["live"] = stack.enter_context(running[0].fetched(running[1], folder, meter))
-        wanted = JobDownload(client.persist, meter.warn, job_id, paths, progress=meter, **source)
-        try:
-            done = wanted.write(folder, before=before, overwrite=overwrite)
-        except FilesDiffer as error:
-            error.remedy = "Add --force to replace local files, or choose another folder with --to."
-            raise
-    if before is not None and done.size_bytes and not done.received_bytes:
-        note(f"jobctl: you already have the job's {files_text(done.files, done.size_bytes)}")
-    elif done.files:
-        note(f"jobctl: downloaded {files_text(done.files, done.size_bytes)} to {folder.absolute()}")
-        warn_of_edits(edited)
-    if events := list(filter(is_event_file, wanted.written)):
-        logs = folder / posixpath.commonpath(list(map(posixpath.dirname, events)))
-        note(f"jobctl: to open TensorBoard: tensorboard --logdir {shlex.quote(str(logs))}")
-    return done

@@ -7,55 +7,64 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-from actors.core.text.artifact_paths import relative_only
 from actors.core.text.tensorboard_names import EVENT_FILES, is_event_file
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.words import when
+from jobd.cli.base.ending import Advice, jobctl_line, shown_id
 from jobd.cli.base.job_text import filters_for
 from jobd.cli.base.output import note, warn
+from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.session import Session
 from jobd.client.endpoints import Ops
 from jobd.files.sizes import files_text
 
 
-def mention_leftovers(
-    client: Client, job_id: str, sent: Sequence[str], *, is_unmatched: bool
-) -> None:
-    """Describe the files, the folder and the checkpoint of a job that has just finished.
-
-    `sent` are the flags that have sent its files.
-    """
-    with suppress(JobdError):  # the job's exit code matters more
-        if (job := client.call(Ops.get_job(job_id))).get("warning"):
-            warn(job["warning"])
-        if job["state"] == "failed" and job["reason"] in ("exit", "spawn"):
-            _mention_empty_start(job["spec"])
-        note_left_files(job)
-        if (is_unmatched or job["state"] == "failed") and not job.get("left_files"):
-            mention_folder(client, job_id)
-        if job["state"] != "succeeded" and has_checkpoint(job):
-            flags = "".join(f" {shlex.quote(word)}" for word in sent)
-            note(f"jobctl: to continue from the checkpoint: jobctl run --resume {job_id}{flags}")
-        if is_unmatched or job["state"] == "failed":
-            from jobd.cli.jobs.old_paths import mention_old_path
-
-            mention_old_path(client, job)
+def left_files_fact(job: dict[str, Any]) -> str:
+    """Name the files that only a job's nodes have, if there are any."""
+    places = job.get("left_files", ())
+    is_resumable = job["state"] != "succeeded" and has_checkpoint(job)
+    if is_resumable and len(places) == 1 and not places[0]["expires_at"]:
+        return f"It saved {_paths(places[0])}."
+    kept = "; ".join(map(_description, places))
+    return f"The job's node keeps {kept}." if kept else ""
 
 
-def _mention_empty_start(spec: dict[str, Any]) -> None:
-    # For the image's own command, the job's log has this advice.
-    keys = {*spec, *spec.get("backend", ())}
-    if spec["type"] != "container" or "command" not in keys:
-        return
-    if {"build", "cwd", "files"} & keys:
-        return
-    paths = spec.get("artifacts", {}).get("paths", ())
-    if relative_only(path if isinstance(path, str) else path["path"] for path in paths):
-        note(
-            "jobctl: the job has artifacts, so it may have started in an empty working directory",
-            "  If it needs the files in its image's directory, name that directory with --cwd.",
-        )
+def left_files_advice(job: dict[str, Any]) -> Advice | None:
+    """Return the command that fetches those files."""
+    places, job_id = job.get("left_files", ()), shown_id(job["id"])
+    if not places:
+        return None
+    if len(places) > 1:
+        return Advice("To see how to download them:", jobctl_line("get", job_id))
+    return Advice("To download:", f"jobctl job download {job_id} {_flags(job, places[0])}")
+
+
+def _flags(job: dict[str, Any], left: dict[str, Any]) -> str:
+    flags = f"--{left['place']}"
+    if job["tasks"] > 1:
+        flags += f" --task {left['task']}"
+    if left["place"] == "folder" and (job["tasks"] > 1 or left["attempt"] != job["attempt"]):
+        flags += f" --attempt {left['attempt']}"
+    return flags
+
+
+def _description(left: dict[str, Any]) -> str:
+    amount = files_text(left["files"], left["size_bytes"])
+    until = f" until {_time(left['expires_at'])}" if left["expires_at"] else ""
+    return f"{amount}{until}: {_paths(left)}"
+
+
+def _paths(left: dict[str, Any]) -> str:
+    paths = ", ".join(path if path.isprintable() else repr(path) for path in left["paths"])
+    if (others := left["files"] - len(left["paths"])) > 0:
+        paths += f" and {others:,} more"
+    return paths
+
+
+def _time(stamp: str) -> str:
+    return when(stamp) if is_watched() else minute(stamp)
 
 
 def note_left_files(job: dict[str, Any]) -> None:
@@ -63,17 +72,10 @@ def note_left_files(job: dict[str, Any]) -> None:
     for warning in job.get("file_warnings", ()):
         warn(warning)
     for left in job.get("left_files", ()):
-        flags = f"--{left['place']}" + f" --task {left['task']}" * (job["tasks"] > 1)
-        if left["place"] == "folder" and (job["tasks"] > 1 or left["attempt"] != job["attempt"]):
-            flags += f" --attempt {left['attempt']}"
-        amount = files_text(left["files"], left["size_bytes"])
-        until = f" until {minute(left['expires_at'])}" if left["expires_at"] else ""
-        others = left["files"] - len(left["paths"])
-        paths = ", ".join(path if path.isprintable() else repr(path) for path in left["paths"])
+        flags = _flags(job, left)
         note(
-            f"jobctl: the job's node keeps {amount}{until}: {paths}"
-            + f" and {others:,} more" * (others > 0),
-            f"  jobctl job download {job['id']} {flags}",
+            f"jobctl: the job's node keeps {_description(left)}",
+            f"  jobctl job download {shown_id(job['id'])} {flags}",
         )
         mention_tensorboard(job["id"], f" {flags}", left["paths"])
 
@@ -100,17 +102,24 @@ def mention_last_success(session: Session, name: str, job_id: str) -> None:
         note(f"  To fetch the last successful job instead: jobctl job download {good['id']}")
 
 
+def folder_advice(client: Client, job_id: str) -> Advice | None:
+    """Return the command that lists a job's folder, if a node keeps it."""
+    if not (folders := client.call(Ops.list_job_folders(job_id))["items"]):
+        return None
+    until = _time(min(folder["expires_at"] for folder in folders))
+    task = f" --task {folders[0]['task']}" if folders[0]["task"] else ""
+    return Advice(
+        f"The job's folder is kept until {until}. To see its files:",
+        f"jobctl job files {shown_id(job_id)} --folder{task}",
+    )
+
+
 def mention_folder(client: Client, job_id: str) -> None:
     """Print the commands that read a job's folder, if a node keeps it."""
     with suppress(JobdError):
-        if folders := client.call(Ops.list_job_folders(job_id))["items"]:
-            until = minute(min(each["expires_at"] for each in folders))
-            task = f" --task {folders[0]['task']}" if folders[0]["task"] else ""
-            note(
-                f"jobctl: the job's folder is kept until {until}. To list or fetch its files:",
-                f"  jobctl job files {job_id} --folder{task}",
-                f"  jobctl job download {job_id} --folder",
-            )
+        if advice := folder_advice(client, job_id):
+            download = f"  jobctl job download {shown_id(job_id)} --folder"
+            note(f"jobctl: {advice.text}", *advice.command_lines, download)
 
 
 def minute(stamp: str) -> str:

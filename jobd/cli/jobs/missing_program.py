@@ -4,50 +4,55 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
-from collections.abc import Sequence
 from typing import Any, Final
 
-from jobd.cli.base.namesakes import peek
-from jobd.cli.base.output import note
-from jobd.cli.base.session import Session
+from jobd.cli.base.client import Client
+from jobd.cli.base.ending import Advice, jobctl_line
 from jobd.cli.commands import ENTRY_POINTS
+from jobd.cli.jobs.typed_line import TypedLine
+from jobd.cli.verbs.definitions import split_kind
+from jobd.client.definition_names import visible_definitions
 
 # Unlike a script, an image has dots only in its registry and its tag.
 _IMAGE: Final = r"([a-z0-9][\w.:-]*/)*[a-z0-9][a-z0-9_-]*([:@][\w.:@-]+)?"
 
 
-def explain_missing_program(
-    session: Session, command: Sequence[str], ended: dict[str, Any]
-) -> None:
+def missing_program_advice(client: Client, job: dict[str, Any], typed: TypedLine) -> Advice | None:
     """Point to another way to run the first word, if the job's node has no such program."""
-    first, *rest = command
-    problems = (f"{first!r} was not found", f"{first!r} can't be executed")
-    is_missing = any(each in (ended.get("detail") or "") for each in problems)
-    if is_missing and ended["type"] == "command" and (hint := _instead_of(session, first, rest)):
-        note(f"  {hint}")
+    if job["type"] != "command" or not typed.command:
+        return None
+    program = typed.command[0]
+    problems = (f"{program!r} was not found", f"{program!r} can't be executed")
+    if not any(problem in job["detail"] for problem in problems):
+        return None
+    return _instead_of(client, typed)
 
 
-def _instead_of(session: Session, program: str, args: Sequence[str]) -> str:
+def _instead_of(client: Client, typed: TypedLine) -> Advice | None:
     """Return a hint for a missing program that may be a spec, a definition or an image."""
     from pkgutil import resolve_name
 
+    program, *args = typed.command
     if program in resolve_name(ENTRY_POINTS["runs"]).commands:
-        return f"Did you mean `jobctl runs {program}`, for pipeline runs?"
+        return Advice("If you meant pipeline runs:", jobctl_line("runs", program, *args))
     if program in ("docker", "docker-compose", "podman"):
-        return (
+        return Advice(
             f"Choose a node that has {program} with --node. A job with --image or --build finds "
             "a node with a container engine by itself."
         )
     if program.endswith((".yaml", ".yml", ".json")):
-        return f"To run a spec file, use `jobctl run -f {shlex.quote(program)}`."
+        return Advice("To run a spec file:", jobctl_line("run", "-f", program), replaces_cause=True)
     if args and args[0].partition("=")[0] == "--image":
-        return "Put jobctl's flags before the command: `jobctl run --image IMAGE -- COMMAND`."
-    for noun in ("pipeline", "schedule", "trigger"):
-        if peek(session.client, noun, name := program.removeprefix(f"{noun}/")):
-            return f"To start the {noun} now, use `jobctl {noun} run {shlex.quote(name)}`."
+        return Advice("Put jobctl's flags before the command:", jobctl_line("run", *args))
+    _, name = split_kind(program)
+    if name and "/" not in name and client.run(visible_definitions(name)):
+        start = jobctl_line("start", program)
+        return Advice(f"{name} is a definition. To start it:", start, replaces_cause=True)
     has_flags = bool(args) and args[0].startswith("-") and args[0] != "--"
     is_program = (has_flags and ":" not in program) or os.path.lexists(program)
-    if is_program or not re.fullmatch(_IMAGE, program):
-        return ""
-    return f"If {program} is a container image, use `jobctl run --image {program} -- COMMAND`."
+    if is_program or "--project" in typed.sending_flags or not re.fullmatch(_IMAGE, program):
+        return None
+    if args and "--" not in typed.arguments:
+        args.insert(0, "--")
+    in_image = typed.with_command(args).with_flags("--image", program)
+    return Advice(f"If {program} is a container image:", in_image)

@@ -8,26 +8,26 @@ from typing import Any, Final
 from actors.core.files.work_port import FILES, WORK_ROOT
 from actors.model.ids import ID_RE
 from jobd.cli.base.client import Client
+from jobd.cli.base.ending import Advice, shown_id
 from jobd.cli.base.namesakes import peek
-from jobd.cli.base.output import note
 from jobd.cli.jobs.missing_packages import end_of_log
 
 _FOLDER: Final = re.compile(rf"/{WORK_ROOT}/({ID_RE.pattern})\.[0-9]+\.([0-9]{{1,9}})/{FILES}\b")
 
 
-def mention_old_path(client: Client, job: dict[str, Any]) -> None:
-    """Print a hint if the end of a job's log names another run's working directory."""
+def old_path_advice(client: Client, job: dict[str, Any]) -> Advice | None:
+    """Return a hint if the end of a job's log names another run's working directory."""
     if job["type"] not in ("command", "python") or "files" not in job["spec"]:
-        return
+        return None
     for creator, attempt in dict.fromkeys(_FOLDER.findall(end_of_log(client, job["id"]))):
         if not _is_own_folder(client, job, creator, int(attempt)):
-            note(
-                f"jobctl: the log names the folder of an earlier run, job {creator}, but each run "
-                "has a new folder",
-                "  A program has probably stored that path, often in ~/.config on the node. Reset "
-                "that setting at the start of the job, or make its path relative.",
+            return Advice(
+                f"The log names the folder of an earlier run, job {shown_id(creator)}, but each "
+                "run has a new folder. A program has probably stored that path, often in "
+                "~/.config on the node. Reset that setting at the start of the job, or make its "
+                "path relative."
             )
-            return
+    return None
 
 
 def _is_own_folder(client: Client, job: dict[str, Any], creator: str, attempt: int) -> bool:

@@ -28,6 +28,7 @@ from jobd.cli.specs.documents import (
 )
 from jobd.cli.specs.job_name import name_of
 from jobd.cli.specs.job_spec import keys_of, make_spec, read_spec
+from jobd.cli.specs.program import with_typed_program
 from jobd.client.endpoints import Ops
 from jobd.client.spec_changes import changed
 
@@ -66,7 +67,8 @@ def spec_of(
     options: dict[str, Any],
 ) -> dict[str, Any]:
     """Return the spec that a command and its flags describe. Raises Failure."""
-    return _completed(make_spec(name, words, argv, **options), request, options)
+    spec = with_typed_program(make_spec(name, words, argv, **options))
+    return _completed(spec, request, options)
 
 
 def inherits(session: Session, request: Request, command: Sequence[str] | None) -> bool:

@@ -2,38 +2,61 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from typing import Any
 
 import click
 
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.words import short
 from jobd.cli.base.output import print_one
-from jobd.cli.jobs.follow import follow_log, note_unmatched, report_end, wait_for
+from jobd.cli.base.remarks import say_done
+from jobd.cli.jobs.follow import end_open_line, follow_log, wait_for
+from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.leaving import staying_with
+from jobd.cli.jobs.narrator import Narrator
 
 
 def after_job_start(
-    client: Client, made: dict[str, Any], *, wait: bool, follow: bool, form: str
+    client: Client, made: dict[str, Any], *, wait: bool, follow: bool, form: str, caveat: str = ""
 ) -> None:
     """Print the id of a new job, or stay with the job and exit as it does."""
     if wait or follow:
-        raise SystemExit(stay_with_job(client, made["id"], follow=follow, form=form))
+        raise SystemExit(stay_with_job(client, made["id"], follow=follow, form=form, caveat=caveat))
     print_started(form, made, "job", made["id"])
 
 
-def stay_with_job(client: Client, job_id: str, *, follow: bool, form: str = "table") -> int:
+def stay_with_job(
+    client: Client, job_id: str, *, follow: bool, form: str = "table", caveat: str = ""
+) -> int:
     """Wait for a job or stream its output, and return its exit code."""
     with staying_with(job_id):
-        ended = follow_log(client, job_id, attempt=1) if follow else wait_for(client, job_id)
-    note_unmatched(ended)
+        ended, stay = see_job_end(client, job_id, follow=follow)
     if form != "table" and not follow:
         print_one(form, ended, name=f"job/{job_id}")
-    return report_end(ended, was_followed=follow)
+    return end_job(client, ended, stay._replace(caveat=caveat))
+
+
+def see_job_end(client: Client, job_id: str, *, follow: bool) -> tuple[dict[str, Any], Stay]:
+    """Show a new job's start, and with `follow` its output. Return the finished job."""
+    narrator = Narrator(client, job_id)
+    with closing(narrator.line):
+        if follow:
+            ended = follow_log(
+                client, job_id, attempt=1, on_start=narrator.started, on_record=narrator.logged
+            )
+        else:
+            ended = wait_for(client, job_id, on_start=narrator.started)
+    narrator.ended(ended)
+    end_open_line()  # or the progress of a download would overwrite it
+    return ended, Stay(has_shown_log=follow, has_shown_start=narrator.has_shown_start)
 
 
 def print_started(form: str, made: dict[str, Any], kind: str, id_: str) -> None:
     """Print the id of what has been started, or the whole response."""
     if form == "table":
         click.echo(id_)
+        how = "" if kind == "backfill" else f" To follow it: `jobctl logs -f {short(id_)}`"
+        say_done(f"Submitted the {kind}.{how}")
     else:
         print_one(form, made, name=f"{kind}/{id_}")

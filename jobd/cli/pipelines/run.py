@@ -26,7 +26,8 @@ from jobd.cli.base.output import (
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.event import print_events
-from jobd.cli.pipelines.run_follow import ENDED_RUN, report_run_end, wait_for_run
+from jobd.cli.pipelines.run_ending import end_run
+from jobd.cli.pipelines.run_follow import ENDED_RUN, wait_for_run
 from jobd.cli.pipelines.run_graph import COLOURS, gate_note, graph_lines, warning_lines
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
@@ -145,7 +146,7 @@ def wait(session: Session, run_id: str, deadline: float | None) -> tuple[dict[st
     """Wait for runs to finish, and exit with 0 only if they all succeed."""
     with outlasting(deadline_s=deadline or math.inf):
         ended = wait_for_run(session.client, run_id, deadline)
-    return ended, report_run_end(ended)
+    return ended, end_run(session.client, ended)
 
 
 @runs.command()

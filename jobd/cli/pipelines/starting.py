@@ -7,9 +7,11 @@ from typing import Any
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import note, print_one
+from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.starting import after_job_start, print_started
-from jobd.cli.pipelines.run_follow import report_run_end, see_run_end
+from jobd.cli.pipelines.run_ending import end_run
+from jobd.cli.pipelines.run_follow import see_run_end
 from jobd.client.operation import Operation, as_it_is, json_body
 
 
@@ -24,16 +26,23 @@ def start(
 
 
 def after_start(
-    client: Client, kind: str, reply: ApiReply, *, wait: bool, follow: bool, form: str
+    client: Client,
+    kind: str,
+    reply: ApiReply,
+    *,
+    wait: bool,
+    follow: bool,
+    form: str,
+    caveat: str = "",
 ) -> None:
-    """Like `start`, once the node has responded."""
+    """Like `start`, once the node has responded. A failed job's ending gets the `caveat`."""
     made = json_body(reply)
     if date := made.get("date"):  # older nodes don't send it
         inputs = f", with {made['inputs_summary']}" if made.get("inputs_summary") else ""
         note(f"jobctl: running for {date}{inputs}")
     id_ = str(made.get("run_id") or made["id"])
     if kind == "job":
-        after_job_start(client, made, wait=wait, follow=follow, form=form)
+        after_job_start(client, made, wait=wait, follow=follow, form=form, caveat=caveat)
     elif wait or follow:
         stay_with_run(client, id_, reply, follow=follow, form=form)
     else:
@@ -47,6 +56,6 @@ def stay_with_run(
     ended = see_run_end(client, run_id, begun, follows=follow)
     if form != "table":
         print_one(form, ended, name=f"run/{run_id}")
-    elif not follow:
+    elif not (follow or is_watched()):
         note(f"run/{run_id} {ended['state']}")
-    raise SystemExit(report_run_end(ended))
+    raise SystemExit(end_run(client, ended))

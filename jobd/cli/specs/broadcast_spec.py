@@ -26,7 +26,7 @@ from jobd.cli.specs.job_spec import (
     what_runs,
 )
 from jobd.cli.specs.module_files import with_module_files
-from jobd.cli.specs.program import with_program
+from jobd.cli.specs.program import with_program, with_typed_program
 from jobd.cli.specs.working_directory import with_sent_files
 
 _F = TypeVar("_F", bound=Callable[..., Any])
@@ -112,7 +112,7 @@ def make_broadcast(
         return _from_file(session, file)
     least = options["min_success"]
     targets = {key: options[key] for key in ("exclude", "count", "percent")}
-    spec = _job(argv, options) | {
+    spec = with_typed_program(_job(argv, options)) | {
         "environment": options["env_file"] | environment_of(options["env"], options["secret"]),
         "broadcast": {
             "targets": targets | {"labels": pairs("--node-label", options["node_label"])},

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import os
 from pathlib import Path, PurePosixPath
-from typing import Any
+from typing import Any, Final
 
 from jobd.cli.base.output import note
 from jobd.cli.specs.file_notes import note_files
 from jobd.files.local_paths import has_local_paths
+
+_SEND_ALL: Final = "files: [.]"
 
 
 def local_program(job: dict[str, Any], start: Path) -> str:
@@ -18,17 +20,26 @@ def local_program(job: dict[str, Any], start: Path) -> str:
     return cmd if is_local and os.path.isfile(start / cmd) else ""  # noqa: PTH113 - never raises
 
 
-def with_program(job: dict[str, Any], start: Path, shared: Any = None) -> dict[str, Any]:
+def with_program(
+    job: dict[str, Any], start: Path, shared: Any = None, *, send_all: str = _SEND_ALL
+) -> dict[str, Any]:
     """Return a job that gets its local program, from its files, the `shared` files or an upload."""
     if not (cmd := local_program(job, start)):
         return job
     entries = [each for own in (shared, job.get("files")) if isinstance(own, list) for each in own]
     if any(_may_hold(entry, PurePosixPath(cmd), start) for entry in entries):
         return job
-    return sending_program(job, is_alone=not shared)
+    return sending_program(job, is_alone=not shared, send_all=send_all)
 
 
-def sending_program(job: dict[str, Any], *, is_alone: bool = True) -> dict[str, Any]:
+def with_typed_program(job: dict[str, Any]) -> dict[str, Any]:
+    """Do the same for a job from the command line, whose paths begin at the current folder."""
+    return with_program(job, Path(), send_all="--send .")
+
+
+def sending_program(
+    job: dict[str, Any], *, is_alone: bool = True, send_all: str = _SEND_ALL
+) -> dict[str, Any]:
     """Return a job whose first file is its program, so that its own files can replace that."""
     cmd, files = job["cmd"], job.get("files") or []
     if ".." in cmd.split("/"):
@@ -38,7 +49,7 @@ def sending_program(job: dict[str, Any], *, is_alone: bool = True) -> dict[str, 
         return job
     if is_alone and not has_local_paths({"files": files}):
         note_files(
-            f"jobctl: the job gets {cmd} without the files beside it; `files: [.]` sends them all"
+            f"jobctl: the job gets {cmd} without the files beside it; `{send_all}` sends them all"
         )
     return job | {"files": [cmd, *files]}
 

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 from actors.core.text.sizes import size_text
 from jobd.api.base.origin_header import origin_headers
+from jobd.cli.base.drawing.words import dim
+from jobd.cli.base.ending import capitalized
 from jobd.cli.base.output import warn
+from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.cli.specs.file_notes import note_files
@@ -21,6 +24,13 @@ from jobd.files.sizes import files_text, some_of
 from jobd.files.sources import Prepared, Source, prepare, with_sets
 from jobd.files.upload import upload
 
+_HISTORIES: Final = (".git", ".hg", ".svn")  # nobody expects these in a job
+
+
+class _Upload(NamedTuple):
+    prepared: Prepared
+    sent_bytes: int
+
 
 def send_files(session: Session, spec: Any, start: Path) -> Any:
     """Return a spec with file sets instead of local paths. Raises Failure.
@@ -29,10 +39,12 @@ def send_files(session: Session, spec: Any, start: Path) -> Any:
     """
     if has_local_paths(spec) or ("code" in spec and not session.inherits_code):
         _note_origin(session, sending_folder(spec, start))
+    uploads: list[_Upload] = []
     with transferring("files"):
         spec = with_env_files(spec, start, warn)
         earlier = earlier_jobs(lambda asked: session.client.call(asked), session.resumed, warn)
-        sent = with_sets(spec, start, partial(_send, session), earlier)
+        sent = with_sets(spec, start, partial(_send, session, uploads), earlier)
+    _report(uploads, is_dry_run=session.is_dry_run)
     if not session.is_dry_run and (warning := ignored_lock_warning(sent, session.client.call)):
         warn(warning)
     return sent
@@ -45,30 +57,52 @@ def _note_origin(session: Session, folder: Path) -> None:
         session.client.origin_headers = session.origins[folder]
 
 
-def _send(session: Session, source: Source) -> str:
+def _send(session: Session, uploads: list[_Upload], source: Source) -> str:
+    sent_bytes = 0
     with transferring(source.written) as progress:
         prepared = prepare(source, progress)
         if session.is_dry_run:
-            done = "would send"
             session.unsent_sets[prepared.packed.summary.digest] = prepared
         else:
-            done = _outcome(
-                upload(SetUploads(session.client.persist), prepared, progress), prepared
-            )
-    summary = prepared.packed.summary
-    if source.has_only_folders:
-        return summary.digest
-    note_files(f"jobctl: {source.written}: {done} {files_text(summary.files, summary.size_bytes)}")
-    for reason, paths in sorted(prepared.left_out.items()):
-        note_files(f"  left out ({reason}): {some_of(paths)}")
-    for warning in prepared.warnings:
-        warn(warning)
-    return summary.digest
+            sent_bytes = upload(SetUploads(session.client.persist), prepared, progress)
+    if not source.has_only_folders:
+        uploads.append(_Upload(prepared, sent_bytes))
+        for warning in prepared.warnings:
+            warn(warning)
+    return prepared.packed.summary.digest
 
 
-def _outcome(sent_bytes: int, prepared: Prepared) -> str:
+def _report(uploads: list[_Upload], *, is_dry_run: bool) -> None:
+    """Print one line on a terminal, and otherwise a line for each source."""
+    if uploads and is_watched() and not is_dry_run:
+        omissions = [text for sent in uploads for text in _omissions(sent.prepared)]
+        outcome = capitalized(_outcome(uploads, is_dry_run=False))
+        note_files(dim("; ".join([outcome, *omissions]), err=True))
+        return
+    for sent in uploads:
+        outcome = _outcome([sent], is_dry_run=is_dry_run)
+        note_files(f"jobctl: {sent.prepared.source.written}: {outcome}")
+        for omission in _omissions(sent.prepared):
+            note_files(f"  {omission}")
+
+
+def _outcome(uploads: list[_Upload], *, is_dry_run: bool) -> str:
+    summaries = [sent.prepared.packed.summary for sent in uploads]
+    size_bytes = sum(summary.size_bytes for summary in summaries)
+    amount = files_text(sum(summary.files for summary in summaries), size_bytes)
+    sent_bytes = sum(sent.sent_bytes for sent in uploads)
+    if is_dry_run:
+        return f"would send {amount}"
     if not sent_bytes:
-        return "the cluster already has"
-    if sent_bytes < prepared.packed.summary.size_bytes:
-        return f"sent {size_text(sent_bytes)} of changes to"
-    return "sent"
+        return f"the cluster already has {amount}"
+    if sent_bytes < size_bytes:
+        return f"sent {size_text(sent_bytes)} of changes to {amount}"
+    return f"sent {amount}"
+
+
+def _omissions(prepared: Prepared) -> list[str]:
+    omissions = []
+    for reason, paths in sorted(prepared.left_out.items()):
+        if notable := [path for path in paths if Path(path).name not in _HISTORIES]:
+            omissions.append(f"left out ({reason}): {some_of(notable)}")
+    return omissions

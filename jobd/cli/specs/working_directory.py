@@ -31,6 +31,7 @@ from jobd.cli.specs.documents import (
     has_local_cwd,
     kind_of,
     map_inner_jobs,
+    noun_of,
     relative_paths,
     values_of,
 )
@@ -55,6 +56,7 @@ def settle(session: Session, spec: dict[str, Any], start: Path) -> dict[str, Any
 def settle_document(session: Session, document: Document) -> Document:
     """Return a document with its modules, and without relative paths. Raises Failure."""
     session.client.origin_headers = {}  # those of the previous document
+    _warn_of_unsent_files(document)
     if not any(key in document.text for key in _LOCAL):  # most need no reading
         return document
     try:
@@ -85,6 +87,14 @@ def settle_document(session: Session, document: Document) -> Document:
         note_warnings(document.file, [each._asdict() for each in found])
     text = json.dumps(settle(session, whole, start)).encode()
     return document._replace(text=text, original=document.text)
+
+
+def _warn_of_unsent_files(document: Document) -> None:
+    """Warn now about a definition, which may not fail until the night."""
+    from jobd.cli.specs.unsent_files import unsent_in
+
+    if (problem := unsent_in(document)) and noun_of(document) != "job":
+        note(f"{document.place}: warning: {problem}")
 
 
 def _has_local_files(spec: dict[str, Any]) -> bool:

@@ -14,7 +14,8 @@ from jobd.cli.base.output import note, print_one
 from jobd.cli.base.session import Session, Target
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.starting import stay_with_job
-from jobd.cli.pipelines.run_follow import report_run_end, wait_for_run
+from jobd.cli.pipelines.run_ending import end_run
+from jobd.cli.pipelines.run_follow import wait_for_run
 from jobd.cli.pipelines.run_request import run_inputs
 from jobd.cli.verbs.started import NewWork, Started
 from jobd.client.endpoints import Ops
@@ -98,4 +99,4 @@ def _see_end(client: Client, kind: str, item: dict[str, Any], *, follow: bool) -
         note(f"==> {item['cause']['id']} ({kind}/{item['id']}) <==")
     if kind == "job":
         return stay_with_job(client, item["id"], follow=follow)
-    return report_run_end(wait_for_run(client, item["id"]))
+    return end_run(client, wait_for_run(client, item["id"]))

@@ -14,7 +14,7 @@ from jobd.cli.base.complete import BY_KIND, DEFINITION
 from jobd.cli.base.failure import USAGE, Failure, too_old
 from jobd.cli.base.given_input import input_key, only_sets_keys, read_input
 from jobd.cli.base.options import follow_option, input_option, wait_option
-from jobd.cli.base.output import note, output_option
+from jobd.cli.base.output import output_option
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.pipelines.run_request import run_inputs, run_request
@@ -86,17 +86,14 @@ def start_command(verb: str, text: str, group: str = "") -> click.Command:
         if wait or follow:
             outlive_output()
         (noun, found), kind, reply = start.first_of(parts_to_start(session.client, name, group))
-        try:
-            after_start(session.client, kind, reply, wait=wait, follow=follow, form=form)
-        except SystemExit as end:
-            has_saved_files = kind == "job" and found and sent_paths(found["spec"] or {})
-            if end.code and has_saved_files and not start.send:
-                note(
-                    f"jobctl: the {noun} keeps the files that were sent when you saved it",
-                    "  If you have edited them, repeat its `jobctl job create` or `apply`, or try "
-                    "them with --send.",
-                )
-            raise
+        caveat = ""
+        has_saved_files = kind == "job" and found and sent_paths(found["spec"] or {})
+        if has_saved_files and not start.send:
+            caveat = (
+                f"The {noun} keeps the files that were sent when you saved it. If you have edited "
+                "them, save it again, or try them with --send."
+            )
+        after_start(session.client, kind, reply, wait=wait, follow=follow, form=form, caveat=caveat)
 
     return command
 

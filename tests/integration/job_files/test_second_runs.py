@@ -126,10 +126,11 @@ def test_typos_never_fill_the_disk_and_can_still_be_resumed(tmp_path):
 
 @pytest.mark.parametrize(("command", "kind"), [("true", "folder"), ("touch w", "checkpoint")])
 def test_all_commands_give_a_folder_the_same_kind_and_date(project, command, kind):
-    failed = project.jobctl(f"run --send . --resumable --get w '{command}; false'", code=1)
+    project.jobctl(f"run --send . --resumable --get w '{command}; false'", code=1)
     job = project.node.job(project.newest_job())
     (kept,) = (part for part in job["kept"] if part["kind"] == kind)
-    assert f"kept until {minute(kept['until'])}" in failed.err
+    missed = project.jobctl(f"job download {job['id']} other", code=66)
+    assert f"kept until {minute(kept['until'])}" in missed.err
 
     rows = project.jobctl(f"node disk {job['node']}").text.splitlines()
     assert [row.split()[0] for row in rows if job["id"] in row and "prune" in row] == [kind]

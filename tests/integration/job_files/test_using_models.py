@@ -108,7 +108,8 @@ def test_a_job_without_tar_says_so(node, jobctl, tmp_path_factory, tmp_path):
 
 def test_a_job_with_event_files_gets_a_line_that_fetches_them(jobctl, tmp_path):
     shell = f"mkdir -p runs/1; touch {EVENTS}; for n in $(seq 9); do echo large > $n.pt; done"
-    line = jobctl("run", "--resumable", shell, code=0).err.splitlines()[-1]
+    jobctl("run", "--name", "charted", "--resumable", shell, code=0)
+    line = jobctl("get", "charted", code=0).err.splitlines()[-1]
     download, _, opening = line.partition(" && ")
     assert "--logdir tb/" in jobctl(*shlex.split(download)[1:], code=0).err
     assert [each.partition("/")[2] for each in local(tmp_path / "tb")] == [EVENTS]
@@ -187,6 +188,6 @@ def test_the_previous_model_does_not_pass_for_that_of_a_failure(jobctl):
     train = ("run", "--name=typo-after-model", "--send=.", "--get=w")
     jobctl(*train, "echo weights > w", code=0)
     failed = jobctl(*train, "false", code=1)
-    assert "you already have" in failed.err and "downloaded" not in failed.err
+    assert "You already have" in failed.err and "Downloaded" not in failed.err
     evaluated = jobctl("run", "--from-job=typo-after-model", "--send=.", "true", code=0)
     assert "wrote none of its artifacts" in evaluated.err

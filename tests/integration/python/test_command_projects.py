@@ -100,7 +100,7 @@ def test_a_training_is_edited_and_resumed_with_a_new_requirement(project):
     project.write({"requirements.txt": "one\nwindows", "src/model.py": "import two\nNAME = 3"})
     failed = project.jobctl("run", "--resume", "edited", "--project=.")
     reason = next(line for line in failed.err.splitlines() if "uv failed" in line)
-    assert "windows" in reason and "(with Python 3." in reason and "You have Python" in failed.err
+    assert "windows" in reason and "(with Python 3." in reason
 
     project.write({"requirements.txt": "one\ntwo"})
     project.jobctl("run", "--resume", "edited", "--send", ".", code=0)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import itertools
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -23,6 +25,7 @@ class Terminal:
 
     def __init__(self, socket: Path, env: dict[str, str], shell: str) -> None:
         self._tmux = ["tmux", "-S", str(socket), "-f", "/dev/null"]
+        self._commands = itertools.count()
         self._env = {**env, "SHELL": "/bin/sh"}  # the user may have no login shell
         self._run("new-session", "-d", "-x", "100", "-y", "24", "-s", "t", shell)
 
@@ -36,6 +39,14 @@ class Terminal:
         """Type a line and Enter."""
         self._run("send-keys", "-t", "t", "-l", line)
         self.press("Enter")
+
+    def run(self, line: str) -> tuple[int, list[str]]:
+        """Run a command on a clear screen. Return its exit code, and the lines that it leaves."""
+        end = f"ended-{next(self._commands)}:"
+        self.type(f"clear; {line}; echo {end}$?")
+        self.until(lambda screen: bool(re.search(rf"{end}\d", screen)))
+        output, _, rest = self._run("capture-pane", "-t", "t", "-p", "-J").partition(end)
+        return int(rest.split()[0]), [text.rstrip() for text in output.splitlines()]
 
     def press(self, *keys: str) -> None:
         """Press keys: `C-c`, `Tab`, `q`."""

@@ -84,7 +84,7 @@ def test_a_task_that_does_not_exist_is_rejected_at_once(served, jobctl, monkeypa
 
 
 def test_run_publishes_the_forwarded_ports_of_a_container(served, jobctl, monkeypatch):
-    monkeypatch.setattr("jobd.cli.jobs.job_create.follow_log", succeed)
+    monkeypatch.setattr("jobd.cli.jobs.starting.follow_log", succeed)
     ran = jobctl("run", "--image=jupyter/base", "--forward=0:8888", "--forward=0:8888")
     assert ran.err.count("Forwarding 127.0.0.1:") == 2
     assert spec_of(served, newest(served))["backend"]["ports"] == ["8888"]

@@ -34,7 +34,8 @@ def test_waiting_for_a_job_that_fails_says_so(served, jobctl):
         assert ran.code == 3
         assert ran.err.splitlines() == [
             f"jobctl: job {job} failed: exit code 3",
-            f"  `jobctl job logs {job}` shows its log.",
+            "jobctl: To see its log:",
+            f"  jobctl logs {job}",
         ]
 
 

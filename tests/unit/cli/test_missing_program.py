@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 
 from actors.backends.job_supervisor.commands.spawn import SpawnError, find_program
-from jobd.cli.jobs import job_create
 from jobd.client.endpoints import Ops
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
@@ -19,7 +18,7 @@ from tests.unit.pipelines.over_http import DEMO, YAML
 def no_programs(monkeypatch: pytest.MonkeyPatch) -> None:
     """End each job as a node without any programs would."""
 
-    def see_end(client: Any, job_id: str, request: Any) -> Any:
+    def see_end(client: Any, job_id: str, **_: Any) -> Any:
         job = client.call(Ops.get_job(job_id))
         try:
             program = find_program(job["spec"]["argv"][0], "/nowhere")
@@ -28,25 +27,25 @@ def no_programs(monkeypatch: pytest.MonkeyPatch) -> None:
             detail = str(error)
         return job | {"state": "failed", "reason": "spawn", "detail": detail}
 
-    monkeypatch.setattr(job_create, "_see_end", see_end)
+    monkeypatch.setattr("jobd.cli.jobs.starting.follow_log", see_end)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "meant"),
     [
-        ("ubuntu echo never-printed", "run --image ubuntu -- COMMAND"),
-        ("-- python:3.12 python -V", "run --image python:3.12 -- COMMAND"),
-        ("ghcr.io/a/b:1", "run --image ghcr.io/a/b:1 -- COMMAND"),
-        ("nginx --image=nginx -- ls", "run --image IMAGE -- COMMAND"),
+        ("ubuntu echo never-printed", "run --image ubuntu -- echo never-printed"),
+        ("-- python:3.12 python -V", "run --image python:3.12 -- python -V"),
+        ("ghcr.io/a/b:1", "run --image ghcr.io/a/b:1"),
+        ("nginx --image=nginx -- ls", "run --image=nginx -- ls"),
         ("-- ffmpeg -i a.mp4", ""),
-        ("-- postgres:16 -c a", "run --image postgres:16 -- COMMAND"),
+        ("-- postgres:16 -c a", "run --image postgres:16 -- -c a"),
         ("bin/train", ""),
         ("j.yaml", "run -f j.yaml"),
         ("./j.json", "run -f ./j.json"),
-        ("nightly", "schedule run nightly"),
-        ("schedule/nightly", "schedule run nightly"),
-        ("demo", "pipeline run demo"),
+        ("nightly", "start nightly"),
+        ("schedule/nightly", "start schedule/nightly"),
+        ("demo", "start demo"),
         ("list", "runs list"),
         ("./build", ""),
         ("train.py", ""),
@@ -65,7 +64,7 @@ def test_a_missing_program_gets_a_hint(
     jobctl("job", "create", "nightly", "--every", "1h", "--", "true")
     served.api("PUT", "/pipelines/demo", DEMO, headers=YAML)
     code, _, err = jobctl("run", *line.split())
-    assert (code, err.split("`")[1:2]) == (1, [f"jobctl {meant}"] if meant else [])
+    assert (code, err.splitlines()[2:]) == (1, [f"  jobctl {meant}"] if meant else [])
 
 
 def test_docker_is_not_taken_for_an_image(jobctl: InProcess) -> None:

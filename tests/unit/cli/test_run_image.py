@@ -9,7 +9,6 @@ import yaml
 
 from actors.core.job import Ending
 from actors.core.supervisor.volume import is_name
-from jobd.cli.jobs import job_create
 from jobd.client.endpoints import Ops
 from tests.docs.pages import ROOT, files
 from tests.unit.cli.jobs import newest, spec_of, succeed
@@ -27,7 +26,7 @@ def test_the_job_is_a_container_named_after_its_program_or_image(
     served, jobctl, words, name, command
 ):
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("jobd.cli.jobs.job_create.follow_log", succeed)
+        patch.setattr("jobd.cli.jobs.starting.follow_log", succeed)
         ran = jobctl("run", "--image", "pytorch/pytorch:2", *words)
     assert ran.code == 0, ran.err
     spec = spec_of(served, newest(served))
@@ -41,7 +40,7 @@ def test_the_job_is_a_container_named_after_its_program_or_image(
     [([], ["8080:80"]), (["0:80", "0:6006"], ["8080:80", "6006"])],
 )
 def test_a_container_gets_volumes_and_ports(served, jobctl, monkeypatch, forwards, ports):
-    monkeypatch.setattr("jobd.cli.jobs.job_create.follow_log", succeed)
+    monkeypatch.setattr("jobd.cli.jobs.starting.follow_log", succeed)
     options = ["-v", "models:/models:ro", "-p", "8080:80", *(f"--forward={f}" for f in forwards)]
     jobctl("run", "--image", "alpine", *options, "ls", "-v", code=0)
     keys = spec_of(served, newest(served))["backend"]
@@ -87,11 +86,11 @@ def test_a_cache_version_needs_a_cache(jobctl):
 def test_a_failure_in_an_empty_working_directory_says_why_the_job_started_there(
     served, jobctl, monkeypatch, flags, is_told
 ):
-    def fail(client, job_id, request):
+    def fail(client, job_id, **_):
         attempt = served.do(served.node.start, job_id)
         served.do(served.node.end, attempt, Ending("failed", "exit", exit_code=2))
         return client.call(Ops.get_job(job_id))
 
-    monkeypatch.setattr(job_create, "_see_end", fail)
+    monkeypatch.setattr("jobd.cli.jobs.starting.follow_log", fail)
     ran = jobctl("run", "--image", "app", *flags.split(), "--", "make", code=2)
     assert ("started in an empty working directory" in ran.err) == is_told

@@ -158,7 +158,7 @@ def test_a_replacement_names_the_settings_that_it_drops(jobctl: InProcess) -> No
 def test_a_failed_run_by_hand_says_that_its_files_are_the_saved_ones(
     jobctl, tmp_path, monkeypatch, flags, state, is_hinted
 ):
-    def wait_for(client, job_id):
+    def wait_for(client, job_id, **_):
         return client.call(Ops.get_job(job_id)) | {"state": state}
 
     monkeypatch.setattr("jobd.cli.jobs.starting.wait_for", wait_for)
@@ -166,4 +166,4 @@ def test_a_failed_run_by_hand_says_that_its_files_are_the_saved_ones(
     Path("a.sh").write_text("false")
     jobctl("job", "create", "mirror", "--every", "1h", *flags, "--", "sh", "a.sh", code=0)
     said = jobctl("schedule", "run", "mirror", "--wait", code=int(state == "failed")).err
-    assert ("the schedule keeps the files that were sent" in said) == is_hinted
+    assert ("The schedule keeps the files that were sent" in said) == is_hinted

@@ -1,0 +1,83 @@
+"""Write the end of a job, a pipeline run or a broadcast: the outcome, and at most one next step."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from jobd.cli.base.drawing.details import paragraph
+from jobd.cli.base.drawing.words import joined, mark, short
+from jobd.cli.base.output import note, warn
+from jobd.cli.base.remarks import is_watched
+
+
+class Advice(NamedTuple):
+    """Sentences for the reader. If there is a command, they lead up to it with a colon."""
+
+    text: str
+    command: str = ""
+    replaces_cause: bool = False  # whether the node's own explanation would mislead
+
+    @property
+    def command_lines(self) -> list[str]:
+        """The command on a line of its own, so that it can be copied."""
+        return [f"  {self.command}"] if self.command else []
+
+
+class Ending(NamedTuple):
+    """Everything that jobctl says when work has finished."""
+
+    state: str
+    headline: str  # for a terminal
+    log_line: str  # for a file or a pipe, where it is empty after a plain success
+    facts: Sequence[str] = ()
+    step: Advice | None = None
+    warnings: Sequence[str] = ()
+    excerpt: Sequence[str] = ()  # lines from a log that the reader hasn't seen
+
+
+def write_ending(ending: Ending) -> None:
+    """Print an ending on stderr. The outcome comes after the warnings, so nothing buries it."""
+    for warning in dict.fromkeys(ending.warnings):
+        warn(warning)
+    step = ending.step or Advice("")
+    if is_watched():
+        outcome = _drawn(ending, step)
+    else:
+        outcome = [
+            f"jobctl: {text}" for text in (ending.log_line, *ending.facts, step.text) if text
+        ]
+    if lines := [*ending.excerpt, *outcome, *step.command_lines]:
+        note(*lines)
+
+
+def _drawn(ending: Ending, step: Advice) -> list[str]:
+    sign = f"{mark(ending.state, err=True)} "
+    outcome = joined(_as_sentence(ending.headline), *ending.facts, by=" ")
+    together = paragraph(joined(outcome, step.text, by=" "), sign)
+    if len(together) == 1:
+        return together
+    return [*paragraph(outcome, sign), *paragraph(step.text)]
+
+
+def _as_sentence(text: str) -> str:
+    """Return text with a full stop, unless it has a closing mark."""
+    return text if text.endswith((".", "?", "!", "…")) else f"{text}."
+
+
+def capitalized(text: str) -> str:
+    """Begin text with a capital, unless its first word is a path or another name."""
+    if not text.partition(" ")[0].isalpha():
+        return text
+    return text[0].upper() + text[1:]
+
+
+def shown_id(id_: str) -> str:
+    """Return a short id for a terminal. A log file gets the full id, which never gets ambiguous."""
+    return short(id_) if is_watched() else id_
+
+
+def jobctl_line(*words: str) -> str:
+    """Return a command line that a shell splits into `jobctl` and these words."""
+    return shlex.join(["jobctl", *words])

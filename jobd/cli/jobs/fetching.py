@@ -1,0 +1,97 @@
+"""Download a job's files, for `job download` and for `--get`."""
+
+from __future__ import annotations
+
+import posixpath
+import shlex
+from collections.abc import Sequence
+from contextlib import ExitStack
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from actors.core.text.artifact_paths import all_as_collected
+from actors.core.text.sizes import size_text
+from actors.core.text.tensorboard_names import is_event_file
+from actors.errors import JobdError
+from jobd.cli.base.client import Client
+from jobd.cli.base.ending import Advice, shown_id
+from jobd.cli.base.failure import NOT_FOUND, of_error
+from jobd.cli.base.output import note
+from jobd.cli.jobs.job_ending import Arrival
+from jobd.cli.jobs.leaving import staying_for_artifacts
+from jobd.files.sizes import some_of
+
+if TYPE_CHECKING:
+    from jobd.cli.jobs.live_files import LiveFiles
+    from jobd.files.merge import Before
+    from jobd.files.outcomes import Downloaded
+
+
+def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) -> Arrival | None:
+    """Download the paths of `--get` from a finished job, if it can have any."""
+    if before is None or not (job.get("started_at") or job.get("reason") == "cached"):
+        return None
+    try:
+        with staying_for_artifacts(job["id"]):
+            done, step = fetch(client, job["id"], before.paths, Path(), before=before)
+    except JobdError as error:
+        if job["state"] != "succeeded" and of_error(error) == NOT_FOUND:
+            return Arrival(unmatched=before.paths)
+        again = f"Run `jobctl job download {shown_id(job['id'])}` to try the download again."
+        error.remedy = f"{error.remedy} {again}".strip()
+        return Arrival(error=error)
+    return Arrival(_arrived(done, before.paths), done.unmatched, step)
+
+
+def _arrived(done: Downloaded, paths: Sequence[str]) -> str:
+    if not done.files:
+        return ""
+    matched = some_of([path for path in paths if path not in done.unmatched])
+    if done.size_bytes and not done.received_bytes:
+        return f"You already have {matched} ({size_text(done.size_bytes)})."
+    return f"Downloaded {matched} ({size_text(done.size_bytes)})."
+
+
+def before_get(paths: Sequence[str]) -> Before | None:
+    """Note the local files that `--get` may replace. Call this before any file is sent."""
+    if not paths:
+        return None
+    from jobd.files.merge import Before
+
+    return Before(Path(), all_as_collected(paths))
+
+
+def fetch(
+    client: Client,
+    job_id: str,
+    paths: Sequence[str],
+    folder: Path,
+    overwrite: bool = False,
+    before: Before | None = None,
+    running: tuple[LiveFiles, list[str]] | None = None,
+    **source: Any,
+) -> tuple[Downloaded, Advice | None]:
+    """Download a job's files, and return the result with a way to view them."""
+    from jobd.cli.base.transfers import transferring
+    from jobd.cli.jobs.outdated_download import edits_since_sending, warn_of_edits
+    from jobd.client.job_download import JobDownload
+    from jobd.files.merge import FilesDiffer
+
+    edited = edits_since_sending(client, job_id, folder)
+    with transferring("files") as meter, ExitStack() as stack:
+        if running:
+            note("jobctl: the job is running, so a file that it is writing may be incomplete")
+            source["live"] = stack.enter_context(running[0].fetched(running[1], folder, meter))
+        wanted = JobDownload(client.persist, meter.warn, job_id, paths, progress=meter, **source)
+        try:
+            done = wanted.write(folder, before=before, overwrite=overwrite)
+        except FilesDiffer as error:
+            error.remedy = "Add --force to replace local files, or choose another folder with --to."
+            raise
+    was_here = before is not None and done.size_bytes and not done.received_bytes
+    if done.files and not was_here:
+        warn_of_edits(edited)
+    if not (events := list(filter(is_event_file, wanted.written))):
+        return done, None
+    logs = folder / posixpath.commonpath(list(map(posixpath.dirname, events)))
+    return done, Advice("To open TensorBoard:", f"tensorboard --logdir {shlex.quote(str(logs))}")

@@ -1,0 +1,167 @@
+"""Decide what to say about a finished job, for every command that stays with a job."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+from actors.core.text.unmatched import unmatched_in
+from actors.errors import JobdError
+from jobd.cli.base import failure
+from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.words import joined, took
+from jobd.cli.base.ending import Advice, Ending, capitalized, jobctl_line, shown_id, write_ending
+from jobd.cli.base.job_text import sentence
+from jobd.cli.base.remarks import is_watched
+from jobd.cli.jobs.follow import end_open_line, last_lines
+from jobd.cli.jobs.left_files import folder_advice, left_files_advice, left_files_fact
+from jobd.cli.jobs.narrator import place_of, title_of
+from jobd.cli.jobs.typed_line import TypedLine
+from jobd.client.endpoints import Ops
+from jobd.client.retry import without_waiting
+
+# With these reasons, the job's program never ran, so it is no news that it wrote nothing.
+_UNSTARTED: Final = ("image", "install", "login", "registry", "spawn")
+
+
+class Arrival(NamedTuple):
+    """The result of `--get`."""
+
+    fact: str = ""
+    unmatched: Sequence[str] = ()
+    step: Advice | None = None
+    error: JobdError | None = None
+
+
+class Stay(NamedTuple):
+    """What jobctl knows because it has stayed with a job."""
+
+    has_shown_log: bool = False
+    has_shown_start: bool = False
+    typed: TypedLine | None = None
+    arrival: Arrival | None = None
+    caveat: str = ""  # a possible cause, in case the job fails
+
+
+def end_job(client: Client, ended: dict[str, Any], stay: Stay | None = None) -> int:
+    """Print the ending of a job, and return its exit code."""
+    end_open_line()
+    with without_waiting():  # the exit code matters more than any advice
+        write_ending(_ending(client, _detailed(client, ended), stay or Stay()))
+    return failure.of_job(ended)
+
+
+def _detailed(client: Client, ended: dict[str, Any]) -> dict[str, Any]:
+    with suppress(JobdError):
+        if "spec" not in ended:  # the end of a log has only the fields of a list
+            return dict(client.call(Ops.get_job(ended["id"]))) | ended
+    return ended
+
+
+def _ending(client: Client, job: dict[str, Any], stay: Stay) -> Ending:
+    if job["state"] == "deleted":
+        return Ending("failed", "The job was deleted", f"job {job['id']} deleted")
+    facts = [stay.arrival.fact if stay.arrival else "", left_files_fact(job)]
+    step = None
+    with suppress(JobdError):
+        for advice in filter(None, _advice(client, job, stay)):
+            if advice.command:
+                step = advice
+                break
+            facts.append(advice.text)
+    if step and step.replaces_cause and job["reason"] == "spawn":
+        job = job | {"detail": "", "sentence": "failed to start"}
+    is_log_needed = is_watched() and job["state"] == "failed" and not stay.has_shown_log
+    return Ending(
+        job["state"],
+        _headline(client, job, stay) if is_watched() else "",
+        _log_line(job, is_evident=stay.has_shown_log and not (step or any(facts))),
+        facts,
+        step,
+        _warnings(job, stay.arrival),
+        last_lines(client, job) if is_log_needed else (),
+    )
+
+
+def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice | None]:
+    """Yield advice, beginning with the most useful. The first command ends the search."""
+    arrival, has_succeeded = stay.arrival or Arrival(), job["state"] == "succeeded"
+    if has_succeeded and arrival.error:
+        return  # the error follows, with its own remedy
+    if job["state"] == "failed":
+        yield Advice(stay.caveat)
+    if not has_succeeded and job.get("spec"):
+        from jobd.cli.jobs.remedies import remedies
+
+        yield from remedies(client, job, stay.typed)
+    if has_succeeded and arrival.unmatched and job.get("spec"):
+        from jobd.cli.jobs.old_paths import old_path_advice
+
+        yield old_path_advice(client, job)
+    logs = jobctl_line("logs", shown_id(job["id"]))
+    if job["reason"] == "install":
+        yield Advice("To see the whole installation:", logs)
+    yield left_files_advice(job)
+    if job["state"] == "failed" and job["reason"] not in _UNSTARTED and not stay.has_shown_log:
+        yield Advice("To see its log:", logs)
+    if has_succeeded and arrival.unmatched:
+        yield folder_advice(client, job["id"])
+    yield arrival.step
+
+
+def _warnings(job: dict[str, Any], arrival: Arrival | None) -> list[str]:
+    warnings = [job["warning"]] if job.get("warning") else []
+    if job["reason"] in _UNSTARTED:
+        return warnings
+    warnings += job.get("file_warnings", ())
+    if arrival is None:
+        return warnings + unmatched_in(job["detail"])
+    if job["state"] == "succeeded" or arrival.fact:  # a failure explains that nothing arrived
+        warnings += [f"the job left no file that matches {path!r}" for path in arrival.unmatched]
+    elif arrival.error:
+        warnings.append(joined(arrival.error.message, arrival.error.remedy, by=". "))
+    return warnings
+
+
+def _log_line(job: dict[str, Any], *, is_evident: bool) -> str:
+    if job["reason"] == "cached":
+        return f"job {job['id']} {job['detail']}; use --no-cache to run it"
+    # As with a local command, a script gets only the job's own stderr and its exit code.
+    if job["state"] == "succeeded" or (is_evident and job["reason"] == "exit"):
+        return ""
+    return f"job {job['id']} {sentence(job)}"
+
+
+def _headline(client: Client, job: dict[str, Any], stay: Stay) -> str:
+    if job["reason"] == "cached":
+        return f"{title_of(job)} {job['detail']}. Use --no-cache to run it"
+    place = "" if stay.has_shown_start else place_of(client, job)
+    outcome = joined(_outcome(job, place), _cause(job), by=": ")
+    return capitalized(outcome) if stay.has_shown_start else f"{title_of(job)} {outcome}"
+
+
+def _outcome(job: dict[str, Any], place: str) -> str:
+    if job["state"] == "failed" and job["reason"] in _UNSTARTED:
+        return joined("failed to start", place, by=" ")
+    parts = [job["state"], place, duration_words(job)]
+    if job["reason"] == "exit" and job["exit_code"]:
+        parts.append(f"with exit code {job['exit_code']}")
+    if job["attempt"] > 1 and job["tasks"] == 1:
+        parts.append(f"(attempt {job['attempt']})")
+    return joined(*parts, by=" ")
+
+
+def _cause(job: dict[str, Any]) -> str:
+    if job["state"] == "succeeded":
+        return ""
+    if job["reason"] in ("exit", "spawn"):
+        return " ".join(job["detail"].split())
+    return sentence(job).removeprefix(job["state"]).removeprefix(": ")
+
+
+def duration_words(work: dict[str, Any]) -> str:
+    """Return `in 12s` for a success, `after 12s` otherwise, or "" if the work never started."""
+    if not (duration := took(work)):
+        return ""
+    return f"in {duration}" if work["state"].startswith("succeeded") else f"after {duration}"

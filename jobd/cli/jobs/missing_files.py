@@ -1,0 +1,80 @@
+"""Recommend the command line that gives a job the local files that its command names."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from pathlib import Path
+from typing import Any, Final
+
+from jobd.cli.base.ending import Advice
+from jobd.cli.jobs.typed_line import TypedLine
+from jobd.cli.specs.documents import Document
+from jobd.cli.specs.unsent_files import command_words, unsent_files, unsent_in, unsent_sentence
+
+_INTERPRETERS: Final = {
+    ".js": "node",
+    ".pl": "perl",
+    ".py": "python3",
+    ".rb": "ruby",
+    ".sh": "bash",
+}
+
+
+def missing_files_advice(typed: TypedLine) -> Advice | None:
+    """Return the line that works, judging by the arguments alone."""
+    spec = typed.spec
+    if isinstance(spec, Document):
+        text = unsent_in(spec)
+        return Advice(text) if text else None
+    paths = unsent_files(spec, Path())
+    script = _script_taken_for_program(typed, spec)
+    if script:
+        if not (start := _start_of(script)):
+            return None  # it is no script, so sending it wouldn't help
+        typed = typed.with_command(_starting_with(start, script, typed, spec))
+    if script.startswith("./"):
+        cause = f"{script} isn't executable."
+        if script in spec.get("files", ()):  # as an argument, it is no longer sent by itself
+            paths.insert(0, script)
+    elif paths:
+        cause = unsent_sentence(paths)
+    elif script:
+        cause = f"{script} is a file, not a program on the node's PATH."
+    else:
+        return None
+    return Advice(f"{cause} Try:", typed.with_flags(*_flags_for(paths, spec)), replaces_cause=True)
+
+
+def _script_taken_for_program(typed: TypedLine, spec: dict[str, Any]) -> str:
+    """Return the first word if it is a local file that even a shell wouldn't start."""
+    if spec.get("type") != "command" or not typed.command:
+        return ""
+    first = next(iter(command_words(spec)), "")
+    is_file = os.path.isfile(first) and not Path(first).is_absolute()  # noqa: PTH113 - never raises
+    is_typed = typed.command[0].startswith(first)
+    return first if is_file and is_typed and not shutil.which(first) else ""
+
+
+def _start_of(script: str) -> list[str]:
+    if interpreter := _INTERPRETERS.get(Path(script).suffix):
+        return [interpreter, script]
+    return [f"./{script}"] if os.access(script, os.X_OK) else []
+
+
+def _starting_with(
+    start: list[str], script: str, typed: TypedLine, spec: dict[str, Any]
+) -> list[str]:
+    first, *rest = typed.command
+    if "shell" in spec:
+        return [" ".join(start) + first.removeprefix(script)]
+    return [*start, *rest]
+
+
+def _flags_for(paths: list[str], spec: dict[str, Any]) -> list[str]:
+    from jobd.files.project import requirements_file
+
+    is_python = spec.get("type") == "command" and any(path.endswith(".py") for path in paths)
+    if is_python and requirements_file(Path()):
+        return ["--project", "."]
+    return [word for path in paths for word in ("--send", path)]

@@ -1,0 +1,142 @@
+"""Show a new job: a line at its start, the progress of its preparation, and then its own output."""
+
+from __future__ import annotations
+
+import threading
+from collections import deque
+from contextlib import suppress
+from datetime import datetime
+from typing import Any, Final
+
+from actors.errors import JobdError
+from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.words import joined, short, span
+from jobd.cli.base.ending import capitalized
+from jobd.cli.base.job_text import display_name
+from jobd.cli.base.progress import lines_of
+from jobd.cli.base.remarks import is_watched, remark
+from jobd.cli.base.status_line import StatusLine
+from jobd.cli.jobs.follow import end_open_line, write_record
+from jobd.client.endpoints import Ops
+from jobd.client.retry import without_waiting
+
+_NOTABLE_WAIT_S: Final = 3
+_HELD_RECORDS: Final = 30
+_UV_ERROR: Final = ("error", "\u00d7")
+_UV_WARNING: Final = "warning:"
+
+
+class Narrator:
+    """Receives the news of one job. The job's log keeps everything that this class leaves out."""
+
+    def __init__(self, client: Client, job_id: str) -> None:
+        self.has_shown_start = False
+        self.line = StatusLine()
+        self._client, self._job_id = client, job_id
+        self._starting = threading.Lock()  # the status line's thread may notice the start first
+        self._is_start_due = is_watched()
+        self._held: deque[dict[str, Any]] = deque(maxlen=_HELD_RECORDS)
+
+    def started(self) -> None:
+        """Say once where the job runs."""
+        with self._starting:
+            if self._is_start_due:
+                self._is_start_due = False
+                with suppress(JobdError), without_waiting():
+                    self._show_start(self._client.call(Ops.get_job(self._job_id)))
+
+    def _show_start(self, job: dict[str, Any]) -> None:
+        if job["started_at"]:
+            start, submission = map(
+                datetime.fromisoformat, (job["started_at"], job["submitted_at"])
+            )
+            if (waited_s := (start - submission).total_seconds()) >= _NOTABLE_WAIT_S:
+                remark(f"Waited {span(waited_s)} for the job to start")
+        running = joined("Running", title_of(job), place_of(self._client, job), by=" ")
+        remark(joined(running, _gpu_of(self._client, job)))
+        self.has_shown_start = True
+
+    def logged(self, record: dict[str, Any]) -> None:
+        """Show a record of the job's log."""
+        self.started()
+        if self.line.on:
+            self._draw(record)
+        else:
+            self._copy(record)
+
+    def _draw(self, record: dict[str, Any]) -> None:
+        if record.get("progress"):
+            self._draw_progress(record)
+            return
+        self._held.clear()
+        if record["stream"] == "jobd":
+            end_open_line()
+            for text in lines_of(record):
+                remark(capitalized(text))
+        else:
+            self.line.clear()  # even if the output goes to a pipe
+            write_record(record)
+
+    def _draw_progress(self, record: dict[str, Any]) -> None:
+        end_open_line()
+        self._held.append(record)
+        for text in lines_of(record):
+            if text.startswith(_UV_WARNING):
+                remark(text)
+            else:
+                self.line.show(text)
+
+    def _copy(self, record: dict[str, Any]) -> None:
+        """Pass a record on. An installer's error waits, because the ending may repeat it."""
+        is_installer = record.get("progress") and record["stream"] == "stderr"
+        if not is_installer or len(self._held) == _HELD_RECORDS:
+            self._release()
+        if is_installer and (self._held or _has_error(record)):
+            self._held.append(record)
+        else:
+            write_record(record)
+
+    def ended(self, job: dict[str, Any]) -> None:
+        """Show the last progress if the job has failed there, unless its ending has the error."""
+        self.line.close()
+        if job.get("started_at"):
+            self.started()
+        if job["state"] == "failed" and job["reason"] != "install":
+            self._release()
+
+    def _release(self) -> None:
+        while self._held:
+            write_record(self._held.popleft())
+
+
+def _has_error(record: dict[str, Any]) -> bool:
+    return any(text.startswith(_UV_ERROR) for text in lines_of(record))
+
+
+def title_of(job: dict[str, Any]) -> str:
+    """Return a job's name with its short id."""
+    return f"{display_name(job)} ({short(job['id'])})"
+
+
+def place_of(client: Client, job: dict[str, Any]) -> str:
+    """Return words such as `on pc`, or "" if the place is unknown."""
+    if job.get("pool"):
+        return f"in the pool {job['pool']}"
+    if job["tasks"] > 1:
+        return f"as {job['tasks']:,} tasks"
+    with suppress(JobdError):  # a narrow token can't see the nodes
+        if job["node"]:
+            return f"on {client.call(Ops.get_node(job['node']))['name']}"
+    return ""
+
+
+def _gpu_of(client: Client, job: dict[str, Any]) -> str:
+    if "gpu" not in job["spec"] or job.get("pool") or job["tasks"] > 1:
+        return ""
+    try:
+        gpus = [gpu for gpu in client.call(Ops.list_gpus())["items"] if gpu["node"] == job["node"]]
+    except JobdError:
+        return ""
+    if len(gpus) > 1:  # with one GPU, the answer holds even if the job has already released it
+        gpus = [gpu for gpu in gpus if any(holder["job"] == job["id"] for holder in gpu["jobs"])]
+    return ", ".join(dict.fromkeys(gpu["name"] for gpu in gpus))

@@ -1,0 +1,58 @@
+"""List the advice for a job that has failed or was stopped."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from actors.core.text.artifact_paths import relative_only
+from jobd.cli.base.client import Client
+from jobd.cli.base.ending import Advice, jobctl_line, shown_id
+from jobd.cli.base.resumed_job import has_checkpoint
+from jobd.cli.jobs.missing_files import missing_files_advice
+from jobd.cli.jobs.missing_packages import missing_packages_advice
+from jobd.cli.jobs.missing_program import missing_program_advice
+from jobd.cli.jobs.old_paths import old_path_advice
+from jobd.cli.jobs.typed_line import TypedLine
+
+_OF_COMMAND: Final = ("exit", "fail_fast", "spawn", "tasks")  # the reasons that blame the command
+
+
+def remedies(
+    client: Client, job: dict[str, Any], typed: TypedLine | None
+) -> Iterator[Advice | None]:
+    """Yield the advice for a job that didn't succeed, beginning with the most useful."""
+    if job["state"] == "failed" and job["reason"] in _OF_COMMAND:
+        # A job that has saved its work must have found its script.
+        if typed and not has_checkpoint(job):
+            yield missing_files_advice(typed)
+        yield missing_packages_advice(client, job, typed)
+        if typed:
+            yield missing_program_advice(client, job, typed)
+        yield _empty_start_advice(job["spec"])
+    if job["state"] == "failed":
+        yield old_path_advice(client, job)
+    if has_checkpoint(job):
+        yield _resume_advice(job, typed)
+
+
+def _empty_start_advice(spec: dict[str, Any]) -> Advice | None:
+    # For the image's own command, the job's log has this advice.
+    keys = {*spec, *spec.get("backend", ())}
+    if spec["type"] != "container" or "command" not in keys:
+        return None
+    if {"build", "cwd", "files"} & keys:
+        return None
+    paths = spec.get("artifacts", {}).get("paths", ())
+    if not relative_only(path if isinstance(path, str) else path["path"] for path in paths):
+        return None
+    return Advice(
+        "The job has artifacts, so it may have started in an empty working directory. If it needs "
+        "the files in its image's directory, name that directory with --cwd."
+    )
+
+
+def _resume_advice(job: dict[str, Any], typed: TypedLine | None) -> Advice:
+    flags = typed.sending_flags if typed else ()
+    command = jobctl_line("run", "--resume", shown_id(job["id"]), *flags)
+    return Advice("To continue from the checkpoint:", command)

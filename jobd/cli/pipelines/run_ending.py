@@ -1,0 +1,67 @@
+"""Decide what to say about a finished pipeline run or broadcast."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+from actors.core.text.unmatched import unmatched_in
+from actors.errors import JobdError
+from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.words import dim, joined, short, words
+from jobd.cli.base.ending import Advice, Ending, jobctl_line, shown_id, write_ending
+from jobd.cli.base.failure import CANCELLED, FAILED, OUT_OF_TIME
+from jobd.cli.jobs.follow import last_lines
+from jobd.cli.jobs.job_ending import duration_words
+from jobd.client.endpoints import Ops
+from jobd.client.retry import without_waiting
+
+
+def end_run(client: Client, ended: dict[str, Any], noun: str = "run") -> int:
+    """Print the ending of a run or a broadcast, and return its exit code."""
+    state, id_, steps = ended["state"], ended["id"], ended.get("graph", ())
+    title = f"{ended.get('pipeline') or ended['name']} ({short(id_)})"
+    headline = joined(title, words(state), duration_words(ended), by=" ")
+    warnings = [
+        f"step {step['name']}: {text}" for step in steps for text in step.get("warnings", ())
+    ]
+    if state in ("succeeded", "succeeded_with_warnings"):
+        write_ending(Ending(state, headline, "", warnings=warnings + unmatched_in(ended["detail"])))
+        return 0
+    cause = ended["detail"] or ended["reason"]
+    ending = Ending(
+        state, joined(headline, cause, by=": "), f"{noun} {id_} {state}: {cause}", warnings=warnings
+    )
+    if state == "failed" and _failed_step(ended):
+        retry = Advice("To run the failed steps again:", jobctl_line("retry", shown_id(id_)))
+        ending = ending._replace(step=retry)
+        with suppress(JobdError), without_waiting():  # the exit code matters more
+            ending = ending._replace(excerpt=_failure_lines(client, ended, ended["pipeline"]))
+    write_ending(ending)
+    if state == "cancelled":
+        return CANCELLED
+    return OUT_OF_TIME if ended["reason"] == "timeout" else FAILED
+
+
+def _failed_step(run: dict[str, Any]) -> dict[str, Any] | None:
+    """Return the step that has failed first. Later failures may be its consequences."""
+    steps = run.get("graph", ())
+    failed = [step for step in steps if step["state"] == "failed" and not step["continued"]]
+    return min(failed, key=lambda step: step["finished_at"] or "", default=None)
+
+
+def _failure_lines(client: Client, run: dict[str, Any], path: str) -> list[str]:
+    """Return the end of the failed step's log, even from a sub-pipeline or an item of a map."""
+    if (step := _failed_step(run)) is None:
+        return []
+    if step["kind"] == "pipeline":
+        for child in client.call(Ops.list_runs(of_run=run["id"], state=["failed"]))["items"]:
+            if child["of_step"] == step["name"]:
+                inner = client.call(Ops.get_run(child["id"]))
+                return _failure_lines(client, inner, f"{path}/{step['name']}")
+    for job in client.call(Ops.list_jobs(run=run["id"], state=["failed"]))["items"]:
+        if job["step"].partition("/")[0] == step["name"]:
+            lines = last_lines(client, client.call(Ops.get_job(job["id"])))
+            title = f"The last lines of {path}/{job['step']} ({shown_id(job['id'])}):"
+            return [dim(title, err=True), *lines] if lines else []
+    return []

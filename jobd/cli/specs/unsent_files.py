@@ -1,0 +1,156 @@
+"""Find the files of this machine that a job's command names, but that the job doesn't get.
+
+The specs here haven't been validated, so malformed parts are skipped for the node to refuse.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import posixpath
+import re
+import shlex
+import shutil
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import pairwise
+from pathlib import Path, PurePosixPath
+from typing import Any, Final
+
+from actors.errors import InvalidSpec, TooLarge
+from jobd.cli.specs.documents import Document, values_of
+from jobd.cli.specs.program import local_program
+from jobd.files.local_paths import artifact_paths, jobs_in
+from jobd.files.sizes import some_of
+
+_WITH_OWN_FILES: Final = ("build", "cwd", "project")
+_BEFORE_OUTPUT: Final = (">", ">>", "&>", "-o", "--out", "--output", "tee", "touch")
+_IMPORT: Final = re.compile(rb"^[ \t]*(?:from|import)[ \t]+(\w+)", re.MULTILINE)
+_SCRIPT_BYTES: Final = 256 * 1024  # are searched for imports
+
+
+def unsent_files(job: dict[str, Any], start: Path, written: Sequence[str] = ()) -> list[str]:
+    """Return a job's missing paths, relative to `start`. Other steps create those in `written`."""
+    has_mounts = job.get("type") == "container" and job.get("volumes")
+    if has_mounts or any(map(job.get, _WITH_OWN_FILES)):
+        return []
+    words = command_words(job)
+    outputs = {word for before, word in pairwise(words) if before in _BEFORE_OUTPUT}
+    if words and _is_program_of_node(words[0], start):
+        words = words[1:]
+    inputs = [word for word in dict.fromkeys(words) if word not in outputs]
+    named = [posixpath.normpath(word) for word in inputs if _is_local(word, start)]
+    if not named:
+        return []
+    present = [*_targets(job), *artifact_paths(job), *written]
+    if program := local_program(job, start):  # it is sent without being listed
+        present.append(program)
+    return [
+        path
+        for path in _with_imports(named, start)
+        if not any(map(PurePosixPath(path).is_relative_to, present))
+    ]
+
+
+def unsent_sentence(paths: Sequence[str]) -> str:
+    """Say that these paths weren't sent."""
+    if len(paths) == 1:
+        return f"{paths[0]} is on this machine, but wasn't sent."
+    return f"{some_of(paths)} are on this machine, but weren't sent."
+
+
+def unsent_in(document: Document) -> str:
+    """Return the problem and its remedy if any job of a spec file lacks local files, or ""."""
+    try:
+        spec = values_of(document)
+    except (InvalidSpec, TooLarge):
+        return ""
+    jobs = jobs_in(spec)
+    written = [path for job in jobs for path in artifact_paths(job)]
+    missing: set[str] = set()
+    for job in jobs:
+        # A step with a local program and no files runs in the spec's own folder, if it can.
+        may_be_pinned = "jobs" in spec and str(job.get("cmd")).startswith("./")
+        whole = _with_shared_keys(job, spec)
+        if whole["files"] or not may_be_pinned:
+            missing.update(unsent_files(whole, document.folder, written))
+    if not missing:
+        return ""
+    paths = sorted(missing)
+    return f"{unsent_sentence(paths)} Add `files: {json.dumps(paths)}` to the spec."
+
+
+def command_words(job: dict[str, Any]) -> list[str]:
+    """Return the words of a job's command, with shell lines and `--flag=value` taken apart."""
+    words: list[str] = []
+    for key in ("shell", "cmd", "argv", "command", "args"):
+        value = job.get(key)
+        if isinstance(value, str):
+            words += [value] if key == "cmd" else _shell_words(value)
+        for before, word in pairwise(["", *map(str, _items(value))]):
+            words += _shell_words(word) if before == "-c" else [word]
+    return [part for word in words for part in word.split("=", 1)]
+
+
+def _shell_words(line: str) -> list[str]:
+    lexer = shlex.shlex(line, posix=True, punctuation_chars=True)
+    lexer.whitespace_split = True
+    try:
+        return list(lexer)
+    except ValueError:  # a quote is open
+        return line.split()
+
+
+def _items(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else []
+
+
+def _with_shared_keys(job: dict[str, Any], spec: dict[str, Any]) -> dict[str, Any]:
+    if isinstance(defaults := spec.get("defaults"), dict):
+        job = defaults | job
+    return job | {"files": [*_items(spec.get("files")), *_items(job.get("files"))]}
+
+
+def _is_program_of_node(program: str, start: Path) -> bool:
+    if "/" in program:
+        return not os.path.isfile(start / program)  # noqa: PTH113 - never raises
+    return shutil.which(program) is not None
+
+
+def _targets(job: dict[str, Any]) -> Iterator[str]:
+    """Yield the paths in a job's folder at which its `files` arrive."""
+    from jobd.files.sources import with_absolute_paths
+
+    for entry in with_absolute_paths({"files": _items(job.get("files"))}, Path())["files"]:
+        if isinstance(entry, dict):
+            yield str(entry.get("target") or entry.get("dataset") or ".")
+
+
+def _is_local(word: str, start: Path) -> bool:
+    path = PurePosixPath(word)
+    if Path(word).anchor or ".." in path.parts or not path.parts:
+        return False  # sending it wouldn't put it at this path
+    # Without a slash, the name of a folder is often a mere word, as in `make test`.
+    exists = os.path.exists if "/" in word else os.path.isfile
+    return exists(start / word)
+
+
+def _with_imports(paths: list[str], start: Path) -> list[str]:
+    """Add the modules beside Python scripts, or else the recommended line would fail too."""
+    found = list(dict.fromkeys(paths))
+    for path in found:  # the list grows
+        for name in _imported_names(start / path):
+            package = PurePosixPath(path).with_name(name)
+            is_package = _is_local(f"{package}/__init__.py", start)
+            module = str(package) if is_package else f"{package}.py"
+            if module not in found and _is_local(f"./{module}", start):
+                found.append(module)
+    return found
+
+
+def _imported_names(script: Path) -> list[str]:
+    with suppress(OSError):
+        if script.suffix == ".py" and script.is_file():
+            with script.open("rb") as file:
+                return [name.decode() for name in _IMPORT.findall(file.read(_SCRIPT_BYTES))]
+    return []

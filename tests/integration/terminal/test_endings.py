@@ -1,0 +1,117 @@
+"""A run's first and last lines on a terminal. The tests run each line that jobctl recommends."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from fnmatch import fnmatchcase
+
+import pytest
+
+from tests.integration.python.conftest import write_wheel
+from tests.support.jobctl import Jobctl
+
+_ETL = """
+name: etl
+defaults: {type: command}
+jobs:
+  check: {gate: {}}
+  load: {shell: "echo loading; test -e %s || { echo no table; exit 3; }", needs: [check]}
+  notify: {shell: "true", needs: [load]}
+"""
+
+
+@pytest.fixture
+def folder(terminal, tmp_path):
+    (folder := tmp_path / "project").mkdir()
+    terminal.run(f"cd {folder}")
+    return folder
+
+
+def check(terminal, line, code, *patterns):
+    """Compare all lines that a command leaves with glob patterns, and return the last line."""
+    exit_code, lines = terminal.run(line)
+    assert (exit_code, len(lines)) == (code, len(patterns)), "\n".join(lines)
+    assert all(map(fnmatchcase, lines, patterns)), "\n".join(lines)
+    return lines[-1]
+
+
+def test_a_first_script_gets_the_line_that_works(terminal, folder):
+    (folder / "hello.sh").write_text("printf hello")
+    start = "Running hello.sh (??????) on vm"
+    line = check(
+        terminal,
+        "jobctl run bash hello.sh",
+        127,
+        start,
+        "bash: hello.sh: No such file or directory",
+        "✗ Failed after *s with exit code 127. hello.sh is on this machine, but wasn't sent. Try:",
+        "  jobctl run --send hello.sh bash hello.sh",
+    )
+    check(terminal, line, 0, "Sent 1 file (12 B)", start, "hello", "✓ Succeeded in *s.")
+
+
+def test_a_failed_training_has_one_next_step(terminal, folder):
+    (folder / ".git").mkdir()
+    (folder / "train.sh").write_text("echo 1 > last.pt; exit 3")
+    line = check(
+        terminal,
+        "jobctl run --resumable --send . --get model/ sh train.sh",
+        3,
+        "Sent 1 file (24 B)",
+        "Running train.sh (??????) on vm",
+        "✗ Failed after *s with exit code 3. It saved last.pt. To continue from the checkpoint:",
+        "  jobctl run --resume ?????? --send .",
+    )
+    (folder / "train.sh").write_text("mkdir model; mv last.pt model")
+    code, lines = terminal.run(line)
+    assert fnmatchcase(lines[-1], "✓ Succeeded in *s. Downloaded model/ (2 B)."), lines
+    assert (code, (folder / "model/last.pt").read_text()) == (0, "1\n")
+
+
+def test_all_commands_that_stay_with_a_job_end_alike(terminal):
+    (_, (_, submitted)) = terminal.run("jobctl job create alike 'echo broken; exit 4'")
+    named = "✗ alike (??????) failed on vm after *s with exit code 4."
+    check(terminal, submitted.split("`")[1], 0, "broken", named)
+    line = check(terminal, "jobctl wait alike", 4, "  broken", f"{named} To see its log:", "*")
+    check(terminal, line, 0, "broken")
+    ending = "✗ Failed after *s with exit code 4."
+    check(terminal, "jobctl retry alike --follow", 4, "Running alike * on vm", "broken", ending)
+
+
+def test_an_installation_leaves_one_line_or_one_error(terminal, node, folder, tmp_path):
+    write_wheel(tmp_path, "tiny", "")
+    script = "# /// script\n# dependencies = ['tiny==%s']\n# ///\nimport tiny\nprint('ran')"
+    run = f"run -e UV_FIND_LINKS={tmp_path} -e UV_OFFLINE=1 -e UV_NO_CONFIG=1 -t python"
+    (folder / "a.py").write_text(script % "1.0")
+    installed = "Installed 1 package for Python 3.* in *s"
+    check(terminal, f"jobctl {run} a.py", 0, "Running a.py *", installed, "ran", "✓ Succeeded *")
+
+    (folder / "a.py").write_text(script % "1.5000")
+    _, lines = terminal.run(f"jobctl {run} --get model/ a.py")
+    piped = Jobctl(node.data, folder)(*shlex.split(run), "--get", "model/", "a.py", code=1)
+    for text in ("\n".join(lines), piped.err):
+        assert text.count("No solution found") == 1, text
+        assert not re.search("warning|You have Python", text), text
+    assert lines[1].startswith("✗ Failed to start: uv failed: ")
+    assert any("Creating virtual environment" in text for text in terminal.run(lines[-1])[1])
+
+
+def test_a_followed_pipeline_ends_with_the_log_of_its_failed_step(terminal, node, folder):
+    (folder / "etl.yaml").write_text(_ETL % (folder / "table"))
+    jobctl = Jobctl(node.data, folder)
+    jobctl("apply", "-f", "etl.yaml", code=0)
+    terminal.type("clear; jobctl pipeline run etl --follow")
+    approval = re.search("jobctl (runs approve .*)", terminal.until("check is waiting"))
+    jobctl(*approval[1].split(), code=0)
+    lines = terminal.until(lambda screen: screen.rstrip().endswith("\n$")).rstrip().splitlines()
+    patterns = [
+        *("Running etl (??????)", "  ! check   needs approval:", "    jobctl runs approve *"),
+        *("  ✓ check   approved by *", "  ✗ load    failed after *s", "  · notify  didn't run"),
+        *("The last lines of etl/load (??????):", "  loading", "  no table"),
+        "✗ etl (??????) failed after *exit code 3*",
+    ]
+    assert all(map(fnmatchcase, lines, patterns)), "\n".join(lines)
+    (folder / "table").touch()
+    code, lines = terminal.run(f"{lines[-2]} --wait")
+    assert code == 0 and fnmatchcase(lines[-1], "✓ etl (??????) succeeded in *s."), lines
