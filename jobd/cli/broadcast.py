@@ -28,6 +28,7 @@ from jobd.cli.base.output import (
     state,
     table_lines,
 )
+from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import Screen
 from jobd.cli.jobs.follow import poll
@@ -106,6 +107,7 @@ def run(session: Session, /, file: str | None, key: str | None, form: str, **opt
         _follow(session.client, body["group_id"], form)
     elif form in ("table", "wide"):
         click.echo(body["group_id"])
+        say_done("Started the broadcast.")
     else:
         _print(session.client, form, body)
 

@@ -13,6 +13,7 @@ from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.options import limit_option
 from jobd.cli.base.output import Column, cell, note, output_option, print_items, print_lines
+from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.short_ids import full_subject
@@ -62,6 +63,7 @@ def emit(session: Session, type_: str, subject: str, data: str) -> None:
         raise Failure(f"--data is not JSON: {e}", exit_code=USAGE) from None
     body = {"type": type_, "subject": subject, "data": content}
     click.echo(session.client.call(Ops.emit_event(body=body))["id"])
+    say_done(f"Emitted the event {type_}.")
 
 
 @event.command("list")

@@ -17,6 +17,7 @@ from jobd.cli.base.options import (
     limit_option,
 )
 from jobd.cli.base.output import Column, note, output_option, print_items
+from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of
@@ -55,6 +56,7 @@ def put_value(session: Session, place: str, value: str, if_match: int | None, cr
     """Create or update a value and print its revision."""
     put = Ops.put_value(*_split(place), body=read_argument(value))
     click.echo(session.client.call(put.only_if(if_match, is_new=create))["revision"])
+    say_done(f"Stored {place} at this revision.")
 
 
 @kv.command("delete")

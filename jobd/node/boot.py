@@ -53,6 +53,7 @@ from jobd.node.open_files import allow_more
 from jobd.node.serving.another_address import with_remedy
 from jobd.node.serving.cluster_port import FLAG, endpoint, open_cluster_port
 from jobd.node.telemetry.own_log import keeping_own_log
+from jobd.node.welcome import welcome
 from jobd.node.wiring.entrance import Entrance, is_empty
 from jobd.node.wiring.invited import make_keys
 from jobd.node.wiring.links import NODE_TYPES
@@ -303,6 +304,8 @@ async def _serve(
             runners.append(runner)
         machine.start()
         if await _before(stopping, _announce(config, directory, node, http, metrics)):
+            if config.log.format != "json":
+                welcome(directory.path)
             await stopping.wait()
         if not (node.fatal.done() or node.arrived.done()):
             stopping.clear()  # the next signal, or the disk's end, is not waited behind a job

@@ -15,6 +15,7 @@ from jobd.cli.base.complete import TOKEN
 from jobd.cli.base.failure import NOT_FOUND, of_error, too_old
 from jobd.cli.base.minting import mint_token
 from jobd.cli.base.output import Column, age, note, output_option, print_items, print_one, warn
+from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.short_ids import id_with_end
@@ -99,6 +100,7 @@ def create(
     note_grant_warnings(made)
     if form == "table":
         click.echo(made["token"])
+        say_done(f"Created the token {name}. Save it now, because it can't be shown again.")
     else:
         print_one(form, made, name=f"token/{made['id']}")
 

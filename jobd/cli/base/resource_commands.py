@@ -10,6 +10,7 @@ import click
 from jobd.cli.base.deletion import note_deleted
 from jobd.cli.base.options import create_option, cursor_option, if_match_option, limit_option
 from jobd.cli.base.output import Column, note_warnings, output_option, print_items
+from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Endpoint
 
@@ -52,6 +53,7 @@ class ResourceCommands:
             stored = session.client.call(change)
             note_warnings(file, document.placed_in_file(stored.get("warnings", ())))
             click.echo(stored["revision"])
+            say_done(f"Saved the {kind} {name} at this revision.")
 
     def add_list(
         self,

@@ -8,6 +8,7 @@ import click
 
 from actors import limits
 from jobd.cli.base.output import note, output_option, print_lines, print_one
+from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 
@@ -41,6 +42,7 @@ def retention(session: Session, /, form: str, **settings: str | None) -> None:
     """
     if changes := {name: text for name, text in settings.items() if text is not None}:
         session.client.call(Ops.set_retention(body=changes))
+        say_done("Changed the retention.")
     body = session.client.call(Ops.get_retention())
     _warn_about_defaults(changes, body)
     if form == "table":

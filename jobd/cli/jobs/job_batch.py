@@ -9,10 +9,12 @@ from typing import Any
 
 import click
 
+from jobd.cli.base.drawing.words import count
 from jobd.cli.base.failure import SERVER_ERROR, Failure
 from jobd.cli.base.given_input import input_key, read_argument
 from jobd.cli.base.options import follow_option, input_option, wait_option
 from jobd.cli.base.output import Column, note, note_warnings, output_option, print_items
+from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.starting import stay_with_job
@@ -93,6 +95,8 @@ def _report(form: str, items: list[dict[str, Any]], places: list[str], *more: Co
     """Print the accepted jobs. Raises Failure if any job was refused."""
     made = [item for item in items if "problem" not in item]
     print_items(form, {"items": made}, kind="job", columns=(("ID", lambda item: item["id"]), *more))
+    if made:
+        say_done(f"Submitted {count(len(made), 'job')}.")
     refused = [item["problem"] for item in items if "problem" in item]
     for place, item in zip(places, items, strict=True):
         note_warnings(place, item.get("warnings", ()))

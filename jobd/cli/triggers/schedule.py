@@ -32,6 +32,7 @@ from jobd.cli.base.output import (
     table_lines,
     time_until,
 )
+from jobd.cli.base.remarks import say_done, say_next_run
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.starting import print_started
@@ -179,6 +180,8 @@ def put_schedule(
     answer = session.client.call(change)
     note_warnings(file, document.placed_in_file(answer.get("warnings", ())))
     click.echo(answer["revision"])
+    say_done(f"Saved the schedule {name} at this revision.")
+    say_next_run(session.client, name)
 
 
 @schedule.command()

@@ -6,6 +6,7 @@ import json
 import os
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 
 import pytest
 
@@ -47,6 +48,24 @@ def node(engine: Engine, tmp_path_factory) -> Iterator[NodeProcess]:
 
 def test_the_keys_of_compose_work_and_any_user_can_read_the_files(node, tmp_path) -> None:
     check_keys_and_modes(node, tmp_path)
+
+
+def test_a_terminal_shows_the_output_of_a_build_only_if_it_fails(node, tmp_path) -> None:
+    def left_lines(step: str, code: int) -> list[str]:
+        project(tmp_path / "told", f"RUN {step}\n{SHOW}", {"code": "ran\n"})
+        (screen, device), drawn = os.openpty(), b""
+        with Laptop(node, tmp_path).start("run", "--build", "told", stderr=device) as jobctl:
+            os.close(device)
+            with suppress(OSError):  # Linux reports the end as an error
+                while data := os.read(screen, 65_536):
+                    drawn += data
+        os.close(screen)
+        assert jobctl.returncode == code, drawn
+        return [line.rpartition("\r\x1b[K")[2] for line in drawn.decode().rstrip().split("\n")]
+
+    built = left_lines("echo $((6 * 7)) apples", 0)
+    assert "Built " in built[-2] and "42 apples" not in "".join(built), built
+    assert "42 apples" in "".join(left_lines("echo $((6 * 7)) apples; false", 1))
 
 
 def test_a_build_gets_only_its_own_login(engine, node, tmp_path) -> None:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
+import sys
 from fnmatch import fnmatchcase
 
 import pytest
@@ -115,3 +117,23 @@ def test_a_followed_pipeline_ends_with_the_log_of_its_failed_step(terminal, node
     (folder / "table").touch()
     code, lines = terminal.run(f"{lines[-2]} --wait")
     assert code == 0 and fnmatchcase(lines[-1], "✓ etl (??????) succeeded in *s."), lines
+
+
+def test_a_new_node_prints_commands_that_work(terminal, folder):
+    addresses = "--http 127.0.0.1:0 --cluster 127.0.0.1:0"
+    terminal.resize(200, 24)
+    terminal.type(f"{sys.executable} -m jobd start --data new --stop-jobs {addresses}")
+    try:
+        ui, first = map(shlex.split, re.findall("  jobctl (.*)", terminal.until("echo hello")))
+        jobctl = Jobctl({"PATH": os.defpath, "HOME": str(folder)})
+        assert jobctl(*first, code=0).text == "hello\n"
+        assert "http://127.0.0.1:" in jobctl(*ui, code=0).both
+    finally:
+        terminal.press("C-c")
+        terminal.until("stopped")
+
+
+@pytest.mark.parametrize("line", ["kv put notes/a 1", "event emit shop:order:paid", "run -d true"])
+def test_only_a_terminal_gets_the_confirmation_of_a_change(terminal, node, line):
+    check(terminal, f"jobctl {line}", 0, "*", "✓ *")
+    assert Jobctl(node.data)(*line.split(), code=0).err == ""
