@@ -7,7 +7,7 @@ from typing import Any
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import note, print_one
-from jobd.cli.base.remarks import is_watched
+from jobd.cli.base.remarks import is_watched, remark
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.starting import after_job_start, print_started
 from jobd.cli.pipelines.run_ending import end_run
@@ -39,7 +39,11 @@ def after_start(
     made = json_body(reply)
     if date := made.get("date"):  # older nodes don't send it
         inputs = f", with {made['inputs_summary']}" if made.get("inputs_summary") else ""
-        note(f"jobctl: running for {date}{inputs}")
+        may_be_silent = kind == "job" and (wait or follow)  # and then cron must get no mail
+        if is_watched():
+            remark(f"Starting for {date}{inputs}")
+        elif not may_be_silent:
+            note(f"jobctl: running for {date}{inputs}")
     id_ = str(made.get("run_id") or made["id"])
     if kind == "job":
         after_job_start(client, made, wait=wait, follow=follow, form=form, caveat=caveat)

@@ -108,6 +108,7 @@ def test_a_followed_pipeline_ends_with_the_log_of_its_failed_step(terminal, node
     jobctl(*approval[1].split(), code=0)
     lines = terminal.until(lambda screen: screen.rstrip().endswith("\n$")).rstrip().splitlines()
     patterns = [
+        "Starting for ????-??-??",
         *("Running etl (??????)", "  ! check   needs approval:", "    jobctl runs approve *"),
         *("  ✓ check   approved by *", "  ✗ load    failed after *s", "  · notify  didn't run"),
         *("The last lines of etl/load (??????):", "  loading", "  no table"),
@@ -137,3 +138,19 @@ def test_a_new_node_prints_commands_that_work(terminal, folder):
 def test_only_a_terminal_gets_the_confirmation_of_a_change(terminal, node, line):
     check(terminal, f"jobctl {line}", 0, "*", "✓ *")
     assert Jobctl(node.data)(*line.split(), code=0).err == ""
+
+
+def test_a_long_wait_leaves_one_line(terminal):
+    lines = ("Waited *s for the job to start", "Running true * on vm", "✓ Succeeded in *s.")
+    check(terminal, "jobctl run --delay 3s --wait true", 0, *lines)
+
+
+def test_the_log_of_a_failed_item_in_a_sub_pipeline_reaches_a_pipe_too(node, tmp_path):
+    (tmp_path / "nested.yaml").write_text(
+        "{name: inner, jobs: {part: {type: command, shell: echo broken; false, map: {over: [1]}}}}"
+        "\n---\n{name: outer, jobs: {call: {pipeline: inner}}}"
+    )
+    jobctl = Jobctl(node.data, tmp_path)
+    jobctl("apply", "-f", "nested.yaml", code=0)
+    said = jobctl("start", "outer", "--wait", code=1).err
+    assert re.search("The last lines of outer/call/part/0 .*\n  broken\n", said), said
