@@ -146,7 +146,9 @@ def test_a_receiver_that_hangs_holds_up_no_other() -> None:
     receiver = sim.machine.receiver
     assert receiver is not None
     hanging = parse_hook(b"{on: 'slow:*', webhook: {url: https://e.com/slow}}", now_ms=0, name="s")
-    assert isinstance(ask(sim, sim.node.gateway.hooks.put_hook(hanging, principal="me")), int)
+    assert isinstance(
+        ask(sim, sim.node.gateway.definitions.put(DefineRequest(hanging.name, hanging, "me"))), int
+    )
     real = receiver.send
 
     def send(outgoing: Outgoing, answer: Callable[[Received], None]) -> None:
