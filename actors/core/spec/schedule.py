@@ -29,12 +29,19 @@ from actors.limits import CATCHUP_RUNS, CRON_EXPRESSIONS
 from actors.model.recurrence import Catchup, Dst, Recurrence
 
 _OVERLAPS: Final = ("skip", "queue_one", "queue_all", "cancel_previous", "allow")
+_ONE_INPUT: Final = (
+    "expected a cron expression, because all times of a schedule share their inputs; for other "
+    "inputs, schedule a second pipeline whose step has `pipeline: NAME`"
+)
 
 
 def _cron() -> Kind:
     line = text(r".+", "a cron expression", most=256)
 
     def read(value: Any, path: Path, problems: Problems) -> str | None:
+        if isinstance(value, dict) and value.keys() & {"input", "inputs"}:
+            problems.add(path, _ONE_INPUT)
+            return None
         expression: str | None = line.read(value, path, problems)
         if expression is None:
             return None

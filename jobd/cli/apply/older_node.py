@@ -61,12 +61,13 @@ def _store(client: Client, marks: Applied, document: Document) -> Any:
     try:
         return client.call(request)
     except Conflict as conflict:
-        if not (rivals := marks.dropped(name)):
+        rivals = marks.dropped(name) or marks.dropped()  # it may also have been renamed
+        if not rivals:
             raise
-        old_noun = min(rivals).partition("/")[0]
+        old_noun, _, old_name = min(rivals).partition("/")
         remedy = (
-            "This node is too old to change the kind of a definition. Upgrade it, or run "
-            f"`jobctl {old_noun} delete {name}` and apply again."
+            f"This node is too old to replace a definition. If the spec replaces {old_name}, run "
+            f"`jobctl {old_noun} delete {old_name}` and apply again, or upgrade the node."
         )
         raise Conflict(conflict.message, remedy=remedy) from None
 

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 import click
 
 from actors import limits
+from actors.errors import InvalidSpec, TooLarge
 from actors.model.spec_kind import KIND_BY_KEY
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
@@ -93,7 +94,7 @@ def _likely_specs(folder: Path) -> Iterator[Document]:
     with suppress(OSError):  # nobody has asked for this folder yet
         for file in files_of(str(folder)):
             for document in divide(file, _text_if_spec(Path(file))):
-                if document.text and (not id_of(document) or _has_kind(document)):
+                if document.text and _may_be_spec(document):
                     yield document
 
 
@@ -106,8 +107,12 @@ def _text_if_spec(file: Path) -> bytes:
     return b""
 
 
-def _has_kind(document: Document) -> bool:
-    return bool(values_of(document).keys() & KIND_BY_KEY)
+def _may_be_spec(document: Document) -> bool:
+    try:
+        values = values_of(document)
+    except (InvalidSpec, TooLarge):
+        return True
+    return isinstance(values, dict) and "name" in values and bool(values.keys() & KIND_BY_KEY)
 
 
 def _sent_by(document: Document) -> Iterator[tuple[Path, Path]]:

@@ -22,7 +22,7 @@ import click
 from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.errors import InvalidInput, InvalidSpec, Problem, TooLarge
 from actors.model.ids import NAME_RE
-from actors.model.spec_kind import kind_of_spec
+from actors.model.spec_kind import KIND_BY_KEY, kind_of_spec
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note, note_problems, note_warnings
@@ -40,12 +40,7 @@ _TRIGGERS: Final = (
     (("cron", "every", "every_secs", "every_ms"), "schedule"),
     (("event", "webhook", "stream", "serve"), "trigger"),
 )
-# A key that only one kind has in the output of `jobctl get`, and the route of that kind's spec.
-_SOURCES: Final = {
-    "recurrence": "/schedules/{}/source",
-    "emits": "'/triggers/{}/source?with_trigger=true'",
-    "steps": "/pipelines/{}/source",
-}
+_ONLY_IN_STATUS: Final = ("recurrence", "emits", "steps")  # in the output of `jobctl get`
 _DIVIDER: Final = re.compile(rb"---(?=\s|$)")
 _JSON: Final = re.compile(rb'\s*(\{\s*["}]|\[)')
 
@@ -262,10 +257,9 @@ def is_valid(document: Document, *, warns: bool) -> bool:
         note(f"{document.place}: {e.message}")
         note(f"  {e.remedy}")
         return False
-    if problems and (route := _source_route(document)):
+    if problems and (name := _name_in_status(document)):
         note(f"{document.place}: this is the output of `get`, not a spec. To print the spec, run:")
-        note(f"  jobctl api GET {route} | jq -r .source")
-        note("  The UI also shows it, in the tab Definition.")
+        note(f"  jobctl get {name} --spec")
         return False
     unplaced = {} if document.line else {"line": 0}
     note_problems(document.file, [each._asdict() | unplaced for each in problems])
@@ -276,13 +270,12 @@ def is_valid(document: Document, *, warns: bool) -> bool:
     return not problems
 
 
-def _source_route(document: Document) -> str:
-    """Return the route of a definition's spec if the document is its status, and otherwise ""."""
+def _name_in_status(document: Document) -> str:
+    """Return a definition's name if the document is its status, and otherwise ""."""
     with suppress(InvalidSpec, TooLarge):
         match values_of(document):
             case {"name": str(name), "revision": _, "spec": _, **rest} if NAME_RE.fullmatch(name):
-                routes = (_SOURCES[key].format(name) for key in _SOURCES if key in rest)
-                return next(routes, "") if str(rest.get("starts", "job")).startswith("job") else ""
+                return name if rest.keys() & _ONLY_IN_STATUS else ""
     return ""
 
 
@@ -380,8 +373,21 @@ def files_of(name: str) -> Iterator[str]:
         yield name
         return
     for file in sorted(path.iterdir()):
-        if file.suffix in SUFFIXES and not _OF_OTHER_TOOLS.fullmatch(file.name):
+        if file.suffix in SUFFIXES and not _is_of_other_tool(file):
             yield str(file)
+
+
+def _is_of_other_tool(file: Path) -> bool:
+    """The contents count too, because `package.json` may be the spec of a job named package."""
+    if not _OF_OTHER_TOOLS.fullmatch(file.name):
+        return False
+    try:
+        values = json.loads(file.read_bytes())
+    except (OSError, ValueError, RecursionError):  # TypeScript allows comments
+        return True
+    if not isinstance(values, dict) or values.get("type") in ("commonjs", "module"):
+        return True
+    return values.keys().isdisjoint(KIND_BY_KEY)
 
 
 def divide(file: str, text: bytes) -> Iterator[Document]:

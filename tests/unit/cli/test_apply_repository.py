@@ -111,3 +111,23 @@ def test_a_missing_script_or_module_gets_a_warning(folder):
     for verb in ("validate", "apply"):
         err = run(folder, verb, code=0).err
         assert [err.count(name) for name in ("gone.sh", "gone.py", "there.sh")] == [1, 1, 0]
+
+
+def test_a_spec_may_have_the_name_of_another_tools_file_or_of_a_data_file(folder):
+    folder.apply(package=job("package", CRON), a=job("a", CRON), **{"data/a": {"model_name": "x"}})
+    folder.apply(*PRUNE, a=None)
+    assert folder.there() == {"schedule/package"}
+    folder.apply(b=job("b", CRON), package={"name": "site", "type": "module"})
+
+
+def test_two_schedules_with_their_own_inputs_get_the_alternative(folder):
+    folder.write(a=pipeline("a") | {"schedule": [CRON | {"inputs": {"n": n}} for n in (1, 2)]})
+    assert "schedule a second pipeline" in run(folder, "validate", code=78).err
+
+
+@pytest.mark.parametrize("make", [job, pipeline])
+def test_a_terminal_gets_the_next_run_of_a_saved_schedule(folder, monkeypatch, make):
+    monkeypatch.setattr("jobd.cli.base.remarks.is_watched", lambda: True)
+    folder.write(a=make("a", CRON | {"timezone": "Europe/Berlin"}))
+    assert "Europe/Berlin" in run(folder, "apply", code=0).err
+    assert "Europe/Berlin" not in run(folder, "apply", code=0).err

@@ -88,8 +88,8 @@ def test_the_output_of_get_leads_to_a_spec_that_can_be_applied(
     (copy := tmp_path / "copy.yaml").write_bytes(jobctl(kind, "get", "nightly", "-o", "yaml").out)
     refused = jobctl("apply", "-f", copy, code=78).err
     assert "is the output of `get`" in refused and "unknown key" not in refused
-    words = shlex.split(refused.partition("  jobctl ")[2].partition(" | jq -r .source\n")[0])
-    copy.write_text(json.loads(jobctl(*words, code=0).out)["source"])
+    words = shlex.split(refused.partition("  jobctl ")[2].partition("\n")[0])
+    copy.write_text(jobctl(*words, code=0).text)
     jobctl(kind, "delete", "nightly", code=0)
     jobctl("apply", "-f", copy, code=0)
     jobctl("diff", "-f", file, code=0)
