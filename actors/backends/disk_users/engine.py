@@ -80,13 +80,16 @@ class Images:
         with suppress(FileNotFoundError):
             file = self._pulled / image.id
             pulled_as, used_ms = short_name(file.read_text()), int(file.stat().st_mtime * 1000)
-        users = (f"job {jobs[name]}" for name in tags or [pulled_as] if name in jobs)
+        names = tags or [pulled_as]
+        users = (f"job {jobs[name]}" for name in names if name in jobs)
+        # Any other tag shows that somebody else wants the image too.
+        has_only_our_tags = all(tag == pulled_as or is_built(tag) for tag in tags)
         return DiskItem(
             kind="image",
             name=", ".join(tags) or image.id[:12],
             size_bytes=image.size_bytes,
             used_ms=used_ms,
-            is_spare=bool(pulled_as) and all(tag == pulled_as or is_built(tag) for tag in tags),
+            is_spare=bool(pulled_as) and has_only_our_tags,
             kept_for=next(users, image.user),
             is_in_engine=True,
         )

@@ -140,22 +140,29 @@ class Departure:
     ) -> tuple[list[Found], dict[str, tuple[Row, FileEntry | None]]]:
         """Return what a snapshot reads from the disk, and store what it keeps of the last copy."""
         cut, earlier, store = snapshot
-        rows = {os.fsdecode(e): its for e, its in earlier.rows().items()} if earlier else {}
-        kept = cut.kept([e for e, (row, _) in rows.items() if not stat.S_ISDIR(row.mode)]) - {SENT}
-        for top, _, path in (each.partition("/") for each in cut.held - kept):
+        earlier_rows = earlier.rows() if earlier else {}
+        rows = {os.fsdecode(path): row for path, row in earlier_rows.items()}
+        earlier_files = [path for path, (row, _) in rows.items() if not stat.S_ISDIR(row.mode)]
+        kept = cut.kept(earlier_files) - {SENT}
+        for held in cut.held - kept:
+            top, _, path = held.partition("/")
             if top == FILES and path in self._sent.files:  # its previous version is the sent one
                 self._send_again(path)
-        for each in (each for each in found if each.path in kept):
-            is_same = rows[each.path][0].modified_ns == each.stat.st_mtime_ns
-            if is_same or is_folder(each.stat):  # reading the disk is cheaper than a download
-                kept.remove(each.path)
-        emptied = cut.emptied({*cut.taken, *kept})
-        found = [each for each in found if each.path not in kept and each.path not in emptied]
-        kept |= folders_of(kept) - {each.path for each in found if is_folder(each.stat)}
-        for digest in {e for path in kept if (entry := rows[path][1]) for e in entry.chunks}:
+        for file in found:
+            if file.path not in kept:
+                continue
+            is_same = rows[file.path][0].modified_ns == file.stat.st_mtime_ns
+            if is_same or is_folder(file.stat):  # reading the disk is cheaper than a download
+                kept.remove(file.path)
+        unread = {*kept, *cut.emptied({*cut.taken, *kept})}
+        found = [file for file in found if file.path not in unread]
+        kept |= folders_of(kept) - {file.path for file in found if is_folder(file.stat)}
+        kept_rows = {path: rows[path] for path in sorted(kept)}
+        entries = [entry for _, entry in kept_rows.values() if entry]
+        for digest in {chunk for entry in entries for chunk in entry.chunks}:
             assert earlier is not None, "it has these rows"
             store(digest, earlier.read(digest))
-        return [e for e in found if e.path not in kept], {e: rows[e] for e in sorted(kept)}
+        return [file for file in found if file.path not in kept], kept_rows
 
     def _describe(self, entries: list[Found]) -> tuple[list[Row], dict[str, Found]]:
         """Return the manifest, and the files by their names in the set."""

@@ -41,16 +41,17 @@ def evict_runs(
     `reused` spares a scan of all runs. It must contain those that are `in_use` in this view.
     """
     reused = in_use(view) if reused is None else reused
-    going = [
-        (keys.run(run_id), entry.revision)
-        for run_id in run_ids
-        for entry in [view.get(keys.run(run_id))]
-        if entry is not None
-        and entry.record.state in RUN_TERMINAL
-        and buckets.is_over(run_id, now_ms)
-        and run_id not in reused
-        and (not entry.record.of_run or view.get(keys.run(entry.record.of_run)) is None)
-    ]
+    going = []
+    for run_id in run_ids:
+        entry = view.get(keys.run(run_id))
+        if entry is None or entry.record.state not in RUN_TERMINAL:
+            continue
+        if not buckets.is_over(run_id, now_ms) or run_id in reused:
+            continue
+        outer_run = entry.record.of_run
+        if outer_run and view.get(keys.run(outer_run)) is not None:  # it is a step of that run
+            continue
+        going.append((keys.run(run_id), entry.revision))
     return delete(view, going, _parts_of, now_ms)
 
 

@@ -113,13 +113,17 @@ def _stall_problem(copy: StateCopy) -> str:
 
 def _older(kept: Sequence[StateCopy], new: StateCopy) -> list[StateCopy]:
     """Return the copy that stays beside a new copy, if any (P2)."""
-    kept = [each for each in kept if not each.busy] or kept
-    earlier = [each for each in kept if each.saves != new.saves or new.busy]
-    earlier = earlier or [each for each in kept if each.set != new.set]
-    match earlier:
-        case [first, last] if (
-            first.saves == last.saves and last.log_bytes < first.log_bytes * _WHOLE
-        ):
+    complete = [copy for copy in kept if not copy.busy]
+    candidates = complete or list(kept)
+    earlier = candidates
+    if not new.busy:  # a partial copy replaces nothing, even with the same saves
+        earlier = [copy for copy in candidates if copy.saves != new.saves]
+    if not earlier:
+        earlier = [copy for copy in candidates if copy.set != new.set]
+    if len(earlier) == 2:
+        first, last = earlier
+        has_lost_logs = last.log_bytes < first.log_bytes * _WHOLE
+        if first.saves == last.saves and has_lost_logs:
             return [first]
     return earlier[-1:]
 

@@ -93,12 +93,16 @@ def beyond_share(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> list[D
 
 def deletable(items: Iterable[DiskItem], disks: Disks) -> tuple[DiskItem, ...]:
     """Return the largest items whose deletion by an admin would give a short disk some space."""
-    useful = [
-        item
-        for item in items
-        if item.size_bytes and item.kind != "logs" and (item.kind == "files" or not item.kept_for)
-        if (disk := disks.of(item)) and disk.spare_bytes <= 0 and not disk.is_windows_drive
-    ]
+    useful = []
+    for item in items:
+        is_needed = item.kind != "files" and item.kept_for
+        if is_needed or item.kind == "logs" or not item.size_bytes:
+            continue
+        disk = disks.of(item)
+        if not disk or disk.spare_bytes > 0:
+            continue
+        if not disk.is_windows_drive:  # WSL's virtual disk doesn't shrink after a deletion
+            useful.append(item)
     return tuple(sorted(useful, key=lambda item: -item.size_bytes)[:_NAMED])
 
 

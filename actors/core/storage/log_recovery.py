@@ -208,12 +208,15 @@ def _judge(
     if index == next_first:
         return _decide("next segment"), None, 0
     tail = _written_end(image, at) - at
-    holding = next((s for s in slots if s and s.first <= index <= s.last), None)
-    later = holding is None and (
-        next_first is not None
-        or any(s.first > index for s in slots if s)
-        or _group_after(image, header, at, at + tail, index)
-    )
+    written = [slot for slot in slots if slot]
+    holding = next((slot for slot in written if slot.first <= index <= slot.last), None)
+    later = False  # whether any record after the missing record was written
+    if holding is None:
+        later = (
+            next_first is not None
+            or any(slot.first > index for slot in written)
+            or _group_after(image, header, at, at + tail, index)
+        )
     found = "other bytes" if tail else "zeros"
     return _decide(found, mirrored=holding is not None, later=later), holding, tail
 

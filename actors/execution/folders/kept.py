@@ -332,14 +332,21 @@ class KeptFolders:
     async def _groups(self) -> list[FolderGroup]:
         """Return all folders but those of running attempts. A job folder in use is needed."""
         folders = [
-            e for e in await self._all() if is_job_folder(e.attempt) or self._is_idle(e.attempt)
+            folder
+            for folder in await self._all()
+            if is_job_folder(folder.attempt) or self._is_idle(folder.attempt)
         ]
-        return [
-            each
-            if self._has_session() and all(self._is_idle(e.attempt) for e in each.folders)
-            else each._replace(result=replace(each.result, is_needed=True))
-            for each in groups_of(self._view, self.node, folders, self.age)
-        ]
+        groups = []
+        for group in groups_of(self._view, self.node, folders, self.age):
+            # Without a session, this node can't know which folders are in use.
+            if self._has_session() and self._is_unused(group):
+                groups.append(group)
+            else:
+                groups.append(group._replace(result=replace(group.result, is_needed=True)))
+        return groups
+
+    def _is_unused(self, group: FolderGroup) -> bool:
+        return all(self._is_idle(folder.attempt) for folder in group.folders)
 
     async def _measure(self, names: Collection[str]) -> dict[str, FolderSize]:
         return await self._threads.run_long(
@@ -398,13 +405,15 @@ class KeptFolders:
 
     async def _unchanged(self, items: Sequence[DiskItem]) -> list[FolderGroup]:
         """Return the groups of listed items, with the listed sizes, unless a job has taken them."""
-        sizes = {(each.result.key, each.name): each.size_bytes for each in items if each.result}
-        return [
-            each._replace(result=replace(each.result, size_bytes=size_bytes))
-            for each in await self._groups()
-            if (size_bytes := sizes.get((each.result.key, each.job_id))) is not None
-            if all(self._is_idle(folder.attempt) for folder in each.folders)
-        ]
+        sizes = {(item.result.key, item.name): item.size_bytes for item in items if item.result}
+        unchanged = []
+        for group in await self._groups():
+            size_bytes = sizes.get((group.result.key, group.job_id))
+            if size_bytes is not None and self._is_unused(group):
+                unchanged.append(
+                    group._replace(result=replace(group.result, size_bytes=size_bytes))
+                )
+        return unchanged
 
     async def forget(self, job_id: str) -> None:
         """Delete the folders of a job that has been deleted.
@@ -453,9 +462,12 @@ class KeptFolders:
     async def trim(self) -> None:
         """Delete the folders that have expired, or that exceed the node's limits."""
         groups = await self._groups()
-        sized = (e for e in groups if e.limit != "failed" and not e.result.is_needed)
-        if new := [each.attempt for e in sized for each in e.folders if not each.size_bytes]:
-            for name, size in (await self._measure(new)).items():
+        unmeasured = []
+        for group in groups:
+            if group.limit != "failed" and not group.result.is_needed:
+                unmeasured += [folder.attempt for folder in group.folders if not folder.size_bytes]
+        if unmeasured:
+            for name, size in (await self._measure(unmeasured)).items():
                 if not size.problem:
                     await self._update(name, size_bytes=max(size.size_bytes, 1))
             groups = await self._groups()
