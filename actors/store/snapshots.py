@@ -230,7 +230,8 @@ def _page(store: StateStore, after: str) -> list[Row]:
     page: list[Row] = []
     size = 0
     while size < limits.SNAPSHOT_PAGE_BYTES:
-        start = f"{page[-1].key if page else after}\0" if page or after else ""
+        last_key = page[-1].key if page else after
+        start = f"{last_key}\0" if last_key else ""
         rows = store.scan(start, limit=_SCAN_ROWS)
         for row in rows:
             assert row.value is not None, "an image holds no deleted keys"

@@ -84,10 +84,13 @@ def starting_txns(
 def _record(view: View, cluster: str, backup: int, *, hold: bool) -> Restore:
     earlier = view.get(keys.RESTORE)
     revisions = (earlier.record.revisions if earlier is not None else {}) | {cluster: backup}
+    if not hold:
+        return Restore(revisions, hold, None)
+    if level_of(view) < FORMER_SCHEMA:  # such a cluster can't adopt its former workers
+        return Restore(revisions, hold, ())
     nodes = (keys.last(key) for key, _ in view.scan(keys.SESSIONS))
     awaited = (node for node in nodes if view.get(keys.node(node)) or awaited_worker(view, node))
-    can_adopt = level_of(view) >= FORMER_SCHEMA
-    return Restore(revisions, hold, (tuple(awaited) if can_adopt else ()) if hold else None)
+    return Restore(revisions, hold, tuple(awaited))
 
 
 def forced_txns(

@@ -280,13 +280,13 @@ class Chain:
         if isinstance(self._group, Solo):
             return
         is_learner = isinstance(self._group, Learner)
-        alive = self._alive.nodes if self._alive is not None else None
         ahead = self._catch_up.ahead()  # of a later epoch there may be other voters
-        voters = [
-            node
-            for node in (dict.fromkeys((*self._epoch.nodes, *ahead)) if ahead or is_learner else ())
-            if node != self._node and (alive is None or node in alive)
-        ]
+        voters = []
+        if ahead or is_learner:
+            known = dict.fromkeys((*self._epoch.nodes, *ahead))
+            voters = [node for node in known if node != self._node]
+            if self._alive is not None:
+                voters = [node for node in voters if node in self._alive.nodes]
         question = self._catch_up.question(voters, now_ms, is_learner=is_learner)
         if question is not None:
             node, fetch = question

@@ -66,21 +66,26 @@ NEWER_STATE_TYPES: Final = (AskBackupRecords, BackupRecords, Differences, Verdic
 
 def backup_records(view: View, revision: int) -> BackupRecords:
     """Return what a restored state still shows of its backup."""
-    unfinished = (
-        (key, display_name(job.record))
-        for key, job in view.scan(keys.JOBS)
-        if job.record.state not in TERMINAL or job.revision > revision
-        if (spec := view.get(keys.spec(keys.last(key)))) and spec.revision <= revision
-    )
     rows = (row for prefix in ("hook/", "trigger/", *_DEFINED) for row in view.scan(prefix))
     defined = (key for key, entry in rows if entry.revision <= revision)
+    unsent = (key for key, written in _unsent(view) if written <= revision)
     return BackupRecords(
         revision,
-        dict(islice(unfinished, _COMPARED)),
+        dict(islice(_unfinished_at(view, revision), _COMPARED)),
         tuple(islice(defined, _COMPARED)),
         {key: edited_ms for key, _, edited_ms in _event_readers(view)},
-        tuple(islice((key for key, at in _unsent(view) if at <= revision), _COMPARED)),
+        tuple(islice(unsent, _COMPARED)),
     )
+
+
+def _unfinished_at(view: View, revision: int) -> Iterator[tuple[str, str]]:
+    """Yield the key and the name of each job that existed at a revision, and had not ended."""
+    for key, job in view.scan(keys.JOBS):
+        if job.record.state in TERMINAL and job.revision <= revision:
+            continue
+        spec = view.get(keys.spec(keys.last(key)))
+        if spec and spec.revision <= revision:
+            yield key, display_name(job.record)
 
 
 def _unsent(view: View) -> Iterator[tuple[str, int]]:
@@ -102,26 +107,25 @@ def differences(old: View, backup: BackupRecords) -> tuple[str, ...]:
         return ()
     jobs = old.scan(keys.JOBS)
     newer: dict[str, Job] = {key: job.record for key, job in jobs if job.revision > backup.revision}
-    started = {key for key, job in newer.items() if job.n or job.started_ms} | {
-        keys.job(keys.task_parts(key)[0])
-        for key, task in old.scan(keys.TASKS)
-        if task.revision > backup.revision and task.record.n
-    }
+    started = {key for key, job in newer.items() if job.n or job.started_ms}
+    for task_key, task in old.scan(keys.TASKS):
+        if task.revision > backup.revision and task.record.n:
+            started.add(keys.job(keys.task_parts(task_key)[0]))
     repeated = [
         name for key, name in backup.unfinished.items() if old.get(key) is None or key in started
     ]
-    forgotten = [
-        display_name(job)
-        for key, job in newer.items()
-        if key not in backup.unfinished or (key not in started and job.cancel_ms)
-    ]
+    forgotten = []
+    for key, job in newer.items():
+        is_new = key not in backup.unfinished
+        was_cancelled_unstarted = job.cancel_ms and key not in started
+        if is_new or was_cancelled_unstarted:
+            forgotten.append(display_name(job))
     rows = (row for prefix in (*_DEFINED, *_ONLY_CHANGED) for row in old.scan(prefix))
     changed: list[str] = [key for key, entry in rows if entry.revision > backup.revision]
-    changed += [
-        key
-        for key, revision, edited_ms in _event_readers(old)
-        if revision > backup.revision and edited_ms > backup.edited_ms.get(key, 0)
-    ]
+    for key, revision, edited_ms in _event_readers(old):
+        # Their revision also changes with each event that they read.
+        if revision > backup.revision and edited_ms > backup.edited_ms.get(key, 0):
+            changed.append(key)
     then, now = set(backup.unsent), {key for key, _ in _unsent(old)}
     lists = {
         "jobs that run again or count as lost": repeated,

@@ -35,9 +35,9 @@ class Unfetchable:
 
     def fetchable(self, view: View) -> list[tuple[str, int]]:
         """Return the jobs and tasks that need not wait any longer."""
-        return [
-            (job_id, index)
-            for job_id, tasks in self._tasks.items()
-            if (spec := view.get(keys.spec(job_id))) and not holders_for(view, spec.record).away
-            for index in tasks
-        ]
+        fetchable = []
+        for job_id, tasks in self._tasks.items():
+            spec = view.get(keys.spec(job_id))
+            if spec and not holders_for(view, spec.record).away:
+                fetchable += [(job_id, index) for index in tasks]
+        return fetchable

@@ -106,20 +106,22 @@ class Cluster:
             known.update(keys.last(key) for key, _ in self._state.scan(prefix))
         own = self._own.view()
         free = {room.node: room.capacity for room in self._own.rooms()}
-        nodes = [
-            own
-            if node == own.id
-            else other_view(
+        nodes = []
+        for node_id in sorted(known):
+            if adoption.is_replaced(self._state, node_id):
+                continue
+            if node_id == own.id:
+                nodes.append(own)
+                continue
+            other = other_view(
                 self._state,
-                node,
-                self._peers.heartbeat(node),
-                free.get(node),
-                role="voter" if node in voters else "worker",
-                heard_ms=self._contact.heard_ms(node),
+                node_id,
+                self._peers.heartbeat(node_id),
+                free.get(node_id),
+                role="voter" if node_id in voters else "worker",
+                heard_ms=self._contact.heard_ms(node_id),
             )
-            for node in sorted(known)
-            if not adoption.is_replaced(self._state, node)
-        ]
+            nodes.append(other)
         awaited = holding_back(self._state, voters)
         return [outdated(node) if node.id in awaited else node for node in nodes]
 
