@@ -83,12 +83,14 @@ class Predecessors:
 
     def old_container_supervisors(self) -> dict[int, Path]:
         """Return the spools of the container supervisors that ignore `MAKE_WAY`, by process id."""
-        return {
-            pid: spool
-            for pid, spool in supervisor_spools().items()
-            if name_of(pid).startswith("jobd: container") and not catches(pid, MAKE_WAY)
-            if self._was_here(spool) and sees_path(pid, self._data) and not has_live_node(spool)
-        }
+        spools = {}
+        for pid, spool in supervisor_spools().items():
+            if not name_of(pid).startswith("jobd: container") or catches(pid, MAKE_WAY):
+                continue
+            is_ours = self._was_here(spool) and sees_path(pid, self._data)
+            if is_ours and not has_live_node(spool):
+                spools[pid] = spool
+        return spools
 
     def _terminate(self, pids: set[int]) -> list[int]:
         now = time.monotonic()

@@ -48,14 +48,15 @@ def needs_new_interpreter(source: str | None, trusted: Collection[str]) -> bool:
 
     All forks of an interpreter have its hash seed, and what it found at startup in its directory.
     """
-    paths = os.environ.get("PYTHONPATH", "")
     seed = os.environ.get("PYTHONHASHSEED")
-    return (
-        seed == "random"
-        or (not seed and re.search(r"(?<![\w.])hash\(", source or "") is not None)
-        or (paths != "" and not all(path.startswith("/") for path in paths.split(":")))
-        or not (_are_shareable(sys.modules) or any(name in sys.modules for name in trusted))
-    )
+    if seed == "random":
+        return True
+    if not seed and re.search(r"(?<![\w.])hash\(", source or ""):  # the job would notice the seed
+        return True
+    paths = os.environ.get("PYTHONPATH", "")
+    if paths and not all(path.startswith("/") for path in paths.split(":")):
+        return True  # a relative path depends on the job's directory
+    return not (_are_shareable(sys.modules) or any(name in sys.modules for name in trusted))
 
 
 def preload(source: str, trusted: Collection[str]) -> None:

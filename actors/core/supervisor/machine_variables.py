@@ -48,8 +48,11 @@ def authority_variables(environment: Mapping[str, str]) -> dict[str, str]:
 
 def named_variables(entries: Iterable[str], environment: Mapping[str, str]) -> dict[str, str]:
     """Return the variables of `execution.inherit_env`, whose entries are NAME or NAME=VALUE."""
-    return {
-        name: value if has_value else environment[name]
-        for name, has_value, value in (entry.partition("=") for entry in entries)
-        if has_value or name in environment
-    }
+    variables = {}
+    for entry in entries:
+        name, has_value, value = entry.partition("=")
+        if has_value:
+            variables[name] = value
+        elif name in environment:
+            variables[name] = environment[name]
+    return variables

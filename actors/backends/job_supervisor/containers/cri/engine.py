@@ -70,13 +70,13 @@ class CriEngine:
         with responding():
             found = self._client.containers({})
             states = {each.id: self._client.state(each.id) for each in found}
-        return {
-            container: state.labels
-            for container, state in states.items()
-            if state and state.state == RUNNING
-            if OWNER_LABEL in state.labels
-            if not is_same_directory(state.labels[OWNER_LABEL], self._site.owner)
-        }
+        foreign = {}
+        for container, state in states.items():
+            if not state or state.state != RUNNING or OWNER_LABEL not in state.labels:
+                continue
+            if not is_same_directory(state.labels[OWNER_LABEL], self._site.owner):
+                foreign[container] = state.labels
+        return foreign
 
     def mark_stray(self, container: str, labels: dict[str, str]) -> None:
         """Leave a file beside the log of another owner's container."""

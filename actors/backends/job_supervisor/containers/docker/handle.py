@@ -173,12 +173,13 @@ class DockerHandle:
         """Return the running container's `ports`, each with the port that it has on the node."""
         with self._client() as client:
             bindings = client.inspect_container(self._id)["NetworkSettings"]["Ports"] or {}
-        return tuple(
-            f"{each['HostIp'] or IPv4Address(0)}:{each['HostPort']}:{inside}"
-            for inside, published in bindings.items()
-            for each in published or ()
-            if ":" not in each["HostIp"]
-        )
+        ports = []
+        for inside, published in bindings.items():
+            for binding in published or ():
+                address = binding["HostIp"] or str(IPv4Address(0))
+                if ":" not in address:  # the engine lists each port again for IPv6
+                    ports.append(f"{address}:{binding['HostPort']}:{inside}")
+        return tuple(ports)
 
     # -- output
 

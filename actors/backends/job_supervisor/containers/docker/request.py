@@ -95,14 +95,14 @@ def _names(container: Container) -> dict[str, Any] | None:
 
 def _mounted(mounts: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     """Engines take an SELinux label only in the older, textual form of a mount."""
-    return {
-        "Mounts": [mount for mount in mounts if "Label" not in mount],
-        "Binds": [
-            "{Source}:{Target}:{0},{Label}".format("ro" if mount["ReadOnly"] else "rw", **mount)
-            for mount in mounts
-            if "Label" in mount
-        ],
-    }
+    plain, labelled = [], []
+    for mount in mounts:
+        if "Label" in mount:
+            access = "ro" if mount["ReadOnly"] else "rw"
+            labelled.append(f"{mount['Source']}:{mount['Target']}:{access},{mount['Label']}")
+        else:
+            plain.append(mount)
+    return {"Mounts": plain, "Binds": labelled}
 
 
 def _host(launch: Launch, container: Container, gpus: Gpus) -> dict[str, Any]:

@@ -323,12 +323,14 @@ def _mounted(entries: Sequence[FileEntry]) -> list[str]:
     for entry in entries:
         inside.setdefault(entry.path.rpartition("/")[0], []).append(entry)
     tops = (top for folder, found in inside.items() if folder not in paths for top in found)
-    return [
-        only[0].path if [each.kind for each in only] == ["file"] else top.path
-        for top in tops
-        if top.path.partition("/")[0] != "jobd"
-        for only in [inside.get(top.path, [])]
-    ]
+    mounted = []
+    for top in tops:
+        if top.path.partition("/")[0] == "jobd":
+            continue
+        contents = inside.get(top.path, [])
+        has_one_file = len(contents) == 1 and contents[0].kind == "file"
+        mounted.append(contents[0].path if has_one_file else top.path)
+    return mounted
 
 
 def _environment(name: str, key: str, launch: Launch) -> list[Json]:
