@@ -93,46 +93,69 @@ def messages_by_recipients(deliveries: Sequence[Delivery]) -> dict[tuple[str, ..
 
 def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
     """Return one message for these deliveries, which are in order. A test has no notices."""
-    latest: dict[tuple[str, bool], Notice] = {}
-    unconfirmed: dict[tuple[str, bool], bool] = {}
-    for delivery in deliveries:
-        for notice in msgspec.convert(delivery.event.data.get("notices", ()), list[Notice]):
-            adds_up = notice.news == FAILED
-            key, state = (notice.subject, adds_up), latest.get((notice.subject, False))
-            breaks = notice.news == "broken" or any(not e.input for e in notice.separate)
-            if state and state.news == "recovered" and breaks:
-                del latest[notice.subject, False]
-                if unsent := _unsent_failure(state):
-                    kept = replace(state, news=FAILED, failures=1, separate=(unsent,))
-                    latest[notice.subject, True] = _merged(latest.get((notice.subject, True)), kept)
-            latest[key] = _merged(latest.get(key), notice)
-            unconfirmed[key] = may_have_arrived(delivery) or (
-                adds_up and unconfirmed.get(key, False)
-            )
+    latest, may_repeat = _latest_notices(deliveries)
     if not latest:
         return AlertMessage("Test message from JobD", ["This alert works."])
-    notices = sorted(_without_repeats(list(latest.values())), key=_rank)
-    first, counts = notices[0], Counter[str]()
-    for each in notices:
-        counts[each.news] += each.failures if each.separate else 1
-    totals = ", ".join(f"{count} {news}" for news, count in counts.items())
-    title = _headline(first) if len(notices) == 1 else f"JobD: {totals}"
-    rows = [row for each in notices for row in _rows(each)]
+    notices = sorted(_without_repeats(latest), key=_rank)
+    first = notices[0]
+    if len(notices) == 1:
+        title, page = _headline(first), _page(first)
+    else:
+        title, page = f"JobD: {_totals(notices)}", "/"
+    rows = [row for notice in notices for row in _rows(notice)]
     lines = [line for line, _ in rows]
-    if any(unconfirmed.values()):
+    if may_repeat:
         title, lines[0] = f"Follow-up: {title}", f"{lines[0]} {_FOLLOW_UP}"
-    return AlertMessage(
-        title,
-        lines,
-        "success" if _is_good(first) else "info" if first.news == "waiting" else "failure",
-        _page(first) if len(notices) == 1 else "/",
-        [
-            (f"The log of {e.name} ({of.job}) ends:" if len(rows) > 1 else "The log ends:", of)
-            for e in notices
-            if (of := e.finding) and of.job
-        ],
-        {i: _page_of(work) for i, (_, work) in enumerate(rows) if work and len(rows) > 1},
-    )
+    has_many_rows = len(rows) > 1
+    logs = []
+    for notice in notices:
+        finding = notice.finding
+        if finding and finding.job:
+            whose = f" of {notice.name} ({finding.job})" if has_many_rows else ""
+            logs.append((f"The log{whose} ends:", finding))
+    links = {}
+    if has_many_rows:
+        links = {index: _page_of(work) for index, (_, work) in enumerate(rows) if work}
+    return AlertMessage(title, lines, _tone(first), page, logs, links)
+
+
+def _latest_notices(deliveries: Iterable[Delivery]) -> tuple[list[Notice], bool]:
+    """Merge the notices about each subject, and return whether some may have arrived before.
+
+    A subject has at most one notice for its state, and another in which its failures add up.
+    """
+    latest: dict[tuple[str, bool], Notice] = {}
+    unconfirmed: set[tuple[str, bool]] = set()
+    for delivery in deliveries:
+        for notice in msgspec.convert(delivery.event.data.get("notices", ()), list[Notice]):
+            of_state, of_failures = (notice.subject, False), (notice.subject, True)
+            state = latest.get(of_state)
+            breaks = notice.news == "broken" or any(not work.input for work in notice.separate)
+            if state and state.news == "recovered" and breaks:  # the recovery is outdated
+                del latest[of_state]
+                if unsent := _unsent_failure(state):
+                    kept = replace(state, news=FAILED, failures=1, separate=(unsent,))
+                    latest[of_failures] = _merged(latest.get(of_failures), kept)
+            key = of_failures if notice.news == FAILED else of_state
+            latest[key] = _merged(latest.get(key), notice)
+            if may_have_arrived(delivery):
+                unconfirmed.add(key)
+            elif key == of_state:  # a newer state replaces the state that may have arrived
+                unconfirmed.discard(key)
+    return list(latest.values()), bool(unconfirmed)
+
+
+def _totals(notices: Iterable[Notice]) -> str:
+    counts = Counter[str]()
+    for notice in notices:
+        counts[notice.news] += notice.failures if notice.separate else 1
+    return ", ".join(f"{count} {news}" for news, count in counts.items())
+
+
+def _tone(notice: Notice) -> Literal["success", "info", "failure"]:
+    if _is_good(notice):
+        return "success"
+    return "info" if notice.news == "waiting" else "failure"
 
 
 def _merged(earlier: Notice | None, notice: Notice) -> Notice:

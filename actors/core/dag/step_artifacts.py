@@ -45,17 +45,16 @@ def _of_step(
     if not left and step.members < 0:
         raise NotFound(f"the step {source.step} ({step.state}) has left no artifacts")
     # If no job can have the artifact, the attempt reports that it is missing.
-    chosen = [(job, item) for job, item in left if _may_have(view, job, source.artifact)] or left
+    likely = [(job, item) for job, item in left if _may_have(view, job, source.artifact)]
+    chosen = likely or left
     candidates = Counter(item for _, item in chosen)
-    return [
-        replace(
-            source,
-            step=source.step if source.artifact and candidates[item] > 1 else "",
-            job=job,
-            target=numbered(source, *item) if item else source.target,
-        )
-        for job, item in chosen
-    ]
+    sources = []
+    for job, item in chosen:
+        is_ambiguous = source.artifact and candidates[item] > 1
+        step_name = source.step if is_ambiguous else ""
+        target = numbered(source, *item) if item else source.target
+        sources.append(replace(source, step=step_name, job=job, target=target))
+    return sources
 
 
 def _jobs_of(

@@ -88,11 +88,12 @@ def _job_of(view: View, key: str) -> str:
     fatal = ""
     if run.record.reason == "step" and (plan := plan_of(view, run.record.definition)):
         fatal = fatal_step(plan, standing_of(view, keys.last(key)).steps, plan.graph.nodes)
-    steps = [
-        (keys.step_parts(at)[1] == fatal, step.state == run.record.state, step.job, step.run)
-        for at, entry in view.scan(keys.steps_of(keys.last(key)))
-        if (step := entry.record).state != "succeeded" and (step.job or step.run)
-    ]
+    steps = []
+    for step_key, entry in view.scan(keys.steps_of(keys.last(key))):
+        step = entry.record
+        if step.state != "succeeded" and (step.job or step.run):
+            is_fatal = keys.step_parts(step_key)[1] == fatal
+            steps.append((is_fatal, step.state == run.record.state, step.job, step.run))
     if not steps:
         return ""
     _, _, job_id, child = max(steps)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import islice
+from itertools import chain, islice
 from typing import Final, NamedTuple
 
 from actors.core.health.references import Reference, missing, references_of
@@ -97,23 +97,21 @@ class WorkIndex:
 
     def work_of(self, subject: str) -> SubjectWork:
         """Return the records from which to assess a subject."""
-        oldest = islice(self._open.get(subject, ()), _OLDEST)
-        return SubjectWork(
-            {key: entry.record for key in oldest if (entry := self._peek(key))},
-            {
-                key: Entry(revision, entry.record)
-                for revision, key in self._next_results(subject)
-                if (entry := self._peek(key))
-            },
-            {
-                key: held.record
-                for key, of in self._failing.items()
-                if of == subject
-                and (held := self._state.get(key))
-                and isinstance(held.record, TriggerRecord | HookRecord)
-            },
-            tuple(each for of, found in self._missing.values() if of == subject for each in found),
-        )
+        oldest_open = {}
+        for key in islice(self._open.get(subject, ()), _OLDEST):
+            if entry := self._peek(key):
+                oldest_open[key] = entry.record
+        results = {}
+        for revision, key in self._next_results(subject):
+            if entry := self._peek(key):
+                results[key] = Entry(revision, entry.record)
+        failing = {}
+        for key, its_subject in self._failing.items():
+            held = self._state.get(key) if its_subject == subject else None
+            if held and isinstance(held.record, TriggerRecord | HookRecord):
+                failing[key] = held.record
+        missing = [found for its_subject, found in self._missing.values() if its_subject == subject]
+        return SubjectWork(oldest_open, results, failing, tuple(chain.from_iterable(missing)))
 
     def forget(self, subject: str, upto: int) -> None:
         """Drop a subject's results up to a revision, once they have been counted."""

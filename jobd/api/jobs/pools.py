@@ -67,13 +67,17 @@ async def waits_in(gateway: Gateway, pool: str, job_id: str = "") -> list[PoolWa
 async def with_pool_waits(gateway: Gateway, jobs: Sequence[_Job]) -> list[_Job]:
     """Return the jobs with `pool_wait` filled in, and with the holder's word in their sentence."""
     asked = [job for job in jobs if job.pool and job.state == "running"]
+    if not asked:
+        return list(jobs)
     told: dict[str, _Job] = {}
-    for report in gateway.pools() if asked else ():
-        its = [job for job in asked if job.pool == report.name]
-        waits = await _waits(gateway, report, its[0].id if len(its) == 1 else "") if its else None
+    for report in gateway.pools():
+        in_pool = [job for job in asked if job.pool == report.name]
+        if not in_pool:
+            continue
+        waits = await _waits(gateway, report, in_pool[0].id if len(in_pool) == 1 else "")
         if waits is not None:
             is_complete = len(waits) < limits.LIST_ITEMS and not report.problem
-            told |= {job.id: _in_pool(gateway.view, job, waits, is_complete) for job in its}
+            told |= {job.id: _in_pool(gateway.view, job, waits, is_complete) for job in in_pool}
     return [told.get(job.id, job) for job in jobs]
 
 
