@@ -109,9 +109,6 @@ class Gateway:
         self.past = NodeHistory(host, history, self._others)
         self.cluster = Cluster(repeats, peers, contact, self._others, own)
         self.stopping = Stopping(host, state, peers.node, own, self.jobs, self.cluster)
-        self.backfills = Backfills(repeats)
-        self.pauses = Pauses(repeats)
-        self.starts = Starts(repeats)
         self._add_definition_services(repeats)
         self.access = Access(repeats, reads, self.cluster, own)
         self.handout = Handout(state, clock.now_ms, own.view, own.release)
@@ -161,6 +158,9 @@ class Gateway:
 
     def _add_definition_services(self, repeats: Repeats) -> None:
         self.schedules = Schedules(repeats)
+        self.backfills = Backfills(repeats)
+        self.pauses = Pauses(repeats)
+        self.starts = Starts(repeats)
 
     def _check_spec(self, spec: JobSpec) -> tuple[Check, ...]:
         """Return the checks that a spec's secrets and files exist. Raises InvalidSpec, NotFound."""
