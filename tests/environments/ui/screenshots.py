@@ -125,7 +125,7 @@ def test_take_screenshots(cloud, run_id, new_tab, tmp_path):
     take("training", 860)
 
     tab.page.goto("/schedules")
-    tab.button("New schedule").click()
+    tab.button("New definition").click()
     for label, value in SCHEDULE.items():
         tab.main.get_by_label(label, exact=True).fill(value)
     tab.sees("At 03:30, every day")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
+from itertools import takewhile
 from typing import Any, Final
 
 from click.testing import CliRunner
@@ -129,7 +130,9 @@ class Tab:
             self.dialog.get_by_label(label, exact=True).fill(value)
         # jobctl must know the command and the options that the dialog shows.
         line = self.dialog.locator("details pre").first.inner_text().splitlines()[0]
-        parsed = CliRunner().invoke(cli, [*shlex.split(line)[1:], "--help"])
+        # After `--`, the flag --help would be an argument, and the command would run.
+        words = takewhile(lambda word: word != "--", shlex.split(line)[1:])
+        parsed = CliRunner().invoke(cli, [*words, "--help"])
         assert parsed.exit_code == 0, parsed.output
         self.dialog.locator("button.main").click()
 

@@ -56,7 +56,7 @@ def test_a_nightly_job_is_created_with_the_form(memory_tab):
     tab = memory_tab
     tab.tolerate("422")
     tab.log_in("/schedules")
-    tab.button("New schedule").click()
+    tab.button("New definition").click()
     field(tab, "Name").fill("backup")
     field(tab, "Shell command").fill("restic backup: '#1'")
     field(tab, "Cron expression").fill("30 3 30 2 *")
@@ -69,7 +69,7 @@ def test_a_nightly_job_is_created_with_the_form(memory_tab):
     coming = tab.main.get_by_role("region", name="Next runs")
     expect(coming).to_contain_text("At 03:30, every day (Asia/Tokyo)")
     expect(coming.locator("p")).to_contain_text(["03:30:00"] * 5)
-    tab.button("Create schedule").click()
+    tab.button("Save").click()
     expect(tab.main.locator("h1")).to_have_text("backup")
     schedule = tab.node.call("GET", "/schedules/backup")
     assert (schedule["cron"], schedule["timezone"]) == (["30 3 * * *"], "Asia/Tokyo")
@@ -136,7 +136,7 @@ def test_a_pipeline_is_run_with_inputs_and_repeated_with_changes(memory_tab):
         return tab.node.call("GET", f"/runs/{tab.page.url.split('id=')[1]}")["inputs"]
 
     tab.log_in("/pipeline?name=deploy")
-    tab.button("Run").click()
+    tab.button("Run now").click()
     expect(tab.dialog).to_contain_text(re.compile("The tag to deploy · Required.*Default: staging"))
     tab.dialog.get_by_label("target").select_option("production")
     tab.dialog.get_by_label("replicas").fill("many")
@@ -160,7 +160,7 @@ def test_inputs_that_the_schema_does_not_name_are_typed_as_json(memory_tab):
     spec = {"name": "open", "inputs": inputs, "jobs": {"approval": {"gate": {}}}}
     tab.node.call("PUT", "/pipelines/open", spec)
     tab.log_in("/pipeline?name=open")
-    tab.act("Run", {"Other inputs, as JSON": '{"ratio": 1.0}'})
+    tab.act("Run now", {"Other inputs, as JSON": '{"ratio": 1.0}'})
     (run,) = tab.node.call("GET", "/runs")["items"]
     assert json.dumps(tab.node.call("GET", f"/runs/{run['id']}")["inputs"]) == '{"ratio": 1.0}'
 
@@ -222,7 +222,7 @@ def test_a_schema_with_references_gets_the_same_fields(memory_tab):
     spec = {"name": "order", "inputs": inputs, "jobs": {"ask": {"gate": {}}}}
     tab.node.call("PUT", "/pipelines/order", spec)
     tab.log_in("/pipeline?name=order")
-    tab.button("Run").click()
+    tab.button("Run now").click()
     expect(tab.dialog).to_contain_text("A Git tag · Required")
     tab.dialog.get_by_label("size", exact=True).select_option("large")
     tab.confirm({"tag": "1.10", "note": "by air"})
@@ -243,7 +243,7 @@ def test_an_input_shows_its_range_and_its_own_problems(tab):
     tab.node.call("PUT", "/pipelines/canary", spec)
     tab.tolerate("400")
     tab.log_in("/pipeline?name=canary")
-    tab.button("Run").click()
+    tab.button("Run now").click()
     tab.confirm({"canary_percent": "150", "cost centre": "north; east", "zones": "[1]"})
     percent, centre, zones = (tab.dialog.locator("label", has_text=name) for name in properties)
     expect(percent).to_contain_text("At least 0, at most 100")

@@ -152,7 +152,7 @@ def test_a_slow_answer_and_an_error_say_what_to_do(tab: Tab) -> None:
     tab.sees("There are no hooks yet")
 
     tab.tolerate("404")
-    with tab.page.expect_response("**/v1/pipelines/absent") as answer:
+    with tab.page.expect_response("**/v1/definitions/absent?*") as answer:
         tab.page.goto("/pipeline?name=absent")
     problem = answer.value.json()
     paragraphs = tab.main.get_by_role("alert").locator("p")

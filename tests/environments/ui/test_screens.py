@@ -26,13 +26,11 @@ SCREENS = {
     "Overview": (MARKUP,),
     "Jobs": ("failed", "broken", MARKUP),
     "Queue": ("No jobs are running or waiting",),
-    "Pipelines": ("failed", "report", "Steps over time"),
+    "Definitions": ("last input rejected", "report", "Steps over time"),
     "Runs": ("failed", "report", MARKUP),
     "Broadcasts": ("failed", "everywhere", "node1"),
     "Apps": ("1 app", "shop", "Versions"),
     "Servers": ("There are no servers",),
-    "Schedules": ("Calendar", "yearly", "has not run yet"),
-    "Triggers": ("last input rejectedwebhook orders", "orders", "Last rejected"),
     "Hooks": ("starts pipeline report", "react", "no matching events"),
     "Events": (MARKUP,),
     "Topics": ("1 topic", "notes", "in sync"),
@@ -164,6 +162,11 @@ def check_screen(tab: Tab, screen: str) -> Iterator[tuple[str, str]]:
         yield check_page(tab, "Map of embed")
         tab.link("Compare the items").click()
         yield check_page(tab, "with the label map=")
+    if screen == "Definitions":
+        for name, text in (("yearly", "has not run yet"), ("orders", "Last rejected")):
+            tab.go(screen)
+            tab.link(name).click()
+            yield check_page(tab, text)
     if screen == "Topics":
         tab.link("readers").click()
         yield check_page(tab, "No clients are consuming")

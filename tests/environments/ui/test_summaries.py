@@ -62,7 +62,7 @@ def test_an_unhealthy_schedule_has_one_row_however_old_its_failure_is(memory_tab
     tab.page.reload()
     expect(rows).to_contain_text(["Exit code 11"])
     expect(rows).to_have_count(1)
-    tab.go("Schedules")
+    tab.go("Definitions")
     expect(tab.row("nightly")).to_contain_text("✘ active, last run failed")
 
 
@@ -85,7 +85,7 @@ def test_a_dead_voter_missed_runs_and_failed_deliveries_are_shown(memory_tab):
     expect(tab.main.locator("header")).to_contain_text("cannot tolerate the loss of another voter")
     lose_contact(served.node)
     expect(tab.row("name-n2")).to_contain_text(["◔ silent"] * 2)
-    tab.go("Schedules")
+    tab.go("Definitions")
     expect(tab.row("nightly")).to_contain_text("◔ active, 8 of 8 runs missed")
     tab.go("Hooks")
     expect(tab.row("pager")).to_contain_text("✘ failing")

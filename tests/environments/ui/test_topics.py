@@ -91,9 +91,9 @@ def test_a_failed_batch_leads_to_its_group_which_redrives_it(tab: Tab, tmp_path:
     tab.sees("carts, partition 0, offset 0")
     tab.button("Open consumer group").click()
     tab.sees("1 dead letter")
-    for screen in ("Overview", "Triggers"):
+    for screen, text in (("Overview", "◔ 1 dead letter"), ("Definitions", ", 1 dead letter")):
         tab.go(screen)
-        tab.sees("◔ 1 dead letter")
+        tab.sees(text)
         tab.page.go_back()
         expect(tab.button("Redrive")).to_be_visible()
     (tmp_path / "mended").touch()
@@ -106,7 +106,7 @@ def test_a_failed_batch_leads_to_its_group_which_redrives_it(tab: Tab, tmp_path:
     tab.sees("Batch limit")  # the group's page has the same title, and its own Pause button
     until(lambda: node.call("GET", "/jobs?name=price&state=succeeded")["items"])
     tab.act("Pause")
-    tab.go("Triggers")
+    tab.go("Definitions")
     expect(tab.row("price")).to_contain_text("paused")
     tab.go("Overview")
     tab.settle()

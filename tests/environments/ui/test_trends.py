@@ -24,7 +24,6 @@ def test_a_schedule_shows_only_its_own_results(memory_tab):
     run("/jobs", JOB, 90, "succeeded")
 
     tab.log_in("/schedules")
-    expect(tab.row("nightly").locator(".mark")).to_have_count(3)
     names = tab.main.locator("tbody td:first-child")
     expect(names).to_have_text(["another", "nightly"])
     tab.button("Name").click()
@@ -32,6 +31,7 @@ def test_a_schedule_shows_only_its_own_results(memory_tab):
     expect(names).to_have_text(["nightly", "another"])
 
     tab.link("nightly").click()
+    expect(tab.row("nightly")).to_have_count(3)
     tab.button("Trend").click()
     tab.sees("last 3 jobs: 1 failed, 2 succeeded")
     tab.main.get_by_role("link", name="failed, 40 s").click()

@@ -9,6 +9,7 @@ import {
   type ReactNode,
   type SubmitEvent,
 } from "react";
+import { pageOfList } from "@/lib/address";
 import { Problem, send } from "@/lib/api";
 import { asCurl, asJobctl, remove, type Command } from "@/lib/command";
 import { mayDiscard } from "@/lib/draft";
@@ -64,7 +65,7 @@ export function ShellLines({ commands, open }: { commands: Command[]; open?: boo
     <details open={open}>
       <summary>Show as jobctl and curl commands</summary>
       <div className="stack">
-        <Snippet text={commands.map(asJobctl).join("\n")} />
+        <Snippet text={[...new Set(commands.map(asJobctl))].join("\n")} />
         <Snippet text={commands.map(asCurl).join("\n")} />
       </div>
     </details>
@@ -122,7 +123,7 @@ interface Outcome<Result> {
   onDone?: (result: Result) => void;
 }
 
-interface FormProps<Result> extends Outcome<Result> {
+export interface FormProps<Result> extends Outcome<Result> {
   label: string;
   scopes: Scope[];
   commands: Command[];
@@ -131,6 +132,8 @@ interface FormProps<Result> extends Outcome<Result> {
   destructive?: boolean;
   /** The fields among the children. Each shows the problems that the node finds in its value. */
   fields?: Field[];
+  /** A dialog that asks first, because the commands overwrite something. */
+  question?: Pick<Props<Result, never>, "title" | "note" | "context">;
   children?: ReactNode;
 }
 
@@ -144,6 +147,7 @@ export function CommandForm<Result>({
   showShell,
   destructive,
   fields = [],
+  question,
   children,
 }: FormProps<Result>) {
   const go = useGo();
@@ -152,6 +156,10 @@ export function CommandForm<Result>({
 
   function submit(event: SubmitEvent) {
     event.preventDefault();
+    if (question) {
+      const action = { ...question, label, scopes, goTo, onDone, command: () => commands };
+      return opened.set({ action: { ...action, destructive: true }, values: {} });
+    }
     // Unlike those of the mutation, this callback is dropped if the form is left meanwhile.
     mutate(commands, {
       onSuccess(result) {
@@ -321,16 +329,17 @@ interface DeleteProps {
   noun: string;
   name: string;
   id?: string;
+  title?: string;
   context?: ReactNode;
 }
 
 /** Delete the object of this page, and go to its list. */
-export function Delete({ noun, name, id = name, context }: DeleteProps) {
+export function Delete({ noun, name, id = name, title, context }: DeleteProps) {
   return (
     <Action
       label="Delete"
       destructive
-      title={`Delete ${noun} ${name}`}
+      title={title ?? `Delete ${noun} ${name}`}
       note={IRREVERSIBLE}
       context={
         <>
@@ -340,7 +349,7 @@ export function Delete({ noun, name, id = name, context }: DeleteProps) {
       }
       scopes={["write"]}
       command={() => remove(noun, id)}
-      goTo={() => `/${noun}s`}
+      goTo={() => pageOfList(noun)}
     />
   );
 }

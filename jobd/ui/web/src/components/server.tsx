@@ -2,10 +2,8 @@
 
 import { pageOf } from "@/lib/address";
 import { API } from "@/lib/api";
-import { verb } from "@/lib/command";
 import { duration } from "@/lib/format";
 import type { ServerView } from "@/lib/schema";
-import { Action } from "./action";
 import { Link } from "./link";
 import { State } from "./state";
 import { prose, Value } from "./text";
@@ -23,27 +21,8 @@ export const LastJob = ({ job, detail }: ServerView) =>
   job && <Link href={pageOf("job", job)}>{detail ? prose(detail) : "Show job"}</Link>;
 
 export const serverFacts = (server: ServerView) => ({
-  State: <ServerState {...server} />,
   Forward: <ForwardCommand {...server} />,
   URL: <Value mono text={`${location.origin}${API}/servers/${server.name}/`} />,
   "Stops when idle for": duration(server.idle_ms),
   "Last job ended": server.detail && <LastJob {...server} />,
 });
-
-export function PauseServer({ name, state }: ServerView) {
-  const label = state === "paused" ? "Resume" : "Pause";
-  return (
-    <Action
-      label={label}
-      main
-      title={`${label} server ${name}`}
-      note={
-        state === "paused"
-          ? undefined
-          : "The server rejects new requests until you resume it. Its job stops once it isn't busy."
-      }
-      scopes={["write"]}
-      command={() => verb("trigger", label.toLowerCase(), name)}
-    />
-  );
-}

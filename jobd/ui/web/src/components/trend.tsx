@@ -1,9 +1,11 @@
 // Results and durations over time: one bar for each job or run.
 
 import { pageOf, type Kind } from "@/lib/address";
+import { ownJobs } from "@/lib/definitions";
 import { count, duration, exact, tally, words } from "@/lib/format";
-import { useRead } from "@/lib/queries";
-import { readResults, type Owner, type Result } from "@/lib/results";
+import { useApi } from "@/lib/queries";
+import { finished, type Result } from "@/lib/results";
+import type { DefinitionView } from "@/lib/schema";
 import { Loaded } from "./feedback";
 import { Link } from "./link";
 import { lookOf } from "./state";
@@ -57,12 +59,21 @@ function Bars({ kind, results }: { kind: Kind; results: Result[] }) {
   );
 }
 
-/** The trend of a job name, a pipeline or a schedule, which starts this `kind` of work. */
-export function Trend({ of, name, kind }: { of: Owner; name: string; kind: Kind }) {
-  const source = useRead(["results", of, name, BARS], () => readResults(of, name, BARS));
+/** The trend of all jobs of a name, or only of those that a definition has started. */
+export function JobTrend({ name, definition }: { name: string; definition?: DefinitionView }) {
   return (
-    <Loaded source={source} what="the results">
-      {(results) => <Bars kind={kind} results={results} />}
+    <Loaded source={useApi("/jobs", { name, limit: BARS })} what="the results">
+      {({ items }) => (
+        <Bars kind="job" results={finished(definition ? ownJobs(definition, items) : items)} />
+      )}
+    </Loaded>
+  );
+}
+
+export function RunTrend({ pipeline }: { pipeline: string }) {
+  return (
+    <Loaded source={useApi("/runs", { pipeline, limit: BARS })} what="the results">
+      {({ items }) => <Bars kind="run" results={finished(items)} />}
     </Loaded>
   );
 }

@@ -39,9 +39,16 @@ export type Kind = keyof typeof KEYS;
 
 export const hasPage = (kind: string): kind is Kind => Object.hasOwn(KEYS, kind);
 
+/** These kinds share one list and one page. */
+const isDefinition = (kind: string) => ["pipeline", "schedule", "trigger"].includes(kind);
+
 /** Return the address of an object's page. */
-export const pageOf = (kind: Kind, key: string, params?: Params) =>
-  url(`/${kind}`, { [KEYS[kind]]: key, ...params });
+export function pageOf(kind: Kind, key: string, params?: Params) {
+  const query = { [KEYS[kind]]: key, ...params };
+  return isDefinition(kind) ? url("/definition", { kind, ...query }) : url(`/${kind}`, query);
+}
+
+export const pageOfList = (kind: string) => (isDefinition(kind) ? "/definitions" : `/${kind}s`);
 
 export const pageOfComparison = (jobs: { job: string[] } | { label: string }) =>
   url("/jobs/compare", jobs);

@@ -81,6 +81,14 @@ export const putSpec = (noun: string, name: string, spec: string): Command => ({
   jobctl: [noun, ...(noun === "pipeline" ? ["apply"] : ["put", name]), "-f", "-"],
 });
 
+/** Replace a definition by a spec of the same or of another kind. */
+export function replaceDefinition(old: { kind: string; name: string }, kind: string, spec: string) {
+  const put = putSpec(kind, old.name, spec);
+  if (kind === old.kind) return put;
+  const path = url("/definitions/{name}", { name: old.name, replace: `${old.kind}/${old.name}` });
+  return { ...put, path, jobctl: ["api", "PUT", path, "--data", "@-"] };
+}
+
 export const SECRET_FILE = "secret.txt";
 
 export const putSecret = (name: string, value: string): Command => ({

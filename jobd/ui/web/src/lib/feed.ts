@@ -20,11 +20,15 @@ export function useFeed<P extends Path>(
   path: P,
   params: Params,
   keyOf: (row: Item<P>) => string | number,
+  /** A filter that the API lacks. */
+  select = (rows: Item<P>[]) => rows,
 ): List<Item<P>> {
   const isSorted = Boolean(params.sort);
-  const list = useList(path, params, { live: isSorted });
+  const whole = useList(path, params, { live: isSorted });
+  const list = { ...whole, data: whole.data && select(whole.data) };
   const head = useApi(path, { ...params, limit: HEAD_ROWS }, { enabled: !isSorted }).data as
     ListPage<Item<P>> | undefined;
+  const headRows = select(head?.items ?? []);
   const address = url(path, params);
   const [top, setTop] = useState<{ address: string; key: string | number }>();
 
@@ -33,7 +37,7 @@ export function useFeed<P extends Path>(
     top?.address === address ? (list.data?.findIndex((row) => keyOf(row) <= top.key) ?? -1) : -1;
   if (newest && start < 0 && !isSorted) setTop({ address, key: keyOf(newest) });
 
-  const fresh = new Map(head?.items.map((row) => [keyOf(row), row]));
+  const fresh = new Map(headRows.map((row) => [keyOf(row), row]));
   const data = list.data?.slice(Math.max(start, 0)).map((row) => {
     const other = fresh.get(keyOf(row));
     fresh.delete(keyOf(row));
@@ -46,8 +50,12 @@ export function useFeed<P extends Path>(
     if (firstArrived) refetch();
   }, [firstArrived, refetch]);
 
+  // The filter may have emptied the first pages.
+  const loadNext = data?.length === 0 ? list.loadMore : undefined;
+  useEffect(() => void loadNext?.(), [loadNext]);
+
   function show() {
-    if (head?.items[0]) setTop({ address, key: keyOf(head.items[0]) });
+    if (headRows[0]) setTop({ address, key: keyOf(headRows[0]) });
     refetch();
   }
   if (isSorted) return list;

@@ -7,6 +7,8 @@ const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown };
 const USER_FIELDS = [
   "data",
   "filter",
+  "input",
+  "input_schema",
   "inputs",
   "output",
   "outputs",

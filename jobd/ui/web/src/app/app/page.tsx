@@ -7,7 +7,7 @@ import { JobState } from "@/components/job/state";
 import { Link } from "@/components/link";
 import { More } from "@/components/more";
 import { ObjectPage, Page, Section } from "@/components/page";
-import { ScheduleState } from "@/components/schedule-state";
+import { DefinitionState } from "@/components/definition/state";
 import { ServerState } from "@/components/server";
 import {
   actionColumn,
@@ -117,7 +117,7 @@ function Definitions({ classes, schedules }: AppStatus) {
     ...schedules.map((each) => ({
       name: each.name,
       kind: "schedule" as const,
-      state: <ScheduleState schedule={each} />,
+      state: <DefinitionState schedule={each} health={each.health} />,
     })),
   ];
   return (

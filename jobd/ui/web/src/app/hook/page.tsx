@@ -2,7 +2,7 @@
 
 import { Action, Delete } from "@/components/action";
 import { SendTest } from "@/components/alerts";
-import { Definition } from "@/components/definition";
+import { Definition } from "@/components/definition/editor";
 import { EventFeed } from "@/components/events";
 import { Empty, SpecWarnings } from "@/components/feedback";
 import { HookState } from "@/components/hook-state";

@@ -6,7 +6,7 @@ import { Loaded } from "@/components/feedback";
 import { Follow } from "@/components/job/follow";
 import { Log } from "@/components/job/log";
 import { WhyItWaits } from "@/components/job/reasons";
-import { hasCheckpoint, RunAgain } from "@/components/job/run-again";
+import { changesOf, hasCheckpoint, RunAgain } from "@/components/job/run-again";
 import { Link, Subject } from "@/components/link";
 import { Facts, ObjectPage, Page, Tabs } from "@/components/page";
 import { JobState } from "@/components/job/state";
@@ -14,8 +14,8 @@ import { Steering } from "@/components/job/steering";
 import { Results } from "@/components/state";
 import { Elapsed, Id, Snippet, Time, useNodeName, Value } from "@/components/text";
 import { RecordsLink } from "@/components/topic/consumer";
-import { Trend } from "@/components/trend";
-import { pageOf, pageOfComparison, pageOfGroup, useParams } from "@/lib/address";
+import { JobTrend } from "@/components/trend";
+import { hasPage, pageOf, pageOfComparison, pageOfGroup, useParams } from "@/lib/address";
 import { verb } from "@/lib/command";
 import { bytes, displayName, duration, pairs, tally } from "@/lib/format";
 import { mapOf } from "@/lib/maps";
@@ -69,6 +69,12 @@ function Actions({ job }: { job: JobDetail }) {
   );
 }
 
+/** Only the name is shown, because the kind of a saved job would read "trigger". */
+function Starter({ of }: { of: string }) {
+  const [kind = "", name = ""] = of.split("/");
+  return hasPage(kind) ? <Link href={pageOf(kind, name)}>{name}</Link> : name;
+}
+
 function JobFacts({ job }: { job: JobDetail }) {
   const runsHere = job.state === "running" && !job.pool;
   const usage = useUsage(job);
@@ -112,6 +118,8 @@ function JobFacts({ job }: { job: JobDetail }) {
         Commit:
           job.origin?.commit &&
           `${job.origin.commit.slice(0, 7)}${job.origin.has_edits ? " with edits" : ""}`,
+        Definition: job.definition && <Starter of={job.definition} />,
+        "Changed for this run": changesOf(job),
         "Call of": app && <Subject of={`app/${app}`} />,
         "Step of": job.run && <Subject of={`run/${job.run}`} />,
         "Part of": map && <Subject of={`map/${map}`} />,
@@ -175,7 +183,7 @@ export default function Job() {
               Files: hasFiles(job) && <Files job={job} />,
               Checkpoint: hasCheckpoint(job) && <Checkpoint job={job} />,
               Spec: <Spec id={job.id} />,
-              Trend: <Trend of="job" name={job.name} kind="job" />,
+              Trend: <JobTrend name={job.name} />,
               History: <History kind="job" id={job.id} />,
             }}
           />

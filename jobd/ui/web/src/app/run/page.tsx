@@ -1,12 +1,12 @@
 "use client";
 
 import dynamic from "next/dynamic";
+import { Start } from "@/components/definition/start";
 import { History } from "@/components/events";
 import { Link, Subject } from "@/components/link";
 import { Facts, ObjectPage, Page, Section, Tabs } from "@/components/page";
 import { RunActions } from "@/components/pipeline/run-actions";
 import { Inputs } from "@/components/pipeline/runs";
-import { Start } from "@/components/pipeline/start";
 import { RunState, StepState, stepState } from "@/components/state";
 import { linkColumn, numberColumn, Table } from "@/components/table";
 import { Elapsed, Id, Json, Time } from "@/components/text";
@@ -52,13 +52,9 @@ function StepTimes({ run }: { run: RunDetail }) {
 }
 
 function RunWithChanges({ run }: { run: RunDetail }) {
-  const { data: pipeline, error } = useApi("/pipelines/{name}", { name: run.pipeline });
-  if (error || !pipeline?.spec.inputs) return null;
-  const note =
-    pipeline.definition === run.definition
-      ? "This starts a new run from the first step."
-      : "The pipeline has changed since this run. The new run uses the current definition.";
-  return <Start pipeline={pipeline} given={run.inputs} label="Run with changes" note={note} />;
+  const { data, error } = useApi("/definitions/{name}", { name: run.pipeline, kind: "pipeline" });
+  if (error || !data?.spec?.inputs) return null;
+  return <Start definition={data} repeats={run} />;
 }
 
 export default function Run() {

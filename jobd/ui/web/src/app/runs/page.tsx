@@ -37,7 +37,7 @@ export default function Runs() {
         filters={filters}
         empty={
           <NoMatch noun="run" filters={{ ...filters, from, to }}>
-            <Empty command="jobctl pipeline trigger NAME">No pipelines have run yet.</Empty>
+            <Empty command="jobctl start NAME">No pipelines have run yet.</Empty>
           </NoMatch>
         }
       />

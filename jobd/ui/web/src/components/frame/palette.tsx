@@ -4,6 +4,7 @@ import { useState, type KeyboardEvent, type ReactNode } from "react";
 import { hasPage, pageOf } from "@/lib/address";
 import { get, url } from "@/lib/api";
 import { useDebounced } from "@/lib/debounce";
+import { nounOf } from "@/lib/definitions";
 import { displayName, shortId } from "@/lib/format";
 import { useApi, useRead, useWholeList } from "@/lib/queries";
 import { useMissingScope } from "@/lib/session";
@@ -11,7 +12,7 @@ import { Dialog } from "../dialog";
 import { mayNavigate, useGo } from "../link";
 import { JobState } from "../job/state";
 import { Cut, Time } from "../text";
-import { SCREENS } from "./screens";
+import { SCREENS, SHORTCUTS } from "./screens";
 
 const SHOWN = 12;
 /** Each namespace takes a request. */
@@ -20,7 +21,7 @@ const STILL = { live: false };
 
 /** Return all objects of a list. An object without a page of its own leads to the list's screen. */
 function useNames(
-  path: `/${"app" | "pipeline" | "schedule" | "stream" | "trigger" | "hook" | "module" | "dataset" | "server" | "secret"}s`,
+  path: `/${"app" | "stream" | "trigger" | "hook" | "module" | "dataset" | "secret"}s`,
   kind: string,
   enabled = true,
 ) {
@@ -70,6 +71,11 @@ function useKeys(q: string, namespaces: { name: string }[]) {
 
 function useMatches(text: string): { label: string; href: string; hint: ReactNode }[] {
   const q = useDebounced(text);
+  const definitions = useWholeList("/definitions", {}, STILL).data ?? [];
+  // The webhooks of steps have pages, but aren't listed as definitions.
+  const stepWebhooks = useNames("/triggers", "trigger").filter(
+    ({ label }) => !definitions.some(({ name }) => name === label),
+  );
   const nodes = useApi("/nodes", {}, STILL).data?.items ?? [];
   const pools = useApi("/pools", {}, STILL).data?.items ?? [];
   const isAdmin = !useMissingScope(["admin"]);
@@ -80,18 +86,20 @@ function useMatches(text: string): { label: string; href: string; hint: ReactNod
   const jobs =
     useApi("/jobs", { q, limit: SHOWN }, { ...STILL, enabled: q !== "" }).data?.items ?? [];
   const named = [
-    ...[...SCREENS, { Alerts: "/hooks", "New job": "/jobs/new" }]
+    ...[...SCREENS, SHORTCUTS]
       .flatMap((group) => Object.entries(group))
       .map(([label, href]) => ({ label, href, hint: "" })),
-    ...useNames("/pipelines", "pipeline"),
-    ...useNames("/schedules", "schedule"),
+    ...definitions.map((found) => ({
+      label: found.name,
+      href: pageOf(found.kind, found.name),
+      hint: nounOf(found),
+    })),
+    ...stepWebhooks,
     ...useNames("/streams", "topic"),
-    ...useNames("/triggers", "trigger"),
     ...useNames("/hooks", "hook"),
     ...useNames("/modules", "module"),
     ...useNames("/datasets", "dataset"),
     ...useNames("/apps", "app"),
-    ...useNames("/servers", "server"),
     ...nodes.map(({ id, name }) => ({ label: name, href: pageOf("node", id), hint: "node" })),
     ...pools.map(({ name }) => ({ label: name, href: "/pools", hint: "pool" })),
     ...useNames("/secrets", "secret", isAdmin),

@@ -7,23 +7,28 @@ export const SCREENS: Record<string, string>[] = [
     Overview: "/",
     Jobs: "/jobs",
     Queue: "/queue",
-    Pipelines: "/pipelines",
+    Definitions: "/definitions",
     Runs: "/runs",
     Broadcasts: "/broadcasts",
     Apps: "/apps",
     Servers: "/servers",
   },
-  {
-    Schedules: "/schedules",
-    Triggers: "/triggers",
-    Hooks: "/hooks",
-    Events: "/events",
-    Topics: "/topics",
-  },
+  { Hooks: "/hooks", Events: "/events", Topics: "/topics" },
   { Datasets: "/datasets", Modules: "/modules", "Key-value": "/kv", SQL: "/sql" },
   { Cluster: "/cluster", GPUs: "/gpus", Pools: "/pools", Actors: "/actors" },
   { Secrets: "/secrets", Tokens: "/tokens", Audit: "/audit" },
 ];
+
+/** Further places that the search finds. */
+export const SHORTCUTS = {
+  "Saved jobs": "/definitions?kind=saved",
+  Schedules: "/definitions?kind=schedule",
+  Pipelines: "/definitions?kind=pipeline",
+  Triggers: "/definitions?kind=trigger",
+  Alerts: "/hooks",
+  "New job": "/jobs/new",
+  "New definition": "/definitions/new",
+};
 
 const RARELY_NEEDED = ["/sql", "/actors", "/audit"];
 const ONE = { limit: 1 };
@@ -33,7 +38,6 @@ const CONTENTS: Record<string, () => Promise<{ items: unknown[] }>> = {
   "/broadcasts": () => get("/broadcast", ONE),
   "/apps": () => get("/apps", ONE),
   "/servers": () => get("/servers", ONE),
-  "/triggers": () => get("/triggers", ONE),
   "/hooks": () => get("/hooks", ONE),
   "/topics": () => get("/streams", ONE),
   "/datasets": () => get("/datasets", ONE),

@@ -76,7 +76,11 @@ export function WaitingReasons({ id }: { id: string }) {
   );
 }
 
+/** The triggers of a normalized spec for which nobody knows when a job will start. */
+const UNTIMED = ["manual", "events", "webhook", "stream", "serve"];
+
 export function Forecast({ plan }: { plan: Plan }) {
+  const isUntimed = Object.keys(plan.spec.trigger ?? {}).some((key) => UNTIMED.includes(key));
   return (
     <div className="notice" role="status">
       <p>
@@ -86,8 +90,9 @@ export function Forecast({ plan }: { plan: Plan }) {
           <State state="pending">The cluster cannot run this job right now</State>
         )}
       </p>
+      {isUntimed && <p>This spec saves the job, for you or its trigger to start.</p>}
       <Reasons
-        reasons={plan.reasons as Reason[]}
+        reasons={isUntimed && plan.fits ? [] : (plan.reasons as Reason[])}
         nodes={plan.fits ? [] : (plan.nodes as Explanation["nodes"])}
       />
     </div>

@@ -6,19 +6,42 @@ import { Action, ButtonTo } from "../action";
 import { Archived } from "../archived";
 import { More } from "../more";
 
-type Job = JobView & Pick<JobDetail, "checkpoints" | "outdated">;
+type Job = JobView & Pick<JobDetail, "checkpoints" | "outdated" | "changes">;
 
 export const hasCheckpoint = (job: Job) => Boolean(job.checkpoints?.length);
 
-const definition = {
+/** Return the things that were changed for a job, such as "limit, $DRY_RUN, the arguments". */
+export function changesOf({ changes }: Job) {
+  if (!changes) return "";
+  const parts = [
+    ...(changes.whole_input ? ["the input"] : changes.input),
+    ...changes.environment.map((name) => `$${name}`),
+    changes.args && "the arguments",
+    changes.tasks && "the number of tasks",
+    ...changes.files,
+  ];
+  return parts.filter(Boolean).join(", ");
+}
+
+/** Return a sentence about the values that a repeat with the current definition takes from a job. */
+function keptOf(job: Job) {
+  // An earlier release started the job, and didn't record its changes.
+  if (!job.changes)
+    return "Either way, the input and the date stay the same. The current definition brings its own variables and arguments.";
+  const changes = changesOf(job);
+  if (!changes) return "Either way, the date stays the same.";
+  return `Either way, the new job keeps the date and this run's changes: ${changes}.`;
+}
+
+const definitionField = (job: Job) => ({
   label: "Definition",
-  help: "The definition has changed since this job. Either way, the input and the date stay the same.",
+  help: `The definition has changed since this job. ${keptOf(job)}`,
   options: { latest: "The current definition", same: "The definition of this job" },
-};
+});
 
 /** The parts of a dialog that repeats a job. If its definition has changed, it offers both. */
 const retrying = (job: Job, resume: boolean) => ({
-  fields: job.outdated ? { definition } : undefined,
+  fields: job.outdated ? { definition: definitionField(job) } : undefined,
   command: (values: Record<"definition", string>) =>
     retryJob(job.id, { resume, latest: values.definition === "latest" }),
   goTo: ({ id }: Accepted) => pageOf("job", id),

@@ -8,7 +8,6 @@ import { POLLED, useRead } from "@/lib/queries";
 import type { Redriven, StreamView } from "@/lib/schema";
 import { Action } from "../action";
 import { Link } from "../link";
-import { Pause } from "../pause";
 
 export const streamFacts = (stream: StreamView) => ({
   Topic: stream.waits ? (
@@ -29,20 +28,6 @@ export const streamFacts = (stream: StreamView) => ({
 /** Return whether a stream trigger is paused, in all partitions or in some. */
 export const isStopped = ({ paused, paused_partitions }: StreamView) =>
   paused || Object.keys(paused_partitions).length > 0;
-
-/** Pause a stream trigger, or resume it with its paused partitions. */
-export function PauseOrResume({
-  name,
-  stream,
-  main,
-}: {
-  name: string;
-  stream: StreamView;
-  main?: boolean;
-}) {
-  const note = "The trigger starts no new jobs until you resume it. Running jobs continue.";
-  return <Pause noun="trigger" name={name} paused={isStopped(stream)} note={note} main={main} />;
-}
 
 /** Why a stream trigger starts no jobs, in all partitions or in some. */
 export function Standstill({ paused, paused_partitions, waits }: StreamView) {

@@ -1,6 +1,6 @@
 "use client";
 
-import { Definition } from "@/components/definition";
+import { Definition } from "@/components/definition/editor";
 import { Page } from "@/components/page";
 
 const EXAMPLE = `name: tell-slack

@@ -9,7 +9,8 @@ import { Facts, ObjectPage, Page, Section } from "@/components/page";
 import { State } from "@/components/state";
 import { actionColumn, numberColumn, Table, timeColumn } from "@/components/table";
 import { Time, useNodeName, Value } from "@/components/text";
-import { DeadLetters, PauseOrResume, Standstill } from "@/components/topic/consumer";
+import { Pause } from "@/components/definition/pause";
+import { DeadLetters, Standstill } from "@/components/topic/consumer";
 import { GroupState, LAG_COLUMNS, lagTime } from "@/components/topic/lag";
 import { pageOf, pageOfRecords, useParams } from "@/lib/address";
 import { count, duration, UNKNOWN } from "@/lib/format";
@@ -111,7 +112,7 @@ function Content({ group }: { group: GroupDetail }) {
         <>
           <Reset group={group} />
           <More>
-            {trigger?.stream && <PauseOrResume name={trigger.name} stream={trigger.stream} />}
+            {trigger?.stream && <Pause name={trigger.name} trigger={trigger} />}
             <Action
               label="Delete"
               destructive

@@ -1,16 +1,17 @@
 // A schedule's past and upcoming runs.
 
-import { Empty } from "@/components/feedback";
+import { Empty, Loaded } from "@/components/feedback";
 import { Subject } from "@/components/link";
-import { startedKind } from "@/components/schedule-state";
 import { State } from "@/components/state";
 import { ListTable, Table, timeColumn } from "@/components/table";
 import { Value } from "@/components/text";
 import { count, exact, isUtc, UNKNOWN, words } from "@/lib/format";
 import { rowsOf, useApi } from "@/lib/queries";
-import type { FireView, PreviewedFire, ScheduleDetail } from "@/lib/schema";
+import type { FireView, PreviewedFire, ScheduleDetail, ScheduleView } from "@/lib/schema";
 
 const OUTCOMES = { fired: "started", missed: "missed", skipped_overlap: "skipped" };
+
+export const startedKind = ({ starts }: ScheduleView) => (starts === "job" ? "job" : "run");
 
 function reasonOf(fire: FireView) {
   const streak =
@@ -19,16 +20,11 @@ function reasonOf(fire: FireView) {
   return [words(fire.reason), why, streak].filter(Boolean).join(", ");
 }
 
-export function PastFires({ schedule }: { schedule: ScheduleDetail }) {
-  if (!schedule.recent.length)
-    return (
-      <Empty command={`jobctl schedule fire ${schedule.name}`}>
-        This schedule has not run yet.
-      </Empty>
-    );
+function Fires({ schedule }: { schedule: ScheduleDetail }) {
+  if (!schedule.recent.length) return <Empty>No scheduled time has passed yet.</Empty>;
   return (
     <Table<FireView>
-      label="Past runs"
+      label="Past times"
       rows={schedule.recent.toSorted((a, b) => b.at.localeCompare(a.at))}
       keyOf={(fire) => fire.started ?? fire.nominal + fire.outcome}
       columns={[
@@ -51,11 +47,19 @@ export function PastFires({ schedule }: { schedule: ScheduleDetail }) {
   );
 }
 
+export function PastFires({ name }: { name: string }) {
+  return (
+    <Loaded source={useApi("/schedules/{name}", { name })} what="the schedule">
+      {(schedule) => <Fires schedule={schedule} />}
+    </Loaded>
+  );
+}
+
 export function ComingFires({
   schedule,
   aroundClockChanges,
 }: {
-  schedule: ScheduleDetail;
+  schedule: ScheduleView;
   aroundClockChanges?: boolean;
 }) {
   const preview = useApi("/schedules/{name}/preview", {

@@ -3,12 +3,13 @@
 import type { ReactNode } from "react";
 import { parseDocument } from "yaml";
 import { pageOf, type Kind } from "@/lib/address";
-import { conditional, putSpec } from "@/lib/command";
+import { conditional, putSpec, replaceDefinition } from "@/lib/command";
 import { useDraft, type Draft } from "@/lib/draft";
 import { useApi } from "@/lib/queries";
-import { CommandForm } from "./action";
-import { DraftStatus, Editor, useCheck } from "./editor";
-import { Loaded } from "./feedback";
+import { definedBy } from "@/lib/spec-trigger";
+import { CommandForm } from "../action";
+import { DraftStatus, Editor, useCheck } from "../editor";
+import { Loaded } from "../feedback";
 
 interface Props<Checked> {
   kind: Kind;
@@ -31,6 +32,13 @@ export function Definition<Checked>({ kind, source, existing, check }: Props<Che
   );
   const checked = useCheck<Checked>(check?.path, draft.text);
   const name = existing?.name ?? String(parseDocument(draft.text).get("name") ?? "");
+  // Another trigger can turn a saved job into a schedule, and back.
+  const canChangeKind = kind === "schedule" || kind === "trigger";
+  const newKind = (canChangeKind && definedBy(draft.text)?.kind) || kind;
+  const put = existing
+    ? replaceDefinition({ kind, name }, newKind, draft.text)
+    : putSpec(newKind, name, draft.text);
+  const staysHere = existing && newKind === kind;
   const preview = check && (
     <div className="stack">
       {check.form?.(draft)}
@@ -45,9 +53,9 @@ export function Definition<Checked>({ kind, source, existing, check }: Props<Che
       <CommandForm
         label={existing ? "Save" : `Create ${kind}`}
         scopes={["write", "run"]}
-        commands={name ? [conditional(putSpec(kind, name, draft.text), draft.revision)] : []}
+        commands={name ? [conditional(put, draft.revision)] : []}
         onDone={draft.saved}
-        goTo={existing ? undefined : () => pageOf(kind, name)}
+        goTo={staysHere ? undefined : () => pageOf(newKind, name)}
         beside={
           <>
             <DraftStatus draft={draft} />
