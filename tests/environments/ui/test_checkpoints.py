@@ -40,7 +40,7 @@ def test_a_checkpoint_is_downloaded_and_resumed(tab):
 
 
 def test_a_job_shows_its_dates_and_can_be_kept(tab):
-    tab.log_in(f"/job?id={failed_job(tab.node, 'keeper')}")
+    tab.log_in(f"/job?id={failed_job(tab.node, 'keeper')}&tab=retention")
     tab.sees("while there is room; the promise ends")
     tab.act("Keep")
     tab.sees("until you delete the job")

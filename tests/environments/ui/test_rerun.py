@@ -1,5 +1,7 @@
 """A run shows how its pipeline has changed, and continues with the fix."""
 
+import re
+
 from playwright.sync_api import expect
 
 from tests.environments.ui.tab import Tab
@@ -24,3 +26,6 @@ def test_a_failed_run_continues_after_a_fix(tab: Tab) -> None:
     expect(dialog.locator("pre .good")).to_contain_text("echo uploaded")
     dialog.get_by_role("button", name="Rerun fixed").click()
     tab.sees("2 succeeded")
+    tab.link(f"run {run[-6:]}").click()
+    tab.sees(re.compile("Latest rerunrun .{6} ✔ succeeded"))
+    expect(tab.main.locator("header .main")).to_have_text("Open the rerun")

@@ -34,3 +34,9 @@ def test_a_paused_schedule_has_no_next_run(tab):
     tab.node.call("POST", "/schedules/idle/pause")
     tab.log_in("/schedules")
     expect(tab.row("idle").locator("td").last).to_have_text("\N{EN DASH}")
+
+
+def test_a_time_ahead_is_rounded_to_the_nearest_unit(tab):
+    job = tab.node.submit(name="later", shell="true", trigger={"delay": "3h"})
+    tab.log_in(f"/job?id={job}")
+    tab.sees("due in 3 h")

@@ -26,7 +26,7 @@ export function Page({ title, summary, description, actions, scope = "read", chi
       <title>{`${count ? `(${count}) ` : ""}${title} · JobD`}</title>
       <header className="heading">
         <div>
-          <h1>{title}</h1>
+          <h1 tabIndex={-1}>{title}</h1>
           <div className="summary">{summary}</div>
           {typeof description === "string" && <p>{description}</p>}
         </div>

@@ -25,10 +25,16 @@ export function duration(ms: number | null | undefined, units = 2) {
   return parts.join(" ");
 }
 
+/** Round to the largest unit, so that a delay of three hours isn't at once "2 h". */
+function rounded(ms: number) {
+  const unitMs = UNITS.find(([, size]) => ms >= size)?.[1] ?? 1;
+  return Math.round(ms / unitMs) * unitMs;
+}
+
 export function relative(at: string | number, now: number) {
   const ms = new Date(at).getTime() - now;
   if (Math.abs(ms) < 1000) return ms > 500 ? "in 1 s" : "just now";
-  return ms > 0 ? `in ${duration(ms, 1)}` : `${duration(-ms, 1)} ago`;
+  return ms > 0 ? `in ${duration(rounded(ms), 1)}` : `${duration(-ms, 1)} ago`;
 }
 
 /** Whether the viewer has chosen UTC times. The frame draws the page anew when that changes. */

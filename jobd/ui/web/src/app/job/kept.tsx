@@ -2,7 +2,8 @@
 
 import type { ReactNode } from "react";
 import { Action } from "@/components/action";
-import { Time } from "@/components/text";
+import { Facts } from "@/components/page";
+import { Time, useNodeName } from "@/components/text";
 import { json, url } from "@/lib/api";
 import { verb } from "@/lib/command";
 import { displayName } from "@/lib/format";
@@ -10,9 +11,12 @@ import type { JobDetail } from "@/lib/schema";
 
 const capitalized = (word: string) => word.charAt(0).toUpperCase() + word.slice(1);
 
-export function keptFacts(job: JobDetail, nodeName: (id: string) => ReactNode) {
+export const deletedFacts = ({ deleted = [] }: JobDetail) =>
+  Object.fromEntries(deleted.map(({ kind, detail }) => [`${capitalized(kind)} deleted`, detail]));
+
+export function Retention({ job }: { job: JobDetail }) {
+  const nodeName = useNodeName();
   const facts: Record<string, ReactNode> = {};
-  for (const { kind, detail } of job.deleted ?? []) facts[`${capitalized(kind)} deleted`] = detail;
   for (const { kind, nodes, until, stays_longer } of job.kept ?? [])
     facts[`${capitalized(kind)} kept`] = (
       <>
@@ -27,7 +31,7 @@ export function keptFacts(job: JobDetail, nodeName: (id: string) => ReactNode) {
         )}
       </>
     );
-  return facts;
+  return <Facts facts={facts} />;
 }
 
 export function Keep({ job }: { job: JobDetail }) {

@@ -26,7 +26,7 @@ import { Calls } from "./calls";
 import { Checkpoint } from "./checkpoint";
 import { Data } from "./data";
 import { Files, hasFiles } from "./files";
-import { Keep, keptFacts } from "./kept";
+import { deletedFacts, Keep, Retention } from "./kept";
 import { LeftFiles } from "./left-files";
 import { Training, useUsage } from "./training";
 
@@ -132,7 +132,7 @@ function JobFacts({ job }: { job: JobDetail }) {
         "Rerun of": job.retry_of && <Subject of={`job/${job.retry_of}`} />,
         "Retried by": job.retried_by && <Subject of={`job/${job.retried_by}`} />,
         "Checkpoint on": job.checkpoints?.map(({ node }) => nodeName(node)).join(", "),
-        ...keptFacts(job, nodeName),
+        ...deletedFacts(job),
         "Resumed by": job.resumed_by && <Subject of={`job/${job.resumed_by}`} />,
         "Latest results": namesakes && namesakes.last.length > 1 && (
           <Results kind="job" results={namesakes.last} />
@@ -184,6 +184,7 @@ export default function Job() {
               Checkpoint: hasCheckpoint(job) && <Checkpoint job={job} />,
               Spec: <Spec id={job.id} />,
               Trend: <JobTrend name={job.name} />,
+              Retention: Boolean(job.kept?.length) && <Retention job={job} />,
               History: <History kind="job" id={job.id} />,
             }}
           />

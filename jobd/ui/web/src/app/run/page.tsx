@@ -12,9 +12,10 @@ import { linkColumn, numberColumn, Table } from "@/components/table";
 import { Elapsed, Id, Json, Time } from "@/components/text";
 import { Timeline } from "@/components/timeline";
 import { pageOf, useParams } from "@/lib/address";
+import { get } from "@/lib/api";
 import { tally } from "@/lib/format";
-import { useApi } from "@/lib/queries";
-import type { RunDetail, StepView } from "@/lib/schema";
+import { useApi, useRead } from "@/lib/queries";
+import type { RunDetail, RunView, StepView } from "@/lib/schema";
 import { Steps } from "./steps";
 
 const Definition = dynamic(() => import("./definition"));
@@ -57,8 +58,18 @@ function RunWithChanges({ run }: { run: RunDetail }) {
   return <Start definition={data} repeats={run} />;
 }
 
+/** Return a run's newest rerun or, if that was also rerun, the end of the chain. */
+async function readLastRerun(id?: string): Promise<RunView | null> {
+  const [rerun] = (await get("/runs", { parent_run: id, limit: 1 })).items;
+  if (!rerun) return null;
+  return (await readLastRerun(rerun.id)) ?? rerun;
+}
+
 export default function Run() {
   const source = useApi("/runs/{id}", { id: useParams().id });
+  const id = source.data?.id;
+  const enabled = Boolean(source.data?.finished_at);
+  const rerun = useRead(["last rerun", id], () => readLastRerun(id), { enabled }).data ?? undefined;
   return (
     <ObjectPage noun="Run" source={source}>
       {(run) => (
@@ -70,7 +81,7 @@ export default function Run() {
             </>
           }
           actions={
-            <RunActions run={run}>
+            <RunActions run={run} rerun={rerun}>
               <RunWithChanges run={run} />
             </RunActions>
           }
@@ -83,6 +94,11 @@ export default function Run() {
               Started: <Time at={run.created_at} />,
               Duration: run.finished_at && <Elapsed from={run.started_at} to={run.finished_at} />,
               "Rerun of": run.parent_run && <Subject of={`run/${run.parent_run}`} />,
+              "Latest rerun": rerun && (
+                <>
+                  <Subject of={`run/${rerun.id}`} /> <RunState run={rerun} />
+                </>
+              ),
               "Step of": run.of_run && <Subject of={`run/${run.of_run}`} />,
             }}
           />

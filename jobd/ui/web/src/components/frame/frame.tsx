@@ -186,6 +186,8 @@ function Menu({ onSearch }: { onSearch: () => void }) {
   );
 }
 
+const skipMenu = () => document.querySelector<HTMLElement>("main h1")?.focus();
+
 export function Frame({ children }: { children: ReactNode }) {
   const attention = useAttention();
   const times = useStored("times");
@@ -194,7 +196,7 @@ export function Frame({ children }: { children: ReactNode }) {
   useEffect(() => {
     function press(event: KeyboardEvent) {
       const row = document.querySelector<HTMLElement>("main tr[tabindex]");
-      const idle = document.activeElement?.matches("body, .heading, nav *, [type=search]");
+      const idle = document.activeElement?.matches("body, .heading, h1, nav *, [type=search]");
       if (event.key === "k" && (event.ctrlKey || event.metaKey)) setSearching(true);
       else if (event.key === "ArrowDown" && idle && row) row.focus();
       else return;
@@ -209,6 +211,9 @@ export function Frame({ children }: { children: ReactNode }) {
       value={{ data: attention.data, error: attention.error, refetch: attention.refetch }}
     >
       <div className="frame">
+        <button className="skip" onClick={skipMenu}>
+          Skip to the content
+        </button>
         <Menu onSearch={() => setSearching(true)} />
         <main>
           <Trouble />

@@ -1,6 +1,6 @@
 import dynamic from "next/dynamic";
 import type { ReactNode } from "react";
-import { Action } from "../action";
+import { Action, ButtonTo } from "../action";
 import { Archived } from "../archived";
 import { More } from "../more";
 import { pageOf } from "@/lib/address";
@@ -104,9 +104,23 @@ export function RerunFailed({ run, main, children }: Props & { main?: boolean })
   );
 }
 
-export function RunActions({ run, children }: Props) {
+export function RunActions({ run, rerun, children }: Props & { rerun?: RunView }) {
   const clean = run.state === "succeeded";
   const again = <Rerun run={run} from="start" label="Run again" main={clean} />;
+  // A rerun that hasn't failed makes another unlikely.
+  if (run.finished_at && !clean && rerun && !["failed", "cancelled"].includes(rerun.state))
+    return (
+      <>
+        <ButtonTo href={pageOf("run", rerun.id)} scopes={["read"]} className="main">
+          Open the rerun
+        </ButtonTo>
+        <More>
+          <Rerun run={run} from="failed" label="Rerun failed steps" />
+          {again}
+          {children}
+        </More>
+      </>
+    );
   if (run.finished_at && !clean)
     return (
       <RerunFailed run={run} main>
