@@ -31,7 +31,7 @@ from jobd.system.user_folders import cache_folder
 from jobd.ui.npm import has_system_node
 
 CHECKOUT: Final = Path(__file__).resolve().parents[2]
-_SOURCES: Final = ("actors", "jobd", "pyproject.toml", "README.md", "LICENSE")
+_SOURCES: Final = ("actors", "docs", "jobd", "pyproject.toml", "README.md", "LICENSE")
 _DATE: Final = (1980, 1, 1, 0, 0, 0)
 _EPOCH: Final = "315532800"  # the same moment
 # The build backend would only report a failure of these two steps.

@@ -45,27 +45,45 @@ def export_if_possible() -> None:
 
 def export(web: Path = WEB, static: Path = STATIC) -> None:
     """Bring `static` up to date with `web`. Raises Unavailable, and leaves it as it was."""
-    sources = _sources(web)
-    digest = _digest(web, sources)
-    if _is_export_of(digest, static):
-        return
-    cached = cache_folder(os.environ) / "ui" / digest
     try:
-        if _is_export_of(digest, cached):
-            _replace(static, cached)
-            return
-        _report("building the admin UI (about a minute, once)")
-        with TemporaryDirectory(prefix="jobd-ui-") as scratch:
-            built = _build(web, sources, Path(scratch))
-            (built / _STAMP).write_text(digest, "ascii")
-            with suppress(OSError):  # a service's user may have no home
-                _keep(cached, built)
-            _replace(static, built)
+        _export_pages(web, static)
+        _copy_manual(web, static)
     except OSError as error:
         raise Unavailable(
             f"can't write the admin UI's files: {error}",
             remedy="build it as the user who installed JobD, with 1 GiB free for temporary files",
         ) from None
+
+
+def _export_pages(web: Path, static: Path) -> None:
+    sources = _sources(web)
+    digest = _digest(web, sources)
+    if _is_export_of(digest, static):
+        return
+    cached = cache_folder(os.environ) / "ui" / digest
+    if _is_export_of(digest, cached):
+        _replace(static, cached)
+        return
+    _report("building the admin UI (about a minute, once)")
+    with TemporaryDirectory(prefix="jobd-ui-") as scratch:
+        built = _build(web, sources, Path(scratch))
+        (built / _STAMP).write_text(digest, "ascii")
+        with suppress(OSError):  # a service's user may have no home
+            _keep(cached, built)
+        _replace(static, built)
+
+
+def _copy_manual(web: Path, static: Path) -> None:
+    """Add a checkout's manual. It is no part of the digest, so that an edit needs no build."""
+    checkout = web.parents[2]
+    # In an installation, this folder is site-packages, and `docs` would be another package's.
+    if not (checkout / "pyproject.toml").is_file() or not (checkout / "docs").is_dir():
+        return
+    _replace(static / "docs", checkout / "docs")
+    # As text files, the examples open in a browser, and nothing takes them for JobD's modules.
+    for path in list((static / "docs").rglob("*")):
+        if path.is_file() and path.suffix not in (".md", ".png"):
+            path.rename(f"{path}.txt")
 
 
 def _sources(web: Path) -> list[Path]:

@@ -28,8 +28,7 @@ _TERMINAL = 'set -e; cd jobd; source .venv/bin/activate; export JOBD_DATA="$PWD/
 def test_the_backup_is_restored_and_a_failure_is_reported(tmp_path):
     with machines(tmp_path, "pc") as (pc,):
         checkout = clean_copy(CHECKOUT, pc.root / "home/ann/jobd")
-        for folder in ("scripts", "docs"):
-            shutil.copytree(CHECKOUT / folder, checkout / folder)
+        shutil.copytree(CHECKOUT / "scripts", checkout / "scripts")
         (checkout.parent / "receiver.py").write_text(_RECEIVER)
         pc.run("chown -R ann ~ann; apt-get update -qq; apt-get install -qq -y git >/dev/null")
         commit = "git -c user.name=JobD -c user.email=jobd@example.org commit -qm Begin"

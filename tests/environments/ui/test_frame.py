@@ -210,3 +210,20 @@ def test_the_error_page_of_a_proxy_gets_a_remedy(tab: Tab) -> None:
     tab.page.route("**/api/v1/secrets*", lambda route: route.fulfill(status=504, body="<h1>"))
     tab.log_in("/secrets")
     tab.sees("raise the proxy's timeout")
+
+
+def test_the_search_leads_to_the_manual_whose_links_and_images_work(tab):
+    tab.log_in()
+    tab.page.keyboard.press("Control+k")
+    tab.dialog.get_by_role("combobox").fill("nginx")
+    tab.dialog.get_by_role("option", name="manual").click()
+    expect(tab.main.locator("img").first).not_to_have_js_property("naturalWidth", 0)
+    tab.link("gate").click()
+    expect(tab.main.get_by_role("heading", name="Wait for approval")).to_be_in_viewport()
+
+
+def test_the_keyboard_skips_the_menu(tab):
+    tab.log_in("/definitions")
+    for key in ("Tab", "Enter", "Tab"):
+        tab.page.keyboard.press(key)
+    expect(tab.button("New definition")).to_be_focused()

@@ -44,6 +44,7 @@ SCREENS = {
     "Actors": ("Mailbox",),
     "Secrets": ("orders-key",),
     "Tokens": ("never",),
+    "Manual": ("Get started", "Saved jobs", "trigger: manual"),
     "Audit": ("allowed",),
 }
 

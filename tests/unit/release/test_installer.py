@@ -217,7 +217,8 @@ def test_cleaning_spares_an_environment_whose_library_is_loaded(tmp_path):
 
 def test_a_clean_copy_leaves_out_earlier_builds(tmp_path):
     checkout = tmp_path / "checkout"
-    sources = ["LICENSE", "README.md", "actors/a.py", "jobd/ui/web/.npmrc", "pyproject.toml"]
+    sources = ["LICENSE", "README.md", "actors/a.py", "docs/a.md", "jobd/ui/web/.npmrc"]
+    sources.append("pyproject.toml")
     for name in (*sources, "build/lib/old.py", "jobd/ui/static/old.html", "jobd/__pycache__/a.pyc"):
         (checkout / name).parent.mkdir(parents=True, exist_ok=True)
         (checkout / name).touch()

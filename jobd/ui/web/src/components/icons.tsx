@@ -5,6 +5,7 @@ import {
   ArrowUpToLine,
   Bell,
   BellOff,
+  BookOpen,
   Boxes,
   Braces,
   Check,
@@ -63,6 +64,7 @@ const SCREENS: Record<string, LucideIcon> = {
   "/secrets": Lock,
   "/tokens": KeyRound,
   "/audit": ScrollText,
+  "/manual": BookOpen,
 };
 
 /** The first pattern that matches an action's label decides. */

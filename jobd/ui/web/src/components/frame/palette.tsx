@@ -6,6 +6,7 @@ import { get, url } from "@/lib/api";
 import { useDebounced } from "@/lib/debounce";
 import { nounOf } from "@/lib/definitions";
 import { displayName, shortId } from "@/lib/format";
+import { useManualSearch } from "@/lib/manual";
 import { useApi, useRead, useWholeList } from "@/lib/queries";
 import { useMissingScope } from "@/lib/session";
 import { Dialog } from "../dialog";
@@ -129,6 +130,7 @@ function useMatches(text: string): { label: string; href: string; hint: ReactNod
         </>
       ),
     })),
+    ...useManualSearch(text),
   ].slice(0, SHOWN);
 }
 

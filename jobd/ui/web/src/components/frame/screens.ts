@@ -17,6 +17,7 @@ export const SCREENS: Record<string, string>[] = [
   { Datasets: "/datasets", Modules: "/modules", "Key-value": "/kv", SQL: "/sql" },
   { Cluster: "/cluster", GPUs: "/gpus", Pools: "/pools", Actors: "/actors" },
   { Secrets: "/secrets", Tokens: "/tokens", Audit: "/audit" },
+  { Manual: "/manual" },
 ];
 
 /** Further places that the search finds. */
@@ -25,6 +26,7 @@ export const SHORTCUTS = {
   Schedules: "/definitions?kind=schedule",
   Pipelines: "/definitions?kind=pipeline",
   Triggers: "/definitions?kind=trigger",
+  "Help and documentation (docs)": "/manual",
   Alerts: "/hooks",
   "New job": "/jobs/new",
   "New definition": "/definitions/new",
@@ -32,6 +34,12 @@ export const SHORTCUTS = {
 
 const RARELY_NEEDED = ["/sql", "/actors", "/audit"];
 const ONE = { limit: 1 };
+
+/** `jobctl apply` keeps its own records in the namespace `applied`. */
+async function readUsersNamespaces() {
+  const { items } = await get("/kv", { limit: 2 });
+  return { items: items.filter(({ name }) => name !== "applied") };
+}
 
 /** The lists that tell whether a cluster uses a screen. */
 const CONTENTS: Record<string, () => Promise<{ items: unknown[] }>> = {
@@ -42,7 +50,7 @@ const CONTENTS: Record<string, () => Promise<{ items: unknown[] }>> = {
   "/topics": () => get("/streams", ONE),
   "/datasets": () => get("/datasets", ONE),
   "/modules": () => get("/modules", ONE),
-  "/kv": () => get("/kv", ONE),
+  "/kv": readUsersNamespaces,
   "/gpus": () => get("/gpus"),
   "/pools": () => get("/pools"),
 };

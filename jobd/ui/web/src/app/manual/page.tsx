@@ -1,0 +1,42 @@
+"use client";
+
+import { createElement, useEffect, useMemo } from "react";
+import { Loaded } from "@/components/feedback";
+import { Link } from "@/components/link";
+import { renderMarkdown, type Surroundings } from "@/components/markdown";
+import { Page } from "@/components/page";
+import { useParams } from "@/lib/address";
+import { url } from "@/lib/api";
+import { anchorOf, CONTENTS, targetOf, useManualPage } from "@/lib/manual";
+
+const surroundingsOf = (page: string): Surroundings => ({
+  heading: ({ depth, text }, content) =>
+    createElement(`h${Math.min(depth + 1, 6)}`, { id: anchorOf(text) }, content),
+  image: ({ href, text }) => <img src={targetOf(page, href)?.file} alt={text} />,
+  localLink(href, content) {
+    const target = targetOf(page, href);
+    if (!target) return content;
+    if (!target.page) return <a href={`${target.file}.txt`}>{content}</a>;
+    return <Link href={url("/manual", { page: target.page }) + target.hash}>{content}</Link>;
+  },
+});
+
+function Article({ page, text }: { page: string; text: string }) {
+  const content = useMemo(() => renderMarkdown(text, surroundingsOf(page)), [page, text]);
+  // The browser has looked for the anchor before the text arrived.
+  useEffect(() => {
+    document.getElementById(location.hash.slice(1))?.scrollIntoView();
+  }, [page]);
+  return <article className="manual">{content}</article>;
+}
+
+export default function Manual() {
+  const { page = CONTENTS } = useParams();
+  return (
+    <Page title="Manual" summary={page !== CONTENTS && <Link href="/manual">Contents</Link>}>
+      <Loaded source={useManualPage(page)} what="the page">
+        {(text) => <Article page={page} text={text} />}
+      </Loaded>
+    </Page>
+  );
+}
