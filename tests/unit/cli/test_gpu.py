@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 from pathlib import Path
 
 import pytest
@@ -16,6 +17,9 @@ from actors.model import keys
 from actors.model.gpu import GpuGrant, GpuProcess
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
+from jobd.cli.base.session import Session
+from jobd.cli.jobs.narrator import Narrator
+from jobd.discovery.choice import Given
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.jobs.gpu_node import GIB, card
@@ -180,3 +184,12 @@ def test_schedules_and_batches_get_that_warning_too(jobctl: InProcess, tmp_path:
         file.write_text(json.dumps(body))
         ran = jobctl("api", method, path, "-d", f"@{file}")
         assert b"no node has a GPU" in ran.out, ran.err
+
+
+def test_the_start_of_a_run_names_its_gpu(served, job, monkeypatch, capfdbinary) -> None:
+    monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
+    monkeypatch.setenv("NO_COLOR", "1")
+    Narrator(Session(Given()).client, job).started()
+    (gpu,) = served.api("GET", "/gpus").json["items"]
+    start = f"Running ollama ({job[-6:]}) on {gpu['node_name']}, {gpu['name']}\n"
+    assert capfdbinary.readouterr().err.decode() == start
