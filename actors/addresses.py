@@ -68,6 +68,7 @@ TRIGGERS: Final = "/triggers"
 TUNNELS: Final = "/tunnels"
 WAKEUPS: Final = "/wakeups"
 WANTED_NODES: Final = "/wanted_nodes"
+WORKER_COUNTER: Final = "/worker_counter"
 
 
 def partition(partition_id: str) -> str:

@@ -423,9 +423,10 @@ FORK_SERVERS: Final = 8
 FORK_SERVER_IDLE_S: Final = 300
 # A fork server that keeps attempts waiting for this long is replaced.
 FORK_SERVER_SILENT_S: Final = 120
-# Idle reused workers on a node. The least recently used exits.
+# Idle reused workers on a node. The worker with the least idle time left exits.
 REUSED_WORKERS: Final = 32
-# A reused worker that has had no call for this long exits.
+# A reused worker that has had no call for this long exits, unless its function sets `idle`. In
+# that case, it gives way to any job from then on.
 REUSED_WORKER_IDLE_S: Final = 300
 # A reused worker exits after this many calls.
 REUSED_WORKER_CALLS: Final = 10_000
@@ -433,6 +434,8 @@ REUSED_WORKER_CALLS: Final = 10_000
 REUSED_WORKER_FREE_PERCENT: Final = 10
 # An idle worker that takes longer to exit is killed.
 REUSED_WORKER_EXIT_S: Final = 5
+# How long a call waits for a new GPU worker's first call, before it starts another worker.
+GPU_WORKER_WARM_UP_S: Final = 30
 # How long an idle worker keeps its GPU from jobs that a new call would overtake in the queue.
 GPU_WORKER_YIELD_S: Final = 10
 # Python jobs that wait for calls, for each slot of a node. Further calls of their functions stay in

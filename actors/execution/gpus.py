@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from actors import addresses
 from actors.core.cluster.gpu_pause import paused
-from actors.core.gpu.cards import Cards, in_doubt
+from actors.core.gpu.cards import Cards, in_doubt, under_check
 from actors.core.gpu.load import GpuLoad, gpu_load
 from actors.core.gpu.measurement import SLEEP_S, GpuProbe, Measured, Unmeasured
 from actors.core.gpu.meter import GpuMeter
@@ -47,6 +47,8 @@ from actors.store.replica_messages import SubmitTxn
 
 _READY: Final = "jobd:gpu:ready"
 _LOOK_S: Final = 2.0
+# WSL corrects its clock by seconds. A longer gain is a real sleep, which can break a worker's CUDA.
+_CLOCK_STEP_S: Final = 60.0
 
 
 class _Look(msgspec.Struct, frozen=True):
@@ -108,7 +110,8 @@ class Gpus(LoopActor):
         """The cards, as they were measured last; none where there is no GPU."""
         present = self._cards.present
         if present and self._has_slept:  # CUDA may be broken now, and overdue jobs start at once
-            present = tuple([in_doubt(card, "the machine has just woken up") for card in present])
+            doubted = in_doubt if self._gained_s > _CLOCK_STEP_S else under_check
+            present = tuple([doubted(card, "the machine has just woken up") for card in present])
         return self._with_pause(present)
 
     @property
@@ -116,9 +119,14 @@ class Gpus(LoopActor):
         return self.clock.now_ms() / 1000 - self.clock.monotonic_s()
 
     @property
-    def _has_slept(self) -> bool:
+    def _gained_s(self) -> float:
+        """How much the time of day has gained on the uptime since the last measurement."""
         before_s = self._measured_offset_s
-        return before_s is not None and self._clock_offset_s - before_s > SLEEP_S
+        return 0.0 if before_s is None else self._clock_offset_s - before_s
+
+    @property
+    def _has_slept(self) -> bool:
+        return self._gained_s > SLEEP_S
 
     def _with_pause(self, present: tuple[Card, ...]) -> tuple[Card, ...]:
         if not present:

@@ -16,7 +16,7 @@ unless a waiting job could start (C7).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Final
 
@@ -42,7 +42,11 @@ from actors.core.placement import (
 )
 from actors.core.scheduling.lending import borrowers
 from actors.core.scheduling.pending import Pending
-from actors.core.scheduling.plan_actions import next_reservation, servers_to_stop
+from actors.core.scheduling.plan_actions import (
+    next_reservation,
+    servers_to_stop,
+    workers_to_dismiss,
+)
 from actors.core.scheduling.planner import Plan
 from actors.core.scheduling.room import cordoned
 from actors.core.scheduling.slot_table import SlotTable
@@ -265,7 +269,7 @@ class Scheduler(RoomKeeper):
             if each.step == "start":
                 yield from self._start(each)
         victims = servers_to_stop(node, plans)
-        yield from self._dismiss([each.key for each in victims if each.is_worker])
+        yield from self._dismiss(workers_to_dismiss(node, plans))
         yield from self._name_servers([each for each in victims if not each.is_worker])
         if not self.undecided(_PREEMPTION) and (
             change := next_reservation(node, plans, self.clock.now_ms())
@@ -283,8 +287,9 @@ class Scheduler(RoomKeeper):
         room, shapes = self.room, self._waiting.backlog.shapes()
         return any(spec.local_gpu and not room.workers_for(spec) for spec, _ in shapes)
 
-    def _dismiss(self, workers: Collection[str]) -> list[Effect]:
-        return [Tell(_WORKERS_LINK, Dismiss(each)) for each in self._workers.dismiss(workers)]
+    def _dismiss(self, reasons: Mapping[str, str]) -> list[Effect]:
+        workers = self._workers.dismiss(reasons)
+        return [Tell(_WORKERS_LINK, Dismiss(worker, reasons[worker])) for worker in workers]
 
     def _name_servers(self, victims: list[Tenant]) -> Iterator[Effect]:
         """Tell the servers which of them make room, unless exactly those are draining already."""

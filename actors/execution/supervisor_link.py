@@ -48,7 +48,9 @@ from actors.core.supervisor.supervisor_protocol import (
     Waiting,
     Welcome,
     WorkerFiles,
+    WorkerWaits,
 )
+from actors.execution.worker_counter import WorkerStarted
 from actors.runtime import (
     After,
     Context,
@@ -193,6 +195,7 @@ class SupervisorLink(LoopActor):
         self._followers: dict[str, str] = {}
         self._unfollowed: set[str] = set()  # reported to the agent, which waits for their exits
         self._has_gpu_workers = False
+        self._stays_for_workers = False
 
     @property
     def is_silent(self) -> bool:
@@ -247,7 +250,7 @@ class SupervisorLink(LoopActor):
             return  # the next listing sets the timer again
         left_s = self._used_s + limits.SUPERVISOR_IDLE_S - self.clock.monotonic_s()
         yield After(left_s if left_s > 0 else limits.SUPERVISOR_IDLE_S, message, key="idle")
-        if left_s <= 0 and not (self._held or self._followers):
+        if left_s <= 0 and not (self._held or self._followers or self._stays_for_workers):
             self._is_dormant = True
             yield from self._announce()
 
@@ -344,6 +347,7 @@ class SupervisorLink(LoopActor):
         return self._tell_workers(message)
 
     def _tell_workers(self, listed: GpuWorkers) -> list[Effect]:
+        self._stays_for_workers = listed.must_stay
         had_workers, self._has_gpu_workers = self._has_gpu_workers, bool(listed.workers)
         return [Tell(addresses.SCHEDULER, listed)] if had_workers or listed.workers else []
 
@@ -352,6 +356,9 @@ class SupervisorLink(LoopActor):
         """Note that an attempt ended."""
         yield Tell(addresses.WAKEUPS, Grown(message.attempt))
         self._change(message.attempt, state="exited", exit=message.exit)
+        if message.exit.new_worker is not None:
+            started = WorkerStarted(message.attempt, message.exit.new_worker)
+            yield Tell(addresses.WORKER_COUNTER, started)
         if not self._ready:
             return
         if message.attempt in self._followers:
@@ -409,6 +416,13 @@ class SupervisorLink(LoopActor):
         for attempt, kill in self._early_kills.items():
             if attempt in self._held and not self.has_ended(attempt):
                 self._port.send(kill)
+
+    @handles(WorkerWaits)
+    def worker_waits(self, message: WorkerWaits, context: Context) -> Effects:
+        """Pass the frame on, unless the supervisor is too old to hold calls back."""
+        if self._ready and "warm_up" in self._can:
+            self._port.send(message)
+        return None
 
     @handles(Start, SetTimeout, Answer, WorkerFiles, Dismiss)
     def hand_over(

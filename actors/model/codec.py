@@ -57,6 +57,7 @@ from actors.model.token import REVOKED_SCHEMA, RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRecord
 from actors.model.used_image import USED_IMAGE_SCHEMA
+from actors.model.worker_starts import WORKER_STARTS_SCHEMA, WorkerStarts
 
 SCHEMA: Final = 10  # the newest that this node reads
 
@@ -260,6 +261,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         else 1
     ),
     Uptime: lambda _: KEEPING_SCHEMA,
+    WorkerStarts: lambda _: WORKER_STARTS_SCHEMA,
 }
 
 RECORD_TYPES: Final[dict[str, Any]] = {
@@ -319,6 +321,7 @@ RECORD_TYPES: Final[dict[str, Any]] = {
     "seen": SeenJobs,
     "session": Session,
     "spec": JobSpec,
+    "starts": WorkerStarts,
     "step": Step,
     "task": Task,
     "template": JobSpec,

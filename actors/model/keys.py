@@ -54,6 +54,7 @@ if TYPE_CHECKING:
     from actors.model.token import RevokedToken, Token
     from actors.model.topic import Cursor, Grant, Group, Topic
     from actors.model.trigger import TriggerRecord
+    from actors.model.worker_starts import WorkerStarts
 
 
 _Record_co = TypeVar("_Record_co", covariant=True)
@@ -445,6 +446,11 @@ def app(name: str) -> Key[App]:
 def deploy(app_name: str) -> Key[Deploy]:
     """The latest deploy of an app."""
     return f"deploy/{app_name}"
+
+
+def worker_starts(app_name: str) -> Key[WorkerStarts]:
+    """The counts of the workers that an app has started."""
+    return f"starts/{app_name}"
 
 
 def module(name: str) -> Key[Module]:

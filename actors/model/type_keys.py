@@ -65,6 +65,7 @@ class PythonKeys(msgspec.Struct, frozen=True):
     around: Annotated[str, Requires(8, "around")] = ""
     retry_for: Annotated[tuple[str, ...], Requires(7, "retry_for")] = ()
     volumes: Annotated[tuple[dict[str, str], ...], Requires(10)] = ()
+    idle_ms: Annotated[int, Requires(10)] = 0
 
 
 class ScriptKeys(msgspec.Struct, frozen=True):

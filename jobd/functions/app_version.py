@@ -90,6 +90,9 @@ class Version:
 
     def add_task(self, name: str, task: Task) -> None:
         """Record a framework's task."""
+        for definition in (task.usual, *task.queues.values()):
+            if definition not in self._specs:  # many tasks share a queue
+                self._mention_reuse("a task in a queue with a GPU", self._spec(definition))
         base = cache(lambda definition: self._base(self._spec(definition)))
         queues = {queue: base(definition) for queue, definition in task.queues.items()}
         self._mention_reuse(name, self._spec(task.usual))

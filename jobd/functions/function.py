@@ -76,6 +76,7 @@ class JobFunction(Generic[P, R, Returned]):
         self._reloaded: JobFunction[P, R, Returned] | None = None
         self._cached: Definition | None = None
         self._named: DeployedFunction[R] | None = None
+        self._stored_settings: str | None = None  # for which those two were made
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Returned:
         """Call the function in this process."""
@@ -111,6 +112,15 @@ class JobFunction(Generic[P, R, Returned]):
             self._reloaded = JobFunction(found, keys, self._client)
         return self._reloaded
 
+    def _follow_stored_settings(self) -> None:
+        """The calls of one reused worker may come with different settings of their app."""
+        from actors.core.python.variables import APP_SETTINGS
+
+        settings = os.environ.get(APP_SETTINGS)
+        if settings != self._stored_settings:
+            self._stored_settings = settings
+            self._cached = self._named = None
+
     @property
     def _definition(self) -> Definition:
         loading.stop()
@@ -123,6 +133,7 @@ class JobFunction(Generic[P, R, Returned]):
         from jobd.functions.spec_keys import with_class_names
 
         now = self._current()
+        now._follow_stored_settings()
         if now._cached is None or now._cached.code != now._loaded.text():
             keys = now._keys
             keys = with_class_names(
@@ -141,6 +152,7 @@ class JobFunction(Generic[P, R, Returned]):
         app = self._keys.get(APP)
         if not (app and app.calls_by_name) or inlined.cluster or running.attempt is not None:
             return None
+        self._follow_stored_settings()
         if self._named is None:
             loading.stop()
             from jobd.functions.by_name import deployed_as

@@ -31,6 +31,9 @@ class _Shared(TypedDict, total=False):
     setup: str | None
     around: str | None
     reuse: bool | None
+    idle: _Duration | None
+    idle_secs: int | None
+    idle_ms: int | None
     durable: bool | None
     args: Sequence[str] | None
     input_schema: _Section | None
@@ -119,9 +122,6 @@ class ServerOptions(_Shared, total=False):
     call_timeout: _Duration | None
     call_timeout_secs: int | None
     call_timeout_ms: int | None
-    idle: _Duration | None
-    idle_secs: int | None
-    idle_ms: int | None
     yield_after: _Duration | None
     yield_after_secs: int | None
     yield_after_ms: int | None

@@ -24,6 +24,7 @@ from actors.core.python.durable import running
 from actors.core.python.inlined import inlined
 from actors.core.python.loading import loading
 from actors.core.python.public_methods import public_methods
+from actors.core.python.variables import APP_SETTINGS
 from actors.errors import Busy, InvalidInput, JobdError, TooLarge
 from actors.values.tagging import to_tagged_json
 from jobd.functions.channel import Channel, channel_to
@@ -49,6 +50,7 @@ class RemoteServer:
         self._name = name
         self._class = cls
         self._stored_name: Callable[[], str] | None = None
+        self._stored_settings: str | None = None  # for which the name was looked up
         self._variables = tuple(each for each in os.environ.items() if each[0].startswith("JOBD_"))
         for key, method in (public_methods(cls, self) if cls else {}).items():
             setattr(self, key, RemoteMethod(self._channel, key, method))
@@ -65,8 +67,9 @@ class RemoteServer:
         return RemoteServer, (self._resolved(), self._class)
 
     def _resolved(self) -> str:
-        if (find := self._stored_name) is not None:
-            self._name, self._stored_name = find(), None
+        settings = os.environ.get(APP_SETTINGS, "")  # may differ between a worker's calls
+        if self._stored_name is not None and settings != self._stored_settings:
+            self._name, self._stored_settings = self._stored_name(), settings
         return self._name
 
     def _channel(self) -> Channel:

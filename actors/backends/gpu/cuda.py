@@ -15,7 +15,7 @@ from typing import Final
 
 from actors.backends.ending import end_with
 from actors.backends.wsl import is_wsl
-from actors.core.gpu.measurement import SLEEP_S, CudaProblem
+from actors.core.gpu.measurement import CUDA_STARTING, SLEEP_S, CudaProblem
 
 _FIRST_S: Final = 10.0  # how long the first measurement waits for a check
 _LATER_S: Final = 3.0
@@ -57,7 +57,7 @@ class CudaCheck:
         except subprocess.TimeoutExpired:
             if monotonic() - self._started_s > _HUNG_S:
                 self._process.kill()
-            return self._problem or CudaProblem("CUDA hasn't started yet", f"wait, or {_RESTART}")
+            return self._problem or CUDA_STARTING
         output, _ = self._process.communicate()
         self._process, self._problem = None, _problem_in(output)
         return self._problem

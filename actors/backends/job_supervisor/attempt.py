@@ -110,6 +110,7 @@ class Attempt:
         self.crash = ""  # describes the first unexpected exception
         self.may_have_run = launch.pool is not None  # even before `started`
         self.own_code: int | None = None  # of an interactive attempt's own command
+        self.new_worker: str | None = None  # as in `ExitRecord`
         self.explanation = ""  # of its cause, where that alone says too little
         self.container: RunningContainer | None = None  # its runner sets this before `started`
         self.started_at = self.timeout_at = self._timeout_from = NEVER
@@ -351,6 +352,7 @@ class Attempt:
             has_saved=self._has_saved(),
             lacks_state=lacks_state,
             warning=warning,
+            new_worker=self.new_worker,
         )
         self._report(self._with_output(exit_record))
 

@@ -19,10 +19,12 @@ from actors.backends.job_supervisor.spool import Spawned
 from actors.core.supervisor.supervisor_protocol import (
     CgroupMode,
     Configure,
+    Dismiss,
     ExitReason,
     GpuWorkers,
     PoolStatus,
     WorkerFiles,
+    WorkerWaits,
 )
 
 
@@ -113,8 +115,11 @@ class WorkerRunner(Runner, Protocol):
     def gpu_workers(self) -> GpuWorkers:
         """Return the workers that hold GPUs."""
 
-    def dismiss(self, key: str) -> None:
+    def dismiss(self, frame: Dismiss) -> None:
         """Let a GPU worker exit, as soon as it has no call."""
+
+    def note_wait(self, frame: WorkerWaits) -> None:
+        """Hold no calls back for a worker's first call, because it may be waiting for them."""
 
     def kill_idle_gpu_workers(self) -> None:
         """Free the GPUs of all idle workers at once."""

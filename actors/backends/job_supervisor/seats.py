@@ -131,7 +131,7 @@ class Seats:
             return
         if isinstance(frame, GpuWorkers) and seat != self._current:
             for worker in frame.workers if seat in self._clients else ():
-                self._clients[seat].send(Dismiss(worker.key))
+                self._clients[seat].send(Dismiss(worker.key, "its node was upgraded"))
             return
         if isinstance(frame, Exited) and frame.attempt in self._finishing:
             self._exited.add(frame.attempt)

@@ -63,6 +63,7 @@ from actors.core.supervisor.supervisor_protocol import (
     SetTimeout,
     Start,
     WorkerFiles,
+    WorkerWaits,
 )
 from actors.errors import InvalidInput
 from actors.garbage import COLLECT_EVERY_S, collect
@@ -151,7 +152,8 @@ class Supervisor:
             registry.Abandon: self._abandon,
             SetTimeout: lambda e: self._attempts.set_timeout(e.attempt, e.timeout_ms),
             WorkerFiles: self._attempts.take_files,
-            Dismiss: lambda e: self._reuser.dismiss(e.worker) if self._reuser else None,
+            Dismiss: lambda e: self._reuser.dismiss(e) if self._reuser else None,
+            WorkerWaits: lambda e: self._reuser.note_wait(e) if self._reuser else None,
             Configure: self._configure,
             registry.Send: self._send,
             registry.Close: self._close,
@@ -293,7 +295,7 @@ class Supervisor:
         if isinstance(frame, (Configure, LetGo)):
             if self._pool is None:
                 raise InvalidInput("this job supervisor holds no pool")
-        elif not isinstance(frame, (Hello, ListHeld, Dismiss)):
+        elif not isinstance(frame, (Hello, ListHeld, Dismiss, WorkerWaits)):
             directory_name(frame.attempt)  # what is not an attempt's key never becomes a path
         self._do(self._registry.receive(number, frame, time.time_ns() // 1_000_000))
         if isinstance(frame, Hello) and number == self._registry.owner:

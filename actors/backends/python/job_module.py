@@ -165,6 +165,8 @@ class JobModule:
             raise AttributeError(f"{self.path} has no function {name!r}")
         if APP_SETTINGS in os.environ or DEPLOYED in os.environ:
             os.environ[APP_ENTRY] = f"{getattr(found, '__module__', '')}:{name}"
+        else:
+            os.environ.pop(APP_ENTRY, None)  # of a reused worker's earlier call
         is_decorated = type(found).__module__ == "jobd.functions.function"
         return getattr(found, "__wrapped__", found) if is_decorated else found
 

@@ -44,6 +44,10 @@ _WAITS: Final = (
 )
 _LIBRARIES: Final = (*PACKAGE_FOLDERS, "/jobd/client/", "/jobd/transport/")
 _STANDARD: Final = (threading.__file__.removesuffix("threading.py"), "<frozen ", __file__)
+_NAMED_FILES: Final = 5
+_TO_KEEP_FILES: Final = (
+    "to keep files between calls, begin their names with `_` or `.`, or create them in `setup`"
+)
 _WRITE: Final = os.write
 _PAUSES_S: Final = (0.0005, 0.002, 0.01, 0.04)  # for a pool's thread to get back to its queue
 
@@ -56,6 +60,7 @@ class Remains:
         self._own_threads: set[threading.Thread] = set()
         self._own_children: set[int] = set()
         self._own_entries = self._entries()
+        self._first_moved = ""  # names the first files that it has moved
         self._muted: set[threading.Thread] = set()
         self._offspring: WeakSet[threading.Thread] = WeakSet()  # of muted threads
         prctl(SET_CHILD_SUBREAPER, 1)  # so that a call's daemons are children too
@@ -107,12 +112,20 @@ class Remains:
     def move_files(self, folder: str) -> bool:
         """Move a call's files to a folder, and return whether none is left."""
         try:
-            for name in self._entries() - self._own_entries:
-                if name[0] not in "._":
-                    os.rename(f"{self._directory}/{name}", f"{folder}/{name}")  # noqa: PTH104
+            names = [name for name in self._entries() - self._own_entries if name[0] not in "._"]
+            for name in names:
+                os.rename(f"{self._directory}/{name}", f"{folder}/{name}")  # noqa: PTH104
         except OSError:
             return False
+        if names and not self._first_moved:  # a cached loader writes its files early, and once
+            self._first_moved = ", ".join(sorted(names)[:_NAMED_FILES])
+            note(f"later calls in this worker won't find {self._first_moved}; {_TO_KEEP_FILES}")
         return True
+
+    def recall_moved_files(self) -> None:
+        """Tell a failed call about files on which the worker's globals may rely."""
+        if self._first_moved:
+            note(f"the worker removed {self._first_moved} after an earlier call; {_TO_KEEP_FILES}")
 
     def obstacle(self) -> str:
         """Name the processes or threads that rule out another call, or mute the busy threads."""

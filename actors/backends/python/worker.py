@@ -1,7 +1,7 @@
 """Run one call after another in a reused worker, whose standard input is a packet socket.
 
 The job supervisor sends a `WorkerCall`, and the worker responds with a `CallEnd`. A worker that
-can't go on doesn't respond. It exits as a job without reuse does, and so ends its call.
+can't go on only says why. It exits as a job without reuse does, and so ends its call.
 
 A worker that an exception has spoiled refuses further calls, responds, and exits as an idle worker
 does. The threads and processes of its setup then can't keep the failed call from ending.
@@ -57,12 +57,15 @@ def work(first: JobModule) -> NoReturn:
     while call := _receive(channel):
         worker = worker or _Worker(first, has_cwd=not call.folder, has_gpu=call.has_gpu)
         code, goes_on = worker.run(call)
+        if worker.obstacle:
+            with suppress(OSError, UnicodeError):
+                channel.send(msgspec.msgpack.encode(worker.obstacle))
         if not goes_on:
             break
         with suppress(OSError):  # the next read notices that the job supervisor is gone
             if worker.boundary.is_spoiled:
                 channel.shutdown(socket.SHUT_RD)
-            channel.send(msgspec.msgpack.encode(_end(code, worker.remains)))
+            channel.send(msgspec.msgpack.encode(_end(code, worker)))
     else:
         signal.signal(signal.SIGALRM, signal.SIG_DFL)
         signal.alarm(REUSED_WORKER_EXIT_S)
@@ -82,10 +85,11 @@ def _receive(channel: socket.socket) -> WorkerCall | None:
     return None
 
 
-def _end(code: int, remains: Remains) -> CallEnd:
+def _end(code: int, worker: _Worker) -> CallEnd:
     both = list(map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)))
     cpu_s = sum(each.ru_utime + each.ru_stime for each in both)
-    return CallEnd(code, cpu_s, max(each.ru_maxrss for each in both), remains.has_own_writers)
+    rss_kib = max(each.ru_maxrss for each in both)
+    return CallEnd(code, cpu_s, rss_kib, worker.remains.has_own_writers, worker.boundary.is_spoiled)
 
 
 class _KeptLoop(EventLoop):
@@ -105,6 +109,7 @@ class _Worker:
     def __init__(self, first: JobModule, *, has_cwd: bool, has_gpu: bool) -> None:
         self.loop = _KeptLoop()
         self.boundary = Boundary(self.loop, has_gpu=has_gpu)
+        self.obstacle = ""  # how its last call has ruled out another
         self._first = first
         self._files = WatchedFiles(_LIBC)
         self._pid = os.getpid()
@@ -126,16 +131,18 @@ class _Worker:
         code = call_function(load, call.secrets, self.boundary, self._files)
         if os.getpid() != self._pid:  # the function has forked
             return code, False
+        if code:
+            self.remains.recall_moved_files()
         is_tidy = self.remains.move_files(call.folder)
         die_if_stopped()
         if call.module not in self._modules:  # the log has the error of the import
             return code, False
-        obstacle = self._obstacle(is_tidy=is_tidy)
-        if obstacle:
-            note(f"the worker exits, because the call {obstacle}")
+        self.obstacle = self._obstacle(is_tidy=is_tidy)
+        if self.obstacle:
+            note(f"the worker exits, because the call {self.obstacle}")
         elif self.boundary.is_spoiled:
             note("the worker exits, because the exception may have damaged its state")
-        return code, not obstacle
+        return code, not self.obstacle
 
     def _obstacle(self, *, is_tidy: bool) -> str:
         """Prepare for another call, or say how this call has made that impossible."""

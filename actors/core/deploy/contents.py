@@ -22,6 +22,12 @@ class Contents(NamedTuple):
     specs: list[JobSpec]
     checks: list[tuple[Check, JobSpec]]
 
+    @property
+    def functions(self) -> list[tuple[str, JobSpec]]:
+        """The name and the spec of each function, once for each of its bases."""
+        places = zip(_places(self.code), self.specs, strict=True)
+        return [(function, spec) for (function, _, _), spec in places if function]
+
 
 def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:
     """Read the specs of all functions, queues and definitions. Raises InvalidSpec, TooLarge."""

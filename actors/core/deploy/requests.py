@@ -19,7 +19,9 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.deploy.contents import Contents
 from actors.core.deploy.definitions import store
+from actors.core.deploy.gpu_functions import unshared_workers
 from actors.core.deploy.records import last_number, stored_app, with_current, write
+from actors.core.deploy.worker_starts import forget_starts
 from actors.core.job.deployed import code_of, find_app, unchecked_deploy
 from actors.core.job.work import put
 from actors.core.records.content import hold
@@ -90,6 +92,7 @@ def begin_deploy(
         trial=wishes.trial,
         python=wishes.python,
         prune=wishes.prune,
+        warnings=unshared_workers(contents.functions),
     )
     return write(view, name, app, deploy, now_ms, held)
 
@@ -162,7 +165,7 @@ def delete_app(view: View, name: str, now_ms: int) -> Txn:
             f"the app {name} still has schedules: {', '.join(calling)}",
             remedy=f"Delete them first, as with `jobctl delete {calling[0]}`.",
         )
-    return write(view, name, None, None, now_ms)
+    return write(view, name, None, None, now_ms, forget_starts(view, name))
 
 
 def _new_version(

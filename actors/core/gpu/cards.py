@@ -12,11 +12,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from msgspec.structs import replace
+from msgspec.structs import astuple, replace
 
 from actors.core.gpu.foreign import UNSEEN, Thresholds
 from actors.core.gpu.health import Health
-from actors.core.gpu.measurement import Measured, Reading, unnamed
+from actors.core.gpu.measurement import CUDA_STARTING, Measured, Reading, unnamed
 from actors.core.gpu.memory import MemoryUse, Shares
 from actors.core.gpu.owner import ForeignPolicy, Owner, Running
 from actors.model.gpu import Card, CardState, GpuGrant, GpuProcess
@@ -126,7 +126,9 @@ class Cards:
         shares = followed.memory.read(reading, granted, now_ms)
         claim = followed.owner.look(reading, shares, running, now_ms)
         kept = followed.keeps(shares, now_ms)
-        trouble = followed.health.look(reading, now_ms) or ": ".join(measured.cuda_problem or ())
+        fault = followed.health.look(reading, now_ms)
+        trouble = fault or ": ".join(measured.cuda_problem or ())
+        is_checked = measured.cuda_problem == CUDA_STARTING and not (fault or claim.reason)
         state: CardState = "ok"
         if trouble and not claim.evicts:
             state, reason = "cordoned", trouble
@@ -134,7 +136,7 @@ class Cards:
             state, reason = "yielding", claim.reason
         else:
             reason = kept
-        return Card(
+        return (_CheckedCard if is_checked else Card)(
             uuid=reading.uuid,
             index=reading.index,
             name=reading.name,
@@ -184,6 +186,23 @@ def in_doubt(card: Card, reason: str) -> Card:
         return card
     text = f"its usage can't be measured: {reason}"
     return replace(card, state="cordoned", reason=text, evicts=False, verdict="")
+
+
+class _CheckedCard(Card, frozen=True):
+    """Only its own node tells it from a `Card`, whose stored form has no field for a check."""
+
+
+def under_check(card: Card, reason: str) -> Card:
+    """Return a GPU that takes no jobs until a check has ended, although nothing seems wrong."""
+    doubted = in_doubt(card, reason)
+    if card.state == "ok":
+        return _CheckedCard(*astuple(doubted))
+    return doubted
+
+
+def is_only_checked(card: Card) -> bool:
+    """Return whether a check is all that keeps jobs from a GPU."""
+    return isinstance(card, _CheckedCard) and card.state == "cordoned"
 
 
 def _dated(card: Card, before: Card | None, now_ms: int) -> Card:

@@ -53,6 +53,9 @@ class CudaProblem(NamedTuple):
     remedy: str
 
 
+CUDA_STARTING: Final = CudaProblem("CUDA hasn't started yet", "wait, or restart the machine")
+
+
 class Measured(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """All cards of a node. `lost` and `unread` say why a card has no reading.
 

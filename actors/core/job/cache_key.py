@@ -33,6 +33,7 @@ def parts_of(view: View, spec: JobSpec) -> dict[str, str]:
         if part and (value := getattr(spec, field)) != key.default:
             values[part] = value if relevant is None else relevant(value)
     values = values.pop("backend", {}) | values  # each key of the job's type is a part
+    values.pop("idle_ms", None)  # it only matters after the call
     if spec.has_input:  # the same digest, whether or not the input is a blob
         text = msgspec.json.encode(spec.input)
         values["input"] = spec.input_digest or hashlib.sha256(text).hexdigest()

@@ -5,6 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from actors.core.job.cache_key import secret_revisions
+from actors.core.python.app_name import APP
 from actors.core.python.worker_settings import (
     gpu_worker_kind,
     obstacle_to_reuse,
@@ -12,7 +13,7 @@ from actors.core.python.worker_settings import (
     worker_files,
 )
 from actors.core.store.view import View
-from actors.core.supervisor.launch import Launch, Reuse
+from actors.core.supervisor.launch import Launch, Python, Reuse
 from actors.model.gpu import GpuGrant
 from actors.model.spec import JobSpec
 
@@ -36,6 +37,21 @@ def with_reuse(
         (submitter, secret_revisions(view, spec), launch.isolation and launch.isolation.shared),
         (kind, sorted(grant.uuid for grant in gpus)),
     )
-    has_files = bool(worker_files(spec))
-    reuse = Reuse(key, has_files, bool(spec.cwd), obstacle_to_reuse(spec), kind, gpus)
+    reuse = Reuse(
+        key,
+        has_files=bool(worker_files(spec)),
+        has_cwd=bool(spec.cwd),
+        obstacle=obstacle_to_reuse(spec),
+        gpu_kind=kind,
+        gpus=gpus,
+        idle_ms=spec.backend.get("idle_ms", 0),
+        version=spec.app_call.version if spec.app_call is not None else 0,
+        function=_function_id(spec, python),
+    )
     return replace(launch, python=replace(python, reuse=reuse))
+
+
+def _function_id(spec: JobSpec, python: Python) -> str:
+    if spec.durable:
+        return ""  # each suspension ends its worker, so a new worker is no news
+    return f"{spec.labels.get(APP, spec.name)}/{python.module}:{python.function}"

@@ -1,4 +1,7 @@
-"""The packets between a job supervisor and a reused worker, which travel as MessagePack."""
+"""The packets between a job supervisor and a reused worker, which travel as MessagePack.
+
+A worker that exits with its call sends no `CallEnd`, but a string that says what the call has done.
+"""
 
 from __future__ import annotations
 
@@ -28,3 +31,4 @@ class CallEnd(msgspec.Struct, frozen=True, array_like=True):
     cpu_s: Annotated[float, msgspec.Meta(ge=0, le=1e12)]
     max_rss_kib: Annotated[int, msgspec.Meta(ge=0, le=2**40)]
     has_own_writers: bool = False  # output between calls may come from its setup
+    is_damaged: bool = False  # by an exception, so it exits

@@ -7,12 +7,21 @@ from typing import Final
 
 import msgspec
 
-from actors.core.python.variables import ARGUMENT_FILES, MARK_UNSET, OWN_PACKAGE, PROJECT
+from actors.core.python.variables import (
+    APP_SETTINGS,
+    ARGUMENT_FILES,
+    DEPLOYED,
+    FROM_PROJECT,
+    MARK_UNSET,
+    OWN_PACKAGE,
+    PROJECT,
+)
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
 
 _ENCODER: Final = msgspec.msgpack.Encoder(order="deterministic")
-_SHARED_KEYS: Final = ("setup", "around", "dependencies", "python")
+# These variables say how a call was made. A worker gets them anew with each call.
+_OF_CALL: Final = (MARK_UNSET, DEPLOYED, APP_SETTINGS, FROM_PROJECT)
 
 
 def obstacle_to_reuse(spec: JobSpec) -> str:
@@ -41,14 +50,36 @@ def worker_files(spec: JobSpec) -> tuple[FileSource, ...]:
 
 def settings_digest(spec: JobSpec, *more: object) -> bytes:
     """Return a digest of the settings that all calls of a worker share, and of `more`."""
+    return hashlib.sha256(_ENCODER.encode((_settings(spec), more))).digest()
+
+
+def differing_settings(spec: JobSpec, other: JobSpec) -> list[str]:
+    """Name the settings that keep two calls from sharing a worker."""
+    others = _settings(other)
+    return [name for name, value in _settings(spec).items() if value != others[name]]
+
+
+def _settings(spec: JobSpec) -> dict[str, object]:
     files = [(e.set, e.target, e.artifact, e.url, e.sha256) for e in worker_files(spec)]
-    shared = (
-        (files, [spec.backend.get(key) for key in _SHARED_KEYS], spec.durable, spec.secrets),
-        (spec.environment | {MARK_UNSET: ""}, spec.cwd, spec.user, spec.umask, spec.limits),
-        (spec.resources, spec.gpu, spec.isolated),
-        "" if files and _shares_modules(spec) else spec.backend.get("module"),
-    )
-    return hashlib.sha256(_ENCODER.encode((shared, more))).digest()
+    variables = {name: text for name, text in spec.environment.items() if name not in _OF_CALL}
+    return {
+        "module": "" if files and _shares_modules(spec) else spec.backend.get("module"),
+        "files": files,
+        # A child's list repeats the dependencies that it also gets from its parent's project.
+        "dependencies": sorted(set(spec.backend.get("dependencies", ()))),
+        "python": spec.backend.get("python"),
+        "setup": spec.backend.get("setup"),
+        "around": spec.backend.get("around"),
+        "durable": spec.durable,
+        "secrets": spec.secrets,
+        "environment": variables,
+        "cwd": spec.cwd,
+        "user": spec.user,
+        "umask": spec.umask,
+        "limits": spec.limits,
+        "resources": (spec.resources, spec.gpu),
+        "isolated": spec.isolated,
+    }
 
 
 def _shares_modules(spec: JobSpec) -> bool:
@@ -62,4 +93,4 @@ def gpu_worker_kind(spec: JobSpec) -> str:
     """Return the kind of the worker that keeps a call's GPUs, or "" if no worker does."""
     if spec.gpu is None or not spec.backend.get("reuse") or obstacle_to_reuse(spec):
         return ""
-    return settings_digest(spec, spec.app_call and spec.app_call.version)[:12].hex()
+    return settings_digest(spec)[:12].hex()

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from actors.core.job.displace import reserve
 from actors.core.scheduling.planner import Plan
 from actors.core.scheduling.tenancy import Booking, Tenancy, Tenant
+from actors.core.scheduling.worker_tenants import reason_to_give_way
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -50,6 +51,16 @@ def servers_to_stop(node: Tenancy, plans: Sequence[Plan]) -> list[Tenant]:
     """Return the servers and workers that must stop. Before `QUEUE_SCHEMA`, no job can reserve."""
     ready = (e for e in plans if _is_reserved(node, e) or level_of(node.view) < QUEUE_SCHEMA)
     return [victim for each in ready for victim in each.victims if victim.use is not None]
+
+
+def workers_to_dismiss(node: Tenancy, plans: Sequence[Plan]) -> dict[str, str]:
+    """Return the workers among `servers_to_stop`, each with the reason."""
+    return {
+        victim.key: reason_to_give_way(victim, plan.asker.work)
+        for plan in plans
+        for victim in servers_to_stop(node, [plan])
+        if victim.is_worker
+    }
 
 
 def _is_reserved(node: Tenancy, plan: Plan) -> bool:

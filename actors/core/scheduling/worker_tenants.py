@@ -2,9 +2,9 @@
 
 Rules:
 Y1  An idle worker has the rank of its last call, and has been idle since that call finished. It
-    is warm until it exits by itself.
+    is warm for `REUSED_WORKER_IDLE_S`.
 Y2  An idle worker ends when one of its GPUs takes no jobs, as during a game or a pause, when its
-    node is cordoned, and when its app has another version.
+    node is cordoned, and when its app has another version. It outlasts a mere check of a GPU.
 Y3  A worker that was dismissed holds its GPUs until its job supervisor reports its exit.
 """
 
@@ -14,12 +14,16 @@ from collections.abc import Container, Iterable
 
 from msgspec.structs import replace
 
+from actors.core.gpu.cards import is_only_checked
 from actors.core.job.work import Work, load
-from actors.core.scheduling.room import cordoned, is_usable
+from actors.core.python.worker_settings import differing_settings
+from actors.core.scheduling.precedence import is_call
+from actors.core.scheduling.room import cordoned
 from actors.core.scheduling.tenancy import ServerUse, Tenant
 from actors.core.scheduling.waiting import work_of
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.app import AppCall
 from actors.model.gpu import Card, GpuWorker
 
 
@@ -31,6 +35,7 @@ class WorkerTenants:
         self._view = view
         self._node = node
         self._calls: dict[str, Work | None] = {}  # by worker, because a finished job may be deleted
+        self._calls_by_name: dict[str, AppCall | None] = {}  # the latest of each worker
 
     def report(self, workers: Iterable[GpuWorker]) -> None:
         """Take the job supervisor's list, which may not show the latest dismissals yet."""
@@ -38,6 +43,7 @@ class WorkerTenants:
         self.listed = tuple(workers)
         self.dismiss(dismissed)
         self._calls = {each.key: self._last_call(each) for each in self.listed}
+        self._calls_by_name = {key: self._last_call_by_name(key) for key in self._calls}
 
     def dismiss(self, workers: Container[str]) -> list[str]:
         """Give some workers no further calls (Y3). Return those for which that is news."""
@@ -50,6 +56,12 @@ class WorkerTenants:
     def _last_call(self, worker: GpuWorker) -> Work | None:
         return load(self._view, *work_of(worker.call)) or self._calls.get(worker.key)
 
+    def _last_call_by_name(self, worker: str) -> AppCall | None:
+        last = self._calls[worker]
+        if last is not None and last.spec.app_call is not None:
+            return last.spec.app_call
+        return self._calls_by_name.get(worker)
+
     def tenants(self, idle: Iterable[GpuWorker], now_ms: int) -> Iterable[Tenant]:
         """Yield the tenants for some idle workers of any node (Y1)."""
         for worker in idle:
@@ -57,15 +69,34 @@ class WorkerTenants:
                 use = ServerUse("warm", idle_ms=max(now_ms - call.record.since_ms, 0))
                 yield Tenant(worker.key, call, ServerUse("stopping") if worker.is_leaving else use)
 
-    def unwanted(self, idle: Iterable[GpuWorker], cards: Iterable[Card]) -> list[str]:
-        """Return the idle workers that must end although no job needs their room (Y2)."""
-        is_closed, cards = cordoned(self._view, self._node), list(cards)
-        return [e.key for e in idle if is_closed or not is_usable(e, cards) or self._is_outdated(e)]
+    def unwanted(self, idle: Iterable[GpuWorker], cards: Iterable[Card]) -> dict[str, str]:
+        """Return the idle workers that must end although no job needs their room, and why (Y2)."""
+        by_uuid = {card.uuid: card for card in cards}
+        reasons = {worker.key: self._reason_to_end(worker, by_uuid) for worker in idle}
+        return {key: reason for key, reason in reasons.items() if reason}
 
-    def _is_outdated(self, worker: GpuWorker) -> bool:
-        if (last := self._last_call(worker)) is None:
-            return True
-        if (call := last.spec.app_call) is None:
-            return False
-        app = self._view.get(keys.app(call.app))
-        return app is None or app.record.version != call.version
+    def _reason_to_end(self, worker: GpuWorker, cards: dict[str, Card]) -> str:
+        if cordoned(self._view, self._node):
+            return "its node was cordoned or drained"
+        for grant in worker.gpus:
+            if (card := cards.get(grant.uuid)) is None:
+                return "its node didn't see its GPU"
+            if card.state != "ok" and not is_only_checked(card):
+                return f"GPU {card.index} was {card.state}: {card.reason}"
+        if self._last_call(worker) is None:
+            return "its last call was deleted"
+        if (call := self._calls_by_name.get(worker.key)) is None:
+            return ""
+        if (app := self._view.get(keys.app(call.app))) is None:
+            return "its app was deleted"
+        if app.record.version != call.version:
+            return f"version {app.record.version} of its app was deployed"
+        return ""
+
+
+def reason_to_give_way(worker: Tenant, asker: Work) -> str:
+    """Return why a worker ends for a waiting job."""
+    reason = f"job {asker.job_id} needed its GPU"
+    if is_call(asker) and (settings := differing_settings(worker.work.spec, asker.spec)):
+        return f"{reason}, and differs in these settings: {', '.join(settings)}"
+    return reason

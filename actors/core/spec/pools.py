@@ -40,6 +40,7 @@ _HINTS: Final = {
     "placement.spread": f"`spread` has no effect, because {_CHOOSES_MACHINE}",
     "preempt": "`preempt` has no effect, because the pool decides which jobs run",
     "resources.gpu.memory": "the job gets a whole GPU of the pool, whose memory JobD can't check",
+    "idle": "`idle` has no effect, because each call in a pool starts a new process",
     "reuse": "`reuse` has no effect, because each call in a pool starts a new process",
 }
 _REFUSED: Final = {
@@ -94,7 +95,7 @@ def take_pool(written: Values, values: Values, type_: str, problems: Problems) -
         if values.get("placement") is not None:
             values["placement"] = replace(values["placement"], pool=None)
         return
-    for hint in ("preempt", "reuse"):
+    for hint in ("preempt", "reuse", "idle_ms"):
         values.pop(hint, None)
     kind = next((kind for kind, each in KINDS.items() if type_ in each.job_types), None)
     if kind is None:

@@ -60,6 +60,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Waiting,
     Welcome,
     WorkerFiles,
+    WorkerWaits,
 )
 
 Peer = int  # the shell's name of a connection; larger is newer
@@ -161,6 +162,7 @@ Effect = (
     | SetTimeout
     | WorkerFiles
     | Dismiss
+    | WorkerWaits
     | Abandon
 )
 
@@ -249,9 +251,9 @@ class AttemptRegistry:
             return self._kill(frame, now_ms)
         if isinstance(frame, ListHeld):
             status = [] if self._status is None else [Send(peer, self._status)]
-            workers = [Send(peer, self._workers)] if self._workers.workers else []
+            workers = [Send(peer, self._workers)] if self._workers != GpuWorkers() else []
             return [Send(peer, self.listing()), *self._open_calls(peer), *status, *workers]
-        if isinstance(frame, Configure | SetTimeout | WorkerFiles | Dismiss):
+        if isinstance(frame, Configure | SetTimeout | WorkerFiles | Dismiss | WorkerWaits):
             return [frame]
         if isinstance(frame, LetGo):
             return [self._let_go()]

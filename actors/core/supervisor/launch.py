@@ -123,6 +123,9 @@ class Reuse(msgspec.Struct, frozen=True, array_like=True):
     obstacle: str = ""  # the setting for which it needs a new process after all
     gpu_kind: str = ""  # the kind of a `GpuWorker`, which keeps the `gpus`
     gpus: tuple[GpuGrant, ...] = ()
+    idle_ms: int = 0  # how long the worker stays after the call; 0 is the default
+    version: int = 0  # of its app, if it is a call by name
+    function: str = ""  # identifies its function across versions; empty if no start is explained
 
 
 class Python(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -75,6 +75,7 @@ CAPABILITIES: Final = (
     "packages",
     "build",
     "lost_files",
+    "warm_up",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer
@@ -123,6 +124,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     lacks_state: bool = False  # its pool hasn't returned its last checkpoint
     warning: str = ""  # from its pool, about its job folder
     used_image: UsedImage | None = None  # more about `image`, if that is known
+    new_worker: str | None = None  # if it started a reused worker: why, or "" for the first
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):
@@ -207,6 +209,13 @@ class WorkerFiles(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 class Dismiss(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """Let a GPU worker exit, as soon as it has no call."""
+
+    worker: str
+    reason: str = ""  # completes "the last worker ended, because"
+
+
+class WorkerWaits(msgspec.Struct, frozen=True, array_like=True, tag=True):
+    """The call in a GPU worker waits for other jobs. It needs the capability `warm_up`."""
 
     worker: str
 
@@ -332,6 +341,7 @@ class GpuWorkers(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """All reused workers that hold GPUs, the most recently used last."""
 
     workers: tuple[GpuWorker, ...] = ()
+    must_stay: bool = False  # any worker, even without a GPU, has an `idle` of its own
 
 
 class Output(msgspec.Struct, frozen=True, array_like=True, tag=True):
@@ -380,6 +390,7 @@ NodeFrame = (
     | LetGo
     | WorkerFiles
     | Dismiss
+    | WorkerWaits
 )
 SupervisorFrame = (
     Welcome

@@ -30,7 +30,7 @@ def placed_anew(gateway: Gateway, node: str | None, pool: str | None, spec: JobS
         raise InvalidInput("a durable function runs on a node", remedy="give it a node")
     if pool is None:
         return replace(spec, placement=placement)
-    backend = {key: value for key, value in spec.backend.items() if key != "reuse"}
+    backend = {key: value for key, value in spec.backend.items() if key not in ("reuse", "idle_ms")}
     spec = replace(spec, placement=placement, preempt=False, backend=backend)
     gateway.check_pool(spec)
     for reason in pool_reasons(view, list(gateway.rooms()), spec):

@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator
 from typing import Any, Final
 
 from actors.core.deploy.definitions import owned
+from actors.core.deploy.worker_starts import starts_of
 from actors.core.job.deployed import code_of, find_app
 from actors.core.job.work import part_of
 from actors.core.server.status import find_server
@@ -105,6 +106,9 @@ async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
 
     for name, status in functions.items():
         status.first_waiting, status.last_failed = shown(waiting.get(name)), shown(failed.get(name))
+    for starts in starts_of(view, app):
+        if counted := functions.get(starts.function):
+            counted.worker_starts, counted.worker_reason = starts.count, starts.reason or None
     names = list(owned(view, app))
     deployers = {each.principal for each in find_app(view, app).record.versions}
     return Reply(

@@ -14,6 +14,8 @@ class FunctionStatus(msgspec.Struct, kw_only=True):
     """The calls of a function. `failed` counts those that can be retried, and haven't been.
 
     `first_waiting` is the oldest waiting call, and `last_failed` the newest of the `failed` calls.
+    `worker_starts` counts the finished calls that started a reused worker, in all versions, and
+    `worker_reason` is the latest known reason for such a start.
     """
 
     name: str
@@ -22,6 +24,8 @@ class FunctionStatus(msgspec.Struct, kw_only=True):
     failed: int = 0
     first_waiting: JobView | None = None
     last_failed: JobView | None = None
+    worker_starts: int = 0
+    worker_reason: str | None = None
 
 
 class AppStatus(msgspec.Struct, frozen=True, kw_only=True):

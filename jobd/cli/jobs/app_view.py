@@ -77,6 +77,26 @@ def _commit(version: _Item) -> str:
     return (version["commit"] or "")[:12] + (" with edits" if version["has_edits"] else "")
 
 
+def _call_state(call: _Item) -> str:
+    if call["finished_at"] and call["detail"]:
+        return str(call["detail"])
+    return str(call["sentence"])
+
+
+def _why_pending(explained: _Item) -> str:
+    """Return the main reasons. A lack of room is replaced by its cause, such as a game."""
+    messages = []
+    for reason in explained["reasons"][:2]:
+        causes = _passing_obstacles(explained["nodes"]) if reason["code"] == "no_room" else []
+        messages += causes[:2] or [reason["message"]]
+    return "; ".join(messages)
+
+
+def _passing_obstacles(nodes: list[_Item]) -> list[str]:
+    suitable = [node for node in nodes if not any(why["permanent"] for why in node["reasons"])]
+    return [f"{node['name']}: {why['message']}" for node in suitable for why in node["reasons"]]
+
+
 _NAME: Final[Column] = ("NAME", lambda item: item["name"])
 _DEPLOYED: Final[Column] = ("DEPLOYED", lambda item: age(item["deployed_at"]))
 _STATE: Final[Column] = ("STATE", lambda item: item["state"])
@@ -98,7 +118,12 @@ _CALLS: Final[tuple[Column, ...]] = (
     ("CALL", lambda call: call["which"]),
     ("ID", lambda call: call["id"]),
     ("SINCE", lambda call: age(call["since"])),
-    ("STATE", lambda call: call["detail"] if call["finished_at"] else call["sentence"]),
+    ("STATE", _call_state),
+)
+_WORKERS: Final[tuple[Column, ...]] = (
+    ("FUNCTION", _NAME[1]),
+    number_column("WORKER STARTS", "worker_starts"),
+    ("LAST REASON", lambda function: function["worker_reason"]),
 )
 _SCHEDULES: Final[tuple[Column, ...]] = (
     ("SCHEDULE", _NAME[1]),
@@ -127,11 +152,12 @@ def show(session: Session, name: str, *, form: str) -> None:
     ]
     for call in (each for each in calls if each["state"] == "pending"):
         with suppress(NotFound):
-            reasons = session.client.call(Ops.explain_job(call["id"]))["reasons"]
-            call["sentence"] = "; ".join(e["message"] for e in reasons[:2]) or call["sentence"]
+            explained = session.client.call(Ops.explain_job(call["id"]))
+            call["sentence"] = _why_pending(explained) or call["sentence"]
     by: Column = ("BY", lambda item: status["deployers"].get(item["principal"], item["principal"]))
     _print_table(_FUNCTIONS, status["functions"])
     _print_table(_CALLS, calls)
+    _print_table(_WORKERS, [item for item in status["functions"] if item.get("worker_starts")])
     _print_table((("CLASS", _NAME[1]), _STATE), status["classes"])
     _print_table(_SCHEDULES, status["schedules"])
     _print_table((("VERSION", _version), _DEPLOYED, by, ("COMMIT", _commit)), app["versions"])

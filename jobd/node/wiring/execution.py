@@ -42,6 +42,7 @@ from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import IdleExit, LinkLost, Reach, SupervisorLink
 from actors.execution.trees import Trees
+from actors.execution.worker_counter import WorkerCounter
 from actors.model.gpu import Card
 from actors.model.node import NodeRecord
 from actors.model.spec import pool_executor
@@ -134,6 +135,7 @@ def start_agent(
     offers = _offers(job_types)
     if devices := settings.container.devices:
         actors.spawn(addresses.DEVICES, lambda: DeviceWatch(partial(find_devices, devices)))
+    actors.spawn(addresses.WORKER_COUNTER, lambda: WorkerCounter(state))
     wait_ms = own.away_wait_ms
     actors.spawn(
         addresses.AGENT,

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from textwrap import dedent
 
+_NEW_WORKER = "[jobd] this call starts a new worker: "
+
 
 def submit_code(node, code, **keys):
     function = {"function": "run"} if "def run(" in code else {}
@@ -21,4 +23,10 @@ def output_of(node, code, **keys):
 
 
 def log_of(node, job_id):
-    return "".join(record["text"] for record in node.logs(job_id))
+    return text_of(node.logs(job_id))
+
+
+def text_of(records):
+    """Leave out the reason for a new worker, which depends on the node's earlier calls."""
+    texts = (record["text"] for record in records)
+    return "".join(text for text in texts if not text.startswith(_NEW_WORKER))

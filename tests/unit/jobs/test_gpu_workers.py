@@ -173,6 +173,22 @@ def test_a_worker_stays_warm_towards_the_job_that_its_call_interrupted():
     assert list(node.running()) == [training]
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("preempt", [True, False])
+def test_no_worker_keeps_a_job_waiting_beyond_the_default_idle_time(preempt):
+    node = WorkerNode() if preempt else warm(priority=95)
+    training = node.submit(gpu=WHOLE, checkpoint=Checkpoint())
+    if preempt:
+        call = node.call(priority=90, preempt=True)
+        node.obey(training)
+        node.answer(call)
+    node.settle(limits.REUSED_WORKER_IDLE_S - 10)
+    assert not leaving(node)
+    node.settle(12)
+    node.exit(*leaving(node))
+    assert list(node.running()) == [training]
+
+
 @pytest.mark.parametrize("state", ["yielding", "cordoned", "lost"])
 def test_a_gpu_that_takes_no_jobs_ends_a_worker_after_its_call(state):
     node = warm()

@@ -7,6 +7,7 @@ import pytest
 from actors.core.spec import job_from_mapping
 from actors.errors import InvalidSpec
 from actors.model.codec import encode
+from jobd.api.jobs.written_job import written_job
 
 SCRIPT = {"name": "a", "type": "python", "module": "a.py"}
 
@@ -20,6 +21,7 @@ def spec_with(**keys):
     [
         ({"reuse": True}, 7),
         ({"reuse": True, "resources": {"gpu": 1}}, 9),
+        ({"reuse": True, "idle": "1h"}, 10),
         ({"setup": "a.b:c"}, 7),
         ({"around": "a:b.c"}, 8),
         ({"reuse": False}, 5),
@@ -45,3 +47,11 @@ def test_some_settings_are_refused(keys, cause):
 def test_a_script_has_no_worker():
     with pytest.raises(InvalidSpec, match="only a function"):
         job_from_mapping(SCRIPT | {"reuse": True}, now_ms=0)
+
+
+def test_only_a_worker_has_an_idle_time():
+    spec = spec_with(reuse=True, idle="2h")
+    assert job_from_mapping(written_job(spec), now_ms=0) == spec
+    assert "idle_ms" not in spec_with(reuse=True, idle="2h", placement={"pool": "ray"}).backend
+    with pytest.raises(InvalidSpec, match="set `reuse` to true"):
+        spec_with(idle="2h")

@@ -15,6 +15,7 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.python.idle_workers import IdleWorkers
 from actors.backends.job_supervisor.python.spare_memory import spare_bytes
 from actors.backends.job_supervisor.python.worker import Worker
+from actors.backends.job_supervisor.python.worker_history import NODE_STOPPED, WorkerHistory
 from actors.core.supervisor.launch import Reuse
 from actors.limits import (
     REUSED_WORKER_CALLS,
@@ -29,7 +30,7 @@ from actors.limits import (
 def held(tmp_path):
     """Like a worker, `cat` exits at the end of its input."""
 
-    def add(*argv, calls=1):
+    def add(*argv, calls=1, idle_s=REUSED_WORKER_IDLE_S):
         worker = Worker("key", SimpleNamespace(directory=str(tmp_path)), Reuse(b"key"))
         stack.enter_context(worker.channel)
         with worker.their_end as stdin:
@@ -37,7 +38,7 @@ def held(tmp_path):
             process = stack.enter_context(subprocess.Popen(argv or "cat", stdin=stdin, **pipes))
         stack.callback(process.kill)
         worker.child = Child(process.pid, process.stdout.fileno(), process.stderr.fileno())
-        worker.calls = calls
+        worker.calls, worker.idle_s = calls, idle_s
         made.idle.add(worker)
         return worker, process
 
@@ -86,3 +87,28 @@ def test_the_limit_of_an_outer_cgroup_counts_but_not_its_file_cache(tmp_path, mo
         (tmp_path / f"memory.{name}").write_text(text)
     (tmp_path / "own").write_text("0::/service/main\n")
     assert spare_bytes(tmp_path, f"{tmp_path}/own") == 30 - REUSED_WORKER_FREE_PERCENT
+
+
+def test_a_worker_stays_for_the_longest_idle_time_of_its_calls(held):
+    worker, _ = held.add(idle_s=3600)
+    held.idle.forget(worker)
+    worker.idle_s = 1
+    held.idle.add(worker)
+    held.idle.on_time(time.monotonic() + 3000)
+    assert not worker.is_spoiled
+    held.idle.on_time(time.monotonic() + 3600)
+    assert worker.end_reason.startswith("it had no call for")
+
+
+@pytest.mark.parametrize("reason", ["of a game", None])
+def test_the_next_job_supervisor_knows_why_a_worker_ended(held, tmp_path, reason):
+    worker, _ = held.add()
+    worker.folder = tmp_path / "spool/.workers/1"
+    history, reuse = WorkerHistory(), Reuse(b"key", function="embed")
+    assert history.explain_start(worker, reuse) == ""
+    history.note_call(worker, reuse)
+    if reason:
+        worker.spoil(reason)
+        history.note_end(worker)
+    explained = WorkerHistory().explain_start(worker, Reuse(b"new key", function="embed"))
+    assert explained == f"the last worker ended, because {reason or NODE_STOPPED}"

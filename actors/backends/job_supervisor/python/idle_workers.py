@@ -13,11 +13,12 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.process_tree import kill_all
 from actors.backends.job_supervisor.python.spare_memory import spare_bytes
 from actors.backends.job_supervisor.python.worker import Worker
+from actors.backends.job_supervisor.python.worker_history import DIED
+from actors.core.spec.quantity import duration_text
 from actors.core.supervisor.launch import Python
 from actors.limits import (
     REUSED_WORKER_CALLS,
     REUSED_WORKER_EXIT_S,
-    REUSED_WORKER_IDLE_S,
     REUSED_WORKERS,
 )
 
@@ -47,10 +48,15 @@ class IdleWorkers:
         self.due_at = min(self.due_at, now + _LOOK_S)
         for fd in worker.child[1:]:
             self._poller.watch(fd, partial(worker.guard, self._drop_output, worker, fd))
-        if worker.is_spoiled or worker.calls >= REUSED_WORKER_CALLS:
-            self.dismiss(worker)
+        # Its functions may differ in `idle`, and a call of one doesn't shorten another's time.
+        worker.stays_until = max(worker.stays_until, now + worker.idle_s)
+        if worker.is_spoiled:
+            self.dismiss(worker, worker.end_reason)
+        elif worker.calls >= REUSED_WORKER_CALLS:
+            self.dismiss(worker, f"it had run {REUSED_WORKER_CALLS} calls (REUSED_WORKER_CALLS)")
         elif len(self._since) > REUSED_WORKERS:
-            self.dismiss(next(iter(self._since)))
+            reason = f"its node had more than {REUSED_WORKERS} idle workers (REUSED_WORKERS)"
+            self.dismiss(min(self._since, key=lambda idle: idle.stays_until), reason)
 
     def take(self, key: Hashable, python: Python) -> Worker | None:
         """Hand over the most recently used worker that fits, so that surplus workers expire."""
@@ -70,9 +76,10 @@ class IdleWorkers:
         for fd in worker.child[1:]:
             self._poller.forget(fd)
 
-    def dismiss(self, worker: Worker) -> None:
+    def dismiss(self, worker: Worker, reason: str) -> None:
         """Ask a worker to exit, and kill it later if it doesn't."""
-        worker.dismiss()
+        worker.spoil(reason)
+        worker.hang_up()
         if self._since.pop(worker, None) is not None:
             self._kill_at[worker] = time.monotonic() + REUSED_WORKER_EXIT_S
 
@@ -80,7 +87,7 @@ class IdleWorkers:
         """Dismiss all workers unless that much memory is to spare."""
         if self._since and self._spare_bytes() < wanted_bytes:
             for worker in list(self._since):
-                self.dismiss(worker)
+                self.dismiss(worker, "its node was short of memory")
 
     def on_time(self, now: float) -> None:
         """Dismiss and kill the workers that are due."""
@@ -89,8 +96,9 @@ class IdleWorkers:
         kill_all([worker.child.pid for worker, at in self._kill_at.items() if now >= at])
         self.make_room(0)
         for worker, since in list(self._since.items()):
-            if now >= since + REUSED_WORKER_IDLE_S:
-                self.dismiss(worker)
+            if now >= worker.stays_until:
+                quiet = duration_text(round(worker.stays_until - since) * 1000)
+                self.dismiss(worker, f"it had no call for {quiet}; set `idle` to keep it longer")
         self.due_at = now + _LOOK_S if self._since or self._kill_at else NEVER
 
     def _drop_output(self, worker: Worker, fd: int) -> None:
@@ -100,5 +108,6 @@ class IdleWorkers:
             return
         if not output:
             self._poller.forget(fd)
-        if not (output and worker.has_own_writers):
-            self.dismiss(worker)
+            self.dismiss(worker, DIED)
+        elif not worker.has_own_writers:
+            self.dismiss(worker, "a thread or a process of an earlier call kept writing output")

@@ -14,6 +14,7 @@ Invariants
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Hashable
 from contextlib import suppress
 from functools import partial
@@ -31,12 +32,28 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.process_tree import descendants_of, kill_all
 from actors.backends.job_supervisor.python.idle_workers import IdleWorkers
 from actors.backends.job_supervisor.python.runner import Pythons, packages_version
+from actors.backends.job_supervisor.python.warm_up import WarmUps
 from actors.backends.job_supervisor.python.worker import Worker
+from actors.backends.job_supervisor.python.worker_history import (
+    DIED,
+    MISFIT,
+    NODE_STOPPED,
+    SLOW_FIRST_CALL,
+    WorkerHistory,
+    reason_of_last_call,
+)
 from actors.backends.job_supervisor.removal import spawn_removal
 from actors.backends.job_supervisor.shells.port import ShellListener
 from actors.core.python.worker_packets import CallEnd
 from actors.core.supervisor.launch import Python, Reuse
-from actors.core.supervisor.supervisor_protocol import Exec, ExitReason, GpuWorkers, WorkerFiles
+from actors.core.supervisor.supervisor_protocol import (
+    Dismiss,
+    Exec,
+    ExitReason,
+    GpuWorkers,
+    WorkerFiles,
+    WorkerWaits,
+)
 
 _ADDRESSES: Final = ("JOBD_URL", "JOBD_ADDRESS")
 
@@ -51,6 +68,10 @@ class ReusingPythons(Pythons):
         self._without_files: set[str] = set()  # the node is unpacking their workers' files
         self._on_gpus: dict[str, Worker] = {}  # by name, the most recently used last
         self._replacing: dict[str, Worker] = {}  # by the attempts that wait for their exits
+        self._with_own_idle: set[Worker] = set()
+        self._history = WorkerHistory()
+        self._warm_ups = WarmUps()
+        self._has_freed_worker = False  # since the held calls last looked for a worker
 
     # -- finding a worker
 
@@ -81,18 +102,31 @@ class ReusingPythons(Pythons):
                 worker.send(attempt, plan)
             except OSError:
                 del self._busy[attempt.key]
-                worker.is_spoiled = True
+                worker.spoil(DIED)
                 self._idle.add(worker)
             else:
+                self._warm_ups.forget(attempt.key)
                 self._note_call(worker)
                 self._adopt(attempt, worker.placed(plan), worker.child, worker.group)
                 return
-        self._idle.make_room(attempt.launch.memory_bytes)
         self._waiting[attempt.key] = waiting
         if (old := self._to_replace(reuse)) is not None:
+            self._warm_ups.forget(attempt.key)
             self._replacing[attempt.key] = old
-            self._idle.dismiss(old)
-        elif reuse.has_files:
+            self._idle.dismiss(old, MISFIT)
+        elif not self._warm_ups.hold(attempt.key, reuse.key, time.monotonic()):
+            self._prepare_worker(waiting, reuse)
+
+    def _place_again(self, key: str) -> None:
+        if (waiting := self._waiting.pop(key, None)) is not None:  # or else it has crashed
+            waiting.attempt.guard(self._place, waiting.attempt, waiting.plan)
+
+    def _prepare_worker(self, waiting: Waiting, reuse: Reuse) -> None:
+        attempt = waiting.attempt
+        self._idle.make_room(attempt.launch.memory_bytes)
+        if reuse.gpu_kind:
+            self._warm_ups.begin(attempt.key, reuse.key, time.monotonic())
+        if reuse.has_files:
             self._without_files.add(attempt.key)
             attempt.explain_wait("the files of a new worker")
         else:
@@ -136,29 +170,48 @@ class ReusingPythons(Pythons):
         if worker := self._busy.get(waiting.attempt.key):
             worker.child = child
             worker.their_end.close()
+            self._explain_start(worker, waiting.attempt)
             self._note_call(worker)
             self._poller.watch(worker.channel.fileno(), partial(worker.guard, self._listen, worker))
             waiting = waiting._replace(plan=worker.placed(worker.call[1]))
         super().forked(waiting, child)
 
+    def _explain_start(self, worker: Worker, attempt: Attempt) -> None:
+        _, reuse = _parts(attempt)
+        if not reuse.function:
+            return
+        attempt.new_worker = self._history.explain_start(worker, reuse)
+        if attempt.new_worker:
+            attempt.log_note(f"this call starts a new worker: {attempt.new_worker}")
+
     def refused(self, waiting: Waiting, why: str, reason: str = "") -> None:
         """End an attempt that never had a process."""
-        self._without_files.discard(waiting.attempt.key)
-        self._replacing.pop(waiting.attempt.key, None)
+        self._stop_waiting(waiting.attempt.key)
         if worker := self._busy.pop(waiting.attempt.key, None):
             self._clear_away(worker)
         super().refused(waiting, why, reason)
 
     def _withdraw(self, waiting: Waiting) -> bool:
         key = waiting.attempt.key
-        return key in self._without_files or key in self._replacing or super()._withdraw(waiting)
+        if key in self._without_files or key in self._replacing or key in self._warm_ups:
+            return True
+        return super()._withdraw(waiting)
 
-    # -- GPUs
+    def _stop_waiting(self, key: str) -> None:
+        self._without_files.discard(key)
+        self._replacing.pop(key, None)
+        self._warm_ups.forget(key)
 
     def _note_call(self, worker: Worker) -> None:
-        if _parts(worker.call[0])[1].gpu_kind:
+        _, reuse = _parts(worker.call[0])
+        self._history.note_call(worker, reuse)
+        if reuse.idle_ms:
+            self._with_own_idle.add(worker)
+        if reuse.gpu_kind:
             self._on_gpus.pop(worker.name, None)
             self._on_gpus[worker.name] = worker
+
+    # -- GPUs
 
     def _to_replace(self, reuse: Reuse) -> Worker | None:
         """Return the idle worker whose GPUs a call has taken over."""
@@ -170,19 +223,25 @@ class ReusingPythons(Pythons):
 
     def gpu_workers(self) -> GpuWorkers:
         """Return the workers that hold GPUs."""
-        return GpuWorkers(tuple([each.with_gpus() for each in self._on_gpus.values()]))
+        workers = tuple([worker.with_gpus() for worker in self._on_gpus.values()])
+        return GpuWorkers(workers, must_stay=bool(self._with_own_idle))
 
-    def dismiss(self, key: str) -> None:
+    def dismiss(self, frame: Dismiss) -> None:
         """Let a GPU worker exit, as soon as it has no call."""
-        if (worker := self._on_gpus.get(key)) is not None:
-            worker.is_spoiled = True
+        if (worker := self._on_gpus.get(frame.worker)) is not None:
+            worker.spoil(frame.reason or "its node needed its GPU")  # older nodes give no reason
             if worker in self._idle:
-                self._idle.dismiss(worker)
+                self._idle.dismiss(worker, worker.end_reason)
+
+    def note_wait(self, frame: WorkerWaits) -> None:
+        """Hold no calls back for a worker's first call, because it may be waiting for them."""
+        if (worker := self._on_gpus.get(frame.worker)) is not None:
+            self._warm_ups.forget(worker.call[0].key)
 
     def kill_idle_gpu_workers(self) -> None:
         """Free the GPUs of all idle workers at once."""
         for worker in filter(self._idle.__contains__, self._on_gpus.values()):
-            self._idle.dismiss(worker)
+            self._idle.dismiss(worker, NODE_STOPPED)
             kill_all([*descendants_of(worker.child.pid), worker.child.pid])
 
     # -- the end of a call
@@ -195,8 +254,7 @@ class ReusingPythons(Pythons):
 
     def discard(self, attempt: Attempt) -> bool:
         """Kill an attempt and its worker."""
-        self._without_files.discard(attempt.key)
-        self._replacing.pop(attempt.key, None)
+        self._stop_waiting(attempt.key)
         is_gone = super().discard(attempt)
         if (worker := self._busy.get(attempt.key)) is not None:
             self._poller.forget(worker.channel.fileno())
@@ -217,7 +275,7 @@ class ReusingPythons(Pythons):
     def signal(self, attempt: Attempt, number: int) -> None:
         """Send a signal to an attempt's process group."""
         if worker := self._busy.get(attempt.key):
-            worker.is_spoiled = True
+            worker.spoil("a call was sent a signal")
         super().signal(attempt, number)
 
     def _listen(self, worker: Worker) -> None:
@@ -229,9 +287,12 @@ class ReusingPythons(Pythons):
         process = self._running.get(key) if self._busy.get(key) is worker else None
         if end is not None and process is not None and self._can_outlive(process):
             self._returned(worker, process, end)
+            return
+        self._poller.forget(worker.channel.fileno())
+        if worker in self._idle:
+            self._idle.dismiss(worker, DIED)
         else:  # its exit will end its call
-            self._poller.forget(worker.channel.fileno())
-            self._idle.dismiss(worker)
+            worker.hang_up()
 
     def _can_outlive(self, process: Process) -> bool:
         attempt, group = process.attempt, process.group
@@ -253,6 +314,8 @@ class ReusingPythons(Pythons):
             self._poller.forget(fd)
         self._children.watch(worker.child.pid, lambda *_: worker.guard(self._idle_ended, worker))
         self._idle.add(worker)
+        self._warm_ups.forget(attempt.key)
+        self._has_freed_worker = True
 
     def _take_results(self, process: Process) -> None:
         super()._take_results(process)
@@ -286,8 +349,13 @@ class ReusingPythons(Pythons):
         self._place(*worker.call)
 
     def _complete(self, process: Process) -> None:
+        attempt = process.attempt
+        if attempt.cause == "timeout" and attempt.new_worker is not None:
+            attempt.note(SLOW_FIRST_CALL)
         super()._complete(process)
-        if worker := self._busy.pop(process.attempt.key, None):
+        self._warm_ups.forget(attempt.key)
+        if worker := self._busy.pop(attempt.key, None):
+            worker.spoil(reason_of_last_call(attempt, is_first=worker.calls == 1))
             self._clear_away(worker)
 
     def _idle_ended(self, worker: Worker) -> None:
@@ -297,10 +365,11 @@ class ReusingPythons(Pythons):
         self._clear_away(worker)
         for key in [key for key, old in self._replacing.items() if old is worker]:
             del self._replacing[key]
-            attempt, plan, _ = self._waiting.pop(key)
-            attempt.guard(self._place, attempt, plan)
+            self._place_again(key)
 
     def _clear_away(self, worker: Worker) -> None:
+        self._history.note_end(worker)
+        self._with_own_idle.discard(worker)
         self._on_gpus.pop(worker.name, None)
         self._poller.forget(worker.channel.fileno())
         worker.channel.close()
@@ -316,12 +385,16 @@ class ReusingPythons(Pythons):
 
     def due(self) -> float:
         """Return when `on_time` has something to do."""
-        return min(super().due(), self._idle.due_at)
+        return min(super().due(), self._idle.due_at, self._warm_ups.due())
 
     def on_time(self, now: float) -> None:
         """Do what is due."""
         self._idle.on_time(now)
         super().on_time(now)
+        if self._has_freed_worker or now >= self._warm_ups.due():
+            self._has_freed_worker = False
+            for key in self._warm_ups.held():
+                self._place_again(key)
 
 
 def _parts(attempt: Attempt) -> tuple[Python, Reuse]:

@@ -24,10 +24,11 @@ from actors.core.python.variables import WORKER
 from actors.core.python.worker_packets import CallEnd, WorkerCall
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.launch import Python, Reuse
+from actors.limits import REUSED_WORKER_IDLE_S
 from actors.model.gpu import WORKER_PREFIX, GpuWorker
 
-_DECODER: Final = msgspec.msgpack.Decoder(CallEnd)
-_END_BYTES: Final = 64
+_DECODER: Final = msgspec.msgpack.Decoder(CallEnd | str)
+_END_BYTES: Final = 4096
 
 
 class Worker:
@@ -43,7 +44,10 @@ class Worker:
         self.sandbox: Sandbox | None = None
         self.group: Group | None = None
         self.calls = 0
-        self.is_spoiled = False  # it must not get another call
+        self.end_reason = ""  # completes "the last worker ended, because"
+        self.idle_s: float = REUSED_WORKER_IDLE_S  # after its latest call
+        self.stays_until = 0.0
+        self._version = 0  # of its app, once it has had a call by name
         self.has_unread_call = False
         self.has_own_writers = False
         self.channel, self.their_end = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
@@ -52,6 +56,15 @@ class Worker:
         self._first_use = reuse
         self._sources: dict[str, str | None] = {}  # by module
         self._cpu_s = 0.0  # of its finished calls
+
+    @property
+    def is_spoiled(self) -> bool:
+        """Whether it must not get another call."""
+        return bool(self.end_reason)
+
+    def spoil(self, reason: str) -> None:
+        """Give it no further call. The first reason stands."""
+        self.end_reason = self.end_reason or reason
 
     def with_gpus(self) -> GpuWorker:
         """Describe it to the node, once it has been forked."""
@@ -91,13 +104,22 @@ class Worker:
         return self.placed(plan)._replace(environment=environment, stdin=self.their_end.fileno())
 
     def can_load(self, python: Python) -> bool:
-        """Return False if it has loaded another version of a module."""
+        """Return False if it has loaded another version of a module, or of an app."""
+        version = python.reuse.version if python.reuse is not None else 0
+        if version and self._version not in (0, version):
+            return False
         return self._sources.get(python.module, python.code) == python.code
+
+    def fits_call_of(self, other: Worker) -> bool:
+        """Return whether it could have run the latest call of another worker."""
+        python = other.call[0].launch.python
+        return self.key == other.key and python is not None and self.can_load(python)
 
     def send(self, attempt: Attempt, plan: Plan) -> None:
         """Give it a call. Raises OSError."""
         python = attempt.launch.python
         assert python is not None, "only Python jobs come here"
+        assert python.reuse is not None, "only calls with reuse have workers"
         secrets = attempt.launch.secrets.by_variable  # an earlier call may have removed them
         own = {k: v for k, v in plan.environment.items() if k.startswith(PER_ATTEMPT)}
         folder = plan.cwd
@@ -125,6 +147,8 @@ class Worker:
             self.take_back(attempt)
             raise
         self._sources.setdefault(python.module, python.code)
+        self._version = python.reuse.version or self._version
+        self.idle_s = python.reuse.idle_ms / 1000 or REUSED_WORKER_IDLE_S
         self.call, self.calls = (attempt, plan), self.calls + 1
 
     def guard(self, work: Callable[..., None], *arguments: object) -> None:
@@ -139,16 +163,21 @@ class Worker:
     def receive(self) -> CallEnd | None:
         """Return the end of its call, or None if it will report none. Raises BlockingIOError."""
         try:
-            return _DECODER.decode(self.channel.recv(_END_BYTES))
+            packet: CallEnd | str = _DECODER.decode(self.channel.recv(_END_BYTES))
         except ConnectionResetError:
             self.has_unread_call = True
-        except msgspec.DecodeError:
-            pass
-        return None
+            return None
+        except (msgspec.DecodeError, UnicodeDecodeError):
+            return None
+        if isinstance(packet, str):
+            self.spoil(f"a call {self.call[0].masked(packet)}")
+            return None
+        if packet.is_damaged:
+            self.spoil("a call raised an exception that may have damaged its state")
+        return packet
 
-    def dismiss(self) -> None:
+    def hang_up(self) -> None:
         """Ask it to exit."""
-        self.is_spoiled = True
         with suppress(OSError):
             self.channel.shutdown(socket.SHUT_WR)
 

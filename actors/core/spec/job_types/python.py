@@ -81,6 +81,13 @@ _FORM: Final = {
     "reuse": Field(
         "reuse", BOOLEAN, "keep the function's process as a worker for later calls", "false"
     ),
+    **durations(
+        "idle",
+        "idle_ms",
+        "with `reuse`, end the worker after this long without a call",
+        least_ms=1000,
+        default="5m",
+    ),
     "setup": Field(
         "setup",
         text(_IMPORTED, "MODULE:FUNCTION, such as django:setup", most=256),

@@ -1,4 +1,4 @@
-"""Check the rest of a spec that has `reuse`, `setup` or `around`."""
+"""Check the rest of a spec that has `reuse`, `idle`, `setup` or `around`."""
 
 from __future__ import annotations
 
@@ -20,3 +20,7 @@ def check_reuse(values: Values, problems: Problems) -> None:
     if own.get("reuse") and (is_server or values.get("interactive")):
         text = "servers and interactive jobs need a process of their own; set `reuse` to false"
         problems.add(("reuse",), text)
+    if own.get("idle_ms") and is_server:
+        problems.add(("idle",), "a server has this key in `trigger.serve`; move it there")
+    elif own.get("idle_ms") and not own.get("reuse") and problems.clean("reuse"):
+        problems.add(("idle",), "only a reused worker stays after its call; set `reuse` to true")
