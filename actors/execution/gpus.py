@@ -156,7 +156,7 @@ class Gpus(LoopActor):
         self.meter.read(marked(message.cards, users), with_workers(running, idle))
         message = replace(message, cards=marked(message.cards, {e.pid: e.key for e in calls}))
         self._cards.measured(message, with_workers(running, calls), self.clock.now_ms())
-        return [*self._changed(), *self._record_unused(message)]
+        return [*self._changed(), *self._record_unused(message, calls)]
 
     @handles(Unmeasured)
     def unmeasured(self, message: Unmeasured, context: Context) -> Effects:
@@ -183,29 +183,26 @@ class Gpus(LoopActor):
                 found[mark_of(key)] = Running(job_id, entry.record.gpus, has_checkpoint)
         return found
 
-    def _record_unused(self, measured: Measured) -> Iterator[Effect]:
+    def _record_unused(
+        self, measured: Measured, calls: Mapping[GpuWorker, str]
+    ) -> Iterator[Effect]:
         attempts: dict[int, str] = {}
         held: dict[int, tuple[GpuGrant, ...]] = {}
         for key, entry in self._view.scan(keys.ATTEMPTS):
-            if (
-                entry.record.node == self._node
-                and entry.record.gpus
-                and not self._reuses_worker(key)
-            ):
+            if entry.record.node == self._node and entry.record.gpus and key not in calls.values():
                 mark = mark_of(key)
                 attempts[mark], held[mark] = key, entry.record.gpus
         started = {mark for mark, key in attempts.items() if self._has_started(key)}
+        for worker in calls:  # its latest call gets the warning
+            mark = mark_of(worker.key)
+            attempts[mark], held[mark] = worker.call, worker.gpus
+            started.add(mark)
         for mark, idle_s in self._unused.read(measured.cards, held, started).items():
             job_id, _, _ = keys.attempt_parts(attempt := attempts[mark])
             txn = record_unused_gpu(self._view, attempt, idle_s, self.clock.now_ms())
             if txn is not None and job_id not in self._recording:
                 self._recording.add(job_id)
                 yield Ask(addresses.REPLICA, SubmitTxn(txn), _Recorded(job_id), timeout_s=None)
-
-    def _reuses_worker(self, attempt: str) -> bool:
-        """Return whether an attempt may compute in a process that an earlier attempt started."""
-        spec = self._view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-        return spec is not None and bool(spec.record.backend.get("reuse"))
 
     def _changed(self) -> Iterator[Effect]:
         cards = self._with_pause(self._cards.present)

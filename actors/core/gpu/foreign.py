@@ -49,6 +49,7 @@ class Use(NamedTuple):
 
     `working_bytes` leaves out the programs that are known to be at rest. `program` is the name of
     the largest working program. If `is_estimate`, the figures may include the jobs' own use.
+    If it `is_at_rest`, no job was computing, so at least the load is certain.
     """
 
     memory_bytes: int
@@ -57,6 +58,7 @@ class Use(NamedTuple):
     program: str = UNSEEN
     pid: int = 0
     is_estimate: bool = False
+    is_at_rest: bool = False
 
 
 class Verdict(NamedTuple):
@@ -146,7 +148,8 @@ class Foreign:
         free = reading.memory_bytes - reading.reserved_bytes - reading.used_bytes
         left_by_jobs = free + use.memory_bytes
         jobs_fill_it = reading.used_bytes - use.memory_bytes >= share
-        if use.is_estimate or not jobs_fill_it:
+        may_be_own = use.is_estimate and not use.is_at_rest
+        if may_be_own or not jobs_fill_it:
             return share
         return min(share, max((left_by_jobs - self.idle_bytes) // 2, _LEAST_BYTES))
 

@@ -7,6 +7,7 @@ from typing import Literal, NamedTuple
 
 from actors.core.gpu.eviction import SelfEvictions
 from actors.core.gpu.foreign import UNSEEN, Foreign, Thresholds, Use, visible_use
+from actors.core.gpu.idle_workers import IdleWorkerUse
 from actors.core.gpu.measurement import Reading
 from actors.core.gpu.memory import Shares
 from actors.core.gpu.unseen import Unseen
@@ -21,6 +22,7 @@ class Running(NamedTuple):
     job_id: str
     grants: tuple[GpuGrant, ...]
     has_checkpoint: bool = False
+    last_call: str = ""  # if it is an idle worker
 
     def bytes_on(self, reading: Reading) -> int:
         """Return the memory that it may use of a GPU. An exclusive grant is all of it."""
@@ -44,6 +46,7 @@ class Owner:
         self._ignored = thresholds.ignored
         self._foreign = Foreign(thresholds)
         self._unseen: Unseen | None = None
+        self._idle_workers = IdleWorkerUse(thresholds.load_percent)
         self._evictions = SelfEvictions()
 
     def look(
@@ -53,6 +56,8 @@ class Owner:
         holders = {mark: each for mark, each in running.items() if each.bytes_on(reading)}
         jobs = {each.job_id for each in holders.values()}
         excused = self._evictions.excused(jobs)
+        last_calls = {mark: holder.last_call for mark, holder in holders.items()}
+        at_rest = self._idle_workers.use(reading, last_calls, self._foreign.idle_bytes, now_ms)
         if reading.processes is not None:
             self._unseen = None
             use = visible_use(reading, shares.programs, [*self._ignored, *excused])
@@ -63,6 +68,8 @@ class Owner:
             use = Use(self._foreign.idle_bytes, 0, 0, is_estimate=True)
         else:
             use = self._estimate(reading, holders, now_ms)
+            if at_rest is not None and at_rest.memory_bytes > use.memory_bytes:
+                use = at_rest
         reason, is_certain, verdict = self._foreign.look(reading, use, now_ms)
         evicts = is_certain and self._policy == "evict"
         if evicts:

@@ -1,6 +1,7 @@
 """Record in a job that one of its attempts hasn't used its GPU, and word the warning.
 
 The record is written while the attempt runs, and withdrawn if its task uses a GPU after all.
+The last call of a reused worker may also get it later, because most calls are too short to measure.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.job.work import put
 from actors.core.store.level import level_of
-from actors.core.store.txn import Txn, at, exists
+from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import UNUSED_GPU_SCHEMA, Job, UnusedGpu
@@ -26,7 +27,7 @@ def record_unused_gpu(view: View, attempt: str, idle_s: int, now_ms: int) -> Txn
     new = UnusedGpu(task, n, idle_s >= limits.GPU_UNUSED_RUNNING_S) if idle_s else None
     if new == old or (old is not None and old.task != task):  # one task stands for a fan-out
         return None
-    checks = at(key, entry.revision), exists(keys.attempt(job_id, task, n))
+    checks = (at(key, entry.revision),)
     return Txn(checks=checks, ops=(put(key, replace(entry.record, unused_gpu=new)),), now_ms=now_ms)
 
 

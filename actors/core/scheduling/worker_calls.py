@@ -63,7 +63,7 @@ def with_workers(
     """Return a node's attempts by their marks, with each worker in the place of its call (K3)."""
     found = dict(running)
     for worker, call in calls.items():
-        idle = Running(keys.attempt_parts(worker.call)[0], worker.gpus)
+        idle = Running(keys.attempt_parts(worker.call)[0], worker.gpus, last_call=worker.call)
         found[mark_of(worker.key)] = found.pop(mark_of(call), idle)
     return found
 

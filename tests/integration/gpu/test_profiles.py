@@ -200,6 +200,38 @@ def test_a_job_that_first_installs_its_packages_under_wsl_is_not_evicted(nvml: M
     assert node.evictions == 0
 
 
+def serve(node: Node, seconds: int, *programs: Program, uses_gib: int = 3, every_s: int = 3) -> str:
+    """Give a worker with a whole GPU short calls until the GPU yields. Return the GPU's state."""
+    grants = (GpuGrant(GPU, 0, exclusive=True),)
+    for second in range(seconds):
+        is_call, call = second % every_s == 0, f"call {node.now_ms - second % every_s * 1000}"
+        node.job = node.job._replace(memory_bytes=uses_gib * GIB, load_percent=95 if is_call else 0)
+        node.running = {node.job.mark: Running(call, grants, last_call=call)}
+        if (state := node.see(1, *programs).state) != "ok":
+            break
+    return state
+
+
+@pytest.mark.parametrize("every_s", [2, 5, 1000])
+@pytest.mark.parametrize("warm_s", [0, 10, 3 * MINUTE])
+def test_a_worker_under_wsl_gives_way_to_a_game(nvml: Machine, warm_s: int, every_s: int) -> None:
+    node = Node(nvml, "wsl")
+    if warm_s:
+        assert serve(node, warm_s, every_s=every_s) == "ok"
+    assert serve(node, 20, GAME, every_s=every_s) == "yielding"
+
+
+@pytest.mark.parametrize("profile", ["wsl", "wsl without load"])
+@pytest.mark.parametrize("programs", [(), (Program(3002, "video", GIB // 4, 40),)])
+def test_a_worker_that_grows_under_wsl_is_no_game(
+    nvml: Machine, profile: str, programs: tuple[Program, ...]
+) -> None:
+    node = Node(nvml, profile)
+    node.see(2, *programs)
+    assert serve(node, 3 * MINUTE, *programs) == "ok"
+    assert serve(node, MINUTE, *programs, uses_gib=14) == "ok"
+
+
 def _causes(node: Node, program: Program) -> Card:
     """Run a job that makes a program work, again and again while it is evicted."""
     for _ in range(SELF_EVICTIONS + 3):

@@ -10,7 +10,7 @@ from actors.core.gpu.measurement import Measured, Process, Reading, Unmeasured
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.execution.gpus import Gpus
 from actors.model import codec, keys
-from actors.model.gpu import GpuRequest
+from actors.model.gpu import GpuGrant, GpuRequest, GpuWorker
 from jobd.api.jobs.log_notices import notices_during
 from jobd.api.view_builders.jobs import job_view
 from tests.unit.jobs.given import NODE
@@ -20,20 +20,35 @@ SHORT, LONG = 3, 6
 
 
 class Pc:
-    def __init__(self, **spec):
+    def __init__(self, processes=(), **spec):
+        self.workers = {}
         self.node, self.has_started = GpuNode(card(0, 8)), True
         self.state = self.node.given.state
         self.node.host.spawn(self._gpus, addresses.GPUS)
-        self.measure(1)
+        self.measure(1, processes)
         self.job = self.node.submit(gpu=GpuRequest(), **spec)
         self.own = (Process(7, "python", GIB, mark_of(keys.attempt(self.job, 0, 1))),)
 
     def _gpus(self):
         probe, cards = SimpleNamespace(open=bool), Cards(headroom_bytes=0, foreign="evict")
-        return Gpus(self.state, NODE, probe, cards, has_started=lambda _: self.has_started)
+        return Gpus(
+            self.state,
+            NODE,
+            probe,
+            cards,
+            has_started=lambda _: self.has_started,
+            workers=lambda: self.workers,
+        )
 
-    def measure(self, times, processes=()):
-        card = Reading(uuid="GPU-0", index=0, name="x", memory_bytes=8 * GIB, processes=processes)
+    def measure(self, times, processes=(), used_bytes=GIB):
+        card = Reading(
+            uuid="GPU-0",
+            index=0,
+            name="x",
+            memory_bytes=8 * GIB,
+            processes=processes,
+            used_bytes=used_bytes,
+        )
         for _ in range(times):
             self.tell(Measured("580", (card,)))
 
@@ -81,7 +96,7 @@ def test_a_running_job_has_the_warning_until_it_uses_its_gpu():
 @pytest.mark.parametrize(
     "doubt",
     [
-        lambda pc: pc.measure(1, None),  # as under WSL
+        lambda pc: pc.measure(1, None),  # without a level from before the job
         lambda pc: pc.tell(Unmeasured("the driver is not responding")),
         lambda pc: setattr(pc, "has_started", False),
         lambda pc: pc.measure(1, pc.own),
@@ -96,10 +111,24 @@ def test_there_is_no_warning_in_doubt(doubt):
     assert pc.last_warning() is None
 
 
-def test_a_call_in_a_reused_worker_gets_no_warning():
-    pc = Pc(backend={"reuse": True})
-    pc.measure(LONG)
-    assert pc.last_warning() is None
+@pytest.mark.parametrize("peak_gib", [1, 2])
+def test_under_wsl_a_job_gets_the_warning_unless_the_memory_in_use_has_risen(peak_gib):
+    pc = Pc(processes=None)
+    pc.measure(1, None, peak_gib * GIB)
+    pc.measure(LONG, None)
+    assert bool(pc.last_warning()) == (peak_gib == 1)
+
+
+@pytest.mark.parametrize("uses_gpu", [True, False])
+@pytest.mark.parametrize("is_wsl", [True, False])
+def test_the_last_call_of_a_worker_gets_the_workers_warning(is_wsl, uses_gpu):
+    pc = Pc(processes=None if is_wsl else ())
+    grants = (GpuGrant("GPU-0", 8 * GIB, True),)
+    pc.workers = {GpuWorker("worker/1", 7, "kind", grants, keys.attempt(pc.job, 0, 1)): ""}
+    pc.node.end(pc.job)
+    own = (Process(7, "python", GIB, mark_of("an earlier call"), lineage=(7,)),) if uses_gpu else ()
+    pc.measure(SHORT, None if is_wsl else own, 2 * GIB if uses_gpu else GIB)
+    assert ("never used it" in str(pc.warning())) != uses_gpu
 
 
 @pytest.mark.parametrize("level", [8, 9])
