@@ -26,6 +26,9 @@ from jobd.doctor.subject import Subject, ok, problem, warning
 _TIME_ERROR: Final = 5  # from adjtimex(2): the clock is not synchronized
 _TIMEX_BYTES: Final = 512  # more than `struct timex` takes on any architecture
 _SYNCHRONIZE: Final = "Turn on time synchronization with `sudo timedatectl set-ntp true`."
+_SYNCHRONIZE_WINDOWS: Final = (
+    "WSL takes its time from Windows, so choose Sync now in Windows' settings for date and time."
+)
 _INHIBIT_S: Final = 15.0  # the first request may have to start polkit
 
 
@@ -96,7 +99,10 @@ def _space(directory: Path, usage: DiskUsage, refusal: str) -> Finding:
 def clock(subject: Subject) -> Iterator[Finding]:
     """Check that the clock agrees with the cluster, and that the kernel calls it synchronized."""
     if subject.has_condition(CLOCK_SKEW):
-        yield problem("clock", "the clock differs from the cluster's time", _SYNCHRONIZE)
+        remedy = _SYNCHRONIZE_WINDOWS if is_wsl() else _SYNCHRONIZE
+        yield problem("clock", "the clock differs from the cluster's time", remedy)
+    elif is_wsl():  # its kernel can't tell whether Windows is synchronized
+        yield ok("clock", "the clock follows Windows")
     elif ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(_TIMEX_BYTES)) == _TIME_ERROR:
         yield warning("clock", "the clock is not synchronized, so it may drift", _SYNCHRONIZE)
     else:

@@ -13,7 +13,7 @@ K3  The clock is set once all voters have been heard, or a majority agrees, or a
 K4  Once set, the clock never goes back: while it is ahead of the median, it runs at half speed. It
     jumps forward at once, even by hours (after a resume from sleep).
 K5  A node whose own clock is off by more than `SKEW_MS` proposes nothing that depends on time,
-    although its actors still see the cluster's time.
+    although its actors still see the cluster's time. A worker may be off by `_WORKER_SKEW_MS`.
 
 The delay of heartbeats isn't estimated, so the nodes' times can differ by the latency of their
 links. With only two voters, there is no way to tell which clock is right, so K2 prefers the earlier
@@ -26,6 +26,7 @@ from collections import deque
 from typing import Final, Protocol
 
 SKEW_MS: Final = 500
+_WORKER_SKEW_MS: Final = 10_000  # Windows lets the clock of WSL drift by seconds
 _STATEMENTS: Final = 5  # of each node; one that was held up tells nothing
 
 
@@ -154,7 +155,9 @@ class ClusterClock:
     @property
     def keeps_time(self) -> bool:
         """Whether this node may propose what depends on time (K5)."""
-        return self.is_set and abs(self.skew_ms) <= SKEW_MS
+        # Only the voters' clocks set the cluster's time.
+        tolerance_ms = SKEW_MS if self._node in self._voters else _WORKER_SKEW_MS
+        return self.is_set and abs(self.skew_ms) <= tolerance_ms
 
     def _monotonic_ms(self) -> int:
         return int(self._own.monotonic_s() * 1000)

@@ -208,3 +208,23 @@ def test_a_worker_with_a_long_idle_time_keeps_its_job_supervisor(tmp_path, machi
         time.sleep(3)
         shop.call()
         assert shop.loads == 1
+
+
+_STEPPED_CLOCK = """
+import os, time
+real_ns = time.time_ns
+time.time_ns = lambda: real_ns() + os.path.getsize({file!r}) * 10**9
+time.time = lambda: time.time_ns() / 10**9
+"""
+
+
+def test_a_worker_outlasts_the_steps_of_a_clock(tmp_path, machine):
+    (gained := tmp_path / "gained").touch()
+    unstarted = NodeProcess(tmp_path / "node").patch(_STEPPED_CLOCK.format(file=str(gained)))
+    with contextmanager(with_gpu)(unstarted, machine) as node:
+        shop = Shop(node, tmp_path / "code")
+        shop.deploy()
+        for gained_s in (0, 3, 6, 9):
+            os.truncate(gained, gained_s)
+            shop.call()
+        assert shop.loads == 1

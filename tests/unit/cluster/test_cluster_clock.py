@@ -222,3 +222,10 @@ def test_when_a_heartbeat_was_sent_is_told_by_those_that_were_less_delayed() -> 
     machine.pass_ms(9_000)
     assert clock.when_sent("b", IN_2099 + 2_000) == began_ms + 2_000
     assert clock.when_sent("b", IN_2099 + 9_500) == began_ms + 9_000, "not in the future"
+
+
+@pytest.mark.parametrize(("off_ms", "keeps_time"), [(1_000, True), (-5_000, True), (60_000, False)])
+def test_a_workers_clock_may_be_off_by_a_few_seconds(off_ms: int, keeps_time: bool) -> None:
+    clock = clock_of(Machine(NOW + off_ms), "w", voters=("a",))
+    clock.hear("a", NOW)
+    assert (clock.now_ms(), clock.keeps_time) == (NOW, keeps_time)

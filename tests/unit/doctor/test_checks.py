@@ -164,6 +164,12 @@ def test_a_running_node_contributes_its_own_observations(subject, check, running
     assert expected in only(check(subject(**running)))
 
 
+def test_the_clock_of_wsl_is_set_in_windows(subject, monkeypatch):
+    monkeypatch.setattr(host, "is_wsl", lambda: True)
+    assert "Windows' settings" in only(host.clock(subject(conditions=["clock_skew"])))
+    assert "timedatectl" not in only(host.clock(subject()))
+
+
 def test_a_socket_without_an_engine_is_a_problem(subject, tmp_path):
     path = tmp_path / "s"
     named = subject(environment={"DOCKER_HOST": f"unix://{path}"})
