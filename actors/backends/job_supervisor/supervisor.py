@@ -50,6 +50,7 @@ from actors.core.security.secret_forms import masked
 from actors.core.supervisor import attempt_registry as registry
 from actors.core.supervisor.report_batch import ReportBatch
 from actors.core.supervisor.supervisor_protocol import (
+    SHUTDOWN,
     Configure,
     Dismiss,
     Exec,
@@ -73,6 +74,7 @@ LINGER_S: Final = 60.0  # without an attempt and without a node, it ends
 _WRITE_AGAIN_S: Final = 1.0
 _LOOK_S: Final = 5.0  # whether the data directory is there, while no node is
 _SPAWNS: Final = 3  # then the node hears what has ended, and works while more are spawned
+_SHUTDOWN_S: Final = 30.0  # how long a job may clean up after a SIGTERM to all processes
 _LAST_INIT: Final = "systemd-shutdow"  # process 1 at the end of a shutdown, cut to 15 characters
 _PEERS: Final = 16  # more connections are closed at once
 
@@ -135,6 +137,7 @@ class Supervisor:
         self._end_at = NEVER  # of what runs without its data directory
         self._has_successor = False
         self._machine_stops = False
+        self._may_shut_down_until = 0.0
         self._has_own_processes = not engine and self._pool is None
         self._batch = ReportBatch()
         self._carry_out = self._effect_handlers()
@@ -191,6 +194,10 @@ class Supervisor:
         self._do(self._registry.spawned(attempt, pid, ticks, now_ms, container))
 
     def _ended(self, attempt: str, exit_record: ExitRecord) -> None:
+        # If this process got SIGTERM too, the signal wasn't meant for this job, which may repeat.
+        was_terminated = exit_record.reason == "signal" and exit_record.signal == signal.SIGTERM
+        if was_terminated and time.monotonic() < self._may_shut_down_until:
+            exit_record = replace(exit_record, reason="killed", kill_reason=SHUTDOWN)
         # A job that saves at a shutdown may exit with 0. Without a record, it counts as lost.
         if not self._machine_stops:
             self._do(self._registry.ended(attempt, exit_record))
@@ -214,6 +221,7 @@ class Supervisor:
     def _note_shutdown(self, *_: object) -> None:
         """Ignore SIGTERM, unless systemd sends it to all processes that have outlived a service."""
         self._machine_stops = name_of(1) == _LAST_INIT
+        self._may_shut_down_until = time.monotonic() + _SHUTDOWN_S
 
     def _look(self, now: float) -> None:
         """Terminate the attempts if the data directory has been gone for too long."""

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import os
+import signal
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
+from actors.backends.job_supervisor.process_tree import descendants_of
 from actors.backends.proc import name_of
 from tests.integration.isolation.conftest import new_node
 from tests.integration.node_process import NodeProcess, until
@@ -152,6 +155,24 @@ def test_a_worker_outlives_an_exception_unless_that_may_have_damaged_it(node):
     for line, is_kept in ("int('a')", True), ("raise RuntimeError('CUDA error: assert')", False):
         assert node.ended(submit(node, code, line=line))["state"] == "failed"
         assert (call(node, code) == pid) is is_kept
+
+
+def test_an_idempotent_call_repeats_after_a_sigterm_to_all_processes(node, tmp_path):
+    keys = {"reuse": True, "resources": {"gpu": 1}, "idempotent": True}
+    code = (
+        "import os, time\ndef run(mark):\n"
+        "    if not os.path.exists(mark): os.mkdir(mark); time.sleep(90)"
+    )
+    job = submit_code(node, code, input={"mark": str(tmp_path / "began")}, **keys)
+    until((tmp_path / "began").exists)
+    supervisor = node.supervisor_pid(node.data / "python")
+    for pid in (supervisor, *descendants_of(supervisor)):
+        with suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGTERM)
+    node.stop()
+    node.start()
+    ended = node.ended(job)
+    assert (ended["state"], ended["attempt"]) == ("succeeded", 2)
 
 
 def isolated_worker(node):
