@@ -64,8 +64,8 @@ def _settings(spec: JobSpec) -> dict[str, object]:
     variables = {name: text for name, text in spec.environment.items() if name not in _OF_CALL}
     return {
         "module": "" if files and _shares_modules(spec) else spec.backend.get("module"),
-        "files": files,
-        # A child's list repeats the dependencies that it also gets from its parent's project.
+        # A child repeats the files and dependencies that it also gets with its parent's project.
+        "files": list(dict.fromkeys(reversed(files))),
         "dependencies": sorted(set(spec.backend.get("dependencies", ()))),
         "python": spec.backend.get("python"),
         "setup": spec.backend.get("setup"),

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.gpu.test_workers import card, is_gone, output, with_gpu
+from tests.integration.gpu.worker_node import card, is_gone, output, with_gpu
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import Machine
@@ -110,7 +110,7 @@ _PROJECT = {"pyproject.toml": "[project]\nname = 'store'\nversion = '1'\n", "wor
             {"more": "import words", "app": "files=['a.txt', 'words.py']"},
         ),
         (_PACKAGE, {"module": "store.tasks", "more": "import store.words"}),
-        (_PROJECT, {"app": "project=True"}),
+        (_PROJECT, {"app": "project=True, files=['words.py']"}),
     ],
     ids=["module", "files", "package", "project"],
 )

@@ -12,6 +12,7 @@ import pytest
 
 from actors.backends.job_supervisor.process_tree import descendants_of
 from actors.backends.proc import name_of
+from tests.integration.gpu.worker_node import card, is_gone, output, with_gpu
 from tests.integration.isolation.conftest import new_node
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.python.jobs import submit_code
@@ -55,36 +56,12 @@ def isolating(tmp_path: Path, machine: Machine) -> Iterator[NodeProcess]:
     yield from with_gpu(new_node(tmp_path), machine)
 
 
-def with_gpu(node: NodeProcess, machine: Machine) -> Iterator[NodeProcess]:
-    machine.set(RTX_4090)
-    node.environment |= machine.environment | {"JOBD_CFG_EXECUTION__GPU__FOREIGN_AFTER": "1s"}
-    try:
-        node.start()
-        until(lambda: node.call("GET", "/gpus")["items"])
-        yield node
-    finally:
-        node.end()
-
-
 def submit(node, code=_CODE, **arguments):
     return submit_code(node, code, input=arguments, reuse=True, resources={"gpu": 1})
 
 
-def output(node, job_id):
-    assert node.ended(job_id)["state"] == "succeeded", node.logs(job_id)
-    return node.call("GET", f"/jobs/{job_id}/output")
-
-
 def call(node, code=_CODE, **arguments):
     return output(node, submit(node, code, **arguments))
-
-
-def card(node):
-    return node.call("GET", "/gpus")["items"][0]
-
-
-def is_gone(pid):
-    return not Path(f"/proc/{pid}").exists()
 
 
 def use(machine, pid, gib=20):

@@ -6,6 +6,7 @@ import signal
 
 import pytest
 
+from actors.backends.job_supervisor.python.worker_history import SLOW_FIRST_CALL
 from tests.integration.node_process import until
 from tests.integration.python.jobs import log_of, submit_code
 from tests.integration.supervisor import trainer
@@ -85,7 +86,8 @@ def test_a_cancelled_function_cleans_up(node, reuse, function):
 
 def test_a_function_that_swallows_its_timeout_still_fails(node, reuse):
     job = node.ended(submit_code(node, _CODE, function="swallows", reuse=reuse, timeout="2s"))
-    assert (job["reason"], log_of(node, job["id"])) == ("timeout", "ready\ncleaned\n")
+    log = log_of(node, job["id"]).removesuffix(f"[jobd] {SLOW_FIRST_CALL}\n")
+    assert (job["reason"], log) == ("timeout", "ready\ncleaned\n")
 
 
 def test_a_parent_also_cancels_the_child_that_it_awaits(node, reuse):
