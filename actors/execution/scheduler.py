@@ -58,7 +58,7 @@ from actors.core.store.extension import ViewAfter
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import Dismiss, GpuWorkers
+from actors.core.supervisor.supervisor_protocol import Dismiss, GpuWorkers, WorkerWaits
 from actors.execution.agent import CardsWithheld, ClaimsAllowed, ClaimsForbidden
 from actors.execution.room_keeper import RoomKeeper
 from actors.execution.servers import MakeRoom, ServersLooked
@@ -342,6 +342,10 @@ class Scheduler(RoomKeeper):
         """Claim for the slots that functions have lent. Most reports only follow a new poll."""
         if message.waits != self._held.reported_waits:
             self._held.reported_waits = message.waits
+            waiting = {wait.attempt for wait in message.waits}
+            for worker in self._workers.listed:
+                if worker.call in waiting:
+                    yield Tell(_WORKERS_LINK, WorkerWaits(worker.key))
             yield from self.look_at_waits(_LookAtWaits(), context)
 
     @handles(_LookAtWaits)

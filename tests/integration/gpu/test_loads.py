@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from actors.limits import GPU_WORKER_WARM_UP_S
 from tests.integration.gpu.worker_node import card, is_gone, output, with_gpu
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Jobctl
@@ -196,6 +197,13 @@ def test_a_backlog_of_short_calls_does_not_fill_the_gpu_with_workers(shop):
     for call in calls:
         output(shop.node, call)
     assert shop.loads <= 2
+
+
+def test_a_call_does_not_wait_for_the_first_call_that_awaits_it(shop):
+    shop.deploy(_SHARE, more=f"@app.job(reuse=True, {_SHARE})\ndef outer(): return plain()")
+    began = time.monotonic()
+    shop.call("outer")
+    assert time.monotonic() - began < GPU_WORKER_WARM_UP_S
 
 
 def test_a_worker_with_a_long_idle_time_keeps_its_job_supervisor(tmp_path, machine):

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from actors import addresses
 from actors.core.python.worker_settings import gpu_worker_kind
 from actors.core.store.txn import Result, Txn
-from actors.core.supervisor.supervisor_protocol import Dismiss, GpuWorkers
+from actors.core.supervisor.supervisor_protocol import Dismiss, GpuWorkers, WorkerWaits
 from actors.model import keys
 from actors.model.gpu import WORKER_PREFIX, GpuRequest, GpuWorker
 from actors.runtime import Context, LoopActor, handles
@@ -25,6 +25,10 @@ class _Link(LoopActor):
     @handles(Dismiss)
     def dismiss(self, message: Dismiss, context: Context) -> None:
         self._dismiss(message.worker)
+
+    @handles(WorkerWaits)
+    def worker_waits(self, message: WorkerWaits, context: Context) -> None:
+        """This stand-in holds no calls back."""
 
 
 class WorkerNode(ServingNode):
