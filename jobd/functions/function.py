@@ -277,7 +277,9 @@ class JobFunction(Generic[P, R, Returned]):
 
         if running.attempt is not None:
             refuse("map", "call it from a child")
-        if self._keys.get("durable"):
+        app = self._keys.get(APP)
+        imitates_named_map = inlined.cluster is not None and app and app.deployed
+        if self._keys.get("durable") and not imitates_named_map:
             raise TypeError("map can't group the calls of a durable function; submit each item")
         if inlined.cluster is not None:
             results = inlined.cluster.map(self, items, return_exceptions=return_exceptions)
@@ -285,7 +287,7 @@ class JobFunction(Generic[P, R, Returned]):
         from jobd.functions.app_keys import APP_VARIABLE
         from jobd.functions.mapping import map_items, warn_of_sent_code
 
-        if (app := self._keys.get(APP)) and app.deployed and os.getenv(APP_VARIABLE) != app.name:
+        if app and app.deployed and os.getenv(APP_VARIABLE) != app.name:
             warn_of_sent_code(app.name, self.__name__)
         return map_items(definition, items, return_exceptions=return_exceptions, ordered=ordered)
 
