@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import math
 import sys
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import nullcontext, suppress
 from typing import Any, Final
 
@@ -13,12 +13,18 @@ import click
 
 from actors.errors import InvalidSpec, JobdError
 from jobd.cli.base.client import Client
-from jobd.cli.base.drawing.display import coloured
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.details import paragraph, prose, sections, summary
+from jobd.cli.base.drawing.display import coloured, is_screen
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.values import value_text
+from jobd.cli.base.drawing.words import short
 from jobd.cli.base.options import cursor_option, follow_option, limit_option, wait_option
 from jobd.cli.base.output import (
     Column,
     age,
     cell,
+    item_lines,
     note,
     output_option,
     print_items,
@@ -26,7 +32,6 @@ from jobd.cli.base.output import (
     print_one,
     rejected_spec,
     state,
-    table_lines,
 )
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, Target, pass_session
@@ -52,6 +57,21 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("OK", lambda item: "{ok}/{total}".format_map(item["counts"])),
     ("REDUCE", lambda item: item["strategy"]),
     ("AGE", lambda item: age(item["created_at"])),
+)
+_NODES_LAYOUT: Final = Layout(
+    cells={
+        "STATE": cells.state(),
+        "JOB": cells.short_id("job"),
+        "OUTPUT": lambda node: value_text(node["output"]) or _outcome(node),
+    },
+    shorten=("OUTPUT",),
+)
+_LAYOUT: Final = Layout(
+    cells={"ID": cells.short_id("group_id"), "STATE": cells.state()},
+    drop=("REDUCE",),
+    shorten=("NAME",),
+    empty="No broadcasts were found.",
+    create="jobctl broadcast run --wait -- uname",
 )
 _WIDE: Final[tuple[Column, ...]] = (("DETAIL", lambda item: item["detail"]),)
 
@@ -123,7 +143,7 @@ def show(session: Session, group_id: str, *, watching: bool, wait: bool, form: s
         return
     body = session.client.call(Ops.get_broadcast(group_id))
     _print(session.client, form, body)
-    if body["detail"] and form in ("table", "wide"):
+    if body["detail"] and form in ("table", "wide") and not is_screen(form):
         print_lines([f"{body['state']}: {body['detail']}"])
 
 
@@ -142,7 +162,9 @@ def show(session: Session, group_id: str, *, watching: bool, wait: bool, form: s
 def list_(session: Session, /, form: str, **query: Any) -> None:
     """List broadcasts, newest first."""
     body = session.client.call(Ops.list_broadcasts(**query))
-    print_items(form, body, kind="broadcast", columns=_COLUMNS, wide=_WIDE, key="group_id")
+    print_items(
+        form, body, kind="broadcast", columns=_COLUMNS, wide=_WIDE, key="group_id", layout=_LAYOUT
+    )
     if body["next_cursor"] and form in ("table", "wide"):
         note(f"jobctl: there are more results; continue with --cursor {body['next_cursor']}")
 
@@ -192,7 +214,7 @@ def _follow(client: Client, group_id: str, form: str) -> None:
             if is_live and event == "node":
                 nodes[data["node"]] = _with_log(client, data)
             elif screen is not None and event in ("progress", "end"):
-                screen.draw(_lines(data, nodes.values()))
+                screen.draw(_lines(data, nodes.values(), form))
             if event == "end":
                 break
     if not is_live:
@@ -202,7 +224,9 @@ def _follow(client: Client, group_id: str, form: str) -> None:
 
 def _print(client: Client, form: str, body: dict[str, Any]) -> None:
     if form in ("table", "wide"):
-        print_lines(broadcast_lines(body | {"ok": [_with_log(client, n) for n in body["ok"]]}))
+        print_lines(
+            broadcast_lines(body | {"ok": [_with_log(client, n) for n in body["ok"]]}, form)
+        )
     else:
         print_one(form, body, name=f"broadcast/{body['group_id']}")
 
@@ -216,12 +240,12 @@ def _with_log(client: Client, node: dict[str, Any]) -> dict[str, Any]:
     return node
 
 
-def broadcast_lines(body: dict[str, Any]) -> list[str]:
+def broadcast_lines(body: dict[str, Any], form: str = "table") -> list[str]:
     """Return a broadcast as its state, a table of its nodes, and its result."""
-    return _lines(body, [node for group in _GROUPS for node in body[group]])
+    return _lines(body, [node for group in _GROUPS for node in body[group]], form)
 
 
-def _lines(body: dict[str, Any], nodes: Iterable[dict[str, Any]]) -> list[str]:
+def _lines(body: dict[str, Any], nodes: Iterable[dict[str, Any]], form: str) -> list[str]:
     counts = ", ".join(f"{n} {group}" for group in _GROUPS if (n := body["counts"][group]))
     columns: tuple[Column, ...] = (
         ("NODE", lambda node: node["name"]),
@@ -229,14 +253,21 @@ def _lines(body: dict[str, Any], nodes: Iterable[dict[str, Any]]) -> list[str]:
         ("JOB", lambda node: node["job"]),
         ("OUTPUT", _outcome),
     )
-    lines = [
-        f"broadcast/{body['group_id']} {body['name']} {state(body)}: {counts}",
-        *table_lines(columns, sorted(nodes, key=lambda node: node["name"])),
-    ]
+    table = item_lines(form, columns, sorted(nodes, key=lambda node: node["name"]), _NODES_LAYOUT)
+    if not is_screen(form):
+        heading = f"broadcast/{body['group_id']} {body['name']} {state(body)}: {counts}"
+        return [heading, *table, *_results(body, _value)]
+    text = f"({short(body['group_id'])}) {body['state']}: {counts}"
+    first = [*summary(body["state"], body["name"], text), *paragraph(body["detail"], "  ")]
+    return sections(first, table, prose(_results(body, value_text)))
+
+
+def _results(body: dict[str, Any], as_text: Callable[[Any], str]) -> list[str]:
+    lines = []
     if body["state"] == "succeeded":
-        lines.append(f"{body['strategy']}: {_value(body['result'])}")
+        lines.append(f"{body['strategy']}: {as_text(body['result'])}")
     elif body["counts"]["ok"] and body["partial_result"] is not None:
-        lines.append(f"{body['strategy']} (partial): {_value(body['partial_result'])}")
+        lines.append(f"{body['strategy']} (partial): {as_text(body['partial_result'])}")
     if body.get("conflicts"):
         lines.append(f"conflicts: {', '.join(body['conflicts'])}")
     return lines

@@ -7,8 +7,15 @@ from typing import Any, Final
 
 import click
 
+from actors.model.ids import is_id
 from jobd.api.base.exchange import last_event_id
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.display import is_screen, screen_width
+from jobd.cli.base.drawing.fitting import shortened
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.values import value_text
+from jobd.cli.base.drawing.words import short
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.options import limit_option
@@ -16,7 +23,7 @@ from jobd.cli.base.output import Column, cell, note, output_option, print_items,
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
-from jobd.client.short_ids import full_subject
+from jobd.client.short_ids import SUBJECT_NOUNS, full_subject
 
 _EVENTS: Final[tuple[Column, ...]] = (
     ("ID", lambda item: item["id"]),
@@ -24,6 +31,19 @@ _EVENTS: Final[tuple[Column, ...]] = (
     ("TYPE", lambda item: item["type"]),
     ("SUBJECT", lambda item: item["subject"]),
     ("DATA", lambda item: cell(item["data"])),
+)
+_LAYOUT: Final = Layout(
+    cells={
+        "TIME": cells.when("time", seconds=True),
+        "SUBJECT": lambda event: _subject(event),
+        "DATA": lambda event: _data(event),
+    },
+    drop=("ID", "DATA"),
+    shorten=(
+        "SUBJECT",
+        "DATA",
+    ),
+    empty="No events were found.",
 )
 
 _type_option = click.option(
@@ -121,9 +141,22 @@ def tail(
     tail_events(session.client, form, query)
 
 
+def _subject(event: dict[str, Any]) -> str:
+    """Shorten only the ids that --subject accepts in their short form."""
+    subject: str = event["subject"]
+    return short(subject) if subject.partition("/")[0] in SUBJECT_NOUNS else subject
+
+
+def _data(event: dict[str, Any]) -> str:
+    data = event["data"]
+    if event["type"].startswith("jobd:"):  # its ids would leave no room for the rest
+        data = {key: value for key, value in data.items() if value and not is_id(str(value))}
+    return value_text(data)
+
+
 def print_events(form: str, body: dict[str, Any]) -> None:
     """Print a page of events."""
-    print_items(form, body, kind="event", columns=_EVENTS)
+    print_items(form, body, kind="event", columns=_EVENTS, layout=_LAYOUT)
     if body["gap"]:
         note("jobctl: older events are no longer kept")
 
@@ -139,5 +172,8 @@ def tail_events(client: Client, form: str, query: dict[str, Any]) -> None:
             click.echo(json.dumps(data, ensure_ascii=False))
         elif form == "name":
             click.echo(f"event/{data['id']}")
+        elif is_screen(form):
+            texts = [_LAYOUT.cells.get(title, value)(data) for title, value in _EVENTS]
+            print_lines([shortened("  ".join(texts), screen_width())])
         else:
             print_lines(["  ".join(value(data) for _, value in _EVENTS)])

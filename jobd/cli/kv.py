@@ -8,6 +8,8 @@ from typing import Final
 import click
 
 from jobd.cli.base.complete import KV
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.options import (
@@ -26,6 +28,13 @@ _KEYS: Final[tuple[Column, ...]] = (
     ("KEY", lambda item: item["key"]),
     ("REVISION", lambda item: str(item["revision"])),
     ("BYTES", lambda item: str(item["size_bytes"])),
+)
+_LAYOUT: Final = Layout(
+    cells={"BYTES": cells.size()},
+    titles={"BYTES": "SIZE"},
+    drop=("REVISION",),
+    empty="No keys were found.",
+    create="jobctl kv put NAMESPACE/KEY VALUE",
 )
 
 
@@ -83,7 +92,7 @@ def list_values(
     body = session.client.call(
         Ops.list_values(namespace, prefix=prefix, limit=limit, cursor=cursor)
     )
-    print_items(form, body, kind=f"kv/{namespace}", columns=_KEYS, key="key")
+    print_items(form, body, kind=f"kv/{namespace}", columns=_KEYS, key="key", layout=_LAYOUT)
 
 
 def _split(place: str) -> tuple[str, str]:

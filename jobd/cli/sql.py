@@ -11,6 +11,9 @@ import click
 
 from actors import limits
 from jobd.cli.base.csv_text import exact_csv, spreadsheet_csv
+from jobd.cli.base.drawing.details import facts, sections
+from jobd.cli.base.drawing.display import is_screen, screen_width
+from jobd.cli.base.drawing.fitting import width_of
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note, print_lines, table_lines, write_bytes
 from jobd.cli.base.session import Session, pass_session
@@ -110,7 +113,19 @@ def _print(form: str, result: dict[str, Any]) -> None:
             cells = [columns, *([_cell(value, "") for value in row] for row in rows)]
             write_bytes((exact_csv if form == "csv" else spreadsheet_csv)(cells).encode())
         case _:
-            print_lines(_table(columns, result["types"], rows))
+            table = _table(columns, result["types"], rows)
+            is_too_wide = is_screen() and max(map(width_of, table)) > screen_width()
+            print_lines(_records(columns, rows) if is_too_wide else table)
+
+
+def _records(columns: list[str], rows: list[list[Any]]) -> list[str]:
+    """Return a block for each row, because no column that a query asks for may be dropped."""
+    names = _distinct(columns)
+    blocks = [
+        facts({name: _cell(value, "-") or "-" for name, value in zip(names, row, strict=True)})
+        for row in rows
+    ]
+    return sections(*blocks) or ["The query found no rows."]
 
 
 def _distinct(columns: list[str]) -> list[str]:

@@ -10,9 +10,12 @@ import click
 from actors.core.text.unmatched import unmatched_in
 from actors.errors import JobdError
 from jobd.cli.base.complete import JOB, RUN
-from jobd.cli.base.drawing.display import coloured
+from jobd.cli.base.drawing.display import coloured, is_screen, screen_width
+from jobd.cli.base.drawing.fitting import shortened, wrapped
+from jobd.cli.base.drawing.words import short, when
 from jobd.cli.base.failure import NOT_FOUND, of_error
-from jobd.cli.base.output import note, output_option, print_lines, print_one
+from jobd.cli.base.job_text import starter_text
+from jobd.cli.base.output import note, output_option, print_lines, print_one, print_prose
 from jobd.cli.base.progress import why_lines
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.pipelines.run_graph import COLOURS, warning_lines
@@ -64,9 +67,9 @@ def why_run(session: Session, reference: str, form: str) -> None:
     """Show what caused a run, its steps, and the last log line of each failed step."""
     run_id = session.run_id(reference)
     body = session.client.call(Ops.why_run(run_id))
-    _print(form, body, f"run/{run_id}", [_step(item) for item in body["steps"]])
+    _print(form, body, f"run/{run_id}", [_step(item, form) for item in body["steps"]])
     if form in ("table", "wide"):
-        print_lines(warning_lines(body["steps"]))
+        print_prose(form, warning_lines(body["steps"]))
 
 
 class _Branch(NamedTuple):
@@ -83,28 +86,35 @@ def _print(form: str, body: dict[str, Any], name: str, leaves: list[_Branch]) ->
         return
     branches = tuple(leaves)
     for link in reversed(body["chain"]):
-        branches = (_Branch(_link(link), branches=branches),)
+        branches = (_Branch(_link(link, form), branches=branches),)
     if form == "wide":
         click.echo(f"trace {body['trace_id']}")
-    print_lines(_drawn(branches[0]))
+    print_lines(_drawn(branches[0], form))
 
 
-def _drawn(branch: _Branch, lead: str = "") -> Iterator[str]:
-    """Yield a branch's lines; `lead` stands before all but the first."""
-    yield branch.text
-    if branch.below:
-        yield f"{lead}{'│' if branch.branches else ' '}  {branch.below}"
-    for i, each in enumerate(branch.branches, 1):
-        is_last = i == len(branch.branches)
-        first, *rest = _drawn(each, lead + ("   " if is_last else "│  "))
-        yield f"{lead}{'└─' if is_last else '├─'} {first}"
-        yield from rest
+def _drawn(branch: _Branch, form: str, joint: str = "", lead: str = "") -> Iterator[str]:
+    """Yield a branch's lines. `joint` stands before the first, and `lead` before the others."""
+    indent = f"{lead}{'│' if branch.branches else ' '}  "
+    first, *rest = (
+        wrapped(branch.text, screen_width() - len(indent)) if is_screen(form) else [branch.text]
+    )
+    for line in (joint + first, *(indent + text for text in (*rest, branch.below) if text)):
+        yield shortened(line, screen_width()) if is_screen(form) else line
+    for number, child in enumerate(branch.branches, 1):
+        if number == len(branch.branches):
+            yield from _drawn(child, form, f"{lead}└─ ", f"{lead}   ")
+        else:
+            yield from _drawn(child, form, f"{lead}├─ ", f"{lead}│  ")
 
 
-def _link(link: dict[str, Any]) -> str:
+def _link(link: dict[str, Any], form: str) -> str:
     """Say one link: `job/… ship succeeded`, `request by ada 2026-12-01T09:00:00.000Z`."""
     said = dict.fromkeys(("id", "name", "subject", "at", "by", "by_name", "through"), "") | link
     kind = "records" if link.get("topic") else said["kind"]
+    if is_screen(form):
+        if kind in ("schedule", "backfill"):
+            return starter_text(said)
+        said |= {"id": short(said["id"]), "at": said["at"] and f"on {when(said['at'])}"}
     if said.get("lost"):
         return f"{kind}/{said['id']} is no longer stored, so its cause is unknown"
     if kind in ("job", "run", "broadcast"):
@@ -129,10 +139,11 @@ def _attempt(item: dict[str, Any]) -> _Branch:
     return _Branch(text, _said(item))
 
 
-def _step(item: dict[str, Any]) -> _Branch:
+def _step(item: dict[str, Any], form: str) -> _Branch:
     words = [f"step {item['name']}", _ended(item)]
     if item["job"] or item["run"]:
-        words.append(f"job/{item['job']}" if item["job"] else f"run/{item['run']}")
+        work = f"job/{item['job']}" if item["job"] else f"run/{item['run']}"
+        words.append(short(work) if is_screen(form) else work)
     return _Branch(" ".join(words), _said(item))
 
 

@@ -6,13 +6,14 @@ from collections.abc import Generator
 from contextlib import suppress
 from typing import Any, Final, TypeAlias, TypeVar
 
-from actors.errors import Forbidden, InvalidInput
+from actors.errors import Forbidden, InvalidInput, NotFound
 from actors.model.ids import is_short_id, short_id
 from jobd.client.endpoints import endpoint_named
 from jobd.client.operation import Operation
 
 T = TypeVar("T")
 _Search: TypeAlias = Generator[Operation[Any], Any, T]  # a part of a flow or of a listing
+SUBJECT_NOUNS: Final = ("job", "run", "broadcast", "node")
 _PAGE: Final = 500
 _FILTERS: Final = {"job": "q", "run": "short_id"}  # the other lists are short enough to read
 
@@ -27,7 +28,7 @@ def id_with_part(noun: str, part: str) -> _Search[str | None]:
 
 
 def id_with_end(noun: str, text: str) -> _Search[str | None]:
-    """Return the id of the job, run, broadcast, node or token whose short id is this text.
+    """Return the id of the job, run, broadcast, node, token or invite whose short id is this text.
 
     Raises InvalidInput if there are several.
     """
@@ -39,7 +40,8 @@ def id_with_end(noun: str, text: str) -> _Search[str | None]:
     if noun in _FILTERS:
         listed = listed.with_query(limit=_PAGE, **{_FILTERS[noun]: text})
     found: list[str] = []
-    with suppress(InvalidInput):  # nodes of 0.3.0 can't search their runs
+    # Nodes of 0.3.0 can't search their runs, and older nodes have no invites.
+    with suppress(InvalidInput, NotFound):
         found = yield from _ending(listed, text)
     return _only(noun, text, found)
 
@@ -47,9 +49,7 @@ def id_with_end(noun: str, text: str) -> _Search[str | None]:
 def full_subject(subject: str | None) -> _Search[str | None]:
     """Return an event's subject, such as job/ID, with the full id in place of a short id."""
     noun, _, text = (subject or "").partition("/")
-    if noun in ("job", "run", "broadcast", "node") and (
-        id_ := (yield from id_with_end(noun, text))
-    ):
+    if noun in SUBJECT_NOUNS and (id_ := (yield from id_with_end(noun, text))):
         return f"{noun}/{id_}"
     return subject
 
@@ -70,7 +70,7 @@ def _ending(listed: Operation[Any], text: str) -> _Search[list[str]]:
     while True:
         page = yield listed
         found += [each for each in _ids(page) if short_id(each) == text]
-        if len(found) > 1 or page.get("partial") or not page["next_cursor"]:
+        if len(found) > 1 or page.get("partial") or not page.get("next_cursor"):
             return found
         listed = listed.with_query(cursor=page["next_cursor"])
 

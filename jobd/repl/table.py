@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
-import sys
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from operator import attrgetter
@@ -15,6 +13,8 @@ from jobd.api.views.event_views import EventView
 from jobd.api.views.job_views import AttemptView, JobView
 from jobd.api.views.node_views import ActorView, NodeView
 from jobd.cli.base import output
+from jobd.cli.base.drawing.display import is_screen, screen_width
+from jobd.cli.base.drawing.fitting import shortened, width_of
 from jobd.cli.base.shown import one_line
 
 T = TypeVar("T")
@@ -120,10 +120,10 @@ def grid(titles: Sequence[str], cells: Iterable[Sequence[Any]]) -> list[str]:
     At a terminal the last column takes what is left of the width, and is cut off there.
     """
     rows = [list(titles), *([_text(cell) for cell in row] for row in cells)]
-    if sys.stdout.isatty():
-        used = sum(max(len(row[i]) for row in rows) + 2 for i in range(len(titles) - 1))
-        left = max(_NARROWEST, shutil.get_terminal_size().columns - used)
-        rows = [[*row[:-1], row[-1][:left]] for row in rows]
+    if is_screen():
+        used = sum(max(width_of(row[i]) for row in rows) + 2 for i in range(len(titles) - 1))
+        left = max(_NARROWEST, screen_width() - used)
+        rows = [[*row[:-1], shortened(row[-1], left)] for row in rows]
     return output.aligned(rows)
 
 

@@ -7,6 +7,9 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import NODE
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.details import facts, sections, summary
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.failure import CONFLICT, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import Column, output_option, print_items, print_one
@@ -29,6 +32,12 @@ _WIDE: Final[tuple[Column, ...]] = (
     ("REQUEST", lambda item: item["request"]),
     ("ARGS", lambda item: item["args"][:12]),
     ("CREATED", lambda item: item.get("created", "")),  # older nodes lack the field
+)
+_LAYOUT: Final = Layout(
+    cells={"TIME": cells.when("time", seconds=True)},
+    drop=("N", "REMOTE"),
+    shorten=("ACTOR", "SUBJECT", "OUTCOME"),
+    empty="No records were found.",
 )
 
 
@@ -59,7 +68,7 @@ def audit(session: Session, /, denied: bool, node: str | None, form: str, **filt
     decision = "denied" if denied else None
     body = session.client.call(Ops.list_audit(decision=decision, **filters))
     columns = [*_COLUMNS, *_WIDE] if form == "wide" else _COLUMNS
-    print_items(form, body, kind="audit", columns=columns, key="n")
+    print_items(form, body, kind="audit", columns=columns, key="n", layout=_LAYOUT)
 
 
 @audit.command()
@@ -73,13 +82,19 @@ def verify(session: Session, head: str | None, form: str) -> None:
     --head, that check also detects a trail that was truncated or rewritten.
     """
     body = session.client.call(Ops.verify_audit(head=head))
-    print_one(form, body, name=f"audit/{body['head']}")
+    print_one(form, body, name=f"audit/{body['head']}", screen=_verdict)
     if not body["whole"]:
         raise Failure(
             f"the audit trail was tampered with: {body['problem']}",
             remedy="Compare it with a backup; `audit/` in the data directory has the files.",
             exit_code=CONFLICT,
         )
+
+
+def _verdict(body: dict[str, Any]) -> list[str]:
+    state, text = ("ok", "is intact") if body["whole"] else ("failed", "is broken")
+    rows = {"Records": f"{body['records']:,}, from number {body['first']}", "Head": body["head"]}
+    return sections(summary(state, "The audit trail", text), facts(rows))
 
 
 def _outcome(item: dict[str, Any]) -> str:

@@ -13,6 +13,9 @@ from jobd.cli.access.token import SCOPES, note_grant_warnings, only_option, perm
 from jobd.cli.base.client import Client
 from jobd.cli.base.config_file import ConfigFile
 from jobd.cli.base.context_name import CONTEXT
+from jobd.cli.base.drawing.details import facts
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.values import as_facts
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.output import Column, note, output_option, print_items, print_one
@@ -29,6 +32,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("URLS", lambda item: " ".join(item["urls"])),
     ("TOKEN", lambda item: item["token"]),
 )
+_LAYOUT: Final = Layout(drop=("TOKEN",))
 
 
 @click.group()
@@ -49,7 +53,9 @@ def list_(form: str) -> None:
     """
     config = ConfigFile.read(os.environ)
     items = [_shown(each, config) for each in (Context(LOCAL, (), None), *config.contexts.values())]
-    print_items(form, {"items": items}, kind="context", columns=_COLUMNS, key="name")
+    print_items(
+        form, {"items": items}, kind="context", columns=_COLUMNS, key="name", layout=_LAYOUT
+    )
 
 
 @context.command()
@@ -63,12 +69,19 @@ def show(session: Session, name: str | None, form: str) -> None:
     """
     if name not in (None, LOCAL):
         config = ConfigFile.read(os.environ)
-        print_one(form, _shown(config.context(name or ""), config), name=f"context/{name}")
+        print_one(
+            form, _shown(config.context(name or ""), config), name=f"context/{name}", screen=_screen
+        )
         return
     given = Given(context=LOCAL) if name else session.given
     found = discover(given, os.environ)
     body = {"source": found.source, "urls": list(found.urls), "token": _masked(found.token)}
-    print_one(form, body, name=found.source)
+    print_one(form, body, name=found.source, screen=_screen)
+
+
+def _screen(context: dict[str, Any]) -> list[str]:
+    others = {field: value for field, value in context.items() if field != "urls"}
+    return facts({"URL": context["urls"], **as_facts(others)})
 
 
 @context.command()

@@ -8,6 +8,8 @@ import click
 
 from jobd.cli.access.token import SCOPES, allowed
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.output import Column, note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Endpoint, Ops
@@ -19,6 +21,12 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
     ("SCOPES", allowed),
     ("EXPIRES", lambda item: item["expires_at"]),
+)
+_LAYOUT: Final = Layout(
+    cells={"ID": cells.short_id(), "EXPIRES": cells.relative("expires_at")},
+    shorten=("SCOPES",),
+    empty="There are no open invites.",
+    create="jobctl invite NAME",
 )
 
 
@@ -62,7 +70,13 @@ def invite(
     if scopes and name is None:
         raise click.UsageError("--scope applies only to the invite of a person")
     if listing:
-        print_items(form, session.client.call(Ops.list_invites()), kind="invite", columns=_COLUMNS)
+        print_items(
+            form,
+            session.client.call(Ops.list_invites()),
+            kind="invite",
+            columns=_COLUMNS,
+            layout=_LAYOUT,
+        )
         return
     if name is None:
         made = create(session.client, Ops.create_node_invite, {"ttl": ttl})

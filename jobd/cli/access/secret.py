@@ -10,6 +10,8 @@ import click
 
 from actors.model.ids import NAME_RE
 from jobd.cli.base.complete import SECRET
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.failure import CONFLICT, USAGE, Failure
 from jobd.cli.base.options import (
     create_option,
@@ -26,6 +28,12 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("REVISION", lambda item: str(item["revision"])),
     ("UPDATED", lambda item: age(item["updated_at"])),
 )
+_LAYOUT: Final = Layout(
+    cells={"UPDATED": cells.relative("updated_at")},
+    hide=("REVISION",),
+    empty="There are no secrets.",
+    create="jobctl secret put NAME",
+)
 
 
 @click.group()
@@ -37,7 +45,7 @@ def secret() -> None:
 
 
 _common = ResourceCommands(secret, SECRET)
-_common.add_list(Ops.list_secrets, _COLUMNS, "List the names of all secrets.")
+_common.add_list(Ops.list_secrets, _COLUMNS, _LAYOUT, "List the names of all secrets.")
 _common.add_delete(
     Ops.delete_secret, "Delete a secret.\n\nRunning jobs that use the secret are not affected."
 )

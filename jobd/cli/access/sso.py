@@ -8,6 +8,7 @@ import click
 
 from actors.errors import InvalidInput
 from jobd.cli.access import token
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.failure import INVALID_SPEC, NOT_FOUND, Failure
 from jobd.cli.base.output import Column, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
@@ -38,6 +39,11 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("ISSUER", lambda item: item["spec"]["issuer"]),
     ("RULES", lambda item: str(len(item["spec"]["rules"]))),
     ("TTL", lambda item: item["spec"]["ttl"]),
+)
+_LAYOUT: Final = Layout(
+    drop=("TTL", "RULES", "FOR"),
+    empty="There are no identity providers.",
+    create="jobctl sso put NAME FILE",
 )
 
 
@@ -76,7 +82,7 @@ def list_(session: Session, form: str) -> None:
     Add `-o yaml` to see their rules.
     """
     page = session.client.call(Ops.list_providers())
-    print_items(form, page, kind="provider", columns=_COLUMNS, key="name")
+    print_items(form, page, kind="provider", columns=_COLUMNS, key="name", layout=_LAYOUT)
     for item in page["items"]:
         for warning in item["warnings"]:
             warn(f"provider/{item['name']}: {warning}")

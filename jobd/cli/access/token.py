@@ -12,6 +12,9 @@ from actors.errors import Forbidden, JobdError, NotFound, Unauthenticated
 from jobd.cli.access.token_changes import SHOWN_PER_KIND, note_changes
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import TOKEN
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.words import relative
 from jobd.cli.base.failure import NOT_FOUND, of_error, too_old
 from jobd.cli.base.minting import mint_token
 from jobd.cli.base.output import Column, age, note, output_option, print_items, print_one, warn
@@ -54,6 +57,14 @@ _TOKENS: Final[tuple[Column, ...]] = (
     ("SCOPES", allowed),
     ("AGE", lambda item: age(item["created_at"])),
     ("EXPIRES", lambda item: item["expires_at"] or "never"),
+)
+_LAYOUT: Final = Layout(
+    cells={"ID": cells.short_id(), "EXPIRES": lambda item: relative(item["expires_at"]) or "never"},
+    drop=("AGE",),
+    shorten=(
+        "NAME",
+        "SCOPES",
+    ),
 )
 _CREDENTIALS: Final = {
     "invite": Ops.list_invites,
@@ -117,7 +128,9 @@ def list_(session: Session, form: str) -> None:
         chain = item.get("created_by")  # older nodes lack the field
         return f"{chain[-1]} ({names.get(chain[-1], 'deleted')})" if chain else ""
 
-    print_items(form, page, kind="token", columns=_TOKENS, wide=(("CREATED BY", creator),))
+    print_items(
+        form, page, kind="token", columns=_TOKENS, layout=_LAYOUT, wide=(("CREATED BY", creator),)
+    )
 
 
 @token.command()
@@ -182,7 +195,8 @@ def _note_changes(client: Client, family: set[str]) -> None:
 def _revoke(
     client: Client, token_id: str, *, recursive: bool, successor: str | None = None
 ) -> None:
-    token_id = client.run(id_with_end("token", token_id)) or token_id
+    for noun in ("token", "invite"):
+        token_id = client.run(id_with_end(noun, token_id)) or token_id
     before, work = _offspring(client, token_id), _dependents(client, token_id)
     try:
         client.call(Ops.revoke_token(token_id, recursive=recursive or None, replace_with=successor))

@@ -27,7 +27,9 @@ from jobd.cli.apply.leftovers import (
 from jobd.cli.apply.plain_job import apply_job, mark_id
 from jobd.cli.apply.spec_tree import read_tree, recursive_option
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import coloured
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure, of_error, remedy_of
 from jobd.cli.base.output import (
     Column,
@@ -63,6 +65,7 @@ _APPLIED: Final[tuple[Column, ...]] = (
     ("ID", lambda item: item["id"]),
     ("FILE", lambda item: item["file"]),
 )
+_APPLIED_LAYOUT: Final = Layout(cells={"ID": cells.short_id()}, drop=("FILE", "NAME"))
 
 
 def _set_name(_: click.Context, __: click.Parameter, value: str | None) -> str:
@@ -181,7 +184,7 @@ def print_applied(form: str, applied: list[dict[str, Any]]) -> None:
     if form == "name":
         print_lines(item["id"] if "/" in item["id"] else f"job/{item['id']}" for item in applied)
     else:
-        print_items(form, {"items": applied}, kind="job", columns=_APPLIED)
+        print_items(form, {"items": applied}, kind="job", columns=_APPLIED, layout=_APPLIED_LAYOUT)
 
 
 @click.command()

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.words import joined, state_label
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import Column
 
@@ -17,6 +19,20 @@ GPU_COLUMNS: Final[tuple[Column, ...]] = (
     ("FREE", lambda gpu: f"{gpu['free_bytes'] / 2**30:.3g}/{gib(gpu['memory_bytes'])}"),
     ("STATE", lambda gpu: ": ".join(filter(None, (gpu["state"], gpu["reason"])))),
 )
+GPU_LAYOUT: Final = Layout(
+    cells={
+        "NAME": lambda gpu: model_of(gpu),
+        "STATE": lambda gpu: joined(state_label(gpu["state"]), gpu["reason"], by=": "),
+    },
+    drop=("TEMP", "USED", "OTHERS", "LOAD", "NAME", "FREE"),
+    shorten=("NAME", "STATE", "JOBS", "OTHERS"),
+    empty="No node has a GPU. `jobctl node doctor NODE` checks a node's driver.",
+)
+
+
+def model_of(gpu: dict[str, Any]) -> str:
+    """Return a GPU's name without its brand, such as `RTX 4090`."""
+    return str(gpu["name"]).removeprefix("NVIDIA ").removeprefix("GeForce ")
 
 
 def gib(size_bytes: int) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from jobd.cli.base.drawing.words import mark, words
 from jobd.cli.base.output import Column, age
 
 
@@ -29,6 +30,13 @@ def readable(form: str, item: dict[str, Any]) -> dict[str, Any]:
         "problem": problem,
         "succeeded": _last_success(item),
     }
+
+
+def health_label(item: dict[str, Any]) -> str:
+    """Return the health of a definition with its symbol, for a terminal."""
+    if not (health := item.get("health")):
+        return ""
+    return mark("failed" if health["problem"] else health["state"], words(health_text(item)))
 
 
 def _last_success(item: dict[str, Any]) -> str:

@@ -5,7 +5,10 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
+from jobd.cli.base.drawing.words import short, when
+
 _CELL_CHARS: Final = 80
+_DEFAULT_PRIORITY: Final = 50
 
 
 def display_name(job: dict[str, Any]) -> str:
@@ -38,3 +41,29 @@ def short_sentence(job: dict[str, Any]) -> str:
 def beyond_state(job: dict[str, Any]) -> str:
     """Return the short sentence, or "" if it only repeats the job's state."""
     return "" if (text := short_sentence(job)) == job["state"] else text
+
+
+def cause_text(job: dict[str, Any]) -> str:
+    """Return the sentence without the job's state, for a screen that shows the state beside it."""
+    text = sentence(job)
+    return "" if text == job["state"] else text.removeprefix(f"{job['state']}: ")
+
+
+def priority_text(job: dict[str, Any]) -> str:
+    """Return a job's priority, unless it is the default."""
+    return "" if job["priority"] == _DEFAULT_PRIORITY else str(job["priority"])
+
+
+def other_date(date: str | None, created_at: str) -> str:
+    """Return the date for which work runs, unless it is the day of its creation."""
+    return date if date and not created_at.startswith(date) else ""
+
+
+def starter_text(cause: dict[str, Any] | None) -> str:
+    """Return the schedule, event or other work that has started a job or a run."""
+    if not cause or cause["kind"] in ("request", "retry", "run"):  # other facts name the last two
+        return ""
+    if cause["kind"] in ("schedule", "backfill"):
+        schedule, _, nominal = cause["id"].partition("@")
+        return f"{cause['kind']} {schedule}, for {when(nominal)}"
+    return f"{cause['kind']} {short(cause['id'])}".rstrip()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import sys
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
 from typing import Any, Final
 
@@ -13,9 +13,10 @@ import click
 
 from actors.errors import InvalidSpec
 from jobd.cli.base.drawing import lists
+from jobd.cli.base.drawing.details import prose
 from jobd.cli.base.drawing.display import coloured, is_screen
 from jobd.cli.base.drawing.lists import Layout, list_lines
-from jobd.cli.base.drawing.words import rough
+from jobd.cli.base.drawing.words import rough, when
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.shown import one_line, unmarked
 from jobd.cli.base.suggestions import with_options
@@ -33,6 +34,7 @@ _COLOURS: Final = {
 
 _SHOWN_CHARS: Final = 4_000
 _SHOWN_KEYS: Final = 100
+_AS_IN_A_PIPE: Final = Layout()
 
 Column = lists.Column
 
@@ -60,7 +62,7 @@ def print_items(
     columns: Sequence[Column],
     wide: Sequence[Column] = (),
     key: str = "id",
-    layout: Layout | None = None,
+    layout: Layout = _AS_IN_A_PIPE,
 ) -> None:
     """Print a list from the API. The format `name` prints `<kind>/<key>` on each line."""
     items = items_of(body, kind)
@@ -69,10 +71,20 @@ def print_items(
     elif form == "name":
         for item in items:
             print_lines([f"{kind}/{str(item[key]).lstrip('/')}"])
-    elif layout and is_screen(form):
-        print_lines(list_lines(layout, items, columns))
     else:
-        print_lines(table_lines([*columns, *wide] if form == "wide" else columns, items))
+        print_lines(
+            item_lines(form, [*columns, *wide] if form == "wide" else columns, items, layout)
+        )
+
+
+def item_lines(
+    form: str,
+    columns: Sequence[Column],
+    items: Sequence[dict[str, Any]],
+    layout: Layout = _AS_IN_A_PIPE,
+) -> list[str]:
+    """Return a list in its layout for a terminal, or else as a table with all columns."""
+    return list_lines(layout, items, columns) if is_screen(form) else table_lines(columns, items)
 
 
 def items_of(page: dict[str, Any], noun: str) -> list[dict[str, Any]]:
@@ -88,14 +100,27 @@ def missing_history(noun: str) -> str:
     return f"the history is not responding, so finished {noun}s may have been overlooked"
 
 
-def print_one(form: str, body: dict[str, Any], *, name: str) -> None:
-    """Print one object. As a table, it has one field on each line."""
+def print_one(
+    form: str,
+    body: dict[str, Any],
+    *,
+    name: str,
+    screen: Callable[[dict[str, Any]], list[str]] | None = None,
+) -> None:
+    """Print one object. `screen` draws it on a terminal, and a pipe gets a field on each line."""
     if form in ("json", "yaml"):
         _print_data(form, body)
     elif form == "name":
         print_lines([name])
+    elif screen and is_screen(form):
+        print_lines(screen(body))
     else:
         print_lines(field_lines(form, body))
+
+
+def print_prose(form: str, lines: Iterable[str]) -> None:
+    """Print sentences. On a terminal, they wrap between words."""
+    print_lines(prose(lines) if is_screen(form) else lines)
 
 
 def print_lines(lines: Iterable[str]) -> None:
@@ -126,7 +151,7 @@ def field_lines(form: str, body: dict[str, Any]) -> list[str]:
 
 
 def table_lines(columns: Sequence[Column], items: Sequence[dict[str, Any]]) -> list[str]:
-    """Return the lines of a table: the titles, and then one row for each item."""
+    """Return a table for a pipe or `-o wide`: the titles, and then one row for each item."""
     rows = [[title for title, _ in columns]]
     rows += [[one_line(value(item) or "") or "-" for _, value in columns] for item in items]
     return aligned(rows)
@@ -234,8 +259,10 @@ def local_time(stamp: str | None) -> str:
 
 def because(reason: dict[str, Any]) -> str:
     """Return the message of a reason for waiting, and when the wait ends if that is known."""
-    until = f" ({moment(reason['due_ms'])})" if reason.get("due_ms") else ""
-    return f"{reason['message']}{until}"
+    if not (due_ms := reason.get("due_ms")):
+        return str(reason["message"])
+    due = when(moment(due_ms), seconds=True) if is_screen() else moment(due_ms)
+    return f"{reason['message']} ({due})"
 
 
 def _print_data(form: str, body: dict[str, Any]) -> None:

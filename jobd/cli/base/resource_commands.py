@@ -8,6 +8,7 @@ from typing import Any, Protocol
 import click
 
 from jobd.cli.base.deletion import note_deleted
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.options import create_option, cursor_option, if_match_option, limit_option
 from jobd.cli.base.output import Column, note_warnings, output_option, print_items
 from jobd.cli.base.remarks import say_done
@@ -59,6 +60,7 @@ class ResourceCommands:
         self,
         list_: Endpoint,
         columns: Sequence[Column],
+        layout: Layout,
         text: str,
         more: Callable[[Session, Any], Any] = lambda _, item: item,
     ) -> None:
@@ -72,7 +74,7 @@ class ResourceCommands:
         def _(session: Session, limit: int, cursor: str | None, form: str) -> None:
             page = session.client.call(list_(limit=limit, cursor=cursor))
             page["items"] = [more(session, item) for item in page["items"]]
-            print_items(form, page, kind=self._kind, columns=columns, key="name")
+            print_items(form, page, kind=self._kind, columns=columns, key="name", layout=layout)
 
     def add_delete(self, delete: Endpoint, text: str) -> None:
         """Add `delete` with this help text."""

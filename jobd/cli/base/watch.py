@@ -15,18 +15,20 @@ import time
 from collections.abc import Callable, Iterator
 from contextvars import copy_context
 from types import TracebackType
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import click
 
 from actors.errors import Forbidden, JobdError
 from jobd.api.base.exchange import last_event_id
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.fitting import shortened
 from jobd.cli.base.output import missing_history, note, print_lines
-from jobd.cli.base.shown import draw, one_line, shown, unmarked
+from jobd.cli.base.shown import draw, shown
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation, as_it_is, json_body
 
+T = TypeVar("T")
 TICK_S: Final = 1.0  # ages grow while nothing happens
 SETTLE_S: Final = 0.2  # what happens together is looked at once
 _JOBS: Final = "jobd:job:*"
@@ -38,9 +40,10 @@ watch_option = click.option(
 
 
 class Screen:
-    """The alternate screen of a terminal, drawn over as a whole; what it showed last stays."""
+    """A terminal's alternate screen, redrawn as a whole. With `stays`, it is printed on exit."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, stays: bool = True) -> None:
+        self._stays = stays
         self._shown: list[str] = []
         self._size = (0, 0)
 
@@ -55,7 +58,8 @@ class Screen:
         trace: TracebackType | None,
     ) -> None:
         draw(sys.stdout, "\x1b[?25h\x1b[?1049l")
-        print_lines(self._shown)
+        if self._stays:
+            print_lines(self._shown)
 
     def draw(self, lines: list[str]) -> None:
         """Draw lines; what the terminal has no room for is counted instead."""
@@ -66,7 +70,7 @@ class Screen:
             lines = [*lines[: size.lines - 1], f"… {below} more"]
         clear = "\x1b[2J" if size != self._size else ""
         self._size = size
-        text = "\x1b[K\r\n".join(shown(_cut(one_line(line), size.columns)) for line in lines)
+        text = "\x1b[K\r\n".join(shown(shortened(line, size.columns)) for line in lines)
         draw(sys.stdout, f"{clear}\x1b[H{text}\x1b[K\x1b[J")
 
 
@@ -106,6 +110,19 @@ def watch(
                 click.echo(json.dumps(item, ensure_ascii=False))
         if over(body):
             return
+
+
+def once_per_change(read: Callable[[], T]) -> Callable[[Any], T]:
+    """Repeat a further read only for a new body. A watch draws the same body every second."""
+    last: tuple[Any, T] | None = None
+
+    def read_for(body: Any) -> T:
+        nonlocal last
+        if last is None or last[0] is not body:
+            last = body, read()
+        return last[1]
+
+    return read_for
 
 
 def changes(
@@ -151,8 +168,3 @@ def changes(
             if failures:
                 raise failures[0]
             body = client.persist(read)
-
-
-def _cut(line: str, columns: int) -> str:
-    plain = unmarked(line)
-    return line if len(plain) <= columns else f"{plain[: columns - 1]}…"

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 import click
 
 from jobd.cli.base.complete import ACTOR, NODE
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.details import facts, paragraph, sections, summary
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.values import as_facts
+from jobd.cli.base.drawing.words import count, span
 from jobd.cli.base.options import cursor_option
 from jobd.cli.base.output import Column, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
@@ -25,6 +30,11 @@ _COLUMNS: Final[tuple[Column, ...]] = (
 _WIDE: Final[tuple[Column, ...]] = (
     ("CLASS", lambda item: item["class"]),
     ("LAST ERROR", lambda item: item["last_error"] or ""),
+)
+_LAYOUT: Final = Layout(
+    cells={"STATE": cells.state(), "RESTARTS": cells.text("restarts")},
+    drop=("BUSY", "HANDLED", "RATE", "MAILBOX"),
+    empty="No actors match.",
 )
 
 
@@ -70,7 +80,9 @@ def list_(
     """List actors with their mailbox sizes, message rates and restarts."""
     query = {"prefix": prefix, "limit": limit, "cursor": cursor, "node": _id(session, node)}
     body = session.client.call(Ops.list_actors(**query))
-    print_items(form, body, kind="actor", columns=_COLUMNS, wide=_WIDE, key="address")
+    print_items(
+        form, body, kind="actor", columns=_COLUMNS, wide=_WIDE, key="address", layout=_LAYOUT
+    )
 
 
 @actor.command()
@@ -81,4 +93,13 @@ def list_(
 def get(session: Session, address: str, node: str | None, form: str) -> None:
     """Show the actor at ADDRESS, such as /scheduler."""
     body = session.client.call(Ops.get_actor(address.lstrip("/"), node=_id(session, node)))
-    print_one(form, body, name=f"actor{body['address']}")
+    print_one(form, body, name=f"actor{body['address']}", screen=_screen)
+
+
+def _screen(body: dict[str, Any]) -> list[str]:
+    heading = summary(body["state"], body["address"], f"is {body['state']}")
+    apart = ("address", "state", "last_error", "handled", "rate", "handler_s")
+    rows = as_facts({field: value for field, value in body.items() if field not in apart})
+    rows["Handled"] = f"{count(body['handled'], 'message')} in {span(body['handler_s'])}"
+    rows["Rate"] = f"{body['rate']:.1f}/s"
+    return sections([*heading, *paragraph(body["last_error"], "  ")], facts(rows))

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from actors.errors import Forbidden, JobdError, NotFound
 from jobd.cli.base.client import Client
@@ -16,37 +16,58 @@ from jobd.client.retry import without_waiting
 
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("NEEDS ATTENTION", lambda item: f"{item['kind']}/{item['name']}"),
-    ("PROBLEM", lambda item: _problem(item)),
+    ("PROBLEM", lambda item: problem_text(item)),
     ("SINCE", lambda item: age(item["since"])),
-    ("WORK", lambda item: item["work"] or _own_work(item)),
+    ("WORK", lambda item: work_of(item)),
     ("DETAIL", lambda item: item["detail"]),
 )
 
 
-def attention_lines(client: Client) -> list[str]:
-    """Return a table of what needs attention and an empty line, or nothing if all is well."""
+class Attention(NamedTuple):
+    """The first problems, the number of all, and remarks about those that are missing."""
+
+    items: Sequence[dict[str, Any]] = ()
+    total: int = 0
+    remarks: Sequence[str] = ()
+    is_known: bool = False
+
+
+def read_attention(client: Client) -> Attention:
+    """Return what needs attention, as far as the node can tell at once."""
     try:
         with without_waiting():
             body = client.find(Ops.list_attention()) or {"items": list(_of_older_node(client))}
     except Forbidden:  # a narrow token can't read the list
-        return []
+        return Attention()
     except JobdError as error:
-        return [f"The health of your work is unknown: {error.message}", ""]
-    items = body["items"]
-    lines = table_lines(_COLUMNS, items) if items else []
-    if more := body.get("total", len(items)) - len(items):
-        lines.append(f"… and {more} more")
+        return Attention(remarks=[f"The health of your work is unknown: {error.message}"])
+    items, remarks = body["items"], []
+    total = body.get("total", len(items))
+    if total > len(items):
+        remarks.append(f"… and {total - len(items)} more")
     if body.get("partial"):
-        lines.append("Some failures may be missing; see `jobctl job list --state failed`.")
+        remarks.append("Some failures may be missing; see `jobctl job list --state failed`.")
+    return Attention(items, total, remarks, is_known=True)
+
+
+def attention_lines(client: Client) -> list[str]:
+    """Return a table of what needs attention and an empty line, or nothing if all is well."""
+    attention = read_attention(client)
+    lines = table_lines(_COLUMNS, attention.items) if attention.items else []
+    lines += attention.remarks
     return [*lines, ""] if lines else []
 
 
-def _problem(item: dict[str, Any]) -> str:
+def problem_text(item: dict[str, Any]) -> str:
+    """Return an item's problem in a few words."""
     count = f" ({item['failures']} failures)" if item["failures"] > 1 else ""
     return f"{item['problem']}{count}"
 
 
-def _own_work(item: dict[str, Any]) -> str:
+def work_of(item: dict[str, Any]) -> str:
+    """Return the job or run that shows an item's problem, as `kind/ID`, or ""."""
+    if item["work"]:
+        return str(item["work"])
     return f"job/{item['id']}" if item["kind"] == "job" else ""
 
 

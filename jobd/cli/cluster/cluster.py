@@ -8,6 +8,11 @@ import click
 
 from actors.errors import JobdError
 from jobd.cli.base.complete import NODE
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.details import facts, sections, summary, warnings
+from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.words import count, span, state_label
 from jobd.cli.base.failure import CONFLICT, Failure
 from jobd.cli.base.minting import mint_token
 from jobd.cli.base.output import (
@@ -30,6 +35,7 @@ from jobd.cli.cluster.retention import retention
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 from jobd.client.operation import Operation
+from jobd.client.short_ids import id_with_end
 
 _MEMBERS: Final[tuple[Column, ...]] = (
     ("ID", lambda item: item["id"]),
@@ -42,15 +48,35 @@ _MEMBERS: Final[tuple[Column, ...]] = (
     ("LAG", lambda item: str(item["lag"])),
     ("ADDRESS", lambda item: item["address"]),
 )
+_MEMBERS_LAYOUT: Final = Layout(
+    cells={"ID": cells.short_id(), "STATE": lambda item: state_label(_state(item))},
+    hide=("EXECUTED",),
+    drop=("ID", "LAG", "HEARD", "ADDRESS"),
+)
 _KEYS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
     ("CREATED", lambda item: item["created_at"]),
     ("KEY", lambda item: item["key"]),
 )
+_KEYS_LAYOUT: Final = Layout(
+    cells={"CREATED": cells.relative("created_at")},
+    drop=("CREATED",),
+    empty="There are no client keys.",
+    create="jobctl cluster key put NAME KEY",
+)
 _TOKENS: Final[tuple[Column, ...]] = (
     ("ID", lambda item: item["id"]),
     ("CREATED", lambda item: item["created_at"]),
     ("EXPIRES", lambda item: item["expires_at"]),
+)
+_TOKENS_LAYOUT: Final = Layout(
+    cells={
+        "ID": cells.short_id(),
+        "EXPIRES": cells.relative("expires_at"),
+        "CREATED": cells.relative("created_at"),
+    },
+    empty="There are no join tokens.",
+    create="jobctl cluster token create",
 )
 
 
@@ -66,12 +92,13 @@ def cluster(ctx: click.Context, watching: bool, form: str) -> None:
     if ctx.invoked_subcommand is not None:
         return
     client = ctx.ensure_object(Session).client
+    lines = _screen if is_screen(form) else _lines
     if watching:
-        watch(client, form, Ops.get_cluster(), lines=_lines)
+        watch(client, form, Ops.get_cluster(), lines=lines)
         return
     body = client.call(Ops.get_cluster())
     if form == "table":
-        print_lines(_lines(body))
+        print_lines(lines(body))
     else:
         print_one(form, body, name="cluster")
 
@@ -83,7 +110,14 @@ def members(session: Session, form: str) -> None:
     """List the cluster's voters and workers."""
     body = session.client.call(Ops.get_cluster())
     if form in ("table", "wide", "name"):
-        print_items(form, {"items": body["members"]}, kind="node", columns=_MEMBERS, key="name")
+        print_items(
+            form,
+            {"items": body["members"]},
+            kind="node",
+            columns=_MEMBERS,
+            layout=_MEMBERS_LAYOUT,
+            key="name",
+        )
     else:
         print_one(form, body, name="cluster")
 
@@ -227,7 +261,7 @@ def token_create(session: Session, ttl: str, quiet: bool, form: str) -> None:
 def token_list(session: Session, form: str) -> None:
     """List unused join tokens."""
     body = session.client.call(Ops.list_join_tokens())
-    print_items(form, body, kind="join-token", columns=_TOKENS)
+    print_items(form, body, kind="join-token", columns=_TOKENS, layout=_TOKENS_LAYOUT)
 
 
 @token.command("revoke")
@@ -235,7 +269,8 @@ def token_list(session: Session, form: str) -> None:
 @pass_session
 def token_revoke(session: Session, ids: tuple[str, ...]) -> None:
     """Revoke join tokens."""
-    for token_id in ids:
+    for reference in ids:
+        token_id = session.client.run(id_with_end("join_token", reference)) or reference
         session.client.call(Ops.revoke_join_token(token_id))
         note(f"join-token/{token_id} revoked")
 
@@ -251,7 +286,7 @@ def key() -> None:
 def key_list(session: Session, form: str) -> None:
     """List the accepted client keys."""
     body = session.client.call(Ops.list_client_keys())
-    print_items(form, body, kind="client-key", columns=_KEYS, key="name")
+    print_items(form, body, kind="client-key", columns=_KEYS, layout=_KEYS_LAYOUT, key="name")
 
 
 @key.command("put")
@@ -285,18 +320,39 @@ def _state(member: dict[str, Any]) -> str:
     return "silent" if member["state"] == "up" and not member["alive"] else str(member["state"])
 
 
+def _may_fail(quorums: dict[str, int]) -> int:
+    return quorums.get("tolerates_now", quorums["tolerates"])  # 0.1.0 lacks the first
+
+
+def _screen(body: dict[str, Any]) -> list[str]:
+    quorums = body["quorums"]
+    if body["reachable"]:
+        heading = summary("ok", "The cluster", "has a quorum")
+    else:
+        since = f" for {span(body['isolated_ms'] / 1000)}" if body["isolated_ms"] else " yet"
+        heading = summary("lost", "This node", f"has not reached a quorum{since}")
+    needed = quorums["voters"] - quorums["tolerates"]
+    voters = count(quorums["voters"], "voter")
+    rows = {
+        "Quorum": f"{needed} of {voters}; {_may_fail(quorums) or 'none'} may fail",
+        "Level": f"{body['level']} (cluster schema version)",
+        "Id": body["cluster"],
+    }
+    members = list_lines(_MEMBERS_LAYOUT, body["members"], _MEMBERS)
+    return sections(heading, warnings([body["warning"]]), members, facts(rows))
+
+
 def _lines(body: dict[str, Any]) -> list[str]:
-    """Return the cluster for a person: a few lines, then its members."""
+    """Return the cluster for a pipe: a few lines, then its members."""
     quorums, consensus = body["quorums"], body["consensus"]
     isolated_s = body["isolated_ms"] / 1000
     not_so = f"not for {isolated_s:.0f} s" if isolated_s else "not yet"
     reach = "yes" if body["reachable"] else not_so
-    may_fail = quorums.get("tolerates_now", quorums["tolerates"])  # 0.1.0 lacks the first
     names = {member["id"]: member["name"] for member in body["members"]}
     return [
         f"mode       {body['mode']}, epoch {body['epoch']} of {body['cluster'] or 'no cluster id'}",
         f"quorum     {quorums['voters'] - quorums['tolerates']} of {quorums['voters']} voters"
-        f" (fast path {quorums['fast']}), {may_fail} may fail; reachable: {reach}",
+        f" (fast path {quorums['fast']}), {_may_fail(quorums)} may fail; reachable: {reach}",
         f"recovery   coordinated by {names.get(body['leader'], body['leader'])}",
         f"commands   {consensus['executed']} executed; {consensus['fast']} fast,"
         f" {consensus['slow']} slow, {consensus['recovered']} recovered by this node",

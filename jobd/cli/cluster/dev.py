@@ -10,6 +10,8 @@ from typing import Any, Final
 
 import click
 
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.failure import CONFLICT, NOT_FOUND, UNREACHABLE, USAGE, Failure
 from jobd.cli.base.output import Column, note, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
@@ -26,6 +28,7 @@ _NODES: Final[tuple[Column, ...]] = (
     ("URL", lambda item: item["url"]),
     ("CANNOT REACH", lambda item: ",".join(item["deaf_to"])),
 )
+_LAYOUT: Final = Layout(cells={"STATE": cells.state()}, drop=("PID",))
 
 
 @click.group()
@@ -41,7 +44,9 @@ def status(session: Session, form: str) -> None:
     found = _ask(session, "status")
     for node in found["nodes"]:
         node["deaf_to"] = [a for a, b in found["cuts"] if b == node["name"]]
-    print_items(form, {"items": found["nodes"]}, kind="node", columns=_NODES, key="name")
+    print_items(
+        form, {"items": found["nodes"]}, kind="node", columns=_NODES, key="name", layout=_LAYOUT
+    )
 
 
 @dev.command()

@@ -7,18 +7,20 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import NODE
+from jobd.cli.base.drawing.details import prose
+from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.gpu_text import GPU_COLUMNS, gib, use_lines
+from jobd.cli.base.gpu_text import GPU_COLUMNS, GPU_LAYOUT, gib, use_lines
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import (
     Column,
     because,
+    item_lines,
     note,
     output_option,
     print_items,
-    print_lines,
     print_one,
-    table_lines,
+    print_prose,
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
@@ -59,13 +61,13 @@ def list_(session: Session, watching: bool, form: str) -> None:
     """
     columns = [*_GPUS, *_WIDE] if form == "wide" else _GPUS
     if watching:
-        rows = lambda body: [*table_lines(columns, body["items"]), *_remarks(body)]  # noqa: E731
+        rows = lambda body: [*item_lines(form, columns, body["items"], GPU_LAYOUT), *_remarks(body)]  # noqa: E731
         watch(session.client, form, Ops.list_gpus(), lines=rows, polls=True)
     else:
         body = session.client.call(Ops.list_gpus())
-        print_items(form, body, kind="gpu", columns=columns)
+        print_items(form, body, kind="gpu", columns=columns, key="uuid", layout=GPU_LAYOUT)
         if form in ("table", "wide") and (remarks := _remarks(body)):
-            note(*remarks)
+            note(*(["", *prose(remarks)] if is_screen(form) else remarks))
 
 
 @gpu.command()
@@ -146,7 +148,7 @@ def simulate(
         body = read_job_file(session, file)
         plan = session.client.call(Ops.plan_job(body=body))
     if form in ("table", "wide"):
-        print_lines(_outlook(plan))
+        print_prose(form, _outlook(plan))
     else:
         print_one(form, plan, name="plan")
 

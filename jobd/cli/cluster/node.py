@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import sys
 import time
+from functools import partial
 from typing import Any, Final
 
 import click
@@ -12,6 +13,7 @@ import click
 from actors import limits
 from actors.errors import NodeUnreachable
 from jobd.cli.base.complete import NODE
+from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.failure import CHANGE_FAILED, Failure
 from jobd.cli.base.findings import exit_code_of_findings, print_findings
 from jobd.cli.base.output import (
@@ -19,20 +21,22 @@ from jobd.cli.base.output import (
     age,
     field_lines,
     heard,
+    item_lines,
     note,
     output_option,
     print_items,
     print_lines,
     print_one,
-    table_lines,
 )
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.base.watch import once_per_change, watch, watch_option
 from jobd.cli.cluster import node_changes, node_disk
 from jobd.cli.cluster.attention import attention_lines
 from jobd.cli.cluster.draining import await_drain
 from jobd.cli.cluster.node_names import node_id
+from jobd.cli.cluster.node_screen import NODES, node_screen, node_state
 from jobd.cli.cluster.sole_copies import await_transfers, note_sole_copies, note_stranded
+from jobd.cli.cluster.status_screen import read_overview, status_screen, status_warnings
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
@@ -68,13 +72,13 @@ def status(session: Session, watching: bool, form: str) -> None:
     Any problems come first, as in the overview of the admin UI. With -o json, you get only the
     node's status.
     """
-    read_for, table = None, list[str]()
+    overview = once_per_change(lambda: read_overview(session.client))
+    table = once_per_change(lambda: attention_lines(session.client))
 
     def lines(body: dict[str, Any]) -> list[str]:
-        nonlocal read_for, table
-        if body is not read_for:  # a watch draws the same status every second
-            read_for, table = body, attention_lines(session.client)
-        return [*table, *field_lines(form, body if watching else body | {"hold": ""})]
+        if is_screen(form):
+            return status_screen(body, overview(body))
+        return [*table(body), *field_lines(form, body if watching else body | {"hold": ""})]
 
     if watching:
         watch(session.client, form, Ops.get_status(), lines=lines)
@@ -84,20 +88,9 @@ def status(session: Session, watching: bool, form: str) -> None:
         print_lines(lines(body))
     else:
         print_one(form, body, name=f"node/{body['name']}")
-    if others := body.get("zone_data_of_others"):  # an older node says nothing of it
-        said = ", ".join(f"{data} at {name}" for name, data in others.items())
-        note(
-            f"warning: nodes have different time zone data: {body['zone_data']} here, {said}. "
-            "Schedules may run at different times on those nodes; install the same release of "
-            "tzdata on all nodes"
-        )
-    if hold := body.get("hold"):
-        note(f"warning: {hold}")
-    if damaged := body.get("damaged_partitions"):
-        note(
-            f"warning: this node has damaged records in {', '.join(damaged)}. Check its disk, and"
-            " run `jobctl stream get TOPIC` to see the offsets"
-        )
+    if not is_screen(form):  # the screen begins with them
+        for warning in status_warnings(body):
+            note(f"warning: {warning}")
 
 
 @click.group()
@@ -123,10 +116,12 @@ def list_(session: Session, watching: bool, form: str) -> None:
     """List nodes and their free resources."""
     columns = [*_NODES, *_WIDE] if form == "wide" else _NODES
     if watching:
-        rows = lambda body: table_lines(columns, body["items"])  # noqa: E731
+        rows = lambda body: item_lines(form, columns, body["items"], NODES)  # noqa: E731
         watch(session.client, form, Ops.list_nodes(), lines=rows)
     else:
-        print_items(form, session.client.call(Ops.list_nodes()), kind="node", columns=columns)
+        print_items(
+            form, session.client.call(Ops.list_nodes()), kind="node", columns=columns, layout=NODES
+        )
 
 
 def show(session: Session, reference: str, *, watching: bool, form: str) -> None:
@@ -136,10 +131,11 @@ def show(session: Session, reference: str, *, watching: bool, form: str) -> None
     """
     read = Ops.get_node(node_id(session, reference))
     if watching:
-        watch(session.client, form, read, lines=lambda body: field_lines(form, body))
+        lines = node_screen if is_screen(form) else partial(field_lines, form)
+        watch(session.client, form, read, lines=lines)
     else:
         body = session.client.call(read)
-        print_one(form, body, name=f"node/{body['name']}")
+        print_one(form, body, name=f"node/{body['name']}", screen=node_screen)
 
 
 @node.command()
@@ -158,7 +154,7 @@ def doctor(session: Session, reference: str, form: str) -> None:
     body = session.client.call(Ops.diagnose_node(node_id(session, reference)))
     findings = msgspec.convert(body, Diagnosis).findings
     if form in ("table", "wide"):
-        print_findings(findings)
+        print_findings(findings, form)
     else:
         print_one(form, body, name=f"node/{reference}")
     sys.exit(exit_code_of_findings(findings))
@@ -287,15 +283,6 @@ def _stands(item: dict[str, Any]) -> str:
         until = f" until {until}" if until else ""
         return f"is draining ({mode}{until}): {running} still running" if running else "is drained"
     return "is cordoned" if item["cordoned"] else "accepts jobs"
-
-
-def node_state(item: dict[str, Any]) -> str:
-    """Return how a node stands: its session's state, and whether it takes work."""
-    if item["state"] != "up" or not item["cordoned"]:
-        return str(item["state"])
-    if item["drain"] is None:
-        return "cordoned"
-    return "draining" if item["drain"]["running"] else "drained"
 
 
 def _memory(item: dict[str, Any]) -> str:

@@ -15,6 +15,8 @@ from actors.errors import ActorUnavailable, JobdError, NodeUnreachable
 from jobd.api.base.failure import NO_ROUTE
 from jobd.cli.base import failure
 from jobd.cli.base.complete import NODE
+from jobd.cli.base.drawing.details import facts
+from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import aligned, note, output_option, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
@@ -103,7 +105,7 @@ def config(
         body = {"set": settings, "unset": unset}
         node.change("config", Ops.configure_node(node.id, body=body), form)
     elif form in ("table", "wide"):
-        print_lines(_lines(node.machine()))
+        print_lines(_lines(form, node.machine()))
     else:
         print_one(form, node.machine(), name=f"node/{reference}")
 
@@ -285,15 +287,19 @@ def _standing(change: dict[str, Any]) -> str:
     return f"{kind} {states.get(change['state'], 'is in progress')}{detail and ': '}{detail}"
 
 
-def _lines(machine: dict[str, Any]) -> list[str]:
+def _lines(form: str, machine: dict[str, Any]) -> list[str]:
     last = machine["last_change"]
     settings = [f"{key}={value}" for key, value in sorted(machine["settings"].items())] or ["none"]
     standing, *output = (_standing(last) if last else "none").split("\n")
-    rows = [
-        ("release", _release(machine)),
-        ("remote changes", machine["refusal"] or "allowed"),
-        ("last change", standing),
-        *(("", f"| {line}") for line in output),
-        *(("" if number else "settings", text) for number, text in enumerate(settings)),
-    ]
+    values = {
+        "release": [_release(machine)],
+        "remote changes": [machine["refusal"] or "allowed"],
+        "last change": [standing, *(f"| {line}" for line in output)],
+        "settings": settings,
+    }
+    if is_screen(form):
+        return facts({label.capitalize(): texts for label, texts in values.items()})
+    rows = []
+    for label, (first, *more) in values.items():
+        rows += [(label, first), *(("", text) for text in more)]
     return aligned(rows)

@@ -9,14 +9,16 @@ import click
 
 from actors.core.text.sizes import size_text
 from jobd.cli.base.complete import NODE
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.output import (
     Column,
     age,
+    item_lines,
     note,
     output_option,
     print_lines,
     print_one,
-    table_lines,
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
@@ -38,6 +40,11 @@ _ITEMS: Final[tuple[Column, ...]] = (
     ("IN USE BY", lambda item: item["in_use_by"]),
     ("DELETE WITH", lambda item: _deleted_with(item)),
 )
+_ITEMS_LAYOUT: Final = Layout(
+    cells={"USED": cells.relative("used_at")},
+    drop=("USED", "IN USE BY", "JOB"),
+    shorten=("JOB", "IN USE BY"),
+)
 
 
 @click.command()
@@ -50,7 +57,8 @@ def disk(session: Session, reference: str, form: str) -> None:
     To delete an item, use `jobctl node prune`.
     """
     report = session.client.call(Ops.get_node_disk(node_id(session, reference)))
-    lines = [*table_lines(_DISKS, report["disks"]), "", *table_lines(_ITEMS, report["items"])]
+    disks = item_lines(form, _DISKS, report["disks"])
+    lines = [*disks, "", *item_lines(form, _ITEMS, report["items"], _ITEMS_LAYOUT)]
     _print(form, reference, report, lines)
 
 

@@ -6,9 +6,15 @@ from typing import Any, Final
 
 import click
 
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.details import facts, sections, summary
+from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.words import joined, mark, state_label, tally, words
 from jobd.cli.base.output import (
     Column,
     field_lines,
+    item_lines,
     note,
     output_option,
     print_items,
@@ -36,11 +42,15 @@ _WIDE: Final[tuple[Column, ...]] = (
     ("LARGEST", lambda item: _largest(item["largest"])),
     ("VERSION", lambda item: item["version"]),
 )
+_LAYOUT: Final = Layout(
+    cells={"STATE": lambda item: _state_label(item)}, drop=("KIND", "HOLDER", "SLOTS")
+)
 _WAITS: Final[tuple[Column, ...]] = (
     ("JOB", lambda item: item["job"]),
     ("TASK", lambda item: str(item["task"])),
     ("WAITING FOR", lambda item: item["message"]),
 )
+_WAITS_LAYOUT: Final = Layout(cells={"JOB": cells.short_id("job")}, shorten=("WAITING FOR",))
 
 
 @click.group()
@@ -60,11 +70,11 @@ def list_(session: Session, watching: bool, form: str) -> None:
     """
     columns = [*_POOLS, *_WIDE] if form == "wide" else _POOLS
     if watching:
-        rows = lambda body: [*table_lines(columns, body["items"]), *_remarks(body)]  # noqa: E731
+        rows = lambda body: [*item_lines(form, columns, body["items"], _LAYOUT), *_remarks(body)]  # noqa: E731
         watch(session.client, form, Ops.list_pools(), lines=rows)
         return
     body = session.client.call(Ops.list_pools())
-    print_items(form, body, kind="pool", columns=columns, key="name")
+    print_items(form, body, kind="pool", columns=columns, key="name", layout=_LAYOUT)
     if form in ("table", "wide") and (remarks := _remarks(body)):
         note(*remarks)
 
@@ -72,8 +82,8 @@ def list_(session: Session, watching: bool, form: str) -> None:
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a pool, and what each of its waiting attempts is waiting for."""
     body = session.client.call(Ops.get_pool(name))
-    if form not in ("table", "wide"):
-        print_one(form, body, name=f"pool/{name}")
+    if is_screen(form) or form not in ("table", "wide"):
+        print_one(form, body, name=f"pool/{name}", screen=_screen)
         return
     waits, problem = body.pop("waits"), body["problem"]
     body |= {
@@ -82,6 +92,27 @@ def show(session: Session, name: str, *, form: str) -> None:
         "problem": problem and problem["message"],
     }
     print_lines([*field_lines(form, body), *(["", *table_lines(_WAITS, waits)] if waits else [])])
+
+
+def _screen(item: dict[str, Any]) -> list[str]:
+    heading = summary("ready", item["name"], "is ready")
+    if problem := item["problem"]:
+        heading = summary("problem", item["name"], f"has a problem: {problem['message']}")
+    rows = {
+        "Kind": joined(item["kind"], item["version"], by=" "),
+        "Holder": item["holder_name"],
+        "Slots": _slots(item),
+        "Attempts": tally(
+            {state: item[state] for state in ("running", "waiting", "queued", "unfit")}
+        ),
+        "Largest": _largest(item["largest"]),
+    }
+    return sections(heading, facts(rows), list_lines(_WAITS_LAYOUT, item["waits"], _WAITS))
+
+
+def _state_label(item: dict[str, Any]) -> str:
+    problem = item["problem"]
+    return mark("problem", words(problem["code"])) if problem else state_label("ready")
 
 
 def _slots(item: dict[str, Any]) -> str:

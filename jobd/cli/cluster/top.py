@@ -5,8 +5,8 @@ The node's events trigger each refresh. Without a terminal, the overview is prin
 
 from __future__ import annotations
 
-import io
 import os
+import shutil
 import signal
 import sys
 import threading
@@ -14,34 +14,38 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import click
 
 from jobd.cli.base.client import Client
-from jobd.cli.base.gpu_text import GPU_COLUMNS, use_lines
-from jobd.cli.base.job_text import beyond_state, display_name, short_sentence
-from jobd.cli.base.output import age, heard, table_lines
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.display import coloured, is_screen
+from jobd.cli.base.drawing.lists import Cell, Column, Layout, list_lines
+from jobd.cli.base.drawing.words import bold, dim
+from jobd.cli.base.gpu_text import GPU_COLUMNS, GPU_LAYOUT, use_lines
+from jobd.cli.base.job_text import beyond_state, cause_text, display_name, short_sentence
+from jobd.cli.base.output import age, aligned, heard, item_lines, print_lines
+from jobd.cli.base.screen_reads import JobTitles
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.shown import one_line
-from jobd.cli.base.watch import changes
-from jobd.cli.cluster.node import node_state
+from jobd.cli.base.watch import Screen, changes
+from jobd.cli.cluster.node_screen import NODES, node_state
 from jobd.client.endpoints import Ops
-
-if TYPE_CHECKING:
-    from rich.console import Console, RenderableType
-    from rich.table import Table
-    from rich.text import Text
-
 
 WINDOW_S: Final = 60.0  # that rates are of
 FAILURES: Final = 5
 FRAME: Final = 11  # lines of the page that show no job
 BAR: Final = 24
-ID: Final = 26  # characters of an id, of which none is left out
-WIDE: Final = 160  # columns where no terminal sets a width: nothing is cut
+ID: Final = 26  # the width of this column in a pipe, even without a job
 _QUEUED: Final = ("pending", "waiting", "scheduled")
 _RATES: Final = ("submitted", "completed", "failed")
+_JOBS: Final = Layout(
+    cells={"ID": cells.short_id(), "STATUS": cause_text},
+    drop=("ATTEMPT", "TASKS"),
+    shorten=("RUNNING", "FAILED", "STATUS"),
+    empty="No jobs are running.",
+)
 
 
 class _Page(NamedTuple):
@@ -83,33 +87,27 @@ def top(session: Session) -> None:
 
     Press `q` to quit.
     """
-    from rich.console import Console
-
     client = session.client
-    if not sys.stdout.isatty():
+    if not is_screen():
         page = _look(client, client.call(Ops.get_status()))
-        Console(width=WIDE).print(_draw(page, {}, len(page.running)))
+        print_lines(_draw(page, {}, len(page.running), display_name))
         return
-    with _leaving_by_key():
-        screen = io.TextIOWrapper(sys.stdout.buffer, "utf-8")  # what rich controls
-        _live(client, Console(file=screen))
-        screen.detach()
+    with _leaving_by_key(), Screen(stays=False) as screen:
+        _live(client, screen)
 
 
-def _live(client: Client, console: Console) -> None:
-    from rich.live import Live
-
-    rates = _Rates()
+def _live(client: Client, screen: Screen) -> None:
+    rates, titles = _Rates(), JobTitles(client)
     page: _Page | None = None
-    with Live(console=console, screen=True, auto_refresh=False) as live:
-        for status in changes(client, Ops.get_status(), heard=rates.hear):
-            if page is None or status is not page.status:
-                page = _look(client, status)
-            elif page.gpus:  # no event announces a measurement
-                page = page._replace(gpus=client.persist(Ops.list_gpus())["items"])
-            nodes = len(page.nodes) + 2 if len(page.nodes) > 1 else 0
-            rows = console.size.height - FRAME - nodes - len(_gpus(page.gpus)) - len(page.failed)
-            live.update(_draw(page, rates.now(), max(rows, 1)), refresh=True)
+    for status in changes(client, Ops.get_status(), heard=rates.hear):
+        if page is None or status is not page.status:
+            page = _look(client, status)
+        elif page.gpus:  # no event announces a measurement
+            page = page._replace(gpus=client.persist(Ops.list_gpus())["items"])
+        nodes = len(page.nodes) + 2 if len(page.nodes) > 1 else 0
+        used = FRAME + nodes + len(_gpus(page.gpus)) + len(page.failed)
+        rows = shutil.get_terminal_size().lines - used
+        screen.draw(_draw(page, rates.now(), max(rows, 1), titles.of))
 
 
 def _look(client: Client, status: dict[str, Any]) -> _Page:
@@ -123,100 +121,94 @@ def _look(client: Client, status: dict[str, Any]) -> _Page:
     return _Page(status, nodes, gpus, running, failed, time.monotonic())
 
 
-def _draw(page: _Page, rates: dict[str, float], rows: int) -> RenderableType:
-    from rich.console import Group
-    from rich.text import Text
-
-    status = page.status
-    jobs, up_s = status["jobs"], status["uptime_s"] + time.monotonic() - page.seen_s
-    head = Text.assemble(
-        (one_line(status["name"]), "bold"), f"  JobD {status['version']}  up {_span(up_s)}",
-        ("  read-only: " + status["read_only"] if status.get("read_only") else "", "bold red"),
-        ("  cut off from the others" if status.get("isolated_ms") else "", "bold red"),
-    )  # fmt: skip
+def _draw(page: _Page, rates: dict[str, float], rows: int, title: Cell) -> list[str]:
     up = [node for node in page.nodes if node["state"] == "up"]
-    slots = Text("slots   ") + _slots(
-        sum(node["slots_total"] for node in up), sum(node["slots_free"] for node in up)
-    )
-    queue = "queue   " + "   ".join(f"{jobs.get(state, 0)} {state}" for state in _QUEUED)
-    rate = "rate    " + "   ".join(f"{rates[kind]:.1f}/s {kind}" for kind in rates)
-    hidden = len(page.running) - rows
-    parts: list[RenderableType] = [head, "", slots, Text(queue)]
+    slots = _slots(sum(node["slots_total"] for node in up), sum(node["slots_free"] for node in up))
+    queue = "   ".join(f"{page.status['jobs'].get(state, 0)} {state}" for state in _QUEUED)
+    lines = [_heading(page), "", f"slots   {slots}", f"queue   {queue}"]
     if rates:
-        parts.append(Text(rate))
+        lines.append("rate    " + "   ".join(f"{rates[kind]:.1f}/s {kind}" for kind in rates))
     if len(page.nodes) > 1:
-        parts += ["", _nodes(page.nodes)]
-    parts += _gpus(page.gpus)
-    parts += ["", _running(page.running[:rows])]
-    if hidden > 0:
-        parts.append(Text(f"and {hidden} more", "bright_black"))
+        lines += ["", *_nodes(page.nodes)]
+    lines += [*_gpus(page.gpus), "", *_running(page.running[:rows], title)]
+    if len(page.running) > rows:
+        lines.append(dim(f"and {len(page.running) - rows} more"))
     if page.failed:
-        parts += ["", _failed(page.failed)]
+        lines += ["", *_failed(page.failed, title)]
     if rates:
-        parts += ["", Text("q leaves", "bright_black")]
-    return Group(*parts)
+        lines += ["", dim("q leaves")]
+    return lines
 
 
-def _slots(total: int, free: int) -> Text:
+def _heading(page: _Page) -> str:
+    status = page.status
+    up_s = status["uptime_s"] + time.monotonic() - page.seen_s
+    parts = [bold(status["name"]), f"JobD {status['version']}", f"up {_span(up_s)}"]
+    if status.get("read_only"):
+        parts.append(coloured(f"read-only: {status['read_only']}", "red"))
+    if status.get("isolated_ms"):
+        parts.append(coloured("cut off from the others", "red"))
+    return "  ".join(parts)
+
+
+def _slots(total: int, free: int) -> str:
     """A bar of slots, with how many are in use."""
-    from rich.text import Text
-
     busy = max(0, total - free)
     full = round(BAR * busy / max(total, 1))
-    return Text.assemble(
-        ("━" * full, "cyan"), ("━" * (BAR - full), "bright_black"), f"  {busy} of {total} in use"
-    )
+    return f"{coloured('━' * full, 'cyan')}{dim('━' * (BAR - full))}  {busy} of {total} in use"
 
 
-def _nodes(nodes: list[dict[str, Any]]) -> Table:
-    table = _table("NODE", "STATE", "ROLE", "SLOTS", "HEARD")
-    for node in nodes:
-        shown = node_state(node)
-        style = {"up": "", "lost": "red"}.get(shown, "yellow")
-        slots = _slots(node["slots_total"], node["slots_free"])
-        since = heard(node["heard_ms"])
-        table.add_row(one_line(node["name"]), shown, node["role"], slots, since, style=style)
-    return table
+def _nodes(nodes: list[dict[str, Any]]) -> list[str]:
+    columns: list[Column] = [
+        ("NODE", cells.text("name")),
+        ("STATE", node_state),
+        ("ROLE", cells.text("role")),
+        ("SLOTS", lambda node: _slots(node["slots_total"], node["slots_free"])),
+        ("HEARD", lambda node: heard(node["heard_ms"])),
+    ]
+    return _table(columns, nodes, Layout(cells=NODES.cells, drop=("ROLE", "HEARD", "SLOTS")))
 
 
-def _gpus(gpus: list[dict[str, Any]]) -> list[Text]:
-    from rich.text import Text
-
+def _gpus(gpus: list[dict[str, Any]]) -> list[str]:
     if not gpus:
         return []
-    head, *rows = table_lines(GPU_COLUMNS, gpus)
-    lines = [Text(one_line(line)) for line in (*rows, *use_lines(gpus))]
-    return [Text(), Text(head, "bold"), *lines]
+    return ["", *item_lines("table", GPU_COLUMNS, gpus, GPU_LAYOUT), *use_lines(gpus)]
 
 
-def _running(jobs: list[dict[str, Any]]) -> Table:
-    table = _table("RUNNING", "FOR", "ATTEMPT", "TASKS", "ID", "STATUS")
-    for job in jobs:
-        states = job.get("task_states") or {}
-        over = sum(count for state, count in states.items() if state not in ("running", *_QUEUED))
-        tasks = f"{over} of {job['tasks']}" if job["tasks"] > 1 else ""
-        attempt = str(job["attempt"] or "")  # a fan-out's tasks have each their own
-        name, since = one_line(display_name(job)), age(job["started_at"])
-        status = one_line(beyond_state(job))
-        table.add_row(name, since, attempt, tasks, job["id"], status, style="cyan")
-    return table
+def _running(jobs: list[dict[str, Any]], title: Cell) -> list[str]:
+    columns: list[Column] = [
+        ("RUNNING", lambda job: coloured(title(job), "cyan")),
+        ("FOR", lambda job: age(job["started_at"])),
+        ("ATTEMPT", cells.text("attempt")),  # a fan-out's tasks have each their own
+        ("TASKS", _finished_tasks),
+        ("ID", cells.text("id")),
+        ("STATUS", beyond_state),
+    ]
+    return _table(columns, jobs, _JOBS)
 
 
-def _failed(jobs: list[dict[str, Any]]) -> Table:
-    table = _table("FAILED", "AGO", "ID", "STATUS")
-    for job in jobs:
-        name, since = one_line(display_name(job)), age(job["finished_at"])
-        table.add_row(name, since, job["id"], one_line(short_sentence(job)), style="red")
-    return table
+def _finished_tasks(job: dict[str, Any]) -> str:
+    states = job.get("task_states") or {}
+    over = sum(count for state, count in states.items() if state not in ("running", *_QUEUED))
+    return f"{over} of {job['tasks']}" if job["tasks"] > 1 else ""
 
 
-def _table(*titles: str) -> Table:
-    from rich.table import Table
+def _failed(jobs: list[dict[str, Any]], title: Cell) -> list[str]:
+    columns: list[Column] = [
+        ("FAILED", lambda job: coloured(title(job), "red")),
+        ("AGO", lambda job: age(job["finished_at"])),
+        ("ID", cells.text("id")),
+        ("STATUS", short_sentence),
+    ]
+    return _table(columns, jobs, _JOBS)
 
-    table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="bold")
-    for title in titles:
-        table.add_column(title, no_wrap=True, min_width=ID if title == "ID" else None)
-    return table
+
+def _table(columns: list[Column], items: list[dict[str, Any]], layout: Layout) -> list[str]:
+    """Unlike other tables, these leave an empty cell blank in a pipe."""
+    if is_screen():
+        return list_lines(layout, items, columns)
+    titles = [title.ljust(ID) if title == "ID" else title for title, _ in columns]
+    return aligned([titles, *([one_line(cell(item)) for _, cell in columns] for item in items)])
 
 
 def _span(seconds: float) -> str:

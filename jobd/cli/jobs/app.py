@@ -18,7 +18,7 @@ from jobd.cli.base.complete import APP
 from jobd.cli.base.output import note
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.jobs.app_view import COLUMNS, with_status
+from jobd.cli.jobs.app_view import COLUMNS, LAYOUT, with_status
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
@@ -31,7 +31,7 @@ def app() -> None:
 
 
 _common = ResourceCommands(app, APP)
-_common.add_list(Ops.list_apps, COLUMNS, "List the deployed apps.", with_status)
+_common.add_list(Ops.list_apps, COLUMNS, LAYOUT, "List the deployed apps.", with_status)
 _common.add_delete(
     Ops.delete_app, "Delete an app.\n\nIts running calls finish, and its waiting calls fail."
 )

@@ -9,17 +9,22 @@ from typing import Any, Final
 
 from actors.core.python.app_name import APP
 from actors.errors import NotFound
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.details import prose, summary
+from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.words import short
 from jobd.cli.base.failure import NOT_FOUND, Failure
 from jobd.cli.base.health_columns import health_text
 from jobd.cli.base.output import (
     Column,
     age,
     field_lines,
+    item_lines,
     note,
     number_column,
     print_lines,
     print_one,
-    table_lines,
     time_until,
 )
 from jobd.cli.base.session import Session
@@ -109,6 +114,14 @@ COLUMNS: Final[tuple[Column, ...]] = (
     _total("failed"),
     ("HEALTH", _health),
 )
+# It also serves the tables of a single app.
+LAYOUT: Final = Layout(
+    cells={"DEPLOYED": cells.relative("deployed_at"), "ID": cells.short_id()},
+    drop=("FUNCTIONS", "DEPLOYED", "WAITING", "SINCE"),
+    shorten=("VERSION", "HEALTH", "STATE"),
+    empty="There are no apps.",
+    create="jobctl app deploy MODULE:NAME",
+)
 _FUNCTIONS: Final[tuple[Column, ...]] = (
     ("FUNCTION", _NAME[1]),
     *(number_column(field.upper(), field) for field in ("waiting", "running", "failed")),
@@ -143,7 +156,7 @@ def show(session: Session, name: str, *, form: str) -> None:
     facts = {"name": name, "version": _version(app), "health": _health(app)}
     if deploy.get("problem") or _deploy(app):
         facts |= {"problem": deploy["problem"], "check": deploy["job"]}
-    print_lines(field_lines("table", facts))
+    print_lines(_heading(facts) if is_screen(form) else field_lines("table", facts))
     calls = [
         each[field] | {"function": each["name"], "which": field.replace("_", " ")}
         for each in status["functions"]
@@ -155,12 +168,14 @@ def show(session: Session, name: str, *, form: str) -> None:
             explained = session.client.call(Ops.explain_job(call["id"]))
             call["sentence"] = _why_pending(explained) or call["sentence"]
     by: Column = ("BY", lambda item: status["deployers"].get(item["principal"], item["principal"]))
-    _print_table(_FUNCTIONS, status["functions"])
-    _print_table(_CALLS, calls)
-    _print_table(_WORKERS, [item for item in status["functions"] if item.get("worker_starts")])
-    _print_table((("CLASS", _NAME[1]), _STATE), status["classes"])
-    _print_table(_SCHEDULES, status["schedules"])
-    _print_table((("VERSION", _version), _DEPLOYED, by, ("COMMIT", _commit)), app["versions"])
+    _print_table(form, _FUNCTIONS, status["functions"])
+    _print_table(form, _CALLS, calls)
+    _print_table(
+        form, _WORKERS, [item for item in status["functions"] if item.get("worker_starts")]
+    )
+    _print_table(form, (("CLASS", _NAME[1]), _STATE), status["classes"])
+    _print_table(form, _SCHEDULES, status["schedules"])
+    _print_table(form, (("VERSION", _version), _DEPLOYED, by, ("COMMIT", _commit)), app["versions"])
     if any(each["failed"] for each in status["functions"]):
         note(
             "",
@@ -168,9 +183,17 @@ def show(session: Session, name: str, *, form: str) -> None:
         )
 
 
-def _print_table(columns: Sequence[Column], items: list[_Item]) -> None:
+def _heading(facts: _Item) -> list[str]:
+    state = "failed" if facts.get("problem") else "running"
+    check = facts.get("check") and f"`jobctl logs {short(facts['check'])}` shows its check."
+    causes = [facts["health"], *(facts.get("problem") or "").splitlines(), check]
+    first = summary(state, facts["name"], f"is at version {facts['version']}")
+    return [*first, *prose(f"  {cause}" for cause in causes if cause)]
+
+
+def _print_table(form: str, columns: Sequence[Column], items: list[_Item]) -> None:
     if items:
-        print_lines(["", *table_lines(columns, items)])
+        print_lines(["", *item_lines(form, columns, items, LAYOUT)])
 
 
 def logs(session: Session, name: str, *, follow: bool, since: str | None, tail: int | None) -> None:

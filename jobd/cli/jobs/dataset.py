@@ -11,6 +11,8 @@ from actors.core.text.sizes import size_text
 from actors.errors import Busy, NodeUnreachable, ReadOnly
 from jobd.cli.base.complete import DATASET, JOB, NODE
 from jobd.cli.base.deletion import note_deleted
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.output import Column, age, note, warn
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session, without_short_id
@@ -25,6 +27,13 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("NODES", lambda item: ",".join(item["nodes"]) or "(lost)"),
     ("UPDATED", lambda item: age(item["updated_at"])),
 )
+_LAYOUT: Final = Layout(
+    cells={"UPDATED": cells.relative("updated_at")},
+    drop=("FILES", "UPDATED"),
+    shorten=("NODES",),
+    empty="There are no datasets.",
+    create="jobctl dataset push NAME FOLDER",
+)
 
 
 @click.group()
@@ -36,7 +45,9 @@ def dataset() -> None:
 
 
 _common = ResourceCommands(dataset, DATASET)
-_common.add_list(Ops.list_datasets, _COLUMNS, "List the datasets, with their sizes and nodes.")
+_common.add_list(
+    Ops.list_datasets, _COLUMNS, _LAYOUT, "List the datasets, with their sizes and nodes."
+)
 
 
 @dataset.command("push")

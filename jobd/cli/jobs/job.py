@@ -13,6 +13,7 @@ import click
 from actors.core.text.commits import commit_text
 from actors.errors import JobdError
 from jobd.cli.base.complete import JOB, RUN
+from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.gpu_text import use_text
 from jobd.cli.base.job_text import beyond_state, display_name
 from jobd.cli.base.namesakes import mention_starter
@@ -22,13 +23,13 @@ from jobd.cli.base.output import (
     age,
     duration,
     field_lines,
+    item_lines,
     note,
     output_option,
     print_items,
     print_lines,
     print_one,
     state,
-    table_lines,
 )
 from jobd.cli.base.progress import why_lines
 from jobd.cli.base.resumed_job import has_checkpoint
@@ -52,7 +53,9 @@ from jobd.cli.jobs.job_files import download, files
 from jobd.cli.jobs.job_forward import forward
 from jobd.cli.jobs.job_keep import keep, kept_rows
 from jobd.cli.jobs.job_metrics import last_values, metrics, progress_text
+from jobd.cli.jobs.job_screen import job_screen, why_screen
 from jobd.cli.jobs.left_files import note_left_files
+from jobd.cli.jobs.list_screen import jobs_layout
 from jobd.cli.jobs.queue import hold, next_, release, update
 from jobd.cli.specs.job_spec import TYPES
 from jobd.cli.verbs.verbs import add_verbs
@@ -98,8 +101,10 @@ def _duration(job: dict[str, Any]) -> str:
 
 def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     """Return a job with the names of its nodes instead of their ids, and with its output."""
-    names = {field: session.node_name(job[field]) for field in ("node", "home") if job.get(field)}
-    names |= {"checkpoints": "", "has_saved": ""}
+    names: dict[str, Any] = {
+        field: session.node_name(job[field]) for field in ("node", "home") if job.get(field)
+    }
+    names |= {"checkpoints": [], "has_saved": ""}
     if has_checkpoint(job):
         nodes = (session.node_name(checkpoint["node"]) for checkpoint in job["checkpoints"])
         names["checkpoints"] = "on " + ", ".join(nodes)
@@ -217,17 +222,28 @@ def list_(
         limit=limit,
         cursor=cursor,
     )
+    is_filtered = any((states, types, labels, name, query, run, since, cursor))
+    layout = jobs_layout(session, is_filtered=is_filtered)
     if watching:
         columns = [*_columns(session), *_WIDE] if form == "wide" else _columns(session)
         watch(
             session.client,
             form,
             listed,
-            lines=lambda body: table_lines([*columns, *_optional(body)], body["items"]),
+            lines=lambda body: item_lines(
+                form, [*columns, *_optional(body)], body["items"], layout
+            ),
         )
         return
     body = session.client.call(listed)
-    print_items(form, body, kind="job", columns=[*_columns(session), *_optional(body)], wide=_WIDE)
+    print_items(
+        form,
+        body,
+        kind="job",
+        columns=[*_columns(session), *_optional(body)],
+        wide=_WIDE,
+        layout=layout,
+    )
     if body["next_cursor"] and form in ("table", "wide"):
         note(f"jobctl: there are more jobs; continue with --cursor {body['next_cursor']}")
 
@@ -241,12 +257,17 @@ def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:
     With `-o wide`, an unfinished job also shows its owner node (`home`), which handles its retries
     and timeouts.
     """
+
+    def lines(body: dict[str, Any]) -> list[str]:
+        texts = _for_people(session, body)
+        return job_screen(session, body, texts) if is_screen(form) else field_lines(form, texts)
+
     if watching:
         watch(
             session.client,
             form,
             Ops.get_job(job_id),
-            lines=lambda body: field_lines(form, _for_people(session, body)),
+            lines=lines,
             subject=f"job/{job_id}",
             over=lambda body: body["state"] in ENDED,
         )
@@ -255,7 +276,7 @@ def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:
     if form == "wide" and body["state"] not in ENDED:
         body["home"] = session.client.call(Ops.explain_job(job_id))["home"]
     if form in ("table", "wide"):
-        print_one(form, _for_people(session, body), name=f"job/{job_id}")
+        print_lines(lines(body))
         note_left_files(body)
     else:
         print_one(form, body, name=f"job/{job_id}")
@@ -325,7 +346,7 @@ def why(session: Session, reference: str, form: str) -> None:
     job_id = session.job_id(reference)
     body = session.client.call(Ops.explain_job(job_id))
     if form == "table":
-        print_lines(why_lines(body))
+        print_lines(why_screen(session, body) if is_screen() else why_lines(body))
     else:
         print_one(form, body, name=f"job/{job_id}")
 

@@ -9,6 +9,8 @@ from typing import Any
 
 import click
 
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.drawing.words import count
 from jobd.cli.base.failure import SERVER_ERROR, Failure
 from jobd.cli.base.given_input import input_key, read_argument
@@ -94,7 +96,13 @@ def submit_sweep(
 def _report(form: str, items: list[dict[str, Any]], places: list[str], *more: Column) -> None:
     """Print the accepted jobs. Raises Failure if any job was refused."""
     made = [item for item in items if "problem" not in item]
-    print_items(form, {"items": made}, kind="job", columns=(("ID", lambda item: item["id"]), *more))
+    print_items(
+        form,
+        {"items": made},
+        kind="job",
+        columns=(("ID", lambda item: item["id"]), *more),
+        layout=Layout(cells={"ID": cells.short_id()}),
+    )
     if made:
         say_done(f"Submitted {count(len(made), 'job')}.")
     refused = [item["problem"] for item in items if "problem" in item]

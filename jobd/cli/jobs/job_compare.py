@@ -14,6 +14,10 @@ import click
 from actors.errors import InvalidInput, JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Cell, Layout
+from jobd.cli.base.drawing.values import json_text
+from jobd.cli.base.drawing.words import span
 from jobd.cli.base.failure import too_old
 from jobd.cli.base.output import (
     Column,
@@ -74,7 +78,7 @@ def compare(
     results = body.get("main_metrics", body["results"]) if form == "table" else body["results"]
     if form in ("table", "wide") and "files" in body["parameters"]:
         _name_changed_files(session.client, body["items"])
-    print_items(form, body, kind="job", columns=_columns(body, results))
+    print_items(form, body, kind="job", columns=_columns(body, results), layout=_layout(body))
     if results != body["results"] and sys.stdout.isatty():
         note("jobctl: `-o wide` shows all results")
     if len(references) == len(body["items"]) == 1 and body["items"][0]["name"] in references:
@@ -129,6 +133,28 @@ def _columns(body: dict[str, Any], results: list[str]) -> list[Column]:
         *[_column("results", name) for name in results],
         *([mark] if any(map(mark[1], rows)) else []),
     ]
+
+
+def _layout(body: dict[str, Any]) -> Layout:
+    def took(row: dict[str, Any]) -> str:
+        return "" if row["duration_ms"] is None else span(row["duration_ms"] / 1000)
+
+    def parameter(name: str) -> Cell:
+        _, text = _column("parameters", name)
+        return lambda row: json_text(text(row))
+
+    # A layout knows a column by its title, which a result may share with a parameter.
+    names = [name for name in body["parameters"] if name not in body["results"]]
+    parameters = {name: parameter(name) for name in names}
+    # The results are the purpose of the table, so parameters make room for them.
+    return Layout(
+        cells={"ID": cells.short_id(), "STATE": cells.state(), "DURATION": took, **parameters},
+        titles={"DURATION": "TOOK"},
+        drop=("DURATION", "NAME"),
+        drop_last=names[::-1],
+        shorten=("NAME", *names),
+        empty="No jobs match.",
+    )
 
 
 def _column(kind: str, name: str) -> Column:

@@ -9,6 +9,10 @@ import click
 from actors.errors import NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.words import words
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items, write_bytes
@@ -35,11 +39,29 @@ _OUTPUT_FILES: Final[tuple[Column, ...]] = (
     ("BYTES", lambda item: str(item["size_bytes"])),
     ("DIGEST", lambda item: item["digest"]),
 )
+_OUTPUT_FILES_LAYOUT: Final = Layout(
+    cells={"BYTES": cells.size()}, titles={"BYTES": "SIZE"}, drop=("DIGEST",)
+)
 _CALLS: Final[tuple[Column, ...]] = (
     ("CALL", lambda item: str(item["number"])),
     ("NAME", lambda item: item["name"]),
     ("STATE", lambda item: item["state"] or ""),
     ("JOB", lambda item: item["job"] or ""),
+)
+_CALLS_LAYOUT: Final = Layout(
+    cells={"STATE": cells.state(), "JOB": cells.short_id("job")},
+    shorten=("NAME",),
+    empty="The job has made no durable calls.",
+)
+_ATTEMPTS_LAYOUT: Final = Layout(
+    cells={
+        "OUTCOME": cells.state("outcome"),
+        "REASON": lambda attempt: _attempt_reason(attempt),
+        "BEGAN": cells.relative("started_at"),
+    },
+    drop=("CPU", "NODE", "BEGAN"),
+    shorten=("REASON",),
+    empty="The job has not started.",
 )
 
 
@@ -122,11 +144,11 @@ def output_files(session: Session, reference: str, name: str | None, task: int, 
     job_id = session.job_id(reference)
     body = session.client.call(Ops.list_artifacts(job_id))
     if name is None:
-        print_items(form, body, kind="artifact", columns=_OUTPUT_FILES, key="name")
-        if not body["items"] and form in ("table", "wide"):
-            note(
-                f"The job has no output files. `jobctl job files {reference}` lists its artifacts."
-            )
+        empty = f"The job has no output files. `jobctl job files {reference}` lists its artifacts."
+        layout = _OUTPUT_FILES_LAYOUT._replace(empty=empty)
+        print_items(form, body, kind="artifact", columns=_OUTPUT_FILES, key="name", layout=layout)
+        if not body["items"] and form in ("table", "wide") and not is_screen(form):
+            note(empty)
     else:
         # The next attempt may replace a rejected output while its download is interrupted.
         digest = next((each["digest"] for each in body["items"] if each["task"] == task), None)
@@ -145,7 +167,14 @@ def attempts(session: Session, reference: str, limit: int, cursor: str | None, f
     body = session.client.call(
         Ops.list_attempts(session.job_id(reference), limit=limit, cursor=cursor)
     )
-    print_items(form, body, kind="attempt", columns=_attempt_columns(session), key="attempt")
+    print_items(
+        form,
+        body,
+        kind="attempt",
+        columns=_attempt_columns(session),
+        key="attempt",
+        layout=_ATTEMPTS_LAYOUT,
+    )
 
 
 @click.command()
@@ -159,7 +188,7 @@ def calls(session: Session, reference: str, limit: int, cursor: str | None, form
     body = session.client.call(
         Ops.list_calls(session.job_id(reference), limit=limit, cursor=cursor)
     )
-    print_items(form, body, kind="call", columns=_CALLS, key="number")
+    print_items(form, body, kind="call", columns=_CALLS, key="number", layout=_CALLS_LAYOUT)
 
 
 @click.command()
@@ -195,6 +224,12 @@ def _attempt_columns(session: Session) -> tuple[Column, ...]:
         ("BEGAN", lambda item: age(item["started_at"])),
         ("CPU", lambda item: f"{item['cpu_ms'] / 1000:.1f}s" if item["cpu_ms"] else ""),
     )
+
+
+def _attempt_reason(attempt: dict[str, Any]) -> str:
+    if attempt["detail"] or attempt["reason"] == "exit":  # the exit code has its own column
+        return str(attempt["detail"])
+    return words(attempt["reason"])
 
 
 def _print_output(client: Client, asked: Operation[Any], digest: str | None = None) -> None:

@@ -12,6 +12,7 @@ from actors.core.text.sizes import size_text
 from actors.errors import JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.options import cursor_option, limit_option, task_option
@@ -37,6 +38,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("SIZE", lambda item: size_text(item["size_bytes"]) if item["type"] == "file" else ""),
     ("LINK TO", lambda item: item["target"]),
 )
+_LAYOUT: Final = Layout(drop=("LINK TO",), empty="There are no files.")
 
 _folder_option = click.option(
     "--folder",
@@ -137,7 +139,7 @@ def files(
         body = client.call(listed.with_query(limit=limit, cursor=cursor))
     else:
         body = _artifacts_page(client, job_id, task, path, limit=limit, cursor=cursor)
-    print_items(form, body, kind="file", columns=_COLUMNS, key="path")
+    print_items(form, body, kind="file", columns=_COLUMNS, key="path", layout=_LAYOUT)
     if body["next_cursor"] and form in ("table", "wide"):
         note(f"jobctl: there are more files; continue with --cursor {body['next_cursor']}")
     flags = " --folder" * is_kept + " --checkpoint" * checkpoint

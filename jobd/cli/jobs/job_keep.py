@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
@@ -9,6 +10,9 @@ import click
 
 from actors.errors import Forbidden, NotFound
 from jobd.cli.base.complete import JOB
+from jobd.cli.base.drawing.details import Facts, facts
+from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.words import day
 from jobd.cli.base.output import field_lines, note, print_lines, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.left_files import minute
@@ -40,7 +44,9 @@ def keep(session: Session, reference: str, duration: str | None, undo: bool) -> 
     note(f"job/{job_id} {'is no longer kept' if undo else 'kept'}")
     with suppress(Forbidden, NotFound):  # the token can't read, or only the artifacts are left
         job = session.client.call(Ops.get_job(job_id))
-        if rows := kept_rows(session, job):
+        if is_screen():
+            print_lines(facts(kept_facts(session, job)))
+        elif rows := kept_rows(session, job):
             print_lines(field_lines("table", rows))
         if job["deleted"] and not undo:
             warn("keeping the job doesn't bring back the files that were already deleted")
@@ -50,8 +56,25 @@ def kept_rows(session: Session, job: dict[str, Any]) -> dict[str, str]:
     """Return a row for each kept or deleted part of a job."""
     rows = {f"{each['kind']}_deleted": each["detail"] for each in job.get("deleted", ())}
     for each in job.get("kept", ()):
-        nodes = ", ".join(map(session.node_name, each["nodes"]))
-        until = f"until {minute(each['until'])}" if each["until"] else "until you delete the job"
-        longer = ", and then while there is room" if each["until"] and each["stays_longer"] else ""
-        rows[f"{each['kind']}_kept"] = f"on {nodes} " * bool(nodes) + until + longer
+        rows[f"{each['kind']}_kept"] = _terms(session, each, minute)
     return rows
+
+
+def kept_facts(session: Session, job: dict[str, Any]) -> Facts:
+    """Return where and how long the parts of a job are kept, for a terminal."""
+    kinds_by_terms: dict[str, list[str]] = {}
+    for part in job.get("kept", ()):
+        kinds_by_terms.setdefault(_terms(session, part, day), []).append(part["kind"])
+    return {
+        "Kept": [f"{', '.join(kinds)} {terms}" for terms, kinds in kinds_by_terms.items()],
+        "Deleted": [f"{part['kind']}: {part['detail']}" for part in job.get("deleted", ())],
+    }
+
+
+def _terms(session: Session, part: dict[str, Any], time_text: Callable[[str], str]) -> str:
+    nodes = ", ".join(map(session.node_name, part["nodes"]))
+    where = f"on {nodes} " if nodes else ""
+    if not part["until"]:
+        return f"{where}until you delete the job"
+    longer = ", and then while there is room" if part["stays_longer"] else ""
+    return f"{where}until {time_text(part['until'])}{longer}"

@@ -9,8 +9,9 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import JOB
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.options import task_option
-from jobd.cli.base.output import Column, note, print_lines, print_one, table_lines
+from jobd.cli.base.output import Column, item_lines, note, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 
@@ -21,6 +22,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("MAX", lambda series: _number(series["max"])),
     ("POINTS", lambda series: str(len(series["points"]))),
 )
+_LAYOUT: Final = Layout(drop=("POINTS", "MAX", "MIN"), shorten=("NAME",))
 
 
 @click.command()
@@ -48,7 +50,7 @@ def metrics(session: Session, reference: str, task: int, form: str) -> None:
     elif form != "table":
         print_one(form, body, name=f"job/{job_id}")
     elif body["series"]:
-        print_lines(table_lines(_COLUMNS, body["series"]))
+        print_lines(item_lines(form, _COLUMNS, body["series"], _LAYOUT))
     else:
         note('No metrics were found. A job can print a line such as ::report {"loss": 0.31}')
     for attempt in body["unreachable"]:

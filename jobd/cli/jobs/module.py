@@ -8,6 +8,8 @@ from typing import Any, Final
 
 import click
 
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.options import (
     create_option,
@@ -28,6 +30,13 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("BYTES", lambda item: str(item["size_bytes"])),
     ("UPDATED", lambda item: age(item["updated_at"])),
 )
+_LAYOUT: Final = Layout(
+    cells={"BYTES": cells.size(), "UPDATED": cells.relative("updated_at")},
+    titles={"BYTES": "SIZE"},
+    hide=("REVISION",),
+    empty="There are no modules.",
+    create="jobctl module put FILE",
+)
 
 
 @click.group()
@@ -36,7 +45,7 @@ def module() -> None:
 
 
 _common = ResourceCommands(module)
-_common.add_list(Ops.list_modules, _COLUMNS, "List modules.")
+_common.add_list(Ops.list_modules, _COLUMNS, _LAYOUT, "List modules.")
 _common.add_delete(
     Ops.delete_module, "Delete a module.\n\nExisting jobs that use the module are not affected."
 )

@@ -14,6 +14,7 @@ from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.options import limit_option
 from jobd.cli.base.output import Column, age, because, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.jobs.list_screen import queue_layout
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 
@@ -49,7 +50,14 @@ def queue(session: Session, limit: int, form: str) -> None:
     concurrency key are listed in their order too.
     """
     body = session.client.call(Ops.get_queue(limit=limit))
-    print_items(form, body, kind="job", columns=_COLUMNS, wide=[("NODE", session.place_of)])
+    print_items(
+        form,
+        body,
+        kind="job",
+        columns=_COLUMNS,
+        wide=[("NODE", session.place_of)],
+        layout=queue_layout(session),
+    )
     for job in body["items"]:
         if job["warning"]:
             warn(f"job/{job['id']}: {job['warning']}")

@@ -9,8 +9,11 @@ import click
 from jobd.cli.apply.apply import each_of, print_applied
 from jobd.cli.apply.definition import note_node_warnings, row_of
 from jobd.cli.base.complete import PIPELINE
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.words import state_label
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.base.health_columns import HEALTH_COLUMNS, readable
+from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
 from jobd.cli.base.options import (
     cursor_option,
     follow_option,
@@ -50,12 +53,25 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("REVISION", lambda item: str(item["revision"])),
     ("UPDATED", lambda item: age(item["updated_at"])),
     *HEALTH_COLUMNS,
-    ("STATE", lambda item: "paused" if item.get("paused") else ""),
 )
 _WIDE: Final[tuple[Column, ...]] = (
     ("LABELS", lambda item: ",".join(f"{k}={v}" for k, v in item["labels"].items())),
     ("WARNINGS", lambda item: str(len(item["warnings"]))),
     ("DESCRIPTION", lambda item: " ".join(item.get("description", "").split())),
+)
+# This column comes last in both forms, so that the released columns keep their places.
+_STATE: Final[Column] = ("STATE", lambda item: "paused" if item.get("paused") else "")
+_LAYOUT: Final = Layout(
+    cells={
+        "UPDATED": cells.relative("updated_at"),
+        "HEALTH": health_label,
+        "STATE": lambda item: state_label("paused") if item.get("paused") else "",
+    },
+    hide=("REVISION",),
+    drop=("STEPS", "UPDATED", "SUCCEEDED"),
+    shorten=("HEALTH",),
+    empty="There are no pipelines.",
+    create="jobctl apply -f FILE",
 )
 
 
@@ -76,7 +92,8 @@ _common.add_delete(Ops.delete_pipeline, "Delete a pipeline.\n\nIts active runs c
 def list_(session: Session, limit: int, cursor: str | None, form: str) -> None:
     """List pipelines, sorted by name."""
     body = session.client.call(Ops.list_pipelines(limit=limit, cursor=cursor))
-    print_items(form, body, kind="pipeline", columns=_COLUMNS, wide=_WIDE, key="name")
+    columns = [*_COLUMNS, *_WIDE, _STATE] if form == "wide" else [*_COLUMNS, _STATE]
+    print_items(form, body, kind="pipeline", columns=columns, key="name", layout=_LAYOUT)
 
 
 def show(session: Session, name: str, *, form: str) -> None:

@@ -9,7 +9,7 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import RUN
-from jobd.cli.base.drawing.display import coloured
+from jobd.cli.base.drawing.display import coloured, is_screen
 from jobd.cli.base.failure import CONFLICT, USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
@@ -29,6 +29,7 @@ from jobd.cli.event import print_events
 from jobd.cli.pipelines.run_ending import end_run
 from jobd.cli.pipelines.run_follow import ENDED_RUN, wait_for_run
 from jobd.cli.pipelines.run_graph import COLOURS, gate_note, graph_lines, warning_lines
+from jobd.cli.pipelines.run_screen import RUNS, graph_screen, run_screen, steps_done
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of
@@ -46,11 +47,6 @@ state_option = click.option(
 )
 
 
-def _steps(item: dict[str, Any]) -> str:
-    steps: dict[str, int] = item["steps"]
-    return f"{steps.get('succeeded', 0)}/{sum(steps.values())}"
-
-
 def _state(item: dict[str, Any]) -> str:
     return coloured(item["state"], COLOURS.get(item["state"]))
 
@@ -59,7 +55,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("ID", lambda item: item["id"]),
     ("PIPELINE", lambda item: item["pipeline"]),
     ("STATE", _state),
-    ("STEPS", _steps),
+    ("STEPS", steps_done),
     ("REASON", lambda item: item["reason"]),
     ("AGE", lambda item: age(item["created_at"])),
 )
@@ -105,7 +101,7 @@ def list_(
 
 def print_runs(form: str, body: dict[str, Any]) -> None:
     """Print a page of runs."""
-    print_items(form, body, kind="run", columns=_COLUMNS, wide=_WIDE)
+    print_items(form, body, kind="run", columns=_COLUMNS, wide=_WIDE, layout=RUNS)
     if body["next_cursor"] and form in ("table", "wide"):
         note(f"jobctl: there are more runs; continue with --cursor {body['next_cursor']}")
 
@@ -118,6 +114,8 @@ def show(session: Session, run_id: str, *, watching: bool, form: str) -> None:
     """
 
     def lines(body: dict[str, Any]) -> list[str]:
+        if is_screen(form):
+            return run_screen(session.client, body)
         fields = {key: value for key, value in body.items() if key not in ("graph", "steps")}
         steps = [*table_lines(_OF_STEPS, body["graph"]), *warning_lines(body["graph"])]
         return [*field_lines(form, fields), "", *steps]
@@ -166,6 +164,8 @@ def graph(session: Session, reference: str, svg: bool, watching: bool) -> None:
 
 
 def _drawn(body: dict[str, Any]) -> list[str]:
+    if is_screen():
+        return graph_screen(body)
     head = f"run/{body['id']} {body['pipeline']} {_state(body)}"
     why = body["detail"] or body["reason"]
     steps = [*graph_lines(body["graph"]), *warning_lines(body["graph"])]

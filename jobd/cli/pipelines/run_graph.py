@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from actors.core.text.unmatched import unmatched_in
 from jobd.cli.base.drawing.display import coloured
+from jobd.cli.base.drawing.lists import Cell
 from jobd.cli.base.shown import one_line
 
 _SIGNS: Final = {
@@ -38,9 +39,13 @@ COLOURS: Final = {
 }
 
 
-def graph_lines(steps: Sequence[dict[str, Any]]) -> list[str]:
+def _sign(step: dict[str, Any]) -> str:
+    return coloured(_SIGNS[step["state"]], COLOURS.get(step["state"]))
+
+
+def graph_lines(steps: Sequence[dict[str, Any]], sign_of: Cell = _sign) -> list[str]:
     """Return the rows of a graph, `steps` as the API shows them."""
-    return list(_rows(_in_order(steps)))
+    return list(_rows(_in_order(steps), sign_of))
 
 
 def _in_order(steps: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
@@ -58,7 +63,7 @@ def _in_order(steps: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
     return order
 
 
-def _rows(order: list[dict[str, Any]]) -> Iterator[str]:
+def _rows(order: list[dict[str, Any]], sign_of: Cell) -> Iterator[str]:
     waiting = {
         step["name"]: {other["name"] for other in order if step["name"] in other["needs"]}
         for step in order
@@ -73,7 +78,7 @@ def _rows(order: list[dict[str, Any]]) -> Iterator[str]:
         own = freed[0] if freed else _free(lanes)
         if own == len(lanes):
             lanes.append("")
-        yield _row(step, lanes, needs, freed, own)
+        yield f"{_row(sign_of(step), lanes, needs, freed, own)} {_label(step)}"
         for column in freed:
             lanes[column] = ""
         lanes[own] = name if waiting[name] else ""
@@ -85,15 +90,13 @@ def _free(lanes: list[str]) -> int:
     return next((i for i, lane in enumerate(lanes) if not lane), len(lanes))
 
 
-def _row(
-    step: dict[str, Any], lanes: list[str], needs: list[int], freed: list[int], own: int
-) -> str:
+def _row(own_sign: str, lanes: list[str], needs: list[int], freed: list[int], own: int) -> str:
     joined = [*needs, own]
     left, right = min(joined), max(joined)
     cells = []
     for column, lane in enumerate(lanes):
         if column == own:
-            sign = coloured(_SIGNS[step["state"]], COLOURS.get(step["state"]))
+            sign = own_sign
         elif column in needs:
             sign = _corner(column, own, ends=column in freed)
         elif left < column < right:
@@ -101,7 +104,7 @@ def _row(
         else:
             sign = "│" if lane else " "
         cells.append(sign + ("─" if left <= column < right else " "))
-    return "".join(cells).rstrip() + " " + _label(step)
+    return "".join(cells).rstrip()
 
 
 def _corner(column: int, own: int, *, ends: bool) -> str:

@@ -13,6 +13,11 @@ from actors import limits
 from actors.errors import JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import TOPIC
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.details import facts, sections, summary
+from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.words import count, joined, when
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import cursor_option, if_match_option, limit_option
 from jobd.cli.base.output import (
@@ -20,13 +25,13 @@ from jobd.cli.base.output import (
     Column,
     age,
     field_lines,
+    item_lines,
     note,
     number_column,
     output_option,
     print_items,
     print_lines,
     print_one,
-    table_lines,
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.streams import stream_groups, stream_jobs
@@ -50,9 +55,13 @@ def _retention(item: dict[str, Any]) -> str:
     return ",".join(parts + ["compact"] * item["compact"]) or "unlimited"
 
 
-def _count(item: dict[str, Any]) -> str:
+def _trouble(item: dict[str, Any]) -> str:
     kinds = ("unavailable", "damaged", "lagging")
-    trouble = ", ".join(f"{item[kind]} {kind}" for kind in kinds if item.get(kind))
+    return ", ".join(f"{item[kind]} {kind}" for kind in kinds if item.get(kind))
+
+
+def _count(item: dict[str, Any]) -> str:
+    trouble = _trouble(item)
     return f"{item['partition_count']} ({trouble})" if trouble else str(item["partition_count"])
 
 
@@ -63,6 +72,14 @@ _TOPICS: Final[tuple[Column, ...]] = (
     number_column("BYTES", "size_bytes"),
     ("RETENTION", _retention),
     ("AGE", lambda item: age(item["created_at"])),
+)
+_LAYOUT: Final = Layout(
+    cells={"BYTES": cells.size()},
+    titles={"BYTES": "SIZE"},
+    drop=("AGE", "RETENTION", "BYTES"),
+    shorten=("PARTITIONS",),
+    empty="No topics were found.",
+    create="jobctl stream create NAME",
 )
 
 
@@ -116,7 +133,21 @@ def create_topic(session: Session, /, topic: str, **settings: Any) -> None:
 def list_topics(session: Session, prefix: str, limit: int, cursor: str | None, form: str) -> None:
     """List topics."""
     body = session.client.call(Ops.list_topics(prefix=prefix, limit=limit, cursor=cursor))
-    print_items(form, body, kind="stream", columns=_TOPICS, key="name")
+    print_items(form, body, kind="stream", columns=_TOPICS, layout=_LAYOUT, key="name")
+
+
+def _heading(topic: dict[str, Any]) -> list[str]:
+    state = "degraded" if _trouble(topic) else "ok"
+    contents = count(topic["partition_count"], "partition")
+    if topic["records"] is not None:
+        contents = f"{count(topic['records'], 'record')} in {contents}"
+    rows = {
+        "Retention": _retention(topic),
+        "Loops": "allowed" if topic["allow_loops"] else "",
+        "Created": when(topic["created_at"]),
+    }
+    text = joined(f"has {contents}", _trouble(topic), by=": ")
+    return sections(summary(state, topic["name"], text), facts(rows))
 
 
 def show(session: Session, topic: str, *, form: str) -> None:
@@ -139,7 +170,9 @@ def show(session: Session, topic: str, *, form: str) -> None:
         number_column("BYTES", "size_bytes"),
     ]
     partitions = body.pop("partitions")
-    print_lines([*field_lines(form, body), "", *table_lines(columns, partitions)])
+    heading = _heading(body) if is_screen(form) else field_lines(form, body)
+    layout = _LAYOUT._replace(drop=("COPIES", "START", "END"), shorten=("COPIES", "IN SYNC"))
+    print_lines([*heading, "", *item_lines(form, columns, partitions, layout)])
     _warn_of_damage(partitions, names, is_compacted=body["compact"])
 
 

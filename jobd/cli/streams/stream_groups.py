@@ -11,18 +11,23 @@ import click
 
 from actors import limits
 from jobd.cli.base.complete import TOPIC
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.details import facts, sections, summary
+from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.words import count, short, when, words
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
     Column,
     field_lines,
+    item_lines,
     note,
     number_column,
     output_option,
     print_items,
     print_lines,
     print_one,
-    table_lines,
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
@@ -49,10 +54,21 @@ _GROUPS: Final[tuple[Column, ...]] = (
     number_column("MEMBERS", "member_count"),
     *_LAG,
 )
+_GROUPS_LAYOUT: Final = Layout(
+    cells={"STATE": cells.state()},
+    drop=("KIND", "MEMBERS", "BEHIND"),
+    empty="The topic has no groups.",
+    create="jobctl stream consume TOPIC --group NAME",
+)
 _CURSORS: Final[tuple[Column, ...]] = (
     *[number_column(field.upper(), field) for field in ("partition", "offset", "end")],
     *_LAG,
     ("READ BY", lambda item: item["member"] or item["job"] or item["paused"]),
+)
+_CURSORS_LAYOUT: Final = Layout(
+    cells={"READ BY": lambda item: item["member"] or short(item["job"]) or item["paused"]},
+    drop=("END", "BEHIND"),
+    shorten=("READ BY",),
 )
 _MEMBERS: Final[tuple[Column, ...]] = (
     ("MEMBER", lambda item: item["id"]),
@@ -60,6 +76,7 @@ _MEMBERS: Final[tuple[Column, ...]] = (
     _listed("GIVING UP", "giving_up"),
     _listed("WAITING FOR", "waiting_for"),
 )
+_MEMBERS_LAYOUT: Final = Layout(shorten=("PARTITIONS", "GIVING UP", "WAITING FOR"))
 _MOVES: Final = [number_column(field.upper(), field) for field in ("partition", "before", "after")]
 
 
@@ -79,16 +96,36 @@ def groups(
     """
     if group is None:
         body = session.client.call(Ops.list_groups(topic, limit=limit, cursor=cursor))
-        print_items(form, body, kind=f"stream/{topic}/group", columns=_GROUPS, key="name")
+        print_items(
+            form,
+            body,
+            kind=f"stream/{topic}/group",
+            columns=_GROUPS,
+            layout=_GROUPS_LAYOUT,
+            key="name",
+        )
         return
     body = session.client.call(Ops.get_group(topic, group))
     if form not in ("table", "wide"):
         print_one(form, body, name=f"stream/{topic}/group/{group}")
         return
     partitions, members = body.pop("partitions"), body.pop("members")
-    print_lines([*field_lines(form, body), "", *table_lines(_CURSORS, partitions)])
+    heading = _heading(body) if is_screen(form) else field_lines(form, body)
+    print_lines([*heading, "", *item_lines(form, _CURSORS, partitions, _CURSORS_LAYOUT)])
     if members:
-        print_lines(["", *table_lines(_MEMBERS, members)])
+        print_lines(["", *item_lines(form, _MEMBERS, members, _MEMBERS_LAYOUT)])
+
+
+def _heading(group: dict[str, Any]) -> list[str]:
+    text = f"is {words(group['state'])}"
+    if group["lag_records"] is not None:
+        text += f", and has {count(group['lag_records'], 'record')} left to read"
+    rows = {
+        "Topic": group["topic"],
+        "Trigger": group["trigger"],
+        "Created": when(group["created_at"]),
+    }
+    return sections(summary(group["state"], group["name"], text), facts(rows))
 
 
 @click.command()
@@ -174,7 +211,7 @@ def _start_of(text: str) -> str | dict[str, int]:
 
 def _print_moves(form: str, topic: str, group: str, body: dict[str, Any]) -> None:
     if form in ("table", "wide"):
-        print_lines(table_lines(_MOVES, body["partitions"]))
+        print_lines(item_lines(form, _MOVES, body["partitions"]))
     else:
         print_one(form, body, name=f"stream/{topic}/group/{group}")
     if body["dry_run"]:

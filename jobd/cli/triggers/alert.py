@@ -17,6 +17,7 @@ from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import Column, note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.triggers.hook import delete_hook, has_own_secret, last_delivery, send_test
+from jobd.cli.triggers.hook_screen import ALERTS, hook_screen
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
@@ -74,12 +75,12 @@ def list_alerts(session: Session, form: str) -> None:
     """List alerts."""
     hooks = session.client.run(all_items(Ops.list_hooks(limit=500)))
     alerts = [each for each in hooks if each["format"] == "alert"]
-    print_items(form, {"items": alerts}, kind="alert", columns=_COLUMNS, key="name")
+    print_items(form, {"items": alerts}, kind="alert", columns=_COLUMNS, key="name", layout=ALERTS)
 
 
 def show(session: Session, name: str, *, form: str) -> None:
     """Show an alert."""
-    print_one(form, _find(session.client, name), name=f"alert/{name}")
+    print_one(form, _find(session.client, name), name=f"alert/{name}", screen=hook_screen)
 
 
 @alert.command("test")

@@ -11,6 +11,9 @@ from actors import limits
 from actors.errors import Forbidden
 from actors.model.ids import own_secret
 from jobd.cli.base.complete import HOOK
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.health_columns import HEALTH_COLUMN, readable
 from jobd.cli.base.options import (
@@ -24,11 +27,13 @@ from jobd.cli.base.output import (
     note,
     output_option,
     print_items,
+    print_lines,
     print_one,
 )
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.working_directory import read_settled
+from jobd.cli.triggers.hook_screen import HOOKS, hook_screen
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
@@ -64,6 +69,12 @@ _DELIVERIES: Final[tuple[Column, ...]] = (
     ("AGE", lambda item: age(item["created_at"])),
     ("DETAIL", lambda item: item["detail"]),
 )
+_DELIVERIES_LAYOUT: Final = Layout(
+    cells={"STATE": cells.state()},
+    drop=("STATUS", "ATTEMPTS", "EVENT"),
+    shorten=("DETAIL",),
+    empty="The hook has no deliveries.",
+)
 
 
 @click.group()
@@ -73,12 +84,16 @@ def hook() -> None:
 
 _common = ResourceCommands(hook, HOOK)
 _common.add_put(Ops.put_hook, read_settled)
-_common.add_list(Ops.list_hooks, _HOOKS, "List hooks.")
+_common.add_list(Ops.list_hooks, _HOOKS, HOOKS, "List hooks.")
 
 
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a hook."""
-    print_one(form, readable(form, session.client.call(Ops.get_hook(name))), name=f"hook/{name}")
+    body = session.client.call(Ops.get_hook(name))
+    if is_screen(form):
+        print_lines(hook_screen(body))
+    else:
+        print_one(form, readable(form, body), name=f"hook/{name}")
 
 
 @hook.command("delete")
@@ -123,7 +138,9 @@ def delete_hook(session: Session, found: dict[str, Any], if_match: int | None = 
 def list_deliveries(session: Session, name: str, limit: int, cursor: str | None, form: str) -> None:
     """List a hook's sent and pending deliveries, oldest first."""
     body = session.client.call(Ops.list_deliveries(name, limit=limit, cursor=cursor))
-    print_items(form, body, kind=f"hook/{name}/delivery", columns=_DELIVERIES)
+    print_items(
+        form, body, kind=f"hook/{name}/delivery", columns=_DELIVERIES, layout=_DELIVERIES_LAYOUT
+    )
 
 
 @hook.command("redeliver")

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from datetime import datetime
 from typing import Any, Final
 
 import click
 
 from jobd.cli.base.complete import SCHEDULE
-from jobd.cli.base.drawing import words
+from jobd.cli.base.drawing import cells, words
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.health_columns import HEALTH_COLUMNS, readable
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.words import relative, span, state_label
+from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
 from jobd.cli.base.options import (
     create_option,
     cursor_option,
@@ -60,15 +63,41 @@ _WIDE: Final[tuple[Column, ...]] = (
     ("QUEUED", lambda item: str(item["queued"])),
     ("AGE", lambda item: age(item["created_at"])),
 )
+_LAYOUT: Final = Layout(
+    cells={
+        "WHEN": lambda item: _local_rule(item),
+        "NEXT": lambda item: _next(item),
+        "MISSED": lambda item: str(item["missed"] + item["skipped"] or ""),
+        "HEALTH": health_label,
+    },
+    hide=("STATE",),
+    drop=("FIRES", "SUCCEEDED", "LAST", "MISSED"),
+    shorten=("WHEN", "HEALTH"),
+    empty="There are no schedules.",
+    create='jobctl job create NAME --cron "0 2 * * *" -- COMMAND',
+)
 _UPCOMING: Final[tuple[Column, ...]] = (
     ("SCHEDULE", lambda item: item["schedule"]),
     ("NOMINAL", lambda item: local_time(item["nominal"])),
     ("DUE", lambda item: time_until(item["due_at"])),
 )
+_UPCOMING_LAYOUT: Final = Layout(
+    cells={"NOMINAL": cells.when("nominal"), "DUE": cells.relative("due_at")},
+    titles={"NOMINAL": "TIME"},
+    empty="No runs are scheduled.",
+)
 _PREVIEW: Final[tuple[Column, ...]] = (
     ("NOMINAL", lambda item: item["nominal"]),
     ("LOCAL", lambda item: item["local"]),
     ("NOTE", lambda item: item["note"]),
+)
+_PREVIEW_LAYOUT: Final = Layout(
+    cells={
+        "NOMINAL": cells.when("nominal", seconds=True),
+        "LOCAL": lambda fire: f"{datetime.fromisoformat(fire['local']):%a %H:%M:%S %Z}",
+    },
+    titles={"NOMINAL": "YOUR TIME", "LOCAL": "IN ITS ZONE"},
+    shorten=("NOTE",),
 )
 _FIRES: Final[tuple[Column, ...]] = (
     ("NOMINAL", lambda item: item["nominal"]),
@@ -103,7 +132,9 @@ _common.add_delete(
 def list_schedules(session: Session, limit: int, cursor: str | None, form: str) -> None:
     """List schedules, sorted by name."""
     body = session.client.call(Ops.list_schedules(limit=limit, cursor=cursor))
-    print_items(form, body, kind="schedule", columns=_COLUMNS, wide=_WIDE, key="name")
+    print_items(
+        form, body, kind="schedule", columns=_COLUMNS, wide=_WIDE, key="name", layout=_LAYOUT
+    )
 
 
 @schedule.command()
@@ -119,7 +150,9 @@ def list_schedules(session: Session, limit: int, cursor: str | None, form: str) 
 def upcoming(session: Session, limit: int, form: str) -> None:
     """List the next scheduled runs across all schedules."""
     body = session.client.call(Ops.list_upcoming(limit=limit))
-    print_items(form, body, kind="schedule", columns=_UPCOMING, key="schedule")
+    print_items(
+        form, body, kind="schedule", columns=_UPCOMING, key="schedule", layout=_UPCOMING_LAYOUT
+    )
 
 
 def show(session: Session, name: str, *, form: str) -> None:
@@ -211,7 +244,7 @@ def preview(
     body = session.client.call(Ops.preview_schedule(name, **query))
     if not body["items"]:
         note("no upcoming clock changes" if around_dst else "the schedule has no more runs")
-    print_items(form, body, kind="fire", columns=_PREVIEW, key="nominal")
+    print_items(form, body, kind="fire", columns=_PREVIEW, key="nominal", layout=_PREVIEW_LAYOUT)
 
 
 @schedule.command()
@@ -276,6 +309,18 @@ def when(item: dict[str, Any]) -> str:
 
 def _outcome(fire: dict[str, Any]) -> str:
     return str(fire.get("result") or fire["outcome"])
+
+
+def _local_rule(item: dict[str, Any]) -> str:
+    if item["at"]:
+        return f"once, {cells.when('at')(item)}"
+    if item["every_ms"]:
+        return f"every {span(item['every_ms'] / 1000)}"
+    return f"{' | '.join(item['cron'])} ({item['timezone']})"
+
+
+def _next(item: dict[str, Any]) -> str:
+    return relative(item["next_at"]) if item["state"] == "active" else state_label(item["state"])
 
 
 def _last(item: dict[str, Any]) -> str:

@@ -6,6 +6,8 @@ from typing import Final
 
 import click
 
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.output import Column
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.client.endpoints import Ops
@@ -17,6 +19,13 @@ _SERVERS: Final[tuple[Column, ...]] = (
     ("JOB", lambda item: item["job"]),
     ("DETAIL", lambda item: item["detail"]),
 )
+_LAYOUT: Final = Layout(
+    cells={"STATE": cells.state(), "JOB": cells.short_id("job")},
+    drop=("JOB", "NODE"),
+    shorten=("DETAIL",),
+    empty="There are no servers.",
+    create="jobctl apply -f FILE",
+)
 
 
 @click.group()
@@ -27,4 +36,4 @@ def server() -> None:
     """
 
 
-ResourceCommands(server).add_list(Ops.list_servers, _SERVERS, "List servers.")
+ResourceCommands(server).add_list(Ops.list_servers, _SERVERS, _LAYOUT, "List servers.")

@@ -7,8 +7,10 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import TRIGGER
-from jobd.cli.base.drawing.words import joined, relative, short
-from jobd.cli.base.health_columns import HEALTH_COLUMNS, readable
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.words import joined, relative, short, state_label
+from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
 from jobd.cli.base.output import Column, age
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session
@@ -46,14 +48,40 @@ def _refused(item: dict[str, Any]) -> str:
     return f"{item['refused']}: {why}" if item["refused"] and why else str(item["refused"])
 
 
+def _marked_source(item: dict[str, Any]) -> str:
+    """A pause comes first, where no shortening can hide it."""
+    return state_label("paused") if item.get("paused") else _waits_for(item)
+
+
+def _work(item: dict[str, Any]) -> str:
+    return item["starts"] or f"emits {item['emits']}"
+
+
+def _other_work(item: dict[str, Any]) -> str:
+    return "" if item["starts"] == f"job/{item['name']}" else _work(item)
+
+
 _TRIGGERS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
     ("WAITS FOR", _waits_for),
-    ("DOES", lambda item: item["starts"] or f"emits {item['emits']}"),
+    ("DOES", _work),
     *HEALTH_COLUMNS,
     ("FIRES", lambda item: str(item["fires"])),
     ("LAST", lambda item: age(item["last_at"])),
     ("REFUSED", _refused),
+)
+_LAYOUT: Final = Layout(
+    cells={
+        "DOES": _other_work,
+        "HEALTH": health_label,
+        "LAST": cells.relative("last_at"),
+        "REFUSED": lambda item: _refused(item) if item["refused"] else "",
+        "WAITS FOR": _marked_source,
+    },
+    drop=("FIRES", "SUCCEEDED", "DOES", "LAST"),
+    shorten=("WAITS FOR", "HEALTH", "REFUSED"),
+    empty="There are no saved jobs or triggers.",
+    create="jobctl apply -f FILE",
 )
 
 
@@ -68,7 +96,7 @@ def trigger() -> None:
 
 _common = ResourceCommands(trigger, TRIGGER)
 _common.add_put(Ops.put_trigger, read_settled)
-_common.add_list(Ops.list_triggers, _TRIGGERS, "List triggers.")
+_common.add_list(Ops.list_triggers, _TRIGGERS, _LAYOUT, "List triggers.")
 _common.add_delete(Ops.delete_trigger, "Delete a trigger and the job template that belongs to it.")
 
 

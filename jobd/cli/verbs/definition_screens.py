@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any, Final
@@ -12,11 +11,19 @@ import click
 from actors import limits
 from actors.errors import Forbidden, NotFound
 from jobd.cli.base.client import Client
-from jobd.cli.base.drawing.details import Facts, facts, next_step, paragraph, sections, summary
+from jobd.cli.base.drawing.details import (
+    Facts,
+    facts,
+    next_step,
+    paragraph,
+    sections,
+    summary,
+    warnings,
+)
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.fitting import shortened
 from jobd.cli.base.drawing.lists import Layout
-from jobd.cli.base.drawing.words import joined, mark, relative, short, when, words
+from jobd.cli.base.drawing.values import as_facts, value_text
+from jobd.cli.base.drawing.words import bold, joined, mark, relative, short, when, words
 from jobd.cli.base.failure import too_old
 from jobd.cli.base.health_columns import HEALTH_COLUMN
 from jobd.cli.base.output import Column, output_option, print_items, print_lines, print_one
@@ -24,7 +31,15 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 
-_INPUT_CHARS: Final = 200
+_KNOWN_WITHOUT_HEADER: Final = (
+    "problem",
+    "health",
+    "state",
+    "paused",
+    "cron",
+    "timezone",
+    "starts",
+)
 
 
 def _noun(definition: dict[str, Any]) -> str:
@@ -121,10 +136,12 @@ def print_definition(
 ) -> None:
     """Print `KIND/NAME`. A terminal gets the header and `own_facts`, and a program the `body`."""
     definition = _read(client, reference) if form in ("table", "wide") else None
-    if definition is None:
+    if definition is None and is_screen(form):
+        known = as_facts({key: body.get(key) for key in _KNOWN_WITHOUT_HEADER})
+        known["Next run"] = relative(body.get("next_at"))
+        print_lines(sections([bold(reference), *warnings(problems)], facts({**known, **own_facts})))
+    elif definition is None:
         print_one(form, body, name=reference)
-        if is_screen(form):
-            print_lines(facts(own_facts))
     elif is_screen(form):
         print_lines(_screen(definition, own_facts, problems))
     else:
@@ -146,13 +163,11 @@ def _screen(definition: dict[str, Any], own_facts: Facts, problems: Sequence[str
     failures = [health, *health.get("failed_work", ())]
     causes = [joined(short(item.get("work")), item.get("problem"), by=": ") for item in failures]
     distinct = dict.fromkeys([*causes, *problems])
-    has_input = definition["input"] not in (None, {})
-    saved_input = json.dumps(definition["input"], ensure_ascii=False) if has_input else ""
     next_at = definition["next_at"]
     shared = {
         "Description": " ".join(definition["description"].split()),
         "Runs": definition["runs"],
-        "Input": shortened(saved_input, _INPUT_CHARS),
+        "Input": value_text(definition["input"]),
         "Started by": definition["started_by"],
         "Next run": joined(relative(next_at), when(next_at), by=", on "),
         "Results": " ".join(mark(result["state"]) for result in reversed(definition["results"])),

@@ -10,9 +10,10 @@ only share their name, like those of a sweep. Otherwise a name means the newest.
 from __future__ import annotations
 
 import shlex
+from contextlib import suppress
 from typing import Final
 
-from actors.errors import JobdError
+from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
 from jobd.cli.base.namesakes import mention_definition, peek
@@ -23,7 +24,7 @@ from jobd.cli.verbs.named_work import ENDED, NamedWork, retries_own_job
 from jobd.cli.verbs.started import Started
 from jobd.client.definition_names import visible_definitions
 from jobd.client.endpoints import Ops
-from jobd.client.short_ids import id_with_part
+from jobd.client.short_ids import id_with_end, id_with_part
 
 OPEN_BROADCAST: Final = ("running", "reducing")
 
@@ -86,9 +87,14 @@ class _Finder:
         try:
             return self.of_kind("job", text)
         except JobdError as no_job:
-            if of_error(no_job) != NOT_FOUND or not self._session.has_run(text):
+            if of_error(no_job) != NOT_FOUND:
                 raise
-        return self.of_kind("run", text)
+            if self._session.has_run(text):
+                return self.of_kind("run", text)
+            with suppress(Forbidden):
+                if group_id := self._session.client.run(id_with_end("broadcast", text)):
+                    return self.of_kind("broadcast", group_id)
+            raise
 
     def _step(self, path: str) -> Target:
         return self._session.step_at(path, self._run)

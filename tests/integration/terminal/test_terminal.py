@@ -24,16 +24,16 @@ def test_top_lives_fits_the_window_and_leaves_at_q(terminal: Terminal, node: Nod
     page = terminal.until("0 of 2 in use")
     assert page.startswith("vm  JobD ")
     assert "0 pending   0 waiting   0 scheduled" in page
-    assert failed in page
+    assert failed[-6:] in page
     long = node.submit(name="long", shell="sleep 60")
     wide = node.submit(name="wide", shell="sleep 60", tasks=3)
     page = terminal.until("2 of 2 in use")
     terminal.until("0 of 3")
-    assert long in page
+    assert long[-6:] in page
     terminal.resize(60, 13)
     page = terminal.until(lambda screen: "and 1 more" in screen)
     assert max(map(len, page.splitlines())) <= 60
-    assert wide in page
+    assert wide[-6:] in page
     for job in (long, wide):
         node.call("POST", f"/jobs/{job}/cancel")
     terminal.until("0 of 2 in use")
@@ -53,25 +53,25 @@ def test_top_without_a_terminal_is_one_snapshot(terminal: Terminal) -> None:
 def test_the_table_of_a_broadcast_is_live(terminal: Terminal, tmp_path: Path) -> None:
     command = f"until [ -e {tmp_path}/go ]; do sleep 0.05; done; echo 7 >$JOBD_OUTPUT"
     terminal.type(f"jobctl broadcast run --reduce sum --wait '{command}'; echo ended $?")
-    terminal.until("vm    running")
+    terminal.until("vm    ● running")
     (tmp_path / "go").touch()
     page = terminal.until("ended 0")
-    assert "vm    ok" in page and "sum: 7" in page and "running" not in page
+    assert "vm    ✓ ok" in page and "sum: 7" in page and "running" not in page
 
 
 def test_watched_list_is_redrawn_and_left_behind(terminal: Terminal, node: NodeProcess) -> None:
     terminal.type("jobctl job list --watch --name redrawn")
-    terminal.until(lambda screen: screen.startswith("ID "))
+    terminal.until(lambda screen: screen.startswith("No jobs match."))
     job = node.submit(name="redrawn", shell="sleep 60")
     terminal.until("running")
     node.call("POST", f"/jobs/{job}/cancel")
     page = terminal.until("cancelled")
     assert len(page.strip().splitlines()) == 2
-    terminal.resize(40, 10)
-    page = terminal.until(lambda screen: screen.count("…") == 2)
+    terminal.resize(36, 10)
+    page = terminal.until(lambda screen: "NODE" not in screen and "cancelled" in screen)
     assert len(page.strip().splitlines()) == 2
     terminal.resize(100, 24)
-    terminal.until("cancelled")
+    terminal.until("NODE")
     terminal.press("C-c")
     left = terminal.until(lambda screen: screen.count("$") == 2)
     assert "cancelled" in left

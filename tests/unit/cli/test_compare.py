@@ -149,6 +149,7 @@ def test_a_diverged_run_does_not_win_with_its_other_results(sort):
 def test_the_table_has_the_main_results_and_the_wide_one_has_all(served, jobctl, monkeypatch):
     finish(served, job_id := submit(served), {"seconds": 2, "loss": 1, "eval_loss": 1})
     monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
+    monkeypatch.setenv("NO_COLOR", "1")
     assert table(jobctl, job_id)[0][4:] == ["eval_loss", "loss"]
     assert "-o wide" in jobctl("job", "compare", job_id).err
     assert table(jobctl, job_id, "-o", "wide")[0][4:] == ["eval_loss", "loss", "seconds"]

@@ -33,7 +33,7 @@ def _terminal(monkeypatch):
 
 @pytest.mark.parametrize(
     ("width", "titles"),
-    [(41, "ID TYPE NODE DETAIL"), (40, "ID NODE DETAIL"), (20, "ID DETAIL"), (4, "ID")],
+    [(41, "ID TYPE NODE DETAIL"), (40, "ID NODE DETAIL"), (20, "ID DETAIL")],
 )
 def test_a_list_drops_empty_columns_and_then_the_least_important(monkeypatch, width, titles):
     monkeypatch.setenv("COLUMNS", str(width))
@@ -50,6 +50,11 @@ def test_a_list_fits_every_width(monkeypatch, text):
         assert max(map(cell_len, lines)) <= width
         assert all(line.isprintable() for line in lines)
         assert lines[2].startswith("6vq73k")
+
+
+def test_a_list_says_when_an_important_column_is_missing():
+    long_id = "a" * 50
+    assert list_lines(LAYOUT, [JOB | {"id": long_id}]) == ["ID", long_id, "More columns: -o wide"]
 
 
 def test_an_empty_list_gives_the_command_for_its_first_entry():

@@ -41,6 +41,20 @@ def paragraph(text: str | None, prefix: str = "") -> list[str]:
     return [prefix + first, *(" " * indent + line for line in rest)]
 
 
+def prose(lines: Iterable[str]) -> list[str]:
+    """Wrap each line below its own indentation."""
+    drawn = []
+    for line in lines:
+        text = line.lstrip(" ")
+        drawn += paragraph(text, line.removesuffix(text)) or [""]
+    return drawn
+
+
+def warnings(texts: Iterable[str | None]) -> list[str]:
+    """Return each text that isn't empty after a warning sign."""
+    return [line for text in texts for line in paragraph(text, f"{mark('warning')} ")]
+
+
 def excerpt(lines: Iterable[str]) -> list[str]:
     """Return lines that are quoted from a log, indented and shortened."""
     return [shortened(f"  {line.expandtabs()}".rstrip(), screen_width()) for line in lines]

@@ -27,6 +27,11 @@ def width_of(text: str) -> int:
     return cell_len(unmarked(text).encode(encoding, "backslashreplace").decode(encoding))
 
 
+def flowing(text: str) -> str:
+    """Return prose with spaces in place of its line breaks."""
+    return re.sub(r"\n\s*", " ", text).rstrip(" ")
+
+
 def padded(text: str, width: int) -> str:
     """Return a legible text, filled with spaces up to a width."""
     return text + " " * (width - width_of(text))
@@ -52,7 +57,7 @@ def shortened(text: str, width: int) -> str:
 
 def wrapped(text: str, width: int) -> list[str]:
     """Break text between words. A word or command that is too long gets a line of its own."""
-    text = legible(text)
+    text = legible(flowing(text))
     if width_of(text) <= width:
         return [text]
     from rich.console import Console

@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from jobd.cli.base.drawing.details import next_step, paragraph
 from jobd.cli.base.drawing.display import legible, screen_width
-from jobd.cli.base.drawing.fitting import padded, shortened, width_of
+from jobd.cli.base.drawing.fitting import flowing, padded, shortened, width_of
 from jobd.cli.base.drawing.words import dim
 
 _GAP: Final = "  "
@@ -22,7 +22,10 @@ class Layout(NamedTuple):
 
     columns: Sequence[Column] = ()  # replaces the columns that a pipe gets
     cells: Mapping[str, Cell] = {}  # replaces the cells of single columns
+    titles: Mapping[str, str] = {}  # replaces single titles
+    hide: Sequence[str] = ()  # the columns that only pipes and `-o wide` get
     drop: Sequence[str] = ()  # the columns that may go, beginning with the least important
+    drop_last: Sequence[str] = ()  # the columns to go if shortening fails; then the rightmost
     shorten: Sequence[str] = ()  # the columns with text that nobody will paste
     empty: str = ""  # the sentence for an empty list
     create: str = ""  # the command that creates the first entry
@@ -30,7 +33,7 @@ class Layout(NamedTuple):
 
 class _Filled(NamedTuple):
     title: str
-    cells: list[str]
+    cells: list[str]  # beginning with the heading
     width: int
 
 
@@ -45,15 +48,19 @@ def list_lines(
     filled = []
     for title, cell in layout.columns or columns:
         cell_of = layout.cells.get(title, cell)
-        cells = [legible(cell_of(item) or "") for item in items]
-        if any(cells):
-            filled.append(_Filled(title, cells, max(map(width_of, [title, *cells]))))
+        texts = [cell_of(item) or "" for item in items]
+        cells = [legible(flowing(text) if title in layout.shorten else text) for text in texts]
+        if any(cells) and title not in layout.hide:
+            cells.insert(0, legible(layout.titles.get(title, title)))
+            filled.append(_Filled(title, cells, max(map(width_of, cells))))
     fitted = _fitted(filled, layout, screen_width())
     drawn = [
-        [padded(shortened(cell, width), width) for cell in (title, *cells)]
-        for title, cells, width in fitted
+        [padded(shortened(cell, width), width) for cell in cells] for _, cells, width in fitted
     ]
     lines = [_GAP.join(row).rstrip() for row in zip(*drawn, strict=True)]
+    dropped = {column.title for column in filled} - {column.title for column in fitted}
+    if dropped - set(layout.drop):
+        lines.append(dim(shortened("More columns: -o wide", screen_width())))
     return [*map(dim, lines[:1]), *lines[1:]]
 
 
@@ -75,6 +82,9 @@ def _fitted(columns: list[_Filled], layout: Layout, width: int) -> list[_Filled]
     # One long error must not displace all other columns, so a text claims a third of the width.
     for title in layout.drop:
         if not fits(width // 3):
+            columns = [column for column in columns if column.title != title]
+    for title in layout.drop_last:
+        if not fits(_SHORTEST_TEXT):
             columns = [column for column in columns if column.title != title]
     while len(columns) > 1 and not fits(_SHORTEST_TEXT):
         columns = columns[:-1]

@@ -1,0 +1,60 @@
+"""The further reads with which a screen explains its subject. It is drawn without them too."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any, Final
+
+import click
+
+from actors.errors import JobdError
+from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.words import short
+from jobd.cli.base.job_text import display_name
+from jobd.client.endpoints import Ops
+from jobd.client.operation import Operation
+from jobd.client.retry import without_waiting
+
+_LOG_LINES: Final = 5
+_RUNS: Final = 100
+
+
+def if_available(client: Client, read: Operation[Any]) -> dict[str, Any]:
+    """Return a response, or {} if the token is too narrow, or the node is too old or away."""
+    with suppress(JobdError), without_waiting():
+        return dict(client.call(read))
+    return {}
+
+
+def usable_id(client: Client, id_: str) -> str:
+    """Return the id for a suggested command. A narrow token can't search for a short id."""
+    return id_ if if_available(client, Ops.get_session()).get("only") else short(id_)
+
+
+def last_lines(client: Client, job: dict[str, Any]) -> list[str]:
+    """Return the end of the log of a job or its failed task, without colors and redrawn text."""
+    read = Ops.read_logs(job["id"], task=job.get("failed_task") or 0, tail=2 * _LOG_LINES)
+    records = if_available(client, read).get("items", ())
+    text = click.unstyle("".join(record.get("text", "") for record in records))
+    lines = [line.rstrip().rpartition("\r")[2] for line in text.split("\n")]
+    return [line for line in lines if line and not line.startswith("::report ")][-_LOG_LINES:]
+
+
+class JobTitles:
+    """Names the jobs of a list. A step is PIPELINE/STEP, or RUN/STEP if its run is unknown."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+        self._pipelines: dict[str, str] = {}
+        self._newest_run = ""
+
+    def of(self, job: dict[str, Any]) -> str:
+        """Return a job's title. One request serves a whole list, until a newer run appears."""
+        run_id = job["run"]
+        if not run_id or not job["step"]:
+            return display_name(job)
+        if run_id > self._newest_run:  # ids sort by time
+            runs = if_available(self._client, Ops.list_runs(limit=_RUNS)).get("items", ())
+            self._pipelines = {run["id"]: run["pipeline"] for run in runs}
+            self._newest_run = max([run_id, *self._pipelines])
+        return f"{self._pipelines.get(run_id) or short(run_id)}/{job['step']}"

@@ -1,0 +1,155 @@
+"""Draw `jobctl status` on a terminal: the problems, and then an overview of the cluster."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+from urllib.parse import urlsplit
+
+from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.details import facts, next_step, prose, sections, warnings
+from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.words import bold, count, joined, mark, relative, short, span, tally
+from jobd.cli.base.gpu_text import gib, model_of
+from jobd.cli.base.job_text import display_name
+from jobd.cli.base.output import age
+from jobd.cli.base.screen_reads import if_available
+from jobd.cli.cluster.attention import Attention, problem_text, read_attention, work_of
+from jobd.cli.cluster.node_screen import node_state
+from jobd.client.endpoints import Ops
+
+_NAMED_NODES: Final = 5
+_UNFINISHED: Final = ("running", "pending", "waiting", "scheduled")
+_Item = dict[str, Any]
+
+
+class Overview(NamedTuple):
+    """Everything on the screen besides the node's own status."""
+
+    host: str
+    attention: Attention
+    user: str
+    nodes: list[_Item]
+    gpus: list[_Item]
+    upcoming: list[_Item]
+
+
+def read_overview(client: Client) -> Overview:
+    """Read as much of the overview as the token may see."""
+    return Overview(
+        host=urlsplit(client.url).hostname or "",
+        attention=read_attention(client),
+        user=if_available(client, Ops.get_session()).get("name", ""),
+        nodes=if_available(client, Ops.list_nodes()).get("items", []),
+        gpus=if_available(client, Ops.list_gpus()).get("items", []),
+        upcoming=if_available(client, Ops.list_upcoming(limit=1)).get("items", []),
+    )
+
+
+def status_screen(status: _Item, overview: Overview) -> list[str]:
+    """Return the screen."""
+    user = overview.user and f"signed in as {overview.user}"
+    jobs = tally({state: status["jobs"].get(state, 0) for state in _UNFINISHED})
+    upcoming = [f"{fire['schedule']} {relative(fire['due_at'])}" for fire in overview.upcoming]
+    problems = sections(warnings(_own_problems(status)), _attention(overview.attention))
+    if not problems and overview.attention.is_known:
+        problems = [f"{mark('ok')} Nothing needs attention"]
+    return sections(
+        problems,
+        facts(
+            {
+                "Cluster": joined(overview.host, f"JobD {status['version']}", user),
+                "Nodes": _nodes(overview.nodes),
+                "GPU": [_gpu(gpu) for gpu in overview.gpus],
+                "Jobs": jobs or "none running or waiting",
+                "Next": upcoming,
+            }
+        ),
+        _next_step(overview.attention),
+    )
+
+
+def _own_problems(status: _Item) -> list[str]:
+    problems = []
+    if cause := status.get("read_only"):
+        problems.append(f"{status['name']} is read-only: {cause}")
+    if isolated_ms := status.get("isolated_ms"):
+        duration = span(isolated_ms / 1000)
+        problems.append(f"{status['name']} has been cut off from the cluster for {duration}")
+    return [*problems, *status_warnings(status)]
+
+
+def status_warnings(status: _Item) -> list[str]:
+    """Return the warnings in a node's status. An older node lacks these fields."""
+    found = []
+    if others := status.get("zone_data_of_others"):
+        said = ", ".join(f"{data} at {name}" for name, data in others.items())
+        found.append(
+            f"nodes have different time zone data: {status['zone_data']} here, {said}. "
+            "Schedules may run at different times on those nodes; install the same release of "
+            "tzdata on all nodes"
+        )
+    if hold := status.get("hold"):
+        found.append(hold)
+    if damaged := status.get("damaged_partitions"):
+        found.append(
+            f"this node has damaged records in {', '.join(damaged)}. Check its disk, and"
+            " run `jobctl stream get TOPIC` to see the offsets"
+        )
+    return found
+
+
+def _attention(attention: Attention) -> list[str]:
+    if not attention.items:
+        return prose(attention.remarks)
+    verb = "needs" if attention.total == 1 else "need"
+    columns = (("NAME", _subject), ("AGE", lambda item: age(item["since"], "")), ("WHY", _why))
+    _, *rows = list_lines(Layout(columns, drop=("AGE",), shorten=("NAME", "WHY")), attention.items)
+    heading = bold(f"{count(attention.total, 'thing')} {verb} attention")
+    return [heading, *rows, *prose(attention.remarks)]
+
+
+def _subject(item: _Item) -> str:
+    symbol = mark("failed" if item.get("level", "error") == "error" else "warning")
+    if work_of(item):  # `jobctl get` finds work by its bare name
+        return f"  {symbol} {item['name']}"
+    return f"  {symbol} {item['kind']}/{item['name']}"
+
+
+def _why(item: _Item) -> str:
+    return joined(problem_text(item), item["detail"], by=": ")
+
+
+def _next_step(attention: Attention) -> list[str]:
+    if not attention.items:
+        return []
+    first = attention.items[0]
+    if work := work_of(first):
+        return next_step(f"To look into {first['name']}", f"jobctl get {short(work)}")
+    return next_step("To see the whole messages", "jobctl status -o wide")
+
+
+def _nodes(nodes: list[_Item]) -> list[str]:
+    names_by_state: dict[str, list[str]] = {}
+    for node in nodes:
+        names_by_state.setdefault(node_state(node), []).append(node["name"])
+    return [_nodes_in(state, sorted(names)) for state, names in names_by_state.items()]
+
+
+def _nodes_in(state: str, names: list[str]) -> str:
+    state = "stopped" if state == "left" else state
+    if len(names) == 1:
+        return f"{names[0]} is {state}"
+    if len(names) > _NAMED_NODES:
+        return f"{len(names)} nodes are {state}"
+    return f"{', '.join(names[:-1])} and {names[-1]} are {state}"
+
+
+def _gpu(gpu: _Item) -> str:
+    notes = [display_name(job) for job in gpu["jobs"]]
+    if gpu["state"] != "ok":
+        notes.append(gpu["reason"] or gpu["state"])
+    if not notes:
+        notes.append("no jobs")
+    if gpu.get("used_bytes"):
+        notes.append(f"{gib(gpu['used_bytes'])} of {gib(gpu['memory_bytes'])} used")
+    return f"{model_of(gpu)} on {gpu['node_name']}: {', '.join(notes)}"

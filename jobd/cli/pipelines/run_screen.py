@@ -1,0 +1,161 @@
+"""Draw pipeline runs on a terminal."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from jobd.cli.base.client import Client
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.details import (
+    excerpt,
+    facts,
+    next_step,
+    prose,
+    sections,
+    summary,
+)
+from jobd.cli.base.drawing.display import screen_width
+from jobd.cli.base.drawing.fitting import shortened
+from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.values import value_text
+from jobd.cli.base.drawing.words import (
+    joined,
+    mark,
+    relative,
+    short,
+    state_label,
+    took,
+    when,
+    words,
+)
+from jobd.cli.base.job_text import other_date, starter_text
+from jobd.cli.base.output import age
+from jobd.cli.base.screen_reads import if_available, last_lines, usable_id
+from jobd.cli.pipelines.run_graph import gate_note, graph_lines, warning_lines
+from jobd.client.endpoints import Ops
+
+_Item = dict[str, Any]
+
+
+def steps_done(run: _Item) -> str:
+    """Return how many of a run's steps have succeeded, such as `2/3`."""
+    return f"{run['steps'].get('succeeded', 0)}/{sum(run['steps'].values())}"
+
+
+def _run_state(run: _Item) -> str:
+    return "needs_approval" if run["state"] == "running" and run.get("gates") else run["state"]
+
+
+def _step_state(step: _Item) -> str:
+    is_asking = step["state"] == "waiting" and not step.get("waits_for")
+    return "needs_approval" if is_asking else step["state"]
+
+
+def _step_detail(step: _Item) -> str:
+    notes = [gate_note(step) or step["detail"] or step.get("waits_for")]
+    if items := step["items"]:
+        notes.insert(0, f"{items.get('succeeded', 0)} of {items['total']} items")
+    if step["continued"]:
+        notes.append("failure ignored")
+    if step["reused"]:
+        notes.append("reused from the earlier run")
+    if not any(notes) and step["reason"] not in ("exit", "gate", step["state"]):
+        return words(step["reason"])
+    return joined(*notes)
+
+
+RUNS: Final = Layout(
+    columns=(
+        ("ID", cells.short_id()),
+        ("PIPELINE", cells.text("pipeline")),
+        ("STATE", lambda run: state_label(_run_state(run))),
+        ("DATE", lambda run: other_date(run.get("date"), run["created_at"])),
+        ("STEPS", steps_done),
+        ("AGE", lambda run: age(run["created_at"])),
+        ("TOOK", took),
+        ("INPUTS", cells.text("inputs_summary")),
+        ("DETAIL", cells.text("detail")),
+    ),
+    drop=("TOOK", "STEPS", "INPUTS"),
+    shorten=("PIPELINE", "INPUTS", "DETAIL"),
+    empty="No runs were found.",
+    create="jobctl start PIPELINE",
+)
+_STEPS: Final = Layout(
+    columns=(
+        ("STEP", cells.text("name")),
+        ("STATE", lambda step: state_label(_step_state(step))),
+        ("ID", lambda step: short(step["job"] or step["run"])),
+        ("TOOK", took),
+        ("DETAIL", _step_detail),
+    ),
+    drop=("ID", "TOOK"),
+    shorten=("DETAIL",),
+)
+
+
+def run_screen(client: Client, run: _Item) -> list[str]:
+    """Return a run's summary, the end of its failed step's log, and its steps."""
+    return sections(
+        _heading(run),
+        _failed_log(client, run),
+        list_lines(_STEPS, run["graph"]),
+        prose(warning_lines(run["graph"])),
+        facts(
+            {
+                "Date": other_date(run.get("date"), run["created_at"]),
+                "Inputs": value_text(run["inputs"]),
+                "Outputs": value_text(run["outputs"]),
+                "Commits": value_text(run.get("commits")),
+                "Labels": value_text(run["labels"]),
+                "Started": when(run["started_at"]),
+                "Started by": starter_text(run["cause"]),
+                "Rerun of": short(run["parent_run"]),
+                "Part of": joined(short(run["of_run"]), run["of_step"], by="/"),
+                "Id": run["id"],
+            }
+        ),
+        _next_step(run, usable_id(client, run["id"])),
+    )
+
+
+def graph_screen(run: _Item) -> list[str]:
+    """Return a run's summary and its graph."""
+    rows = graph_lines(run["graph"], lambda step: mark(_step_state(step)))
+    graph = [shortened(row, screen_width()) for row in rows]
+    return sections(_heading(run), graph, prose(warning_lines(run["graph"])))
+
+
+def _heading(run: _Item) -> list[str]:
+    gates = [joined(gate["step"], gate["description"], by=": ") for gate in run.get("gates", ())]
+    causes = [cause for cause in (run["detail"], *gates) if cause]
+    first = summary(_run_state(run), run["pipeline"], f"({short(run['id'])}) {_standing(run)}")
+    return [*first, *prose(f"  {cause}" for cause in causes)]
+
+
+def _standing(run: _Item) -> str:
+    state, duration = _run_state(run), took(run)
+    if run["finished_at"]:
+        verb = "was cancelled" if state == "cancelled" else words(state)
+        return joined(f"{verb} {relative(run['finished_at'])}", duration and f"after {duration}")
+    if run["stop_requested"]:
+        return "is stopping"
+    if state == "needs_approval":
+        return "is waiting for approval"
+    return f"has been running for {duration}" if duration else f"is {state}"
+
+
+def _failed_log(client: Client, run: _Item) -> list[str]:
+    for step in run["graph"]:
+        if step["state"] == "failed" and step["job"] and not step["continued"]:
+            job = if_available(client, Ops.get_job(step["job"]))
+            return excerpt(last_lines(client, job)) if job else []
+    return []
+
+
+def _next_step(run: _Item, run_id: str) -> list[str]:
+    if _run_state(run) == "needs_approval":
+        return next_step("To approve", f"jobctl runs approve {run_id}/{run['gates'][0]['step']}")
+    if run["state"] == "failed" and not run["of_run"]:
+        return next_step("To rerun the failed steps", f"jobctl retry {run_id}")
+    return []

@@ -1,0 +1,73 @@
+"""Draw hooks and alerts on a terminal."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.details import facts, next_step, paragraph, sections, summary, warnings
+from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.values import value_text
+from jobd.cli.base.drawing.words import relative, state_label
+
+
+def _problem(hook: dict[str, Any]) -> str:
+    health = hook.get("health") or {}
+    return hook["disabled"] or hook.get("failure") or health.get("problem") or ""
+
+
+def _state(hook: dict[str, Any]) -> str:
+    if hook["disabled"]:
+        return "disabled"
+    return "failing" if _problem(hook) else "active"
+
+
+def _events(hook: dict[str, Any]) -> str:
+    return ", ".join(hook["event"]["types"]) or "failures and recoveries"
+
+
+def _detail(hook: dict[str, Any]) -> str:
+    return _problem(hook) or hook.get("waits") or ""
+
+
+HOOKS: Final = Layout(
+    columns=(
+        ("NAME", cells.text("name")),
+        ("STATE", lambda hook: state_label(_state(hook))),
+        ("ON", _events),
+        ("TARGET", lambda hook: hook["url"] or hook["starts"]),
+        ("PENDING", cells.text("pending")),
+        ("LAST", cells.relative("last_at")),
+        ("DETAIL", _detail),
+    ),
+    drop=("TARGET", "PENDING", "ON", "LAST"),
+    shorten=("ON", "DETAIL"),
+    empty="There are no hooks.",
+    create="jobctl apply -f FILE",
+)
+ALERTS: Final = HOOKS._replace(
+    hide=("ON", "TARGET"), empty="There are no alerts.", create="jobctl alert add NAME URL"
+)
+
+
+def hook_screen(hook: dict[str, Any]) -> list[str]:
+    """Return the state and the settings of a hook or an alert."""
+    name, state = hook["name"], _state(hook)
+    deliveries = next_step("To see its deliveries", f"jobctl hook deliveries {name}")
+    return sections(
+        [*summary(state, name, f"is {state}"), *paragraph(_detail(hook), "  ")],
+        warnings(warning["message"] for warning in hook.get("warnings", ())),
+        facts(
+            {
+                "On": _events(hook),
+                "Filter": value_text(hook["event"]["filter"]),
+                "Starts": hook["starts"],
+                "Sends to": "" if hook["starts"] else hook["url"] or "a secret URL",
+                "Last fired": relative(hook["last_at"]) or "never",
+                "Pending": str(hook["pending"] or ""),
+                "Refused": str(hook["refused"] or ""),
+                "Updated": relative(hook["updated_at"]),
+            }
+        ),
+        deliveries if hook["fires"] else [],
+    )

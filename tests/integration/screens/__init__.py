@@ -1,0 +1,1 @@
+"""The lists and details that jobctl draws on a terminal."""

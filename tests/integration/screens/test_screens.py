@@ -1,0 +1,157 @@
+"""Every list and detail suits a person at a terminal."""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+
+import click
+import pytest
+from rich.cells import cell_len
+
+from jobd.cli.__main__ import cli
+from tests.integration.node_process import running, until
+from tests.integration.screens.busy_node import MARKUP, busy_node
+from tests.integration.screens.commands import MOST_USED, OTHERS, SCREENS
+from tests.integration.screens.pseudo_terminal import on_terminal
+from tests.integration.screens.steady import steady_screens
+
+# The reader may paste a command or a single long word, so neither is ever wrapped.
+PASTED = re.compile(r"(Command|Runs)  +\S.*| *`[^`]+`\S?|[\w ]{1,16}  \S+")
+# JSON, a time in the API's form, Python's values, and fields that mean nothing to a user.
+INTERNAL = re.compile(
+    r"""[{\[]["']|\d-\d\dT\d\d:|\b(None|True|False)\b|(?i:^(revision|sentence|zone.data)  )"""
+)
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with busy_node(tmp_path_factory.mktemp("screens")) as started:
+        yield started
+
+
+def lines_of(node, line, columns=80, **options):
+    code = None if "doctor" in line else 0  # its findings depend on the machine
+    text = on_terminal(node, line, columns, code=code, **options).text
+    return re.sub(r"\x1b\[\d+m", "", text).splitlines()
+
+
+@pytest.mark.parametrize("columns", [80, 120])
+@pytest.mark.parametrize("line", SCREENS)
+def test_a_screen_fits_and_shows_no_internals(node, line, columns):
+    rows = lines_of(node, line, columns)
+    assert rows
+    assert all(row.isprintable() for row in rows)
+    rows = [row for row in rows if not PASTED.fullmatch(row)]
+    assert [row for row in rows if cell_len(row) > columns] == []
+    if not line.startswith("sql"):  # a query's values are shown as they are
+        assert [row for row in rows if INTERNAL.search(row)] == []
+
+
+def commands_below(command, path=()):
+    yield path, command
+    for name, child in getattr(command, "commands", {}).items():
+        yield from commands_below(child, (*path, name))
+
+
+def test_every_command_that_lists_or_shows_is_tried():
+    """The exception needs a development cluster."""
+    tried = [tuple(line.split()) for line in SCREENS]
+    missing = [
+        " ".join(path)
+        for path, command in commands_below(cli)
+        if any(parameter.name == "form" for parameter in command.params)
+        if not command.hidden and not any(words[: len(path)] == path for words in tried)
+    ]
+    assert [name for name in missing if name.split()[-1] not in OTHERS] == ["dev status"]
+
+
+def test_the_most_used_screens_match_their_golden_text(node):
+    """`JOBD_GOLDEN=rewrite` writes the file again."""
+    golden = Path(__file__).with_name("most_used.txt")
+    text = click.unstyle("\n".join(steady_screens(node, MOST_USED)))
+    if os.environ.get("JOBD_GOLDEN") == "rewrite":
+        golden.write_text(text)
+    assert text == golden.read_text()
+
+
+@pytest.mark.parametrize("terminal", [{"LC_ALL": "C"}, {"encoding": "ascii"}])
+def test_a_terminal_without_unicode_gets_ascii(node, terminal):
+    for line in (*MOST_USED, "why run etl"):
+        for row in lines_of(node, line, **terminal):
+            assert row.isascii() and "\\u" not in row and "?" not in row
+            assert len(row) <= 80 or PASTED.fullmatch(row)
+
+
+def test_no_color_removes_every_escape_sequence(node):
+    assert "\x1b[31m✗ failed" in on_terminal(node, "ps").text
+    for line in MOST_USED:
+        assert "\x1b" not in on_terminal(node, line, NO_COLOR="1").both
+
+
+def test_a_jobs_text_is_neither_markup_nor_control_codes(node):
+    assert rf"  {MARKUP} \u001b]0;title\u0007" in lines_of(node, "get scrape")
+    assert "\x1b]0;title\x07\x1b[2J" in on_terminal(node, "logs scrape").text
+
+
+def test_wide_output_has_all_columns_and_full_ids(node):
+    job = node.call("GET", "/jobs?limit=1")["items"][0]
+    titles, row, *_ = lines_of(node, "ps -o wide")
+    assert row.startswith(job["id"]) and {"NODE", "PRIORITY", "COMMAND"} <= set(titles.split())
+
+
+@pytest.mark.parametrize("listing", ["ps", "runs list", "broadcast list"])
+def test_get_takes_the_short_id_of_each_row(node, listing):
+    for row in lines_of(node, listing, 120)[1:]:
+        short_id, name, *_ = row.split()
+        assert len(short_id) == 6
+        assert lines_of(node, f"get {short_id}")[0].split()[1] == name
+
+
+@pytest.mark.parametrize(
+    ("create", "listing", "revoke"),
+    [
+        ("invite guest", "invite --list", "token revoke"),
+        ("cluster token create", "cluster token list", "cluster token revoke"),
+    ],
+)
+def test_a_credential_is_revoked_by_its_short_id(node, create, listing, revoke):
+    def listed():
+        return {row.split()[0] for row in lines_of(node, listing)}
+
+    before = listed()
+    on_terminal(node, create)
+    (short_id,) = listed() - before
+    on_terminal(node, f"{revoke} {short_id}")
+    assert listed() == before
+
+
+def test_a_blank_node_says_so_and_its_next_steps_work(tmp_path):
+    with running(tmp_path / "data") as blank:
+        assert lines_of(blank, "status")[0] == "✓ Nothing needs attention"
+        for line in SCREENS:
+            if line.endswith("list"):
+                rows = click.unstyle(on_terminal(blank, line).both).splitlines()
+                assert not rows[-1].isupper(), f"{line} shows only its titles"
+
+        def take_next_step(line):
+            on_terminal(blank, lines_of(blank, line)[-1].partition("jobctl ")[2])
+
+        take_next_step("ps")
+        steps = {"ask": {"gate": {}}, "ship": {"type": "command", "cmd": "false", "needs": ["ask"]}}
+        blank.call("PUT", "/pipelines/deploy", {"name": "deploy", "jobs": steps})
+        token = on_terminal(blank, "token create ci --only pipeline/deploy").text.strip()
+        run_id = on_terminal(blank, "pipeline trigger deploy", JOBD_TOKEN=token).text.strip()
+        until(lambda: blank.call("GET", "/runs")["items"][0]["gates"])
+        take_next_step("runs get deploy")
+        on_terminal(blank, "runs wait deploy", code=1)
+        # A narrow token may neither make all reads of a screen, nor search for a short id.
+        for line in (f"get {run_id}/ship", f"runs get {run_id}"):
+            assert lines_of(blank, line, JOBD_TOKEN=token)[-1].endswith(f"jobctl retry {run_id}")
+        assert not any(
+            map(INTERNAL.search, lines_of(blank, "pipeline get deploy", JOBD_TOKEN=token))
+        )
+        take_next_step("status")
+        take_next_step("get deploy/ship")
+        assert len(blank.call("GET", "/runs")["items"]) == 2
