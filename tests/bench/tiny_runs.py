@@ -42,6 +42,7 @@ TINY_RUNS = {
     "retention": "jobs",
     "runtime": "",
     "schedules": "2000 5",
+    "screens": "--rounds 1",
     "send": "--mib 1 --files 100 --rounds 1",
     "servers": "10",
     "short_jobs": "--pairs 2 --rounds 1 --jobs 40",
