@@ -12,14 +12,17 @@ from actors.model import keys
 from actors.model.ids import NAME_RE
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, page_of, read_cursor
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
-from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.route import JSON
 from jobd.api.views.kv_views import KvItem, KvPage, Namespace, NamespacePage
 
 BYTES: Final = "application/octet-stream"
 KEY_RE: Final = re.compile(r"[!-~]{1,256}")
 _ABOVE_KEYS: Final = "\x7f"
 VALUE_BYTES: Final = limits.VALUE_BYTES - 16  # the store's own head of a value comes on top
+
+ROUTES: Final = Routes()
 
 
 class KvListQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -28,6 +31,7 @@ class KvListQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tr
     prefix: str = ""
 
 
+@ROUTES.add("GET", "/kv", "read", "List namespaces", returns=NamespacePage)
 async def list_namespaces(call: Call[ListQuery, None]) -> Reply:
     """List the namespaces of the key-value store."""
     view, name = call.gateway.view, read_cursor(call.query)
@@ -40,6 +44,27 @@ async def list_namespaces(call: Call[ListQuery, None]) -> Reply:
     return Reply(NamespacePage(items, None))
 
 
+@ROUTES.add("GET", "/kv/{namespace}", "read", "List the keys of a namespace", returns=KvPage)
+async def list_values(call: Call[KvListQuery, None]) -> Reply:
+    """List the keys in a namespace."""
+    namespace, _ = _place(call.path("namespace"), "-")
+
+    def shown(key: str, entry: Entry[bytes]) -> KvItem:
+        return KvItem(key, entry.revision, len(entry.record))
+
+    page = page_of(call, keys.kv(namespace, call.query.prefix), shown, root=keys.kv(namespace, ""))
+    return Reply(KvPage(*page))
+
+
+@ROUTES.add(
+    "GET",
+    "/kv/{namespace}/{key:.+}",
+    "read",
+    "Get a value",
+    returns=bytes,
+    produces=BYTES,
+    etag=True,
+)
 async def get_value(call: Call[ReadQuery, None]) -> Reply:
     """Return a value exactly as it is stored."""
     namespace, key = _place(call.path("namespace"), call.path("key"))
@@ -49,6 +74,16 @@ async def get_value(call: Call[ReadQuery, None]) -> Reply:
     return Reply(entry.record, etag=entry.revision)
 
 
+@ROUTES.add(
+    "PUT",
+    "/kv/{namespace}/{key:.+}",
+    "write",
+    "Create or update a value",
+    accepts=(BYTES, JSON),
+    returns=KvItem,
+    etag=True,
+    conditional=True,
+)
 async def put_value(call: Call[ChangeQuery, bytes]) -> Reply:
     """Create or update a value. Supports `If-Match` and `If-None-Match: *`."""
     namespace, key = _place(call.path("namespace"), call.path("key"))
@@ -64,22 +99,14 @@ async def put_value(call: Call[ChangeQuery, bytes]) -> Reply:
     return Reply(KvItem(key, revision, len(call.body)), revision=revision, etag=revision)
 
 
+@ROUTES.add(
+    "DELETE", "/kv/{namespace}/{key:.+}", "write", "Delete a value", status=204, conditional=True
+)
 async def delete_value(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a value. Supports `If-Match`."""
     namespace, key = _place(call.path("namespace"), call.path("key"))
     revision = await call.gateway.kv.delete(namespace, key, if_match=call.if_match)
     return Reply(revision=revision)
-
-
-async def list_values(call: Call[KvListQuery, None]) -> Reply:
-    """List the keys in a namespace."""
-    namespace, _ = _place(call.path("namespace"), "-")
-
-    def shown(key: str, entry: Entry[bytes]) -> KvItem:
-        return KvItem(key, entry.revision, len(entry.record))
-
-    page = page_of(call, keys.kv(namespace, call.query.prefix), shown, root=keys.kv(namespace, ""))
-    return Reply(KvPage(*page))
 
 
 def _place(namespace: str, key: str) -> tuple[str, str]:
@@ -90,57 +117,3 @@ def _place(namespace: str, key: str) -> tuple[str, str]:
     if not KEY_RE.fullmatch(key):
         raise InvalidInput("a key must be 1 to 256 visible ASCII characters")
     return namespace, key
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/kv",
-        "read",
-        list_namespaces,
-        "List namespaces",
-        query=ListQuery,
-        returns=NamespacePage,
-    ),
-    Route(
-        "GET",
-        "/kv/{namespace}",
-        "read",
-        list_values,
-        "List the keys of a namespace",
-        query=KvListQuery,
-        returns=KvPage,
-    ),
-    Route(
-        "GET",
-        "/kv/{namespace}/{key:.+}",
-        "read",
-        get_value,
-        "Get a value",
-        query=ReadQuery,
-        returns=bytes,
-        produces=BYTES,
-        etag=True,
-    ),
-    Route(
-        "PUT",
-        "/kv/{namespace}/{key:.+}",
-        "write",
-        put_value,
-        "Create or update a value",
-        body=bytes,
-        accepts=(BYTES, JSON),
-        returns=KvItem,
-        etag=True,
-        conditional=True,
-    ),
-    Route(
-        "DELETE",
-        "/kv/{namespace}/{key:.+}",
-        "write",
-        delete_value,
-        "Delete a value",
-        status=204,
-        conditional=True,
-    ),
-)

@@ -14,9 +14,9 @@ from jobd.api.gateway.schedules import check_input
 from jobd.api.gateway.starts import Fire
 from jobd.api.jobs.overrides import FireBody
 from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import named
 from jobd.api.routing.query import ChangeQuery
-from jobd.api.routing.route import Route
 from jobd.api.routing.submitter import submitter_of
 from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.triggers.triggers import name_of
@@ -25,15 +25,38 @@ from jobd.api.views.schedule_views import Fired
 
 _Starting = Call[ChangeQuery, FireBody]
 
+ROUTES: Final = Routes()
 
-async def fire_schedule(call: _Starting) -> Reply:
+
+@ROUTES.add(
+    "POST",
+    "/schedules/{name}/fire",
+    "run",
+    "Run a schedule's job now",
+    returns=Fired,
+    status=202,
+    repeatable=True,
+    errors=("conflict", "invalid_spec"),
+)
+async def fire_schedule(call: Call[ChangeQuery, FireBody]) -> Reply:
     """Run a schedule's job now, regardless of its scheduled times."""
     target = entry_of(call.gateway.view, call.path("name")).record.target
     written, new_id = await _start(call, fire_now, target, "fire")
     return _reply(call, written, new_id)
 
 
-async def fire_trigger(call: _Starting) -> Reply:
+@ROUTES.add(
+    "POST",
+    "/triggers/{name}/fire",
+    "run",
+    "Run a saved job or a trigger's job now",
+    returns=Fired,
+    status=202,
+    repeatable=True,
+    errors=("conflict", "invalid_spec"),
+    subject=named("job"),
+)
+async def fire_trigger(call: Call[ChangeQuery, FireBody]) -> Reply:
     """Start a saved job, or the job or pipeline of another trigger, now and with your token.
 
     A narrow token with the grant `job/NAME` can start that saved job with an `input`. The job then
@@ -78,32 +101,3 @@ def _reply(call: _Starting, written: Written, new_id: str) -> Reply:
     if not call.principal.may("read"):  # the saved input is a part of the spec
         inputs = ""
     return once(written, Fired(new_id, written.key, date, inputs))
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/schedules/{name}/fire",
-        "run",
-        fire_schedule,
-        "Run a schedule's job now",
-        body=FireBody,
-        returns=Fired,
-        status=202,
-        repeatable=True,
-        errors=("conflict", "invalid_spec"),
-    ),
-    Route(
-        "POST",
-        "/triggers/{name}/fire",
-        "run",
-        fire_trigger,
-        "Run a saved job or a trigger's job now",
-        body=FireBody,
-        returns=Fired,
-        status=202,
-        repeatable=True,
-        errors=("conflict", "invalid_spec"),
-        subject=named("job"),
-    ),
-)

@@ -51,7 +51,7 @@ from jobd.api.jobs import (
     tunnels,
 )
 from jobd.api.overview import app_status, attention, changes, definitions, series, sources, why
-from jobd.api.pipelines import pipelines, runs
+from jobd.api.pipelines import gates, pipelines, reruns, runs
 from jobd.api.routing.route import Route
 from jobd.api.schedules import backfills, schedule_preview, schedules
 from jobd.api.streams import consumers, groups, topic_records, topic_tail, topics
@@ -79,6 +79,8 @@ ROUTES: Final[tuple[Route, ...]] = (
     *references.ROUTES,
     *pipelines.ROUTES,
     *runs.ROUTES,
+    *reruns.ROUTES,
+    *gates.ROUTES,
     *broadcasts.ROUTES,
     *events.ROUTES,
     *topics.ROUTES,

@@ -23,11 +23,12 @@ from actors.core.security.url_policy import Networks
 from actors.errors import JobdError
 from actors.runtime.transport.binding import not_bound
 from jobd import __version__
-from jobd.api.access.install import INSTALL_ROUTE
+from jobd.api.access.install import INSTALL_ROUTES, get_installer
 from jobd.api.base.exchange import PREFIX
 from jobd.api.cluster.health import HEALTH_ROUTES
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Call, Clock, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
 from jobd.api.routing.route import SSE, WEBSOCKET, Route
 from jobd.api.table import ROUTES
@@ -54,7 +55,10 @@ _SCOPES: Final = ("public", "read", "run", "write", "admin")
 _DISPATCH: Final = web.AppKey[Handler]("dispatch")
 _DOWNLOADS: Final = web.AppKey("downloads", Downloads)
 
+_OWN_ROUTES: Final = Routes()
 
+
+@_OWN_ROUTES.add("GET", "/openapi.json", "read", "Get the OpenAPI document", returns=dict[str, Any])
 async def get_openapi(call: Call[ReadQuery, None]) -> Reply:
     """Return this API's OpenAPI document."""
     return Reply(_openapi_json())
@@ -65,21 +69,10 @@ def _openapi_json() -> bytes:
     return msgspec.json.encode(openapi(route_table(), __version__))
 
 
-_OPENAPI: Final = Route(
-    "GET",
-    "/openapi.json",
-    "read",
-    get_openapi,
-    "Get the OpenAPI document",
-    query=ReadQuery,
-    returns=dict[str, Any],
-)
-
-
 def route_table() -> list[tuple[str, Route]]:
     """Return every route with its full path."""
-    root = [(route.path, route) for route in (*HEALTH_ROUTES, INSTALL_ROUTE)]
-    return root + [(PREFIX + route.path, route) for route in (*ROUTES, _OPENAPI)]
+    root = [(route.path, route) for route in (*HEALTH_ROUTES, *INSTALL_ROUTES)]
+    return root + [(PREFIX + route.path, route) for route in (*ROUTES, *_OWN_ROUTES)]
 
 
 def build_app(
@@ -123,7 +116,7 @@ def _compiled_routes() -> tuple[web.UrlDispatcher, dict[web.AbstractRoute, Route
     matched: dict[web.AbstractRoute, Route] = {}
     last_parts = _last_parts(table)
     for path, route in table:
-        handler = _download if route is INSTALL_ROUTE else _dispatch
+        handler = _download if route.handler is get_installer else _dispatch
         resource = router.add_resource(_apart(path, last_parts).replace(":.+}", _ANY_TEXT))
         matched[resource.add_route(route.method, handler, expect_handler=expect_later)] = route
         if route.method == "GET" and route.produces not in (SSE, WEBSOCKET):

@@ -6,12 +6,22 @@ from typing import Final
 
 from jobd.api.gateway.handout import pieces_of
 from jobd.api.routing.call import Call, Pieces
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import NoQuery
-from jobd.api.routing.route import Route
 
 _BYTES: Final = "application/octet-stream"
 
+INSTALL_ROUTES: Final = Routes()
 
+
+@INSTALL_ROUTES.add(
+    "GET",
+    "/install/{digest}",
+    "public",
+    "Download this node's release",
+    returns=bytes,
+    produces=_BYTES,
+)
 async def get_installer(call: Call[NoQuery, None]) -> Pieces:
     """Download the release that this node runs, as an archive that installs itself.
 
@@ -20,15 +30,3 @@ async def get_installer(call: Call[NoQuery, None]) -> Pieces:
     """
     release = call.gateway.handout.find(call.path("digest"))
     return Pieces(pieces_of(release), _BYTES, release.size, f"jobd-{release.version}.zip")
-
-
-INSTALL_ROUTE: Final = Route(
-    "GET",
-    "/install/{digest}",
-    "public",
-    get_installer,
-    "Download this node's release",
-    query=NoQuery,
-    returns=bytes,
-    produces=_BYTES,
-)

@@ -15,8 +15,8 @@ from actors.model.ids import NAME_RE
 from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissions_of
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, NoQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.access_views import InvitePage, InviteView, NewInvite
 
 if TYPE_CHECKING:
@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from jobd.api.gateway.handout import Handout
 
 Hex32 = Annotated[str, Meta(pattern="^[0-9a-f]{64}$", max_length=64)]
+
+ROUTES: Final = Routes()
 
 
 class NodeInviteBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -61,6 +63,7 @@ class LoggedIn(msgspec.Struct, frozen=True, kw_only=True):
     only: tuple[str, ...] = ()
 
 
+@ROUTES.add("GET", "/invites", "admin", "List the invites of people", returns=InvitePage)
 async def list_invites(call: Call[ReadQuery, None]) -> Reply:
     """List the unused invites of people. The invites of nodes are listed as join tokens."""
     items = [
@@ -79,6 +82,18 @@ async def list_invites(call: Call[ReadQuery, None]) -> Reply:
     return Reply(InvitePage(items, None))
 
 
+@ROUTES.add(
+    "POST",
+    "/invites",
+    "admin",
+    "Invite a person",
+    example={"name": "laptop", "scopes": ["read", "run"], "ttl": "24h"},
+    returns=NewInvite,
+    status=201,
+    repeatable=True,
+    confidential=True,
+    errors=("conflict",),
+)
 async def create_invite(call: Call[ChangeQuery, InviteBody]) -> Reply:
     """Create an invite with which one person can log in. The invite is returned only once.
 
@@ -93,6 +108,18 @@ async def create_invite(call: Call[ChangeQuery, InviteBody]) -> Reply:
     return _reply(call.gateway.handout, made, *grant_warnings(call.gateway.view, only))
 
 
+@ROUTES.add(
+    "POST",
+    "/invites/nodes",
+    "admin",
+    "Invite a node",
+    example={"ttl": "24h"},
+    returns=NewInvite,
+    status=201,
+    repeatable=True,
+    confidential=True,
+    errors=("conflict",),
+)
 async def create_node_invite(call: Call[ChangeQuery, NodeInviteBody]) -> Reply:
     """Create an invite with which one node can join: a join token with the nodes' addresses."""
     request = call.request_key("create_node_invite")
@@ -100,6 +127,22 @@ async def create_node_invite(call: Call[ChangeQuery, NodeInviteBody]) -> Reply:
     return _reply(call.gateway.handout, made)
 
 
+@ROUTES.add(
+    "POST",
+    "/invites/accept",
+    "public",
+    "Log in with an invite",
+    example={
+        "id": "01m857mdmpap91ggh103j61zv8",
+        "secret": "5e" * 32,
+        "token_hash": "7a" * 32,
+        "key": "5f" * 32,
+    },
+    returns=LoggedIn,
+    confidential=True,
+    errors=("unauthenticated", "conflict"),
+    body_limit="LOGIN_BODY_BYTES",
+)
 async def accept_invite(call: Call[NoQuery, AcceptBody]) -> Reply:
     """Exchange an invite for a token and a client key, both of which the client has generated.
 
@@ -150,63 +193,3 @@ def _reply(handout: Handout, made: Invited, *warnings: str) -> Reply:
     expires_at, line = stamp(made.invite.expires_ms), handout.line(made.invite)
     new = NewInvite(made.id, made.invite.text(), expires_at, list(warnings), line)
     return once(made.written, new)
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/invites",
-        "admin",
-        list_invites,
-        "List the invites of people",
-        query=ReadQuery,
-        returns=InvitePage,
-    ),
-    Route(
-        "POST",
-        "/invites",
-        "admin",
-        create_invite,
-        "Invite a person",
-        body=InviteBody,
-        example={"name": "laptop", "scopes": ["read", "run"], "ttl": "24h"},
-        returns=NewInvite,
-        status=201,
-        repeatable=True,
-        confidential=True,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/invites/nodes",
-        "admin",
-        create_node_invite,
-        "Invite a node",
-        body=NodeInviteBody,
-        example={"ttl": "24h"},
-        returns=NewInvite,
-        status=201,
-        repeatable=True,
-        confidential=True,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/invites/accept",
-        "public",
-        accept_invite,
-        "Log in with an invite",
-        query=NoQuery,
-        body=AcceptBody,
-        example={
-            "id": "01m857mdmpap91ggh103j61zv8",
-            "secret": "5e" * 32,
-            "token_hash": "7a" * 32,
-            "key": "5f" * 32,
-        },
-        returns=LoggedIn,
-        confidential=True,
-        errors=("unauthenticated", "conflict"),
-        body_limit="LOGIN_BODY_BYTES",
-    ),
-)

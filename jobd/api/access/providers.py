@@ -20,10 +20,12 @@ from jobd.api.access.invites import check_name, ttl_ms_of
 from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissions_of
 from jobd.api.gateway.sso import missing_extra
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.page import Page
 from jobd.discovery import is_loopback
+
+ROUTES: Final = Routes()
 
 
 class RuleBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -73,6 +75,7 @@ class ProviderPage(Page[ProviderView], frozen=True):
     """The identity providers."""
 
 
+@ROUTES.add("GET", "/sso/providers", "admin", "List identity providers", returns=ProviderPage)
 async def list_providers(call: Call[ReadQuery, None]) -> Reply:
     """List the identity providers with their rules."""
     entries = call.gateway.view.scan(keys.PROVIDERS)
@@ -83,6 +86,20 @@ async def list_providers(call: Call[ReadQuery, None]) -> Reply:
     return Reply(ProviderPage(items, None))
 
 
+@ROUTES.add(
+    "PUT",
+    "/sso/providers/{name}",
+    "admin",
+    "Create or replace an identity provider",
+    example={
+        "issuer": "https://id.example.org",
+        "client_id": "jobd",
+        "rules": [{"claims": {"groups": "developers"}, "scopes": ["read", "run"]}],
+    },
+    returns=ProviderView,
+    errors=("conflict", "invalid_spec"),
+    body_limit="SSO_BODY_BYTES",
+)
 async def put_provider(call: Call[ChangeQuery, ProviderBody]) -> Reply:
     """Create or replace an identity provider. Sign-ins that its rules no longer allow end."""
     name, provider = call.path("name"), _provider(call.body)
@@ -101,6 +118,7 @@ async def put_provider(call: Call[ChangeQuery, ProviderBody]) -> Reply:
     return Reply(ProviderView(name, _spec(provider), warnings))
 
 
+@ROUTES.add("DELETE", "/sso/providers/{name}", "admin", "Delete an identity provider", status=204)
 async def delete_provider(call: Call[ChangeQuery, None]) -> Reply:
     """Delete an identity provider, and end all of its sign-ins."""
     await call.gateway.sso.delete(call.path("name"))
@@ -177,40 +195,3 @@ def _spec(provider: Provider) -> ProviderBody:
         name_claim=provider.name_claim,
         trust_email=provider.trust_email,
     )
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/sso/providers",
-        "admin",
-        list_providers,
-        "List identity providers",
-        query=ReadQuery,
-        returns=ProviderPage,
-    ),
-    Route(
-        "PUT",
-        "/sso/providers/{name}",
-        "admin",
-        put_provider,
-        "Create or replace an identity provider",
-        body=ProviderBody,
-        example={
-            "issuer": "https://id.example.org",
-            "client_id": "jobd",
-            "rules": [{"claims": {"groups": "developers"}, "scopes": ["read", "run"]}],
-        },
-        returns=ProviderView,
-        errors=("conflict", "invalid_spec"),
-        body_limit="SSO_BODY_BYTES",
-    ),
-    Route(
-        "DELETE",
-        "/sso/providers/{name}",
-        "admin",
-        delete_provider,
-        "Delete an identity provider",
-        status=204,
-    ),
-)

@@ -13,13 +13,16 @@ from actors.model.secret import Secret
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.access_views import SecretPage, SecretPut, SecretView
 
 BYTES: Final = "application/octet-stream"
 
+ROUTES: Final = Routes()
 
+
+@ROUTES.add("GET", "/secrets", "admin", "List secrets", returns=SecretPage)
 async def list_secrets(call: Call[ListQuery, None]) -> Reply:
     """List the names of all secrets. Their values are never returned."""
     exposed = exposed_generations(call.gateway.view, call.gateway.status().node)
@@ -36,6 +39,17 @@ async def list_secrets(call: Call[ListQuery, None]) -> Reply:
     return Reply(SecretPage(*page_of(call, keys.secret(""), shown)))
 
 
+@ROUTES.add(
+    "PUT",
+    "/secrets/{name}",
+    "admin",
+    "Create or update a secret",
+    accepts=(BYTES,),
+    returns=SecretPut,
+    confidential=True,
+    etag=True,
+    conditional=True,
+)
 async def put_secret(call: Call[ChangeQuery, bytes]) -> Reply:
     """Create or update a secret. The request body is the secret's value.
 
@@ -48,6 +62,7 @@ async def put_secret(call: Call[ChangeQuery, bytes]) -> Reply:
     return Reply(SecretPut(name, revision), revision=revision, etag=revision)
 
 
+@ROUTES.add("DELETE", "/secrets/{name}", "admin", "Delete a secret", status=204, conditional=True)
 async def delete_secret(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a secret. Supports `If-Match`."""
     name = _name(call.path("name"))
@@ -60,38 +75,3 @@ def _name(name: str) -> str:
             f"{name!r} is not a valid name for a secret: it must match {NAME_RE.pattern}"
         )
     return name
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/secrets",
-        "admin",
-        list_secrets,
-        "List secrets",
-        query=ListQuery,
-        returns=SecretPage,
-    ),
-    Route(
-        "PUT",
-        "/secrets/{name}",
-        "admin",
-        put_secret,
-        "Create or update a secret",
-        body=bytes,
-        accepts=(BYTES,),
-        returns=SecretPut,
-        confidential=True,
-        etag=True,
-        conditional=True,
-    ),
-    Route(
-        "DELETE",
-        "/secrets/{name}",
-        "admin",
-        delete_secret,
-        "Delete a secret",
-        status=204,
-        conditional=True,
-    ),
-)

@@ -13,11 +13,13 @@ from actors.model import keys
 from actors.model.token import SCOPES
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import grants_of, own_token
 from jobd.api.routing.principal import LOCAL, Principal, authenticate
 from jobd.api.routing.query import ChangeQuery, NoQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.access_views import LoginLink, SessionView
+
+ROUTES: Final = Routes()
 
 
 class LoginBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -32,6 +34,16 @@ class NewSession(SessionView, frozen=True, kw_only=True):
     token: str
 
 
+@ROUTES.add(
+    "POST",
+    "/sessions/links",
+    "read",
+    "Create a login link",
+    returns=LoginLink,
+    status=201,
+    confidential=True,
+    errors=("conflict",),
+)
 async def create_login_link(call: Call[ChangeQuery, None]) -> Reply:
     """Create a single-use link that logs a browser in with the scopes of your token."""
     if call.principal.token_id == LOCAL.token_id:
@@ -45,6 +57,18 @@ async def create_login_link(call: Call[ChangeQuery, None]) -> Reply:
     return Reply(LoginLink(f"/#login={code}", code, stamp(expires_ms), urls))
 
 
+@ROUTES.add(
+    "POST",
+    "/sessions",
+    "public",
+    "Log in with a login link's code",
+    example={"code": "01m857mdmpap91ggh103j61zv8_" + "5e" * 16},
+    returns=NewSession,
+    status=201,
+    confidential=True,
+    errors=("unauthenticated",),
+    body_limit="LOGIN_BODY_BYTES",
+)
 async def create_session(call: Call[NoQuery, LoginBody]) -> Reply:
     """Exchange the code from a login link for a session. Each code works once."""
     token = await call.gateway.logins.start(call.body.code)
@@ -54,11 +78,20 @@ async def create_session(call: Call[NoQuery, LoginBody]) -> Reply:
     return Reply(NewSession(token=token, **_fields(call.gateway.view, principal)))
 
 
+@ROUTES.add(
+    "GET",
+    "/sessions/self",
+    "read",
+    "Get the caller's session and scopes",
+    returns=SessionView,
+    subject=own_token,
+)
 async def get_session(call: Call[ReadQuery, None]) -> Reply:
     """Return the caller's identity, and its scopes or grants."""
     return Reply(SessionView(**_fields(call.gateway.view, call.principal)))
 
 
+@ROUTES.add("DELETE", "/sessions/self", "read", "Log out", status=204, errors=("conflict",))
 async def end_session(call: Call[ChangeQuery, None]) -> Reply:
     """Log out. Jobs and schedules that were created in the session keep working."""
     if not call.principal.session:
@@ -69,6 +102,7 @@ async def end_session(call: Call[ChangeQuery, None]) -> Reply:
     return Reply(revision=await call.gateway.logins.end(call.principal.session))
 
 
+@ROUTES.add("DELETE", "/sessions/{id}", "read", "End a session", status=204)
 async def revoke_session(call: Call[ChangeQuery, None]) -> Reply:
     """End a session or withdraw a login link that your token created.
 
@@ -96,47 +130,3 @@ def _fields(view: View, principal: Principal) -> dict[str, Any]:
         "only": grants_of(view, principal),
         "expires_at": stamp_or_none(min(filter(None, ends), default=0)),
     }
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/sessions/links",
-        "read",
-        create_login_link,
-        "Create a login link",
-        returns=LoginLink,
-        status=201,
-        confidential=True,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/sessions",
-        "public",
-        create_session,
-        "Log in with a login link's code",
-        query=NoQuery,
-        body=LoginBody,
-        example={"code": "01m857mdmpap91ggh103j61zv8_" + "5e" * 16},
-        returns=NewSession,
-        status=201,
-        confidential=True,
-        errors=("unauthenticated",),
-        body_limit="LOGIN_BODY_BYTES",
-    ),
-    Route(
-        "GET",
-        "/sessions/self",
-        "read",
-        get_session,
-        "Get the caller's session and scopes",
-        query=ReadQuery,
-        returns=SessionView,
-        subject=own_token,
-    ),
-    Route(
-        "DELETE", "/sessions/self", "read", end_session, "Log out", status=204, errors=("conflict",)
-    ),
-    Route("DELETE", "/sessions/{id}", "read", revoke_session, "End a session", status=204),
-)

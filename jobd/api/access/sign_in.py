@@ -13,11 +13,13 @@ from jobd.api.access.invites import Hex32, LoggedIn, logged_in
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.stamp import Stamp, stamp
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import NoQuery
-from jobd.api.routing.route import Route
 
 _Name = Annotated[str, Meta(max_length=63)]
 _Url = Annotated[str, Meta(max_length=512)]  # even in percent encoding, it fits a request line
+
+ROUTES: Final = Routes()
 
 
 class SignInChoices(msgspec.Struct, frozen=True):
@@ -66,11 +68,23 @@ class SignedIn(LoggedIn, frozen=True, kw_only=True):
     expires_at: Stamp
 
 
+@ROUTES.add(
+    "GET", "/sso", "public", "Get the providers through which people sign in", returns=SignInChoices
+)
 async def get_sign_in_choices(call: Call[NoQuery, None]) -> Reply:
     """Return the providers that the login page offers."""
     return Reply(SignInChoices(call.gateway.sso.names(for_people=True)))
 
 
+@ROUTES.add(
+    "GET",
+    "/sso/start",
+    "public",
+    "Start a person's sign-in",
+    returns=SignInStart,
+    confidential=True,
+    errors=("not_found", "conflict", "unavailable"),
+)
 async def start_sign_in(call: Call[SignInQuery, None]) -> Reply:
     """Start a person's sign-in. The node stores nothing, so any node can finish it."""
     sso, query = call.gateway.sso, call.query
@@ -80,6 +94,17 @@ async def start_sign_in(call: Call[SignInQuery, None]) -> Reply:
     return Reply(SignInStart(url, flow.state, flow.verifier))
 
 
+@ROUTES.add(
+    "POST",
+    "/sso/token",
+    "public",
+    "Sign in with an ID token or a code",
+    example={"provider": "github", "id_token": "HEADER.CLAIMS.SIGNATURE"},
+    returns=SignedIn,
+    confidential=True,
+    errors=("unauthenticated", "forbidden", "not_found", "conflict"),
+    body_limit="SSO_BODY_BYTES",
+)
 async def sign_in(call: Call[NoQuery, SignInBody]) -> Reply:
     """Exchange a CI system's ID token, or the code of a person's sign-in, for an API token."""
     body, sso, redirect = call.body, call.gateway.sso, call.body.redirect
@@ -98,41 +123,3 @@ async def sign_in(call: Call[NoQuery, SignInBody]) -> Reply:
     login = msgspec.structs.asdict(logged_in(call.gateway.access, made.id, made.token))
     value = SignedIn(token=made.text, expires_at=stamp(made.token.expires_ms), **login)
     return Reply(value, actor=made.id)
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/sso",
-        "public",
-        get_sign_in_choices,
-        "Get the providers through which people sign in",
-        query=NoQuery,
-        returns=SignInChoices,
-    ),
-    Route(
-        "GET",
-        "/sso/start",
-        "public",
-        start_sign_in,
-        "Start a person's sign-in",
-        query=SignInQuery,
-        returns=SignInStart,
-        confidential=True,
-        errors=("not_found", "conflict", "unavailable"),
-    ),
-    Route(
-        "POST",
-        "/sso/token",
-        "public",
-        sign_in,
-        "Sign in with an ID token or a code",
-        query=NoQuery,
-        body=SignInBody,
-        example={"provider": "github", "id_token": "HEADER.CLAIMS.SIGNATURE"},
-        returns=SignedIn,
-        confidential=True,
-        errors=("unauthenticated", "forbidden", "not_found", "conflict"),
-        body_limit="SSO_BODY_BYTES",
-    ),
-)

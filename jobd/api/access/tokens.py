@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import Annotated, Final
 
 import msgspec
 from msgspec import Meta
@@ -15,9 +15,11 @@ from actors.model.ids import NAME_RE
 from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissions_of
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.access_views import Dependents, DependentsPage, Minted, TokenPage, TokenView
+
+ROUTES: Final = Routes()
 
 
 class TokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -42,6 +44,7 @@ class RevokeQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=
     replace_with: Annotated[str, Meta(min_length=1, max_length=64)] | None = None
 
 
+@ROUTES.add("GET", "/tokens", "admin", "List tokens", returns=TokenPage)
 async def list_tokens(call: Call[ReadQuery, None]) -> Reply:
     """List API tokens, without their secret values."""
     items = []
@@ -63,6 +66,18 @@ async def list_tokens(call: Call[ReadQuery, None]) -> Reply:
     return Reply(TokenPage(items, None))
 
 
+@ROUTES.add(
+    "POST",
+    "/tokens",
+    "admin",
+    "Create a token",
+    example={"name": "ci", "scopes": ["read", "run"], "ttl": "30d"},
+    returns=Minted,
+    status=201,
+    repeatable=True,
+    confidential=True,
+    etag=True,
+)
 async def create_token(call: Call[ChangeQuery, TokenBody]) -> Reply:
     """Create an API token. The token is returned only once."""
     body = call.body
@@ -85,6 +100,13 @@ async def create_token(call: Call[ChangeQuery, TokenBody]) -> Reply:
     return once(minted.written, value, etag=minted.written.revision)
 
 
+@ROUTES.add(
+    "GET",
+    "/tokens/{id}/dependents",
+    "admin",
+    "List the work that depends on a token",
+    returns=DependentsPage,
+)
 async def list_dependents(call: Call[ReadQuery, None]) -> Reply:
     """List the definitions and the unfinished work that depend on a token, even a revoked one."""
     found = call.gateway.tokens.dependents(call.path("id")).items()
@@ -92,7 +114,16 @@ async def list_dependents(call: Call[ReadQuery, None]) -> Reply:
     return Reply(DependentsPage(items, None))
 
 
-async def revoke_token(call: Call[RevokeQuery, Any]) -> Reply:
+@ROUTES.add(
+    "DELETE",
+    "/tokens/{id}",
+    "admin",
+    "Revoke a token",
+    errors=("conflict",),
+    status=204,
+    conditional=True,
+)
+async def revoke_token(call: Call[RevokeQuery, None]) -> Reply:
     """Revoke an API token, or withdraw the unused invite with this id. Supports `If-Match`.
 
     The client key of its login, and the unused invites and join tokens that come from it, are
@@ -109,44 +140,3 @@ async def revoke_token(call: Call[RevokeQuery, Any]) -> Reply:
         successor=call.query.replace_with or "",
     )
     return Reply(revision=revision)
-
-
-ROUTES: Final = (
-    Route(
-        "GET", "/tokens", "admin", list_tokens, "List tokens", query=ReadQuery, returns=TokenPage
-    ),
-    Route(
-        "POST",
-        "/tokens",
-        "admin",
-        create_token,
-        "Create a token",
-        body=TokenBody,
-        example={"name": "ci", "scopes": ["read", "run"], "ttl": "30d"},
-        returns=Minted,
-        status=201,
-        repeatable=True,
-        confidential=True,
-        etag=True,
-    ),
-    Route(
-        "GET",
-        "/tokens/{id}/dependents",
-        "admin",
-        list_dependents,
-        "List the work that depends on a token",
-        query=ReadQuery,
-        returns=DependentsPage,
-    ),
-    Route(
-        "DELETE",
-        "/tokens/{id}",
-        "admin",
-        revoke_token,
-        "Revoke a token",
-        query=RevokeQuery,
-        errors=("conflict",),
-        status=204,
-        conditional=True,
-    ),
-)

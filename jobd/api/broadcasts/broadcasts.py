@@ -17,8 +17,9 @@ from jobd.api.broadcasts.broadcast_views import broadcast_detail, broadcast_view
 from jobd.api.jobs.jobs import YAML, CancelBody
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream, once
 from jobd.api.routing.cursor import make_cursor, read_cursor
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery, Wait, wait_seconds
-from jobd.api.routing.route import JSON, SSE, Route
+from jobd.api.routing.route import JSON, SSE
 from jobd.api.routing.submitter import submitter_of
 from jobd.api.routing.waiter import lending
 from jobd.api.views.broadcast_views import (
@@ -30,6 +31,8 @@ from jobd.api.views.broadcast_views import (
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
+
+ROUTES: Final = Routes()
 
 
 class BroadcastStart(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -52,6 +55,25 @@ class BroadcastList(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=
     id_prefix: str = ""
 
 
+@ROUTES.add(
+    "POST",
+    "/broadcast",
+    "run",
+    "Start a broadcast",
+    accepts=(JSON, *YAML),
+    content=broadcast_schema,
+    example={
+        "name": "cores",
+        "type": "command",
+        "shell": 'nproc >"$JOBD_OUTPUT"',
+        "reduce": {"strategy": "sum"},
+    },
+    returns=BroadcastDetail,
+    status=202,
+    repeatable=True,
+    headers=("Location",),
+    errors=("invalid_spec", "conflict", "not_found"),
+)
 async def start_broadcast(call: Call[BroadcastStart, bytes]) -> Reply:
     """Run a job on every node and combine the outputs.
 
@@ -69,6 +91,7 @@ async def start_broadcast(call: Call[BroadcastStart, bytes]) -> Reply:
     return replace(reply, status=200 if detail.ended_at else 202, revision=None)
 
 
+@ROUTES.add("GET", "/broadcast", "read", "List broadcasts", returns=BroadcastPage)
 async def list_broadcasts(call: Call[BroadcastList, None]) -> Reply:
     """List broadcasts, newest first."""
     query = call.query
@@ -84,6 +107,7 @@ async def list_broadcasts(call: Call[BroadcastList, None]) -> Reply:
     return Reply(BroadcastPage(items, cursor))
 
 
+@ROUTES.add("GET", "/broadcast/{id}", "read", "Get a broadcast", returns=BroadcastDetail)
 async def get_broadcast(call: Call[BroadcastGet, None]) -> Reply:
     """Return a broadcast with its nodes and result. With `wait`, first wait for it to finish."""
     with lending(call):
@@ -91,6 +115,9 @@ async def get_broadcast(call: Call[BroadcastGet, None]) -> Reply:
     return Reply(_detail(call.gateway, call.path("id")))
 
 
+@ROUTES.add(
+    "GET", "/broadcast/{id}/stream", "read", "Follow a broadcast", returns=NodeResult, produces=SSE
+)
 async def stream_broadcast(call: Call[ReadQuery, None]) -> Stream:
     """Stream a broadcast's progress until it finishes.
 
@@ -127,6 +154,7 @@ async def _follow(gateway: Gateway, group_id: str) -> Items:
                 yield []
 
 
+@ROUTES.add("POST", "/broadcast/{id}/cancel", "run", "Cancel a broadcast", returns=BroadcastDetail)
 async def cancel_broadcast(call: Call[ChangeQuery, CancelBody]) -> Reply:
     """Cancel a broadcast and its jobs. This has no effect on a finished broadcast."""
     await call.gateway.broadcasts.cancel(call.path("id"), call.body.reason)
@@ -135,66 +163,3 @@ async def cancel_broadcast(call: Call[ChangeQuery, CancelBody]) -> Reply:
 
 def _detail(gateway: Gateway, group_id: str) -> BroadcastDetail:
     return broadcast_detail(gateway.view, group_id, gateway.broadcasts.find(group_id))
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/broadcast",
-        "run",
-        start_broadcast,
-        "Start a broadcast",
-        query=BroadcastStart,
-        body=bytes,
-        accepts=(JSON, *YAML),
-        content=broadcast_schema,
-        example={
-            "name": "cores",
-            "type": "command",
-            "shell": 'nproc >"$JOBD_OUTPUT"',
-            "reduce": {"strategy": "sum"},
-        },
-        returns=BroadcastDetail,
-        status=202,
-        repeatable=True,
-        headers=("Location",),
-        errors=("invalid_spec", "conflict", "not_found"),
-    ),
-    Route(
-        "GET",
-        "/broadcast",
-        "read",
-        list_broadcasts,
-        "List broadcasts",
-        query=BroadcastList,
-        returns=BroadcastPage,
-    ),
-    Route(
-        "GET",
-        "/broadcast/{id}",
-        "read",
-        get_broadcast,
-        "Get a broadcast",
-        query=BroadcastGet,
-        returns=BroadcastDetail,
-    ),
-    Route(
-        "GET",
-        "/broadcast/{id}/stream",
-        "read",
-        stream_broadcast,
-        "Follow a broadcast",
-        query=ReadQuery,
-        returns=NodeResult,
-        produces=SSE,
-    ),
-    Route(
-        "POST",
-        "/broadcast/{id}/cancel",
-        "run",
-        cancel_broadcast,
-        "Cancel a broadcast",
-        body=CancelBody,
-        returns=BroadcastDetail,
-    ),
-)

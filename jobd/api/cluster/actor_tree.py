@@ -9,9 +9,11 @@ import msgspec
 from actors.errors import NotFound
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_cursor
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ListQuery, NodeId, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.node_views import ActorPage, ActorView
+
+ROUTES: Final = Routes()
 
 
 class ActorQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -27,6 +29,14 @@ class ActorGet(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True)
     node: NodeId | None = None
 
 
+@ROUTES.add(
+    "GET",
+    "/actors",
+    "read",
+    "List running actors",
+    returns=ActorPage,
+    errors=("not_found", "node_unreachable"),
+)
 async def list_actors(call: Call[ActorQuery, None]) -> Reply:
     """List the running actors of this node, or of the node given by `node`."""
     elsewhere = await _elsewhere(call, "list_actors")
@@ -40,6 +50,14 @@ async def list_actors(call: Call[ActorQuery, None]) -> Reply:
     return Reply(ActorPage(page, make_cursor(page[-1].address, query) if more else None))
 
 
+@ROUTES.add(
+    "GET",
+    "/actors/{address:.+}",
+    "read",
+    "Get a running actor",
+    returns=ActorView,
+    errors=("node_unreachable",),
+)
 async def get_actor(call: Call[ActorGet, None]) -> Reply:
     """Return an actor. The part of the path after `/actors` is the actor's address."""
     elsewhere = await _elsewhere(call, "get_actor")
@@ -63,27 +81,3 @@ async def _elsewhere(call: Call[Any, None], operation: str) -> Reply | None:
     asked = ("prefix", "limit", "cursor")
     pairs = tuple((name, str(query[name])) for name in asked if query.get(name))
     return Reply(await call.gateway.ask_node(node, operation, dict(call.params), pairs))
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/actors",
-        "read",
-        list_actors,
-        "List running actors",
-        query=ActorQuery,
-        returns=ActorPage,
-        errors=("not_found", "node_unreachable"),
-    ),
-    Route(
-        "GET",
-        "/actors/{address:.+}",
-        "read",
-        get_actor,
-        "Get a running actor",
-        query=ActorGet,
-        returns=ActorView,
-        errors=("node_unreachable",),
-    ),
-)

@@ -15,11 +15,13 @@ from jobd.api.base.stamp import stamp
 from jobd.api.cluster.other_node import pass_on
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ListQuery, ReadQuery, Since, moment_or_ago
-from jobd.api.routing.route import Route
 from jobd.api.views.audit_views import AuditPageView, AuditView, VerdictView
 
 _HEAD: Final = re.compile(r"([1-9][0-9]{0,15}):([0-9a-f]{64})")
+
+ROUTES: Final = Routes()
 
 
 class AuditQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -43,6 +45,14 @@ class VerifyQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tr
     head: Annotated[str, Meta(extra_json_schema={"pattern": f"^{_HEAD.pattern}$"})] | None = None
 
 
+@ROUTES.add(
+    "GET",
+    "/audit",
+    "admin",
+    "List audit records",
+    returns=AuditPageView,
+    errors=("node_unreachable", "not_found"),
+)
 async def list_audit(call: Call[AuditQuery, None]) -> Reply:
     """List the records of the audit trail, newest first."""
     query = call.query
@@ -65,6 +75,7 @@ async def list_audit(call: Call[AuditQuery, None]) -> Reply:
     return Reply(AuditPageView([_view(record) for record in page.records], cursor))
 
 
+@ROUTES.add("GET", "/audit/verify", "admin", "Verify the audit trail", returns=VerdictView)
 async def verify_audit(call: Call[VerifyQuery, None]) -> Reply:
     """Check that no audit record has been changed or deleted."""
     verdict = await call.gateway.audit.verify(_head(call.query.head))
@@ -99,26 +110,3 @@ def _verdict_view(verdict: Verdict) -> VerdictView:
         first=verdict.first,
         head=f"{verdict.head_n}:{verdict.head_digest}",
     )
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/audit",
-        "admin",
-        list_audit,
-        "List audit records",
-        query=AuditQuery,
-        returns=AuditPageView,
-        errors=("node_unreachable", "not_found"),
-    ),
-    Route(
-        "GET",
-        "/audit/verify",
-        "admin",
-        verify_audit,
-        "Verify the audit trail",
-        query=VerifyQuery,
-        returns=VerdictView,
-    ),
-)

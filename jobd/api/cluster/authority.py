@@ -11,11 +11,13 @@ from actors.core.security.authority import find_authority
 from actors.core.store.view import View
 from actors.model.certificate import Recovery
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, NoQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.access_views import AuthorityView
 
 _PublicKey = Annotated[str, msgspec.Meta(pattern="^[0-9a-f]{64}$")]
+
+ROUTES: Final = Routes()
 
 
 class RecoveryKeyRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -26,11 +28,27 @@ class RecoveryKeyRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True
     replace: bool = False
 
 
+@ROUTES.add(
+    "GET",
+    "/cluster/ca",
+    "public",
+    "Get the cluster's certificate authority",
+    returns=AuthorityView,
+    errors=("not_found",),
+)
 async def get_ca(call: Call[NoQuery, None]) -> Reply:
     """Return the certificate of the cluster's CA. Every TLS handshake reveals it too."""
     return Reply(_shown(call.gateway.view))
 
 
+@ROUTES.add(
+    "POST",
+    "/cluster/ca/replace",
+    "admin",
+    "Replace the cluster's certificate authority",
+    returns=AuthorityView,
+    errors=("not_found",),
+)
 async def replace_ca(call: Call[ChangeQuery, None]) -> Reply:
     """Replace the cluster's CA, for example after a voter was stolen.
 
@@ -41,6 +59,15 @@ async def replace_ca(call: Call[ChangeQuery, None]) -> Reply:
     return Reply(_shown(call.gateway.view), revision=revision)
 
 
+@ROUTES.add(
+    "PUT",
+    "/cluster/ca/recovery",
+    "admin",
+    "Set the cluster's recovery key",
+    example={"seal_key": "5c" * 32, "verify_key": "a7" * 32},
+    status=204,
+    errors=("not_found",),
+)
 async def put_recovery_key(call: Call[ChangeQuery, RecoveryKeyRequest]) -> Reply:
     """Store the public parts of a recovery key, for which the voters then encrypt their keys."""
     from jobd.tls.recovery_key import check_seal_key  # it loads the cryptography
@@ -55,37 +82,3 @@ def _shown(view: View) -> AuthorityView:
     authority = find_authority(view).record
     pem = ssl.DER_cert_to_PEM_cert(authority.certificate)
     return AuthorityView(pem, authority.fingerprint.hex())
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/cluster/ca",
-        "public",
-        get_ca,
-        "Get the cluster's certificate authority",
-        query=NoQuery,
-        returns=AuthorityView,
-        errors=("not_found",),
-    ),
-    Route(
-        "POST",
-        "/cluster/ca/replace",
-        "admin",
-        replace_ca,
-        "Replace the cluster's certificate authority",
-        returns=AuthorityView,
-        errors=("not_found",),
-    ),
-    Route(
-        "PUT",
-        "/cluster/ca/recovery",
-        "admin",
-        put_recovery_key,
-        "Set the cluster's recovery key",
-        body=RecoveryKeyRequest,
-        example={"seal_key": "5c" * 32, "verify_key": "a7" * 32},
-        status=204,
-        errors=("not_found",),
-    ),
-)

@@ -12,11 +12,13 @@ from actors.model import keys
 from actors.model.ids import NAME_RE
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.access_views import ClientKeyPage, ClientKeyPut, ClientKeyView
 
 _KEY: Final = "^[0-9a-fA-F]{64}$"
+
+ROUTES: Final = Routes()
 
 
 class ClientKeyBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -25,6 +27,7 @@ class ClientKeyBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     key: Annotated[str, Meta(pattern=_KEY)]
 
 
+@ROUTES.add("GET", "/cluster/keys", "admin", "List client keys", returns=ClientKeyPage)
 async def list_client_keys(call: Call[ReadQuery, None]) -> Reply:
     """List the client keys that every node accepts."""
     items = []
@@ -41,6 +44,16 @@ async def list_client_keys(call: Call[ReadQuery, None]) -> Reply:
     return Reply(ClientKeyPage(items, None))
 
 
+@ROUTES.add(
+    "PUT",
+    "/cluster/keys/{name}",
+    "admin",
+    "Create or update a client key",
+    example={"key": "5f" * 32},
+    returns=ClientKeyPut,
+    etag=True,
+    errors=("conflict",),
+)
 async def put_client_key(call: Call[ChangeQuery, ClientKeyBody]) -> Reply:
     """Make every node accept a client's public key."""
     name = _name(call.path("name"))
@@ -48,6 +61,7 @@ async def put_client_key(call: Call[ChangeQuery, ClientKeyBody]) -> Reply:
     return Reply(ClientKeyPut(name, revision), revision=revision, etag=revision)
 
 
+@ROUTES.add("DELETE", "/cluster/keys/{name}", "admin", "Delete a client key", status=204)
 async def delete_client_key(call: Call[ChangeQuery, None]) -> Reply:
     """Revoke a client key. Its connections close within seconds."""
     name = _name(call.path("name"))
@@ -60,36 +74,3 @@ def _name(name: str) -> str:
             f"{name!r} is not a valid name for a key: it must match {NAME_RE.pattern}"
         )
     return name
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/cluster/keys",
-        "admin",
-        list_client_keys,
-        "List client keys",
-        query=ReadQuery,
-        returns=ClientKeyPage,
-    ),
-    Route(
-        "PUT",
-        "/cluster/keys/{name}",
-        "admin",
-        put_client_key,
-        "Create or update a client key",
-        body=ClientKeyBody,
-        example={"key": "5f" * 32},
-        returns=ClientKeyPut,
-        etag=True,
-        errors=("conflict",),
-    ),
-    Route(
-        "DELETE",
-        "/cluster/keys/{name}",
-        "admin",
-        delete_client_key,
-        "Delete a client key",
-        status=204,
-    ),
-)

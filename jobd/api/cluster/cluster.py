@@ -11,11 +11,13 @@ from actors import limits
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.errors import InvalidInput, NotFound
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import own_token
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.node_views import DrainMode, NodePage, NodeView, SoleCopies
+
+ROUTES: Final = Routes()
 
 
 class DrainBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -44,11 +46,41 @@ class MemberBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     node: str
 
 
+@ROUTES.add("GET", "/cluster", "read", "Get the cluster's status", returns=ClusterView)
 async def get_cluster(call: Call[ReadQuery, None]) -> Reply:
     """Return the cluster's members and the state of its consensus protocol."""
     return Reply(call.gateway.cluster.view())
 
 
+@ROUTES.add(
+    "POST",
+    "/cluster/members",
+    "admin",
+    "Promote a worker to a voter",
+    returns=ClusterView,
+    errors=("not_found", "conflict"),
+)
+async def add_member(call: Call[ChangeQuery, MemberBody]) -> Reply:
+    """Promote a worker to a voter. This starts a new epoch."""
+    revision = await call.gateway.cluster.add_member(call.body.node)
+    return Reply(call.gateway.cluster.view(), revision=revision)
+
+
+@ROUTES.add(
+    "DELETE",
+    "/cluster/members/{id}",
+    "admin",
+    "Demote a voter or remove a dead node",
+    status=204,
+    errors=("conflict",),
+)
+async def remove_member(call: Call[ChangeQuery, None]) -> Reply:
+    """Demote a voter to a worker in a new epoch, or remove a node that is permanently gone."""
+    revision = await call.gateway.cluster.remove_member(call.path("id"))
+    return Reply(revision=revision)
+
+
+@ROUTES.add("GET", "/nodes", "read", "List nodes", returns=NodePage, subject=own_token)
 async def list_nodes(call: Call[ReadQuery, None]) -> Reply:
     """List nodes, including nodes that are lost or have left.
 
@@ -57,23 +89,32 @@ async def list_nodes(call: Call[ReadQuery, None]) -> Reply:
     return Reply(NodePage(call.gateway.cluster.nodes() if call.principal.scopes else [], None))
 
 
+@ROUTES.add("GET", "/nodes/{id}", "read", "Get a node", returns=NodeView)
 async def get_node(call: Call[ReadQuery, None]) -> Reply:
     """Return a node."""
     return Reply(node_in_path(call))
 
 
-async def cordon_node(call: Call[ChangeQuery, None]) -> Reply:
-    """Stop scheduling new jobs on a node. Its running jobs continue."""
-    revision = await call.gateway.cluster.cordon(node_in_path(call).id)
-    return Reply(node_in_path(call), revision=revision)
+@ROUTES.add(
+    "GET",
+    "/nodes/{id}/sole-copies",
+    "read",
+    "Get the data that only a node has",
+    returns=SoleCopies,
+)
+async def get_sole_copies(call: Call[ReadQuery, None]) -> Reply:
+    """Return the data that only this node has. Copies on other drained nodes don't count."""
+    return Reply(await call.gateway.evacuations.report(node_in_path(call).id))
 
 
-async def uncordon_node(call: Call[ChangeQuery, None]) -> Reply:
-    """Resume scheduling jobs on a cordoned or drained node."""
-    revision = await call.gateway.cluster.uncordon(node_in_path(call).id)
-    return Reply(node_in_path(call), revision=revision)
-
-
+@ROUTES.add(
+    "POST",
+    "/nodes/{id}/drain",
+    "write",
+    "Drain a node",
+    example={"mode": "requeue", "deadline": "10m"},
+    returns=NodeView,
+)
 async def drain_node(call: Call[ChangeQuery, DrainBody]) -> Reply:
     """Cordon a node, and let its jobs finish or requeue them on other nodes."""
     node, deadline_ms = node_in_path(call).id, 0
@@ -90,32 +131,38 @@ async def drain_node(call: Call[ChangeQuery, DrainBody]) -> Reply:
     return Reply(node_in_path(call), revision=revision)
 
 
-async def get_sole_copies(call: Call[ReadQuery, None]) -> Reply:
-    """Return the data that only this node has. Copies on other drained nodes don't count."""
-    return Reply(await call.gateway.evacuations.report(node_in_path(call).id))
-
-
-async def add_member(call: Call[ChangeQuery, MemberBody]) -> Reply:
-    """Promote a worker to a voter. This starts a new epoch."""
-    revision = await call.gateway.cluster.add_member(call.body.node)
-    return Reply(call.gateway.cluster.view(), revision=revision)
-
-
-async def remove_member(call: Call[ChangeQuery, Any]) -> Reply:
-    """Demote a voter to a worker in a new epoch, or remove a node that is permanently gone."""
-    revision = await call.gateway.cluster.remove_member(call.path("id"))
-    return Reply(revision=revision)
-
-
+@ROUTES.add(
+    "POST",
+    "/nodes/{id}/adopt",
+    "admin",
+    "Adopt a worker after a restore",
+    returns=NodeView,
+    errors=("conflict",),
+)
 async def adopt_node(call: Call[AdoptQuery, None]) -> Reply:
     """Let a worker from before a restore follow this cluster. It connects by itself."""
     revision = await call.gateway.cluster.adopt(node_in_path(call).id, insists=call.query.force)
     return Reply(node_in_path(call), revision=revision)
 
 
+@ROUTES.add("POST", "/cluster/release", "admin", "End the hold after a restore", status=204)
 async def release_cluster(call: Call[ChangeQuery, None]) -> Reply:
     """End the hold of a restored cluster, without waiting for its workers."""
     return Reply(revision=await call.gateway.cluster.release())
+
+
+@ROUTES.add("POST", "/nodes/{id}/cordon", "write", "Cordon a node", returns=NodeView)
+async def cordon_node(call: Call[ChangeQuery, None]) -> Reply:
+    """Stop scheduling new jobs on a node. Its running jobs continue."""
+    revision = await call.gateway.cluster.cordon(node_in_path(call).id)
+    return Reply(node_in_path(call), revision=revision)
+
+
+@ROUTES.add("POST", "/nodes/{id}/uncordon", "write", "Uncordon a node", returns=NodeView)
+async def uncordon_node(call: Call[ChangeQuery, None]) -> Reply:
+    """Resume scheduling jobs on a cordoned or drained node."""
+    revision = await call.gateway.cluster.uncordon(node_in_path(call).id)
+    return Reply(node_in_path(call), revision=revision)
 
 
 def node_in_path(call: Call[Any, Any]) -> NodeView:
@@ -133,92 +180,3 @@ def node_with_id(call: Call[Any, Any], wanted: str) -> NodeView:
     if ids := " or ".join(node.id for node in nodes if node.name == wanted):
         remedy = f"Use the node's id, not its name: {ids}."
     raise NotFound(f"there is no node {wanted!r}", remedy=remedy)
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/cluster",
-        "read",
-        get_cluster,
-        "Get the cluster's status",
-        query=ReadQuery,
-        returns=ClusterView,
-    ),
-    Route(
-        "POST",
-        "/cluster/members",
-        "admin",
-        add_member,
-        "Promote a worker to a voter",
-        body=MemberBody,
-        returns=ClusterView,
-        errors=("not_found", "conflict"),
-    ),
-    Route(
-        "DELETE",
-        "/cluster/members/{id}",
-        "admin",
-        remove_member,
-        "Demote a voter or remove a dead node",
-        status=204,
-        errors=("conflict",),
-    ),
-    Route(
-        "GET",
-        "/nodes",
-        "read",
-        list_nodes,
-        "List nodes",
-        query=ReadQuery,
-        returns=NodePage,
-        subject=own_token,
-    ),
-    Route("GET", "/nodes/{id}", "read", get_node, "Get a node", query=ReadQuery, returns=NodeView),
-    Route(
-        "GET",
-        "/nodes/{id}/sole-copies",
-        "read",
-        get_sole_copies,
-        "Get the data that only a node has",
-        query=ReadQuery,
-        returns=SoleCopies,
-    ),
-    Route(
-        "POST",
-        "/nodes/{id}/drain",
-        "write",
-        drain_node,
-        "Drain a node",
-        body=DrainBody,
-        example={"mode": "requeue", "deadline": "10m"},
-        returns=NodeView,
-    ),
-    Route(
-        "POST",
-        "/nodes/{id}/adopt",
-        "admin",
-        adopt_node,
-        "Adopt a worker after a restore",
-        query=AdoptQuery,
-        returns=NodeView,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/cluster/release",
-        "admin",
-        release_cluster,
-        "End the hold after a restore",
-        status=204,
-    ),
-    Route("POST", "/nodes/{id}/cordon", "write", cordon_node, "Cordon a node", returns=NodeView),
-    Route(
-        "POST",
-        "/nodes/{id}/uncordon",
-        "write",
-        uncordon_node,
-        "Uncordon a node",
-        returns=NodeView,
-    ),
-)

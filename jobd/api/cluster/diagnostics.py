@@ -9,9 +9,11 @@ from msgspec import Meta
 from actors import limits
 from jobd.api.cluster.other_node import is_for_this_node, pass_on
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import Number, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLog
+
+ROUTES: Final = Routes()
 
 
 class NodeLogQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -21,6 +23,14 @@ class NodeLogQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=T
     limit: Annotated[int, Meta(ge=1, le=limits.NODE_LOG_LINES)] = 100
 
 
+@ROUTES.add(
+    "GET",
+    "/nodes/{id}/logs",
+    "admin",
+    "Read a node's own log",
+    returns=NodeLog,
+    errors=("node_unreachable",),
+)
 async def get_node_logs(call: Call[NodeLogQuery, None]) -> Reply:
     """Return recent messages of a node's own log, including those from before its last restart."""
     after, limit = call.query.after, call.query.limit
@@ -30,33 +40,17 @@ async def get_node_logs(call: Call[NodeLogQuery, None]) -> Reply:
     return await pass_on(call, "get_node_logs", query=(("limit", str(limit)), *start))
 
 
+@ROUTES.add(
+    "GET",
+    "/nodes/{id}/doctor",
+    "admin",
+    "Check a node's machine for problems",
+    returns=Diagnosis,
+    errors=("node_unreachable",),
+)
 async def diagnose_node(call: Call[ReadQuery, None]) -> Reply:
     """Run the checks of `jobd doctor` on a node. The checks change nothing."""
     if not is_for_this_node(call):
         return await pass_on(call, "diagnose_node", takes_s=limits.DOCTOR_S)
     gateway = call.gateway
     return Reply(await gateway.diagnostics.diagnose(gateway.node(), gateway.cluster.view()))
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/nodes/{id}/logs",
-        "admin",
-        get_node_logs,
-        "Read a node's own log",
-        query=NodeLogQuery,
-        returns=NodeLog,
-        errors=("node_unreachable",),
-    ),
-    Route(
-        "GET",
-        "/nodes/{id}/doctor",
-        "admin",
-        diagnose_node,
-        "Check a node's machine for problems",
-        query=ReadQuery,
-        returns=Diagnosis,
-        errors=("node_unreachable",),
-    ),
-)

@@ -23,10 +23,12 @@ from actors.model import keys
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.cluster.cluster import node_in_path
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.view_builders.gpus import gpu_uses
 from jobd.api.views.gpu_views import ForeignProcess, GpuHolder, GpuPage, GpuPause, GpuView
+
+ROUTES: Final = Routes()
 
 
 class GpuPauseBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -41,6 +43,7 @@ class GpuQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True)
     node: str = ""
 
 
+@ROUTES.add("GET", "/gpus", "read", "List GPUs", returns=GpuPage)
 async def list_gpus(call: Call[GpuQuery, None]) -> Reply:
     """List the GPUs of all nodes, with each job's reservation and measured use."""
     rooms = [r for r in call.gateway.rooms() if r.cards and call.query.node in ("", r.node)]
@@ -85,6 +88,14 @@ def _measured(gpu: GpuView, room: NodeRoom, meter: GpuMeter) -> GpuView:
     )
 
 
+@ROUTES.add(
+    "POST",
+    "/nodes/{id}/gpus/pause",
+    "write",
+    "Pause a node's GPUs",
+    example={"duration": "3h"},
+    returns=GpuPause,
+)
 async def pause_gpus(call: Call[ChangeQuery, GpuPauseBody]) -> Reply:
     """Free a node's GPUs for other programs, such as a game.
 
@@ -103,6 +114,7 @@ async def pause_gpus(call: Call[ChangeQuery, GpuPauseBody]) -> Reply:
     return await _pause_until(call, until_ms)
 
 
+@ROUTES.add("POST", "/nodes/{id}/gpus/resume", "write", "Resume a node's GPUs", returns=GpuPause)
 async def resume_gpus(call: Call[ChangeQuery, None]) -> Reply:
     """End the pause of a node's GPUs, so that jobs can use them again."""
     return await _pause_until(call, 0)
@@ -168,26 +180,3 @@ def _holders(view: View, node: NodeRoom, uuid: str) -> Iterator[GpuHolder]:
                 display_name=f"{name} (idle worker)".lstrip() if is_idle else shown,
                 idle_worker=is_idle,
             )
-
-
-ROUTES: Final = (
-    Route("GET", "/gpus", "read", list_gpus, "List GPUs", query=GpuQuery, returns=GpuPage),
-    Route(
-        "POST",
-        "/nodes/{id}/gpus/pause",
-        "write",
-        pause_gpus,
-        "Pause a node's GPUs",
-        body=GpuPauseBody,
-        example={"duration": "3h"},
-        returns=GpuPause,
-    ),
-    Route(
-        "POST",
-        "/nodes/{id}/gpus/resume",
-        "write",
-        resume_gpus,
-        "Resume a node's GPUs",
-        returns=GpuPause,
-    ),
-)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import Annotated, Final
 
 import msgspec
 from msgspec import Meta
@@ -12,9 +12,11 @@ from actors.model import keys
 from jobd.api.access.invites import ttl_ms_of
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.access_views import JoinTokenPage, JoinTokenView, Minted
+
+ROUTES: Final = Routes()
 
 
 class JoinTokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -23,6 +25,7 @@ class JoinTokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     ttl: Annotated[str, Meta(extra_json_schema={"pattern": DURATION_PATTERN})] = "1h"
 
 
+@ROUTES.add("GET", "/cluster/join-tokens", "admin", "List join tokens", returns=JoinTokenPage)
 async def list_join_tokens(call: Call[ReadQuery, None]) -> Reply:
     """List unused join tokens."""
     items = []
@@ -37,6 +40,17 @@ async def list_join_tokens(call: Call[ReadQuery, None]) -> Reply:
     return Reply(JoinTokenPage(items, None))
 
 
+@ROUTES.add(
+    "POST",
+    "/cluster/join-tokens",
+    "admin",
+    "Create a join token",
+    example={"ttl": "1h"},
+    returns=Minted,
+    status=201,
+    repeatable=True,
+    confidential=True,
+)
 async def create_join_token(call: Call[ChangeQuery, JoinTokenBody]) -> Reply:
     """Create a token that lets one new node join. The token is returned only once."""
     minted = await call.gateway.cluster.create_join_token(
@@ -45,40 +59,7 @@ async def create_join_token(call: Call[ChangeQuery, JoinTokenBody]) -> Reply:
     return once(minted.written, Minted(minted.token_id, minted.text))
 
 
-async def revoke_join_token(call: Call[ChangeQuery, Any]) -> Reply:
+@ROUTES.add("DELETE", "/cluster/join-tokens/{id}", "admin", "Revoke a join token", status=204)
+async def revoke_join_token(call: Call[ChangeQuery, None]) -> Reply:
     """Revoke a join token."""
     return Reply(revision=await call.gateway.cluster.revoke_join_token(call.path("id")))
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/cluster/join-tokens",
-        "admin",
-        list_join_tokens,
-        "List join tokens",
-        query=ReadQuery,
-        returns=JoinTokenPage,
-    ),
-    Route(
-        "POST",
-        "/cluster/join-tokens",
-        "admin",
-        create_join_token,
-        "Create a join token",
-        body=JoinTokenBody,
-        example={"ttl": "1h"},
-        returns=Minted,
-        status=201,
-        repeatable=True,
-        confidential=True,
-    ),
-    Route(
-        "DELETE",
-        "/cluster/join-tokens/{id}",
-        "admin",
-        revoke_join_token,
-        "Revoke a join token",
-        status=204,
-    ),
-)

@@ -15,8 +15,8 @@ from jobd.api.cluster.cluster import node_in_path
 from jobd.api.cluster.other_node import is_for_this_node, pass_on
 from jobd.api.gateway.node_view import awaited_by
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.machine_views import BegunChange, NodeChange, NodeMachine
 from jobd.upgrade.changes import Change, Progress
 
@@ -25,6 +25,8 @@ _Extra = Annotated[str, Meta(pattern="^[A-Za-z0-9][A-Za-z0-9._-]*$", max_length=
 _Scalar = str | bool | int | float
 _ID_CHARS: Final = 20
 _ERRORS: Final = ("conflict", "node_unreachable")
+
+ROUTES: Final = Routes()
 
 
 class SentRelease(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -52,6 +54,15 @@ class ConfigBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     unset: tuple[str, ...] = ()
 
 
+@ROUTES.add(
+    "GET",
+    "/nodes/{id}/machine",
+    "admin",
+    "Show a node's release, remote settings and last change",
+    returns=NodeMachine,
+    confidential=True,
+    errors=("node_unreachable",),
+)
 async def get_node_machine(call: Call[ReadQuery, None]) -> Reply:
     """Return a node's release, the settings that were made remotely, and its last change."""
     if not is_for_this_node(call):
@@ -73,6 +84,17 @@ async def get_node_machine(call: Call[ReadQuery, None]) -> Reply:
     )
 
 
+@ROUTES.add(
+    "POST",
+    "/nodes/{id}/upgrade",
+    "admin",
+    "Upgrade a node",
+    returns=BegunChange,
+    status=202,
+    repeatable=True,
+    errors=_ERRORS,
+    example={"extras": ["s3"]},
+)
 async def upgrade_node(call: Call[ChangeQuery, UpgradeBody]) -> Reply:
     """Install a release on a node and restart the node. Its running jobs continue.
 
@@ -87,6 +109,18 @@ async def upgrade_node(call: Call[ChangeQuery, UpgradeBody]) -> Reply:
     return await _begin(call, Change("", "upgrade", release.digest, call.body.extras), release.set)
 
 
+@ROUTES.add(
+    "POST",
+    "/nodes/{id}/config",
+    "admin",
+    "Change a node's settings",
+    returns=BegunChange,
+    status=202,
+    repeatable=True,
+    errors=_ERRORS,
+    example={"set": {"execution.gpu.foreign": "evict"}},
+    confidential=True,
+)
 async def configure_node(call: Call[ChangeQuery, ConfigBody]) -> Reply:
     """Change a node's settings and restart the node. Its running jobs continue.
 
@@ -101,6 +135,16 @@ async def configure_node(call: Call[ChangeQuery, ConfigBody]) -> Reply:
     return await _begin(call, Change("", "config", set=settings, unset=call.body.unset))
 
 
+@ROUTES.add(
+    "POST",
+    "/nodes/{id}/restart",
+    "admin",
+    "Restart a node",
+    returns=BegunChange,
+    status=202,
+    repeatable=True,
+    errors=_ERRORS,
+)
 async def restart_node(call: Call[ChangeQuery, None]) -> Reply:
     """Restart a node that was installed with `--remote-upgrades`. Its running jobs continue."""
     if not is_for_this_node(call):
@@ -136,45 +180,3 @@ def _as_text(key: str, value: _Scalar | list[_Scalar] | dict[str, _Scalar]) -> s
             )
         return ",".join(items)
     return str(value).lower() if isinstance(value, bool) else str(value)
-
-
-def _change_route(name: str, handler: Any, summary: str, **more: Any) -> Route:
-    return Route(
-        "POST",
-        f"/nodes/{{id}}/{name}",
-        "admin",
-        handler,
-        summary,
-        returns=BegunChange,
-        status=202,
-        repeatable=True,
-        errors=_ERRORS,
-        **more,
-    )
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/nodes/{id}/machine",
-        "admin",
-        get_node_machine,
-        "Show a node's release, remote settings and last change",
-        query=ReadQuery,
-        returns=NodeMachine,
-        confidential=True,
-        errors=("node_unreachable",),
-    ),
-    _change_route(
-        "upgrade", upgrade_node, "Upgrade a node", body=UpgradeBody, example={"extras": ["s3"]}
-    ),
-    _change_route(
-        "config",
-        configure_node,
-        "Change a node's settings",
-        body=ConfigBody,
-        example={"set": {"execution.gpu.foreign": "evict"}},
-        confidential=True,
-    ),
-    _change_route("restart", restart_node, "Restart a node"),
-)

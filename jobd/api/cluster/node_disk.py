@@ -11,12 +11,14 @@ from actors import limits
 from actors.core.storage.disk_users import BUILD_CACHE
 from jobd.api.cluster.other_node import is_for_this_node, pass_on
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.disk_views import DiskReport
 
 _Name = Annotated[str, Meta(min_length=1, max_length=512)]
 _Names = Annotated[tuple[_Name, ...], Meta(max_length=32)]
+
+ROUTES: Final = Routes()
 
 
 class PruneBody(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
@@ -31,6 +33,14 @@ class PruneBody(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_
     caches: _Names = ()
 
 
+@ROUTES.add(
+    "GET",
+    "/nodes/{id}/disk",
+    "admin",
+    "List the contents of a node's disks",
+    returns=DiskReport,
+    errors=("node_unreachable",),
+)
 async def get_node_disk(call: Call[ReadQuery, None]) -> Reply:
     """Return the free space on a node's disks, and the items that take space there."""
     if not is_for_this_node(call):
@@ -38,6 +48,16 @@ async def get_node_disk(call: Call[ReadQuery, None]) -> Reply:
     return Reply(await call.gateway.diagnostics.disk.report())
 
 
+@ROUTES.add(
+    "POST",
+    "/nodes/{id}/prune",
+    "admin",
+    "Free space on a node's disks",
+    example={"volumes": ["hf"], "dry_run": True},
+    returns=DiskReport,
+    frees_space=True,
+    errors=("node_unreachable",),
+)
 async def prune_node(call: Call[ChangeQuery, PruneBody]) -> Reply:
     """Delete the named items on a node. Without names, delete all spare items that are unused.
 
@@ -59,29 +79,3 @@ async def prune_node(call: Call[ChangeQuery, PruneBody]) -> Reply:
     if asked.build_cache:
         named.append(BUILD_CACHE)
     return Reply(await call.gateway.diagnostics.disk.prune(named, dry_run=asked.dry_run))
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/nodes/{id}/disk",
-        "admin",
-        get_node_disk,
-        "List the contents of a node's disks",
-        query=ReadQuery,
-        returns=DiskReport,
-        errors=("node_unreachable",),
-    ),
-    Route(
-        "POST",
-        "/nodes/{id}/prune",
-        "admin",
-        prune_node,
-        "Free space on a node's disks",
-        body=PruneBody,
-        example={"volumes": ["hf"], "dry_run": True},
-        returns=DiskReport,
-        frees_space=True,
-        errors=("node_unreachable",),
-    ),
-)

@@ -19,12 +19,14 @@ from actors.core.spec.quantity import (
 )
 from actors.errors import InvalidInput
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.cluster_views import RetentionView
 
 _Age = Annotated[str, Meta(max_length=32, extra_json_schema={"pattern": DURATION_PATTERN})]
 _Size = Annotated[str, Meta(max_length=32, extra_json_schema={"pattern": SIZE_PATTERN})]
+
+ROUTES: Final = Routes()
 
 
 class RetentionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -36,12 +38,24 @@ class RetentionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     budget: _Size | None = None
 
 
+@ROUTES.add(
+    "GET", "/cluster/retention", "read", "Get the retention settings", returns=RetentionView
+)
 async def get_retention(call: Call[ReadQuery, None]) -> Reply:
     """Return how long finished jobs and runs, logs and artifacts are kept."""
     used_bytes = await call.gateway.retention.used_bytes()
     return Reply(RetentionView(**asdict(policy_of(call.gateway.view)), used_bytes=used_bytes))
 
 
+@ROUTES.add(
+    "POST",
+    "/cluster/retention",
+    "admin",
+    "Change the retention settings",
+    example={"finished": "14d", "logs": "30d"},
+    status=204,
+    errors=("conflict",),
+)
 async def set_retention(call: Call[ChangeQuery, RetentionBody]) -> Reply:
     """Change some retention settings. They also apply to existing data, which they may delete."""
     ages = asdict(call.body)
@@ -72,27 +86,3 @@ def _budget_bytes(text: str) -> int:
             remedy="Give a size such as 128MiB. Every node keeps these records in memory.",
         )
     return budget_bytes
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/cluster/retention",
-        "read",
-        get_retention,
-        "Get the retention settings",
-        query=ReadQuery,
-        returns=RetentionView,
-    ),
-    Route(
-        "POST",
-        "/cluster/retention",
-        "admin",
-        set_retention,
-        "Change the retention settings",
-        body=RetentionBody,
-        example={"finished": "14d", "logs": "30d"},
-        status=204,
-        errors=("conflict",),
-    ),
-)

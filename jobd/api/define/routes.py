@@ -30,8 +30,9 @@ from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.jobs.references import definition_warnings
 from jobd.api.pipelines.pipelines import pipeline_request, pipeline_warnings
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.route import JSON
 from jobd.api.routing.submitter import with_origin
 from jobd.api.schedules.schedules import EXAMPLE
 from jobd.api.triggers.hooks import check_may_put_hook, read_hook, warnings_of_hook
@@ -42,6 +43,8 @@ from jobd.api.views.define_views import DefinitionPut
 _Id = Annotated[str, Meta(pattern=f"^(?:schedule|trigger|pipeline|hook)/{NAME_RE.pattern}$")]
 _SetName = Annotated[str, Meta(pattern=f"^{NAME_RE.pattern}$")]
 _Path = Annotated[str, Meta(min_length=1, max_length=4096)]
+
+ROUTES: Final = Routes()
 
 
 class DefineQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -62,6 +65,27 @@ class PlanQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True
     adopt: bool = False
 
 
+def _any_spec() -> dict[str, Any]:
+    return {
+        "title": "JobD definition",
+        "description": "The spec of a job with a trigger, a pipeline, a trigger or a hook.",
+        "type": "object",
+    }
+
+
+@ROUTES.add(
+    "PUT",
+    "/definitions/{name}",
+    "write",
+    "Create, update or replace a definition",
+    accepts=(JSON, *YAML),
+    content=_any_spec,
+    example=EXAMPLE,
+    returns=DefinitionPut,
+    etag=True,
+    conditional=True,
+    errors=("invalid_spec", "conflict"),
+)
 async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
     """Create or update a saved job, a schedule, a trigger, a pipeline or a hook from its spec.
 
@@ -91,6 +115,18 @@ async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
     return Reply(effect, revision=revision, etag=revision)
 
 
+@ROUTES.add(
+    "POST",
+    "/definitions/{name}/plan",
+    "read",
+    "Preview the effect of storing a definition",
+    accepts=(JSON, *YAML),
+    content=_any_spec,
+    example=EXAMPLE,
+    returns=DefinitionPut,
+    conditional=True,
+    errors=("invalid_spec", "conflict"),
+)
 async def plan_definition(call: Call[PlanQuery, bytes]) -> Reply:
     """Return the effect or the error of `PUT /definitions/{name}`, without storing anything.
 
@@ -170,46 +206,3 @@ def _expected(call: Call[Any, bytes], request: DefineRequest) -> Expected:
     name = request.name
     namesakes = keys.schedule(name), keys.trigger(name), keys.pipeline(name)
     return Expected(call.if_match, call.if_none_match, namesakes)
-
-
-def _any_spec() -> dict[str, Any]:
-    return {
-        "title": "JobD definition",
-        "description": "The spec of a job with a trigger, a pipeline, a trigger or a hook.",
-        "type": "object",
-    }
-
-
-ROUTES: Final = (
-    Route(
-        "PUT",
-        "/definitions/{name}",
-        "write",
-        put_definition,
-        "Create, update or replace a definition",
-        query=DefineQuery,
-        body=bytes,
-        accepts=(JSON, *YAML),
-        content=_any_spec,
-        example=EXAMPLE,
-        returns=DefinitionPut,
-        etag=True,
-        conditional=True,
-        errors=("invalid_spec", "conflict"),
-    ),
-    Route(
-        "POST",
-        "/definitions/{name}/plan",
-        "read",
-        plan_definition,
-        "Preview the effect of storing a definition",
-        query=PlanQuery,
-        body=bytes,
-        accepts=(JSON, *YAML),
-        content=_any_spec,
-        example=EXAMPLE,
-        returns=DefinitionPut,
-        conditional=True,
-        errors=("invalid_spec", "conflict"),
-    ),
-)

@@ -15,11 +15,13 @@ from actors.files.pushes import BeginPush, OfferChunks, PushChunks
 from actors.model import keys
 from jobd.api.files.datasets import Digest, Digests, name_in_path
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery
-from jobd.api.routing.route import Route
 
 _Count = Annotated[int, msgspec.Meta(ge=0)]
 _ERRORS: Final = ("conflict", "node_unreachable", "too_large")
+
+ROUTES: Final = Routes()
 
 
 class PushBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -82,6 +84,14 @@ def _node(call: Call[Any, Any], wanted: str) -> str:
     return found[0]
 
 
+@ROUTES.add(
+    "POST",
+    "/datasets/{name}/push",
+    "run",
+    "Begin or resume the push of a dataset",
+    returns=PushBegun,
+    errors=_ERRORS,
+)
 async def begin_push(call: Call[ChangeQuery, PushBody]) -> Reply:
     """Check that a node is awake, and has room for a dataset.
 
@@ -98,6 +108,15 @@ async def begin_push(call: Call[ChangeQuery, PushBody]) -> Reply:
     return Reply(PushBegun(node, name_of(gateway.view, node), replaces))
 
 
+@ROUTES.add(
+    "POST",
+    "/datasets/{name}/push/{node}/offer",
+    "run",
+    "Ask which chunks of a dataset a node lacks",
+    returns=MissingChunks,
+    counted=True,
+    errors=_ERRORS,
+)
 async def offer_chunks(call: Call[ChangeQuery, ChunkOffer]) -> Reply:
     """Ask which chunks a node lacks. It keeps the chunks of an unfinished push for a week."""
     offer = OfferChunks(name_in_path(call), tuple(call.body.digests))
@@ -105,6 +124,16 @@ async def offer_chunks(call: Call[ChangeQuery, ChunkOffer]) -> Reply:
     return Reply(MissingChunks(list(missing)))
 
 
+@ROUTES.add(
+    "POST",
+    "/datasets/{name}/push/{node}/chunks",
+    "run",
+    "Send chunks of a dataset to a node",
+    accepts=("application/octet-stream",),
+    status=204,
+    counted=True,
+    errors=_ERRORS,
+)
 async def push_chunks(call: Call[ChangeQuery, bytes]) -> Reply:
     """Send a bundle of chunks, in the format of `POST /filesets/{digest}/chunks`."""
     chunks = PushChunks(name_in_path(call), call.body)
@@ -112,6 +141,14 @@ async def push_chunks(call: Call[ChangeQuery, bytes]) -> Reply:
     return Reply()
 
 
+@ROUTES.add(
+    "POST",
+    "/datasets/{name}/push/{node}/finish",
+    "run",
+    "Finish the push of a dataset",
+    returns=PushState,
+    errors=_ERRORS,
+)
 async def finish_push(call: Call[ChangeQuery, PushEnd]) -> Reply:
     """Make the pushed set the dataset's contents, unless the dataset has changed meanwhile."""
     name, node = name_in_path(call), _node(call, call.path("node"))
@@ -123,50 +160,3 @@ async def finish_push(call: Call[ChangeQuery, PushEnd]) -> Reply:
     await call.gateway.barrier()  # a push that has finished first releases these chunks too
     check_unchanged(call.gateway.view, name, (call.body.replaces, call.body.set))
     return Reply(PushState("incomplete"))
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/datasets/{name}/push",
-        "run",
-        begin_push,
-        "Begin or resume the push of a dataset",
-        body=PushBody,
-        returns=PushBegun,
-        errors=_ERRORS,
-    ),
-    Route(
-        "POST",
-        "/datasets/{name}/push/{node}/offer",
-        "run",
-        offer_chunks,
-        "Ask which chunks of a dataset a node lacks",
-        body=ChunkOffer,
-        returns=MissingChunks,
-        counted=True,
-        errors=_ERRORS,
-    ),
-    Route(
-        "POST",
-        "/datasets/{name}/push/{node}/chunks",
-        "run",
-        push_chunks,
-        "Send chunks of a dataset to a node",
-        body=bytes,
-        accepts=("application/octet-stream",),
-        status=204,
-        counted=True,
-        errors=_ERRORS,
-    ),
-    Route(
-        "POST",
-        "/datasets/{name}/push/{node}/finish",
-        "run",
-        finish_push,
-        "Finish the push of a dataset",
-        body=PushEnd,
-        returns=PushState,
-        errors=_ERRORS,
-    ),
-)

@@ -20,12 +20,14 @@ from actors.model.job_files import ArtifactRecord
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.file_views import DatasetPage, DatasetView
 
 Digest = Annotated[str, msgspec.Meta(pattern="^[0-9a-f]{64}$", max_length=64)]
 Digests = Annotated[list[Digest], msgspec.Meta(min_length=1, max_length=limits.FILE_MISSING)]
+
+ROUTES: Final = Routes()
 
 
 class DatasetBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -66,6 +68,7 @@ def _shown(view: View, name: str, dataset: Dataset) -> DatasetView:
     )
 
 
+@ROUTES.add("GET", "/datasets", "read", "List datasets", returns=DatasetPage)
 async def list_datasets(call: Call[ListQuery, None]) -> Reply:
     """List the datasets, with their sizes and the nodes that hold them."""
     view = call.gateway.view
@@ -73,12 +76,21 @@ async def list_datasets(call: Call[ListQuery, None]) -> Reply:
     return Reply(DatasetPage(*page))
 
 
+@ROUTES.add("GET", "/datasets/{name}", "read", "Get a dataset", returns=DatasetView)
 async def get_dataset(call: Call[ReadQuery, None]) -> Reply:
     """Get a dataset's size, and the nodes that hold it."""
     view, name = call.gateway.view, name_in_path(call)
     return Reply(_shown(view, name, datasets.find(view, name).record))
 
 
+@ROUTES.add(
+    "PUT",
+    "/datasets/{name}",
+    "run",
+    "Make a dataset from a job's artifacts",
+    returns=DatasetView,
+    errors=("conflict", "node_unreachable"),
+)
 async def put_dataset(call: Call[ChangeQuery, DatasetBody]) -> Reply:
     """Create or replace a dataset with the artifacts of a job. They stay where they are.
 
@@ -108,11 +120,21 @@ def _of_fan_out(view: View, job_id: str) -> dict[int, ArtifactRecord]:
     return {int(keys.last(key)): entry.record for key, entry in records if entry.record.tasks > 1}
 
 
+@ROUTES.add("DELETE", "/datasets/{name}", "run", "Delete a dataset", status=204)
 async def delete_dataset(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a dataset. Jobs and runs that were already accepted keep its contents."""
     return Reply(revision=await call.gateway.datasets.delete(name_in_path(call)))
 
 
+@ROUTES.add(
+    "POST",
+    "/datasets/{name}/chunks",
+    "run",
+    "Download chunks of a dataset",
+    returns=bytes,
+    produces="application/octet-stream",
+    errors=("conflict", "node_unreachable"),
+)
 async def read_dataset_chunks(call: Call[ReadQuery, DatasetChunksBody]) -> Reply:
     """Download a bundle with the first of these chunks of a dataset's file set."""
     view, name, digest = call.gateway.view, name_in_path(call), call.body.set
@@ -120,48 +142,3 @@ async def read_dataset_chunks(call: Call[ReadQuery, DatasetChunksBody]) -> Reply
     datasets.check_unchanged(view, name, [digest])
     bundle = await call.gateway.job_files.chunks(digest, call.body.digests)
     return Reply(bundle, headers={"Content-Disposition": "attachment"})
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/datasets",
-        "read",
-        list_datasets,
-        "List datasets",
-        query=ListQuery,
-        returns=DatasetPage,
-    ),
-    Route(
-        "GET",
-        "/datasets/{name}",
-        "read",
-        get_dataset,
-        "Get a dataset",
-        query=ReadQuery,
-        returns=DatasetView,
-    ),
-    Route(
-        "PUT",
-        "/datasets/{name}",
-        "run",
-        put_dataset,
-        "Make a dataset from a job's artifacts",
-        body=DatasetBody,
-        returns=DatasetView,
-        errors=("conflict", "node_unreachable"),
-    ),
-    Route("DELETE", "/datasets/{name}", "run", delete_dataset, "Delete a dataset", status=204),
-    Route(
-        "POST",
-        "/datasets/{name}/chunks",
-        "run",
-        read_dataset_chunks,
-        "Download chunks of a dataset",
-        query=ReadQuery,
-        body=DatasetChunksBody,
-        returns=bytes,
-        produces="application/octet-stream",
-        errors=("conflict", "node_unreachable"),
-    ),
-)

@@ -16,13 +16,15 @@ from actors.core.files.times import with_times
 from actors.errors import InvalidInput, NotFound
 from actors.files.holdings import Guard
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import any_app
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.routing.validity import Validity
 
 _BYTES: Final = "application/octet-stream"
 _COPYING_S: Final = 5.0  # until a request reports the progress of the copy
+
+ROUTES: Final = Routes()
 
 
 class SkippedFile(msgspec.Struct, frozen=True):
@@ -64,6 +66,49 @@ def _guard(call: Call[ChangeQuery, Any]) -> Guard:
     return Validity(call.gateway.view, call.principal, call.clock).guard
 
 
+@ROUTES.add(
+    "POST",
+    "/filesets",
+    "run",
+    "Upload a tar archive as a file set",
+    accepts=("application/x-tar", "application/gzip", _BYTES),
+    body_limit="FILE_SET_BYTES",
+    returns=FileSetView,
+    status=201,
+    errors=("conflict",),
+)
+async def upload_archive(call: Call[ChangeQuery, AsyncIterator[bytes]]) -> Reply:
+    """Upload a tar archive, plain or compressed with gzip, as a file set.
+
+    The response names the set, which is then on a majority of the voters. Special files are left
+    out and listed in `skipped`. Paths and links that lead outside the archive are rejected.
+    """
+    files = call.gateway.files
+    packed = await files.take_archive(call.body, _guard(call))
+    digest, count, size_bytes = msgspec.structs.astuple(packed.summary)
+    await files.make_durable(digest)
+    return Reply(
+        FileSetView(
+            set=digest,
+            state="stored",
+            files=count,
+            size_bytes=size_bytes,
+            copied_bytes=size_bytes,
+            skipped=[SkippedFile(*each) for each in packed.skipped[: limits.LIST_ITEMS]],
+        )
+    )
+
+
+@ROUTES.add(
+    "PUT",
+    "/filesets/{digest}",
+    "run",
+    "Start, resume or complete the upload of a file set",
+    returns=FileSetView,
+    counted=True,
+    errors=("conflict", "too_large"),
+    subject=any_app,
+)
 async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
     """Start, resume or complete the upload of a file set.
 
@@ -114,6 +159,17 @@ def _incomplete(digest: str, missing: Missing) -> Reply:
     )
 
 
+@ROUTES.add(
+    "POST",
+    "/filesets/{digest}/chunks",
+    "run",
+    "Send missing chunks of a file set",
+    accepts=(_BYTES,),
+    status=204,
+    counted=True,
+    errors=("conflict",),
+    subject=any_app,
+)
 async def add_chunks(call: Call[ChangeQuery, bytes]) -> Reply:
     """Send chunks that the node has reported as missing from a file set.
 
@@ -125,6 +181,15 @@ async def add_chunks(call: Call[ChangeQuery, bytes]) -> Reply:
     return Reply()
 
 
+@ROUTES.add(
+    "PUT",
+    "/filesets/{digest}/times",
+    "run",
+    "Set the modification times of a file set",
+    accepts=(_BYTES,),
+    body_limit="FILE_TIMES_BYTES",
+    status=204,
+)
 async def put_file_times(call: Call[ChangeQuery, bytes]) -> Reply:
     """Replace the modification times that jobs find on the files of a stored set.
 
@@ -137,28 +202,15 @@ async def put_file_times(call: Call[ChangeQuery, bytes]) -> Reply:
     return Reply()
 
 
-async def upload_archive(call: Call[ChangeQuery, AsyncIterator[bytes]]) -> Reply:
-    """Upload a tar archive, plain or compressed with gzip, as a file set.
-
-    The response names the set, which is then on a majority of the voters. Special files are left
-    out and listed in `skipped`. Paths and links that lead outside the archive are rejected.
-    """
-    files = call.gateway.files
-    packed = await files.take_archive(call.body, _guard(call))
-    digest, count, size_bytes = msgspec.structs.astuple(packed.summary)
-    await files.make_durable(digest)
-    return Reply(
-        FileSetView(
-            set=digest,
-            state="stored",
-            files=count,
-            size_bytes=size_bytes,
-            copied_bytes=size_bytes,
-            skipped=[SkippedFile(*each) for each in packed.skipped[: limits.LIST_ITEMS]],
-        )
-    )
-
-
+@ROUTES.add(
+    "GET",
+    "/filesets/{digest}/listing/{chunk}",
+    "run",
+    "Download part of the listing of a file set",
+    returns=bytes,
+    produces=_BYTES,
+    errors=("node_unreachable",),
+)
 async def get_listing_chunk(call: Call[ReadQuery, None]) -> Reply:
     """Download the root or a page of the listing of a file set that was uploaded.
 
@@ -175,67 +227,3 @@ async def get_listing_chunk(call: Call[ReadQuery, None]) -> Reply:
             raise NotFound(f"the listing of the file set has no chunk {chunk[:80]!r}")
         (data,) = [each async for each in files.read(digest, [chunk])]
     return Reply(data, headers={"Content-Disposition": "attachment"})
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/filesets",
-        "run",
-        upload_archive,
-        "Upload a tar archive as a file set",
-        body=bytes,
-        streams_body=True,
-        accepts=("application/x-tar", "application/gzip", _BYTES),
-        body_limit="FILE_SET_BYTES",
-        returns=FileSetView,
-        status=201,
-        errors=("conflict",),
-    ),
-    Route(
-        "PUT",
-        "/filesets/{digest}",
-        "run",
-        put_file_set,
-        "Start, resume or complete the upload of a file set",
-        returns=FileSetView,
-        counted=True,
-        errors=("conflict", "too_large"),
-        subject=any_app,
-    ),
-    Route(
-        "POST",
-        "/filesets/{digest}/chunks",
-        "run",
-        add_chunks,
-        "Send missing chunks of a file set",
-        body=bytes,
-        accepts=(_BYTES,),
-        status=204,
-        counted=True,
-        errors=("conflict",),
-        subject=any_app,
-    ),
-    Route(
-        "PUT",
-        "/filesets/{digest}/times",
-        "run",
-        put_file_times,
-        "Set the modification times of a file set",
-        body=bytes,
-        accepts=(_BYTES,),
-        body_limit="FILE_TIMES_BYTES",
-        status=204,
-    ),
-    Route(
-        "GET",
-        "/filesets/{digest}/listing/{chunk}",
-        "run",
-        get_listing_chunk,
-        "Download part of the listing of a file set",
-        query=ReadQuery,
-        returns=bytes,
-        produces=_BYTES,
-        errors=("node_unreachable",),
-    ),
-)

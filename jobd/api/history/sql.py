@@ -13,10 +13,12 @@ from actors.core.history.history_port import RunQuery
 from actors.core.history.query_result import QueryResult
 from actors.errors import InvalidInput, MailboxFull
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
-from jobd.api.routing.route import Route
 
 MIN_QUERY_S: Final = 1.0  # a query that has less is over before it is planned
+
+ROUTES: Final = Routes()
 
 
 class QueryBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -28,6 +30,15 @@ class QueryBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     max_rows: Annotated[int, Meta(ge=1, le=limits.QUERY_ROWS)] = 1000
 
 
+@ROUTES.add(
+    "POST",
+    "/query",
+    "admin",
+    "Query the history with SQL",
+    example={"sql": "select state, count(*) from jobs group by state"},
+    returns=QueryResult,
+    confidential=True,
+)
 async def run_query(call: Call[ReadQuery, QueryBody]) -> Reply:
     """Run a single SELECT statement on the history."""
     body = call.body
@@ -41,19 +52,3 @@ async def run_query(call: Call[ReadQuery, QueryBody]) -> Reply:
             f"{limits.QUERIES_WAITING} queries are already waiting to run (QUERIES_WAITING)",
             remedy="try again in a moment, or send the query to another node",
         ) from None
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/query",
-        "admin",
-        run_query,
-        "Query the history with SQL",
-        query=ReadQuery,
-        body=QueryBody,
-        example={"sql": "select state, count(*) from jobs group by state"},
-        returns=QueryResult,
-        confidential=True,
-    ),
-)

@@ -35,15 +35,18 @@ from jobd.api.history.callers import find_job
 from jobd.api.jobs.jobs import accepted
 from jobd.api.jobs.outcome import outcome_of
 from jobd.api.routing.call import Call, Pieces, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import named
 from jobd.api.routing.query import ChangeQuery, Wait, wait_seconds
-from jobd.api.routing.route import ANY_TYPE, Route, decode_body
+from jobd.api.routing.route import ANY_TYPE, decode_body
 from jobd.api.routing.submitter import permitted, submitter_of
 from jobd.api.routing.validity import Validity
 from jobd.api.routing.waiter import wait_for_job
 from jobd.api.views.job_views import Accepted, CallOutcome
 
 _Short = Annotated[str, Meta(min_length=1, max_length=200)]
+
+ROUTES: Final = Routes()
 
 
 class FunctionCall(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -84,7 +87,20 @@ class FileCallQuery(CallQuery, frozen=True, forbid_unknown_fields=True, kw_only=
 _Calling = Call[Any, FunctionCall]
 
 
-async def call_function(call: _Calling) -> Reply:
+@ROUTES.add(
+    "POST",
+    "/apps/{name}/functions/{function}",
+    "run",
+    "Call a function of an app",
+    example={"args": [["a text"]]},
+    returns=Accepted,
+    status=202,
+    repeatable=True,
+    headers=("Location",),
+    errors=("invalid_spec", "conflict"),
+    subject=named("app"),
+)
+async def call_function(call: Call[ChangeQuery, FunctionCall]) -> Reply:
     """Call a function of an app. The response is 202 once the job is stored durably.
 
     The job runs the version that is current when its attempt starts, and acts as the deployer. To
@@ -94,6 +110,19 @@ async def call_function(call: _Calling) -> Reply:
     return accepted(await _submit(call))
 
 
+@ROUTES.add(
+    "POST",
+    "/apps/{name}/call/{function}",
+    "run",
+    "Call a function of an app, and return its result",
+    example={"args": [["a text"]]},
+    returns=CallOutcome,
+    status=202,
+    repeatable=True,
+    headers=("Location",),
+    errors=("invalid_spec", "conflict"),
+    subject=named("app"),
+)
 async def call_and_wait(call: Call[CallQuery, FunctionCall]) -> Reply:
     """Call a function of an app, and return its result, whatever its size.
 
@@ -111,6 +140,20 @@ async def call_and_wait(call: Call[CallQuery, FunctionCall]) -> Reply:
     return replace(reply, then=outcome)
 
 
+@ROUTES.add(
+    "POST",
+    "/apps/{name}/call/{function}/{parameter}",
+    "run",
+    "Call a function of an app with a file",
+    accepts=("application/octet-stream", ANY_TYPE),
+    body_limit="FILE_SET_BYTES",
+    returns=CallOutcome,
+    status=202,
+    repeatable=True,
+    headers=("Location",),
+    errors=("invalid_spec", "conflict"),
+    subject=named("app"),
+)
 async def call_with_file(call: Call[FileCallQuery, AsyncIterator[bytes]]) -> Reply:
     """Call a function of an app, with the request's body as the argument for one parameter.
 
@@ -256,56 +299,3 @@ def _arguments(name: str, deployed: Deployed, body: FunctionCall) -> dict[str, A
     if twice := positional.keys() & body.kwargs.keys():
         raise InvalidInput(f"{name} got two values for its argument {min(twice)}")
     return positional | body.kwargs
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/apps/{name}/functions/{function}",
-        "run",
-        call_function,
-        "Call a function of an app",
-        body=FunctionCall,
-        example={"args": [["a text"]]},
-        returns=Accepted,
-        status=202,
-        repeatable=True,
-        headers=("Location",),
-        errors=("invalid_spec", "conflict"),
-        subject=named("app"),
-    ),
-    Route(
-        "POST",
-        "/apps/{name}/call/{function}",
-        "run",
-        call_and_wait,
-        "Call a function of an app, and return its result",
-        query=CallQuery,
-        body=FunctionCall,
-        example={"args": [["a text"]]},
-        returns=CallOutcome,
-        status=202,
-        repeatable=True,
-        headers=("Location",),
-        errors=("invalid_spec", "conflict"),
-        subject=named("app"),
-    ),
-    Route(
-        "POST",
-        "/apps/{name}/call/{function}/{parameter}",
-        "run",
-        call_with_file,
-        "Call a function of an app with a file",
-        query=FileCallQuery,
-        body=bytes,
-        streams_body=True,
-        accepts=("application/octet-stream", ANY_TYPE),
-        body_limit="FILE_SET_BYTES",
-        returns=CallOutcome,
-        status=202,
-        repeatable=True,
-        headers=("Location",),
-        errors=("invalid_spec", "conflict"),
-        subject=named("app"),
-    ),
-)

@@ -16,14 +16,16 @@ from jobd.api.base.stamp import stamp
 from jobd.api.jobs.deploys import EXAMPLE, Functions, deployed_name
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.principal import LOCAL
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.view_builders.deploys import deploy_view, version_view
 from jobd.api.view_builders.health import health_view
 from jobd.api.views.app_views import AppPage, AppView
 
 _ORPHANED: Final = "its token has ended, so its calls can't use JobD; deploy it again"
+
+ROUTES: Final = Routes()
 
 
 class AppBody(Functions, frozen=True, forbid_unknown_fields=True):
@@ -55,11 +57,13 @@ def _view(call: Call[Any, Any], name: str, entry: Entry[App]) -> AppView:
     )
 
 
+@ROUTES.add("GET", "/apps", "read", "List apps", returns=AppPage)
 async def list_apps(call: Call[ListQuery, None]) -> Reply:
     """List the deployed apps."""
     return Reply(AppPage(*page_of(call, keys.APPS, partial(_view, call))))
 
 
+@ROUTES.add("GET", "/apps/{name}", "read", "Get an app", returns=AppView, etag=True)
 async def get_app(call: Call[ReadQuery, None]) -> Reply:
     """Return the current version of an app."""
     name, view = call.path("name"), call.gateway.view
@@ -67,6 +71,17 @@ async def get_app(call: Call[ReadQuery, None]) -> Reply:
     return Reply(_view(call, name, entry), etag=entry.revision)
 
 
+@ROUTES.add(
+    "PUT",
+    "/apps/{name}",
+    "write",
+    "Deploy a version of an app",
+    example=EXAMPLE,
+    returns=AppView,
+    errors=("invalid_spec", "not_found", "conflict"),
+    etag=True,
+    conditional=True,
+)
 async def put_app(call: Call[ChangeQuery, AppBody]) -> Reply:
     """Make a version of an app current at once, in place of any version that waits for a check.
 
@@ -87,47 +102,18 @@ async def put_app(call: Call[ChangeQuery, AppBody]) -> Reply:
     )
 
 
+@ROUTES.add(
+    "DELETE",
+    "/apps/{name}",
+    "write",
+    "Delete an app",
+    status=204,
+    conditional=True,
+    errors=("conflict",),
+)
 async def delete_app(call: Call[ChangeQuery, None]) -> Reply:
     """Delete an app. Its running calls finish, and its waiting calls fail when they are due.
 
     Supports `If-Match`.
     """
     return Reply(revision=await call.gateway.apps.delete(call.path("name"), if_match=call.if_match))
-
-
-ROUTES: Final = (
-    Route("GET", "/apps", "read", list_apps, "List apps", query=ListQuery, returns=AppPage),
-    Route(
-        "GET",
-        "/apps/{name}",
-        "read",
-        get_app,
-        "Get an app",
-        query=ReadQuery,
-        returns=AppView,
-        etag=True,
-    ),
-    Route(
-        "PUT",
-        "/apps/{name}",
-        "write",
-        put_app,
-        "Deploy a version of an app",
-        body=AppBody,
-        example=EXAMPLE,
-        returns=AppView,
-        errors=("invalid_spec", "not_found", "conflict"),
-        etag=True,
-        conditional=True,
-    ),
-    Route(
-        "DELETE",
-        "/apps/{name}",
-        "write",
-        delete_app,
-        "Delete an app",
-        status=204,
-        conditional=True,
-        errors=("conflict",),
-    ),
-)

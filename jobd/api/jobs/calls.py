@@ -22,15 +22,17 @@ from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.jobs import EXAMPLE
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.principal import LOCAL
 from jobd.api.routing.query import ChangeQuery, ListQuery, Wait, wait_seconds
-from jobd.api.routing.route import Route
 from jobd.api.routing.submitter import permitted
 from jobd.api.view_builders.jobs import find_job
 from jobd.api.views.job_views import CallPage, CallView
 
 _Ordinal = Annotated[int, Meta(ge=1, lt=2**31)]
 _Short = Annotated[str, Meta(max_length=64)]
+
+ROUTES: Final = Routes()
 
 
 class CallBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -61,6 +63,15 @@ class CallList(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True)
     outputs: bool = False
 
 
+@ROUTES.add(
+    "POST",
+    "/jobs/{id}/calls",
+    "run",
+    "Record a call of a durable function",
+    example={"attempt": 1, "number": 1, "digest": "9f86d081", "action": EXAMPLE},
+    returns=CallView,
+    errors=("invalid_spec", "conflict"),
+)
 async def record_call(call: Call[ChangeQuery, CallBody]) -> Reply:
     """Record a call of a durable function, and submit its child. This needs the attempt's token.
 
@@ -100,6 +111,9 @@ async def _child(call: Call[Any, Any], written: dict[str, Any]) -> JobSpec:
     return permitted(call, spec)
 
 
+@ROUTES.add(
+    "GET", "/jobs/{id}/calls", "read", "List the calls of a durable function", returns=CallPage
+)
 async def list_calls(call: Call[CallList, None]) -> Reply:
     """List the children, steps and sleeps of a durable function. The history doesn't keep them."""
     job_id, query, view = call.path("id"), call.query, call.gateway.view
@@ -153,27 +167,3 @@ def _view(
         text = text_of_output(view, call.job, 0, output) if outputs else None
         shown = replace(shown, output_bytes=output.size_bytes, output_json=text and text.decode())
     return replace(shown, state=child.record.state)
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/jobs/{id}/calls",
-        "run",
-        record_call,
-        "Record a call of a durable function",
-        body=CallBody,
-        example={"attempt": 1, "number": 1, "digest": "9f86d081", "action": EXAMPLE},
-        returns=CallView,
-        errors=("invalid_spec", "conflict"),
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/calls",
-        "read",
-        list_calls,
-        "List the calls of a durable function",
-        query=CallList,
-        returns=CallPage,
-    ),
-)

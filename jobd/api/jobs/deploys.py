@@ -17,8 +17,8 @@ from actors.model.app import AppCode, Function
 from actors.model.origin import Origin
 from jobd.api.base.reading import read_text
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.view_builders.deploys import deploy_view
 from jobd.api.views.deploy_views import DeployView
 
@@ -26,6 +26,8 @@ _Name = Annotated[str, Meta(pattern=f"^{FUNCTION_NAME}$")]
 _Specs = Annotated[list[dict[str, Any]], Meta(max_length=limits.APP_FUNCTIONS)]
 _FUNCTION: Final = {"name": "f", "type": "python", "code": "def f(): pass", "function": "f"}
 EXAMPLE: Final = {"bases": [_FUNCTION], "functions": {"f": {}}}
+
+ROUTES: Final = Routes()
 
 
 class Functions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -67,6 +69,15 @@ def deployed_name(call: Call[ChangeQuery, Any]) -> str:
     return name
 
 
+@ROUTES.add(
+    "PUT",
+    "/apps/{name}/deploy",
+    "write",
+    "Check and deploy a version of an app",
+    example=EXAMPLE,
+    returns=DeployView,
+    errors=("invalid_spec", "not_found", "conflict"),
+)
 async def deploy_app(call: Call[ChangeQuery, DeployBody]) -> Reply:
     """Have the cluster check a version, and then make it current. `jobctl app deploy` sends this.
 
@@ -86,11 +97,23 @@ async def deploy_app(call: Call[ChangeQuery, DeployBody]) -> Reply:
     return Reply(_latest(call), revision=revision)
 
 
+@ROUTES.add(
+    "GET", "/apps/{name}/deploy", "read", "Get the latest deploy of an app", returns=DeployView
+)
 async def get_deploy(call: Call[ReadQuery, None]) -> Reply:
     """Return the latest deploy or rollback of an app."""
     return Reply(_latest(call))
 
 
+@ROUTES.add(
+    "POST",
+    "/apps/{name}/rollback",
+    "write",
+    "Roll an app back",
+    example={"version": 1},
+    returns=DeployView,
+    errors=("invalid_spec", "not_found", "conflict"),
+)
 async def roll_back_app(call: Call[ChangeQuery, RollbackBody]) -> Reply:
     """Deploy an earlier version again, under a new number and without a check.
 
@@ -109,38 +132,3 @@ def _latest(call: Call[Any, Any]) -> DeployView:
     if (deploy := deploy_view(call.gateway.view, name, call.gateway.rooms())) is None:
         raise NotFound(f"there is no deploy of the app {name}")
     return deploy
-
-
-ROUTES: Final = (
-    Route(
-        "PUT",
-        "/apps/{name}/deploy",
-        "write",
-        deploy_app,
-        "Check and deploy a version of an app",
-        body=DeployBody,
-        example=EXAMPLE,
-        returns=DeployView,
-        errors=("invalid_spec", "not_found", "conflict"),
-    ),
-    Route(
-        "GET",
-        "/apps/{name}/deploy",
-        "read",
-        get_deploy,
-        "Get the latest deploy of an app",
-        query=ReadQuery,
-        returns=DeployView,
-    ),
-    Route(
-        "POST",
-        "/apps/{name}/rollback",
-        "write",
-        roll_back_app,
-        "Roll an app back",
-        body=RollbackBody,
-        example={"version": 1},
-        returns=DeployView,
-        errors=("invalid_spec", "not_found", "conflict"),
-    ),
-)

@@ -30,8 +30,8 @@ from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
 from jobd.api.jobs.job_metrics import latest_findings, resumed_metrics
 from jobd.api.jobs.written_job import written_job
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.view_builders.comparison import (
     comparison_of,
     numbers_in,
@@ -47,6 +47,8 @@ _RESUMED_TRAINER: Final = (
     "Trainer's train_loss covers only the last attempt of a resumed run, so rank by eval_loss"
 )
 
+ROUTES: Final = Routes()
+
 
 class CompareQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """The jobs with the ids in `job`, and those that match `label` as in a list of jobs.
@@ -60,6 +62,14 @@ class CompareQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=T
     sort: str = ""
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/compare",
+    "read",
+    "Compare the parameters and results of jobs",
+    returns=Comparison,
+    errors=("not_found",),
+)
 async def compare_jobs(call: Call[CompareQuery, None]) -> Reply:
     """Return a table of the parameters in which jobs differ, and of their results.
 
@@ -193,17 +203,3 @@ def _items(row: ComparedJob, written: dict[str, Any], output: Any) -> Iterator[C
             parameters=parameters_of(written | {"input": item}),
             results=numbers_in(value),
         )
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/compare",
-        "read",
-        compare_jobs,
-        "Compare the parameters and results of jobs",
-        query=CompareQuery,
-        returns=Comparison,
-        errors=("not_found",),
-    ),
-)

@@ -26,9 +26,10 @@ from jobd.api.jobs.large_output import in_one_piece, large_output, result_file
 from jobd.api.jobs.pools import waits_in, with_pool_waits
 from jobd.api.routing.call import Call, File, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.file_pieces import pieces_from
 from jobd.api.routing.query import ListQuery, Number, ReadQuery, TaskIndex
-from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.route import JSON
 from jobd.api.view_builders.jobs import attempts_of, find_job, job_view, output_files_of
 from jobd.api.views.job_views import ArtifactPage, AttemptPage, AttemptView
 
@@ -37,6 +38,8 @@ if TYPE_CHECKING:
 
 
 _WAITING: Final = ("pending", "waiting")
+
+ROUTES: Final = Routes()
 
 
 class TaskQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -57,6 +60,14 @@ class FileQuery(TaskQuery, frozen=True, forbid_unknown_fields=True, kw_only=True
         return size_bytes - self.offset
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/attempts",
+    "read",
+    "List a job's attempts",
+    returns=AttemptPage,
+    subject=own_job,
+)
 async def list_attempts(call: Call[ListQuery, None]) -> Reply:
     """List the attempts of all of a job's tasks."""
     job_id = call.path("id")
@@ -71,6 +82,7 @@ async def list_attempts(call: Call[ListQuery, None]) -> Reply:
     return Reply(AttemptPage(items, None))
 
 
+@ROUTES.add("GET", "/jobs/{id}/explain", "read", "Explain a job's state", returns=dict[str, Any])
 async def explain_job(call: Call[ReadQuery, None]) -> Reply:
     """Explain a job's state and what it is waiting for. `home` is the job's owner node.
 
@@ -163,6 +175,16 @@ def _held_by_the_node(gateway: Gateway) -> list[dict[str, Any]]:
     ]
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/output",
+    "read",
+    "Get a job's output",
+    returns=Any,
+    etag=True,
+    errors=("node_unreachable",),
+    subject=own_job,
+)
 async def get_output(call: Call[FileQuery, None]) -> Reply | File | Pieces:
     """Return the JSON output of a job, or of one of its tasks."""
     job_id, task = call.path("id"), call.query.task
@@ -190,6 +212,14 @@ async def get_output(call: Call[FileQuery, None]) -> Reply | File | Pieces:
     return Reply(text, etag=entry.revision)
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/artifacts",
+    "read",
+    "List a job's output files",
+    returns=ArtifactPage,
+    subject=own_job,
+)
 async def list_artifacts(call: Call[ReadQuery, None]) -> Reply:
     """List a job's output files: outputs that were too large to store inline, or were invalid.
 
@@ -199,6 +229,16 @@ async def list_artifacts(call: Call[ReadQuery, None]) -> Reply:
     return Reply(ArtifactPage(output_files_of(view, call.path("id")), None))
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/artifacts/{name}",
+    "read",
+    "Download an output file",
+    returns=bytes,
+    produces="application/octet-stream",
+    errors=("node_unreachable",),
+    subject=own_job,
+)
 async def get_artifact(call: Call[FileQuery, None]) -> File | Pieces:
     """Return the contents of an output file."""
     job_id, name = call.path("id"), call.path("name")
@@ -219,60 +259,3 @@ async def _file(
             return File(found, content_type, name)
         found = pieces_from(found, offset)
     return Pieces(found, content_type, rest_bytes, name)
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/{id}/attempts",
-        "read",
-        list_attempts,
-        "List a job's attempts",
-        query=ListQuery,
-        returns=AttemptPage,
-        subject=own_job,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/explain",
-        "read",
-        explain_job,
-        "Explain a job's state",
-        query=ReadQuery,
-        returns=dict[str, Any],
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/output",
-        "read",
-        get_output,
-        "Get a job's output",
-        query=FileQuery,
-        returns=Any,
-        etag=True,
-        errors=("node_unreachable",),
-        subject=own_job,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/artifacts",
-        "read",
-        list_artifacts,
-        "List a job's output files",
-        query=ReadQuery,
-        returns=ArtifactPage,
-        subject=own_job,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/artifacts/{name}",
-        "read",
-        get_artifact,
-        "Download an output file",
-        query=FileQuery,
-        returns=bytes,
-        produces="application/octet-stream",
-        errors=("node_unreachable",),
-        subject=own_job,
-    ),
-)

@@ -29,8 +29,8 @@ from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.job_details import FileQuery, TaskQuery
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, page_of, read_cursor
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ListQuery, TaskIndex
-from jobd.api.routing.route import Route
 from jobd.api.views.file_views import JobFilePage, JobFileView, ResultPage, ResultView
 
 if TYPE_CHECKING:
@@ -46,6 +46,9 @@ _TYPES: Final[dict[str, Literal["file", "folder", "link"]]] = {
 
 _Path = Annotated[str, msgspec.Meta(description="Only this file or folder.")]
 _Digest = Annotated[str, msgspec.Meta(pattern="^[0-9a-f]{64}$")]
+_ELSEWHERE: Final = ("node_unreachable",)
+
+ROUTES: Final = Routes()
 
 
 class FilesQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -67,6 +70,14 @@ class ChunksBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     digests: Annotated[list[_Digest], msgspec.Meta(min_length=1)]
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/results",
+    "read",
+    "Summarize the artifacts of each task",
+    returns=ResultPage,
+    subject=own_job,
+)
 async def list_results(call: Call[ListQuery, None]) -> Reply:
     """List the file sets that a job's tasks have left as `artifacts`.
 
@@ -100,6 +111,15 @@ def _record_view(
     )
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/files",
+    "read",
+    "List a job's files",
+    returns=JobFilePage,
+    errors=_ELSEWHERE,
+    subject=own_job,
+)
 async def list_job_files(call: Call[FilesQuery, None]) -> Reply:
     """List the files, folders and links that a job has left as `artifacts`."""
     job_id, query = call.path("id"), call.query
@@ -125,6 +145,16 @@ def _file_view(entry: FileEntry) -> JobFileView:
     )
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/files/{path:.+}",
+    "read",
+    "Download one of a job's files",
+    returns=bytes,
+    produces=BYTES,
+    errors=_ELSEWHERE,
+    subject=own_job,
+)
 async def get_job_file(call: Call[FileQuery, None]) -> Pieces:
     """Download one file of a job's `artifacts`. With `offset`, you can resume a download."""
     job_id, path, offset = call.path("id"), call.path("path"), call.query.offset
@@ -141,6 +171,16 @@ async def get_job_file(call: Call[FileQuery, None]) -> Pieces:
     return Pieces(pieces, BYTES, rest_bytes, name)
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/archive",
+    "read",
+    "Download a job's files as a tar archive",
+    returns=bytes,
+    produces=TAR,
+    errors=_ELSEWHERE,
+    subject=own_job,
+)
 async def get_job_archive(call: Call[ArchiveQuery, None]) -> Pieces:
     """Download a job's `artifacts`, or one file or folder of them, as a tar archive."""
     job_id, files = call.path("id"), call.gateway.files
@@ -149,6 +189,16 @@ async def get_job_archive(call: Call[ArchiveQuery, None]) -> Pieces:
     return Pieces(files.tar(digest, entries), TAR, size_bytes, f"{job_id}.tar")
 
 
+@ROUTES.add(
+    "POST",
+    "/jobs/{id}/chunks",
+    "read",
+    "Download chunks of a job's files",
+    returns=bytes,
+    produces=BYTES,
+    errors=_ELSEWHERE,
+    subject=own_job,
+)
 async def read_job_chunks(call: Call[TaskQuery, ChunksBody]) -> Reply:
     """Download chunks of a job's `artifacts`, for clients that resume or skip unchanged files.
 
@@ -178,66 +228,3 @@ async def _selected(
             remedy=f"`jobctl job files {job_id}` lists them.",
         )
     return digest, entries
-
-
-_ELSEWHERE: Final = ("node_unreachable",)
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/{id}/results",
-        "read",
-        list_results,
-        "Summarize the artifacts of each task",
-        query=ListQuery,
-        returns=ResultPage,
-        subject=own_job,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/files",
-        "read",
-        list_job_files,
-        "List a job's files",
-        query=FilesQuery,
-        returns=JobFilePage,
-        errors=_ELSEWHERE,
-        subject=own_job,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/files/{path:.+}",
-        "read",
-        get_job_file,
-        "Download one of a job's files",
-        query=FileQuery,
-        returns=bytes,
-        produces=BYTES,
-        errors=_ELSEWHERE,
-        subject=own_job,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/archive",
-        "read",
-        get_job_archive,
-        "Download a job's files as a tar archive",
-        query=ArchiveQuery,
-        returns=bytes,
-        produces=TAR,
-        errors=_ELSEWHERE,
-        subject=own_job,
-    ),
-    Route(
-        "POST",
-        "/jobs/{id}/chunks",
-        "read",
-        read_job_chunks,
-        "Download chunks of a job's files",
-        query=TaskQuery,
-        body=ChunksBody,
-        returns=bytes,
-        produces=BYTES,
-        errors=_ELSEWHERE,
-        subject=own_job,
-    ),
-)

@@ -41,14 +41,17 @@ from jobd.api.jobs.job_details import TaskQuery
 from jobd.api.jobs.job_files import BYTES, TAR, ChunksBody, file_page
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.cursor import read_cursor
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ListQuery, ReadQuery, TaskIndex
-from jobd.api.routing.route import Route
 from jobd.api.view_builders.jobs import find_job, job_with_task, node_of_attempt, progress_of
 from jobd.api.views.file_views import FolderPage, FolderSetView, FolderView, JobFilePage
 
 _Attempt = Annotated[int, msgspec.Meta(ge=0, lt=10_000)]
 _Path = Annotated[str, msgspec.Meta(max_length=limits.FILE_PATH_BYTES)]
 _Paths = Annotated[tuple[_Path, ...], msgspec.Meta(max_length=limits.ARTIFACT_PATTERNS)]
+_ERRORS: Final = ("node_unreachable", "too_large")
+
+ROUTES: Final = Routes()
 
 
 class FoldersQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -78,6 +81,7 @@ class FolderFilesQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_on
     checkpoint: bool = False
 
 
+@ROUTES.add("GET", "/jobs/{id}/folders", "read", "List a job's kept folders", returns=FolderPage)
 async def list_job_folders(call: Call[FoldersQuery, None]) -> Reply:
     """List the working directories that nodes keep of a job's attempts.
 
@@ -274,6 +278,14 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
     return NotFound(f"no node keeps a folder of {whose}job {job_id}", remedy=remedy)
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/folder",
+    "run",
+    "Describe a kept folder as a file set",
+    returns=FolderSetView,
+    errors=_ERRORS,
+)
 async def open_job_folder(call: Call[FolderQuery, None]) -> Reply:
     """Describe files of a kept folder as a file set. Repeat this request until it has a `set`.
 
@@ -295,17 +307,6 @@ async def open_job_folder(call: Call[FolderQuery, None]) -> Reply:
     )
 
 
-async def read_folder_chunks(call: Call[FolderQuery, ChunksBody]) -> Reply:
-    """Download chunks of a kept folder. Give the parameters with which you got its `set`.
-
-    The response is a bundle with the first of the requested chunks. If it is empty, the node has
-    yet to reach them, so repeat the request.
-    """
-    source = await _source(call, is_open=True)
-    chunks = await call.gateway.job_folders.first_chunks(source, call.body.digests)
-    return Reply(bundle(chunks), headers={"Content-Disposition": "attachment"})
-
-
 async def _entries(
     call: Call[Any, None], source: Source, after: str = "", limit: int = limits.FILE_SET_ENTRIES
 ) -> list[FileEntry]:
@@ -321,12 +322,29 @@ async def _entries(
     return entries
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/folder/files",
+    "run",
+    "List the files in a kept folder",
+    returns=JobFilePage,
+    errors=_ERRORS,
+)
 async def list_folder_files(call: Call[FolderFilesQuery, None]) -> Reply:
     """List the files, folders and links in a kept folder. This waits until they are hashed."""
     after, source = read_cursor(call.query), await _source(call)
     return Reply(file_page(await _entries(call, source, after, call.query.limit + 1), call.query))
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/folder/archive",
+    "run",
+    "Download a kept folder as a tar archive",
+    returns=bytes,
+    produces=TAR,
+    errors=_ERRORS,
+)
 async def get_folder_archive(call: Call[FolderQuery, None]) -> Pieces:
     """Download files of a kept folder as a tar archive. This waits until they are hashed."""
     source = await _source(call)
@@ -336,58 +354,21 @@ async def get_folder_archive(call: Call[FolderQuery, None]) -> Pieces:
     return Pieces(pieces, TAR, size_bytes, f"{call.path('id')}.tar")
 
 
-_ERRORS: Final = ("node_unreachable", "too_large")
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/{id}/folders",
-        "read",
-        list_job_folders,
-        "List a job's kept folders",
-        query=FoldersQuery,
-        returns=FolderPage,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/folder",
-        "run",
-        open_job_folder,
-        "Describe a kept folder as a file set",
-        query=FolderQuery,
-        returns=FolderSetView,
-        errors=_ERRORS,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/folder/files",
-        "run",
-        list_folder_files,
-        "List the files in a kept folder",
-        query=FolderFilesQuery,
-        returns=JobFilePage,
-        errors=_ERRORS,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/folder/archive",
-        "run",
-        get_folder_archive,
-        "Download a kept folder as a tar archive",
-        query=FolderQuery,
-        returns=bytes,
-        produces=TAR,
-        errors=_ERRORS,
-    ),
-    Route(
-        "POST",
-        "/jobs/{id}/folder/chunks",
-        "run",
-        read_folder_chunks,
-        "Download chunks of a kept folder",
-        query=FolderQuery,
-        body=ChunksBody,
-        returns=bytes,
-        produces=BYTES,
-        errors=_ERRORS,
-    ),
+@ROUTES.add(
+    "POST",
+    "/jobs/{id}/folder/chunks",
+    "run",
+    "Download chunks of a kept folder",
+    returns=bytes,
+    produces=BYTES,
+    errors=_ERRORS,
 )
+async def read_folder_chunks(call: Call[FolderQuery, ChunksBody]) -> Reply:
+    """Download chunks of a kept folder. Give the parameters with which you got its `set`.
+
+    The response is a bundle with the first of the requested chunks. If it is empty, the node has
+    yet to reach them, so repeat the request.
+    """
+    source = await _source(call, is_open=True)
+    chunks = await call.gateway.job_folders.first_chunks(source, call.body.digests)
+    return Reply(bundle(chunks), headers={"Content-Disposition": "attachment"})

@@ -12,10 +12,12 @@ from actors.core.spec.quantity import DURATION_PATTERN, duration_ms, duration_te
 from actors.errors import InvalidInput
 from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery
-from jobd.api.routing.route import Route
 
 _Duration = Annotated[str, Meta(max_length=32, extra_json_schema={"pattern": DURATION_PATTERN})]
+
+ROUTES: Final = Routes()
 
 
 class KeepBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -24,6 +26,9 @@ class KeepBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     duration: _Duration | None = None
 
 
+@ROUTES.add(
+    "POST", "/jobs/{id}/keep", "write", "Keep a job and its files", status=204, errors=("conflict",)
+)
 async def keep_job(call: Call[ChangeQuery, KeepBody]) -> Reply:
     """Keep a job with its artifacts, folders, checkpoints and logs, even if a disk runs short.
 
@@ -40,6 +45,7 @@ async def keep_job(call: Call[ChangeQuery, KeepBody]) -> Reply:
     return Reply(revision=await call.gateway.retention.keep(await _known(call), keep_ms))
 
 
+@ROUTES.add("DELETE", "/jobs/{id}/keep", "write", "Stop keeping a job", status=204)
 async def unkeep_job(call: Call[ChangeQuery, None]) -> Reply:
     """Let the usual ages and limits apply to a kept job again, which may delete it at once."""
     return Reply(revision=await call.gateway.retention.end_keep(await _known(call)))
@@ -49,18 +55,3 @@ async def _known(call: Call[ChangeQuery, KeepBody] | Call[ChangeQuery, None]) ->
     if not call.gateway.job_files.has_artifacts(job_id := call.path("id")):
         await view_of(call.gateway, job_id)
     return job_id
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/jobs/{id}/keep",
-        "write",
-        keep_job,
-        "Keep a job and its files",
-        body=KeepBody,
-        status=204,
-        errors=("conflict",),
-    ),
-    Route("DELETE", "/jobs/{id}/keep", "write", unkeep_job, "Stop keeping a job", status=204),
-)

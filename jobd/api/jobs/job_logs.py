@@ -44,9 +44,10 @@ from jobd.api.jobs.line_numbers import line_numbers
 from jobd.api.jobs.log_notices import notices_after, notices_during
 from jobd.api.jobs.log_search import PAGE_LINES, first_lines, last_lines, line_filter
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.principal import Principal
 from jobd.api.routing.query import Number, PageSize, ReadQuery, Since, TaskIndex, moment_or_ago
-from jobd.api.routing.route import SSE, Route
+from jobd.api.routing.route import SSE
 from jobd.api.view_builders.jobs import job_view, job_with_task, node_of_attempt, progress_of
 from jobd.api.views.log_views import LogLine, LogPageView
 
@@ -59,6 +60,8 @@ _NAMES: Final = {SUPERVISOR: "jobd", STDOUT: "stdout", STDERR: "stderr"}
 _PLACE: Final = re.compile(r"[0-9]{1,5}\.[0-9]{1,9}\.[0-9]{1,15}")
 _END: Final = "end"  # the id behind the last item
 _STREAMS: Final = {name: stream for stream, name in _NAMES.items()}
+
+ROUTES: Final = Routes()
 
 
 class LogQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -112,6 +115,15 @@ class Place(NamedTuple):
         return f"{self.task}.{self.attempt}.{self.seq}"
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/logs",
+    "read",
+    "Read a job's log",
+    returns=LogPageView,
+    errors=("node_unreachable",),
+    subject=own_job,
+)
 async def read_logs(call: Call[LogQuery, None]) -> Reply:
     """Return one page of an attempt's log."""
     job_id, query = call.path("id"), call.query
@@ -181,6 +193,16 @@ def _ended_ms(progress: Progress, attempt: int) -> int:
     return next((each.ended_ms for each in progress.last if each.n >= attempt), progress.since_ms)
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/logs/stream",
+    "read",
+    "Follow a job's log",
+    returns=LogLine,
+    produces=SSE,
+    others=(204,),
+    subject=own_job,
+)
 async def stream_logs(call: Call[StreamQuery, None]) -> Stream | Reply:
     """Stream a job's log until the job finishes.
 
@@ -387,30 +409,3 @@ def _line(task: int, attempt: int, record: LogRecord) -> LogLine:
         truncated=bool(record.flags & TRUNCATED),
         progress=bool(record.flags & PROGRESS),
     )
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/{id}/logs",
-        "read",
-        read_logs,
-        "Read a job's log",
-        query=LogQuery,
-        returns=LogPageView,
-        errors=("node_unreachable",),
-        subject=own_job,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/logs/stream",
-        "read",
-        stream_logs,
-        "Follow a job's log",
-        query=StreamQuery,
-        returns=LogLine,
-        produces=SSE,
-        others=(204,),
-        subject=own_job,
-    ),
-)

@@ -21,8 +21,8 @@ from jobd.api.base.stamp import stamp
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery, TaskIndex
-from jobd.api.routing.route import Route
 from jobd.api.view_builders.jobs import job_with_task, node_of_attempt, progress_of
 from jobd.api.view_builders.metrics import metric_views
 from jobd.api.views.job_views import JobView
@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
 _Job = TypeVar("_Job", bound=JobView)
 _LIST_WAIT_S: Final = 0.5  # a slow node must not hold up a list
+
+ROUTES: Final = Routes()
 
 
 class MetricsQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -73,6 +75,14 @@ async def _attempts(gateway: Gateway, job_id: str, task: int) -> list[_Attempt]:
     return attempts[::-1]
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/metrics",
+    "read",
+    "Get a job's progress and metrics",
+    returns=JobMetrics,
+    subject=own_job,
+)
 async def get_job_metrics(call: Call[MetricsQuery, None]) -> Reply:
     """Return the progress and the numbers that a job has printed, across its attempts."""
     known = await _attempts(call.gateway, call.path("id"), call.query.task)
@@ -158,17 +168,3 @@ async def with_progress(gateway: Gateway, jobs: Sequence[_Job]) -> list[_Job]:
 
 def _progress(found: AttemptMetrics) -> JobProgress | None:
     return JobProgress(**asdict(found.progress)) if found.progress else None
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/{id}/metrics",
-        "read",
-        get_job_metrics,
-        "Get a job's progress and metrics",
-        query=MetricsQuery,
-        returns=JobMetrics,
-        subject=own_job,
-    ),
-)

@@ -11,13 +11,27 @@ from jobd.api.base.problem import Place
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.jobs.jobs import EXAMPLE, YAML, read_spec
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
-from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.route import JSON
 from jobd.api.view_builders.fires import cron_preview
 from jobd.api.view_builders.jobs import normal_form
 from jobd.api.views.job_views import Plan
 
+ROUTES: Final = Routes()
 
+
+@ROUTES.add(
+    "POST",
+    "/jobs/plan",
+    "read",
+    "Preview how a job would run",
+    accepts=(JSON, *YAML),
+    content=job_schema,
+    example=EXAMPLE,
+    returns=Plan,
+    errors=("invalid_spec",),
+)
 async def plan_job(call: Call[ReadQuery, bytes]) -> Reply:
     """Return what would happen if the spec were submitted now, without submitting it."""
     warnings: list[Problem] = []
@@ -41,21 +55,3 @@ def _fits(spec: JobSpec, outlook: dict[str, Any]) -> bool:
     if spec.placement.pool is not None:
         return not any("pool" in reason for reason in outlook["reasons"])
     return any(not node["reasons"] for node in outlook["nodes"])
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/jobs/plan",
-        "read",
-        plan_job,
-        "Preview how a job would run",
-        query=ReadQuery,
-        body=bytes,
-        accepts=(JSON, *YAML),
-        content=job_schema,
-        example=EXAMPLE,
-        returns=Plan,
-        errors=("invalid_spec",),
-    ),
-)

@@ -22,12 +22,14 @@ from actors.errors import InvalidInput, Unavailable
 from jobd.api.base.stamp import stamp
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import PageSize, moment_or_ago
-from jobd.api.routing.route import Route
 from jobd.api.view_builders.jobs import node_of_job
 from jobd.api.views.summary_views import JobGroup, JobResult, JobSummary, TimeStep
 
 _ALL_TIME_MS: Final = 1 << 53
+
+ROUTES: Final = Routes()
 
 
 class SummaryQuery(JobList, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -41,6 +43,7 @@ class SummaryQuery(JobList, frozen=True, forbid_unknown_fields=True, kw_only=Tru
     limit: PageSize = 100
 
 
+@ROUTES.add("GET", "/jobs/summary", "read", "Count jobs", returns=JobSummary)
 async def summarize_jobs(call: Call[SummaryQuery, None]) -> Reply:
     """Count jobs by state: in total, by group, and by time interval."""
     query, past, now_ms = call.query, call.gateway.past, call.clock()
@@ -118,16 +121,3 @@ def _group(key: str, group: Group) -> JobGroup:
 
 def _percentile(ordered: list[int], share: float) -> int | None:
     return ordered[math.ceil(len(ordered) * share) - 1] if ordered else None
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/summary",
-        "read",
-        summarize_jobs,
-        "Count jobs",
-        query=SummaryQuery,
-        returns=JobSummary,
-    ),
-)

@@ -17,14 +17,16 @@ from actors.model import keys
 from actors.model.metric import Resource
 from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery, TaskIndex
-from jobd.api.routing.route import Route
 from jobd.api.view_builders.jobs import image_view, job_with_task, last_attempt_of
 from jobd.api.views.gpu_views import GpuUse
 from jobd.api.views.job_views import Usage, UsageSeries
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
+
+ROUTES: Final = Routes()
 
 
 class UsageQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -33,6 +35,9 @@ class UsageQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tru
     task: TaskIndex = 0
 
 
+@ROUTES.add(
+    "GET", "/jobs/{id}/usage", "read", "Get a job's use of CPU, memory and GPUs", returns=Usage
+)
 async def get_usage(call: Call[UsageQuery, None]) -> Reply:
     """Measure a running job's CPU time, memory and use of GPUs, on whichever node runs it.
 
@@ -86,16 +91,3 @@ def _usage(
         for gpu, points in history.curves.get(resource, {}).items()
     ]
     return Usage(n, cpu_ms, memory_bytes, uses, series)
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/{id}/usage",
-        "read",
-        get_usage,
-        "Get a job's use of CPU, memory and GPUs",
-        query=UsageQuery,
-        returns=Usage,
-    ),
-)

@@ -58,8 +58,9 @@ from jobd.api.jobs.repeat_warnings import resume_warnings, retry_warnings
 from jobd.api.jobs.replaced_work import replacement_warnings
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import make_cursor, read_cursor
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery, Wait, wait_seconds
-from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.route import JSON
 from jobd.api.routing.submitter import permitted, submitter_of, with_origin
 from jobd.api.routing.waiter import wait_for_job
 from jobd.api.view_builders.jobs import detail_of, find_job
@@ -77,6 +78,8 @@ from jobd.api.views.job_views import (
 _Job = TypeVar("_Job", bound=JobView)
 EXAMPLE: Final = {"name": "nightly", "type": "command", "shell": "echo done"}
 YAML: Final = ("application/yaml", "application/x-yaml", "text/yaml")
+
+ROUTES: Final = Routes()
 
 
 class JobGet(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -122,6 +125,21 @@ class BatchBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     jobs: Annotated[list[dict[str, Any]], Meta(min_length=1, max_length=limits.LIST_ITEMS)]
 
 
+@ROUTES.add(
+    "POST",
+    "/jobs",
+    "run",
+    "Submit a job",
+    accepts=(JSON, *YAML),
+    content=job_schema,
+    example=EXAMPLE,
+    returns=Accepted,
+    status=202,
+    repeatable=True,
+    headers=("Location",),
+    errors=("invalid_spec", "conflict", "not_found"),
+    others=(201,),
+)
 async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
     """Submit a job. The response is 202 once the job is stored durably.
 
@@ -189,6 +207,17 @@ async def _read(call: Call[SubmitQuery, bytes]) -> ReadSpec:
     return await specs.read_input(token_id, call.query.base, call.body, call.clock())
 
 
+@ROUTES.add(
+    "POST",
+    "/jobs/batch",
+    "run",
+    "Submit several jobs",
+    example={"jobs": [EXAMPLE]},
+    returns=BatchReply,
+    status=202,
+    repeatable=True,
+    errors=("invalid_spec", "not_found"),
+)
 async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
     """Submit several jobs in one request.
 
@@ -231,6 +260,7 @@ async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
     return Reply(BatchReply([first, *rest]), status=status, headers=headers)
 
 
+@ROUTES.add("GET", "/jobs", "read", "List jobs", returns=JobPage, subject=own_steps)
 async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
     """List jobs, by default newest first. The list includes the history.
 
@@ -252,6 +282,16 @@ async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
     return Reply(JobPage(items, next_cursor, page.is_partial), revision=as_of)
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}",
+    "read",
+    "Get a job",
+    errors=("conflict",),
+    returns=JobDetail,
+    etag=True,
+    subject=own_job,
+)
 async def get_job(call: Call[JobGet, None]) -> Reply:
     """Return a job. With `wait`, first wait for it to reach the state given by `until`.
 
@@ -284,12 +324,31 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
     return Reply(shown_to(call.principal, detail), etag=detail.revision)
 
 
+@ROUTES.add(
+    "DELETE",
+    "/jobs/{id}",
+    "write",
+    "Delete a finished job",
+    status=204,
+    conditional=True,
+    errors=("conflict",),
+)
 async def delete_job(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a finished job, with its artifacts, cached result and history. Supports `If-Match`."""
     await erase_job(call.gateway, call.path("id"), call.if_match)
     return Reply()
 
 
+@ROUTES.add(
+    "POST",
+    "/jobs/{id}/cancel",
+    "run",
+    "Cancel a job",
+    returns=JobDetail,
+    etag=True,
+    conditional=True,
+    subject=own_call,
+)
 async def cancel_job(call: Call[ChangeQuery, CancelBody]) -> Reply:
     """Cancel a job. A running job is asked to stop. Supports `If-Match`."""
     job_id = call.path("id")
@@ -317,6 +376,18 @@ def _with_local_cancel(call: Call[Any, Any], detail: JobDetail) -> JobDetail:
     return replace(detail, cancel_requested=True, cancelled_locally=True, sentence="stopping")
 
 
+@ROUTES.add(
+    "POST",
+    "/jobs/{id}/retry",
+    "run",
+    "Run a finished job again",
+    returns=Accepted,
+    status=202,
+    repeatable=True,
+    conditional=True,
+    headers=("Location",),
+    errors=("conflict", "invalid_spec"),
+)
 async def retry_job(call: Call[RetryQuery, RetryBody]) -> Reply:
     """Submit a finished job's spec again as a new job.
 
@@ -407,97 +478,3 @@ def _parse_all(bodies: list[bytes], now_ms: int) -> tuple[list[JobSpec], list[li
     if problems:
         raise InvalidSpec(problems)
     return specs, warnings
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/jobs",
-        "run",
-        submit_job,
-        "Submit a job",
-        query=SubmitQuery,
-        body=bytes,
-        accepts=(JSON, *YAML),
-        content=job_schema,
-        example=EXAMPLE,
-        returns=Accepted,
-        status=202,
-        repeatable=True,
-        headers=("Location",),
-        errors=("invalid_spec", "conflict", "not_found"),
-        others=(201,),
-    ),
-    Route(
-        "POST",
-        "/jobs/batch",
-        "run",
-        submit_batch,
-        "Submit several jobs",
-        body=BatchBody,
-        example={"jobs": [EXAMPLE]},
-        returns=BatchReply,
-        status=202,
-        repeatable=True,
-        errors=("invalid_spec", "not_found"),
-    ),
-    Route(
-        "GET",
-        "/jobs",
-        "read",
-        list_jobs,
-        "List jobs",
-        query=SortedJobList,
-        returns=JobPage,
-        subject=own_steps,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}",
-        "read",
-        get_job,
-        "Get a job",
-        query=JobGet,
-        errors=("conflict",),
-        returns=JobDetail,
-        etag=True,
-        subject=own_job,
-    ),
-    Route(
-        "DELETE",
-        "/jobs/{id}",
-        "write",
-        delete_job,
-        "Delete a finished job",
-        status=204,
-        conditional=True,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/jobs/{id}/cancel",
-        "run",
-        cancel_job,
-        "Cancel a job",
-        body=CancelBody,
-        returns=JobDetail,
-        etag=True,
-        conditional=True,
-        subject=own_call,
-    ),
-    Route(
-        "POST",
-        "/jobs/{id}/retry",
-        "run",
-        retry_job,
-        "Run a finished job again",
-        query=RetryQuery,
-        body=RetryBody,
-        returns=Accepted,
-        status=202,
-        repeatable=True,
-        conditional=True,
-        headers=("Location",),
-        errors=("conflict", "invalid_spec"),
-    ),
-)

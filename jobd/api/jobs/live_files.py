@@ -20,7 +20,7 @@ from actors.errors import Conflict, NotFound, TooLarge, Unavailable
 from jobd.api.jobs.job_files import BYTES
 from jobd.api.jobs.tunnels import TunnelQuery, shell_in_job
 from jobd.api.routing.call import Call, Reply
-from jobd.api.routing.route import Route
+from jobd.api.routing.declaration import Routes
 from jobd.api.views.file_views import JobFileView, LiveFolderView
 from jobd.tunnel.command_output import collect_output
 
@@ -47,6 +47,8 @@ _TYPES: Final[dict[str, Literal["file", "folder", "link"]]] = {
     "l": "link",
 }
 
+ROUTES: Final = Routes()
+
 
 class LivePathQuery(TunnelQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """`path` is relative to the job's working directory, or else to its `checkpoint`."""
@@ -61,6 +63,15 @@ class LiveFileQuery(LivePathQuery, frozen=True, forbid_unknown_fields=True, kw_o
     head: Annotated[int, Meta(ge=1)] | None = None
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/live/folder",
+    "run",
+    "List a folder of a running job",
+    returns=LiveFolderView,
+    command="path",
+    errors=("conflict", "node_unreachable", "read_only"),
+)
 async def list_live_folder(call: Call[LivePathQuery, None]) -> Reply:
     """List one folder in the working directory of a running job.
 
@@ -82,6 +93,16 @@ async def list_live_folder(call: Call[LivePathQuery, None]) -> Reply:
     return Reply(LiveFolderView([entries[name] for name in sorted(entries)], is_cut))
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/live/file",
+    "run",
+    "Download a file of a running job",
+    returns=bytes,
+    produces=BYTES,
+    command="path",
+    errors=("conflict", "node_unreachable", "read_only", "too_large"),
+)
 async def get_live_file(call: Call[LiveFileQuery, None]) -> Reply:
     """Download the current contents of a small file in the working directory of a running job."""
     too_many = limits.LIVE_FILE_BYTES + 1
@@ -118,30 +139,3 @@ async def _run(call: Call[Any, None], script: str, noun: str, limit_bytes: int) 
             remedy="Check the permissions, and that the job can run sh, find, stat and head.",
         )
     return output.stdout
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/{id}/live/folder",
-        "run",
-        list_live_folder,
-        "List a folder of a running job",
-        query=LivePathQuery,
-        returns=LiveFolderView,
-        command="path",
-        errors=("conflict", "node_unreachable", "read_only"),
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/live/file",
-        "run",
-        get_live_file,
-        "Download a file of a running job",
-        query=LiveFileQuery,
-        returns=bytes,
-        produces=BYTES,
-        command="path",
-        errors=("conflict", "node_unreachable", "read_only", "too_large"),
-    ),
-)

@@ -22,8 +22,8 @@ from jobd.api.base.stamp import stamp
 from jobd.api.history.merged_pages import promptly
 from jobd.api.jobs.job_filter import SCAN_CHUNK, JobList, matching_jobs, with_label
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.summary_views import FailedItemView, MapView
 
 if TYPE_CHECKING:
@@ -32,7 +32,10 @@ if TYPE_CHECKING:
 _T = TypeVar("_T")
 _ON_LOOP_JOBS: Final = 500
 
+ROUTES: Final = Routes()
 
+
+@ROUTES.add("GET", "/maps/{id}", "read", "Get a map", returns=MapView)
 async def get_map(call: Call[ReadQuery, None]) -> Reply:
     """Return the progress and the failed items of a Python function's `map`.
 
@@ -162,8 +165,3 @@ async def _growing_batches(items: AsyncIterator[_T]) -> AsyncGenerator[list[_T],
             yield batch
             batch, size = [], size * 2
     yield batch
-
-
-ROUTES: Final = (
-    Route("GET", "/maps/{id}", "read", get_map, "Get a map", query=ReadQuery, returns=MapView),
-)

@@ -15,9 +15,11 @@ from actors.model.module import Module
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.module_views import ModulePage, ModulePut, ModuleView
+
+ROUTES: Final = Routes()
 
 
 class ModuleCode(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -32,6 +34,7 @@ class ModuleCode(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     set: str = ""
 
 
+@ROUTES.add("GET", "/modules", "read", "List modules", returns=ModulePage)
 async def list_modules(call: Call[ListQuery, None]) -> Reply:
     """List stored JavaScript modules."""
 
@@ -47,6 +50,9 @@ async def list_modules(call: Call[ListQuery, None]) -> Reply:
     return Reply(ModulePage(*page_of(call, keys.module(""), shown)))
 
 
+@ROUTES.add(
+    "GET", "/modules/{module}", "read", "Get a module's code", returns=ModuleCode, etag=True
+)
 async def get_module(call: Call[ReadQuery, None]) -> Reply:
     """Return a module's source code."""
     name, view = call.path("module"), call.gateway.view
@@ -56,6 +62,16 @@ async def get_module(call: Call[ReadQuery, None]) -> Reply:
     return Reply(code, etag=entry.revision)
 
 
+@ROUTES.add(
+    "PUT",
+    "/modules/{module}",
+    "write",
+    "Create or update a module",
+    returns=ModulePut,
+    errors=("invalid_spec", "not_found", "conflict"),
+    etag=True,
+    conditional=True,
+)
 async def put_module(call: Call[ChangeQuery, ModuleCode]) -> Reply:
     """Create or update a JavaScript module.
 
@@ -81,6 +97,7 @@ async def put_module(call: Call[ChangeQuery, ModuleCode]) -> Reply:
     return Reply(ModulePut(name, revision), revision=revision, etag=revision)
 
 
+@ROUTES.add("DELETE", "/modules/{module}", "write", "Delete a module", status=204, conditional=True)
 async def delete_module(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a module. Existing jobs that use it are not affected. Supports `If-Match`.
 
@@ -90,47 +107,3 @@ async def delete_module(call: Call[ChangeQuery, None]) -> Reply:
         call.path("module"), check_defines=call.principal.check_defines, if_match=call.if_match
     )
     return Reply(revision=revision)
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/modules",
-        "read",
-        list_modules,
-        "List modules",
-        query=ListQuery,
-        returns=ModulePage,
-    ),
-    Route(
-        "GET",
-        "/modules/{module}",
-        "read",
-        get_module,
-        "Get a module's code",
-        query=ReadQuery,
-        returns=ModuleCode,
-        etag=True,
-    ),
-    Route(
-        "PUT",
-        "/modules/{module}",
-        "write",
-        put_module,
-        "Create or update a module",
-        body=ModuleCode,
-        returns=ModulePut,
-        errors=("invalid_spec", "not_found", "conflict"),
-        etag=True,
-        conditional=True,
-    ),
-    Route(
-        "DELETE",
-        "/modules/{module}",
-        "write",
-        delete_module,
-        "Delete a module",
-        status=204,
-        conditional=True,
-    ),
-)

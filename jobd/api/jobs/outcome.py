@@ -21,9 +21,10 @@ from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.large_output import in_one_piece, large_output, result_file
 from jobd.api.routing.call import Call, Pieces, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.file_pieces import pieces_from
 from jobd.api.routing.query import ReadQuery, Wait, wait_seconds
-from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.route import JSON
 from jobd.api.routing.waiter import wait_for_job
 from jobd.api.view_builders.jobs import find_job
 from jobd.api.views.job_views import CallOutcome
@@ -46,6 +47,8 @@ _WARNING: Final = (
 )
 _TAG_BYTES: Final = 2 * limits.INLINE_VALUE_BYTES  # no tag is longer
 
+ROUTES: Final = Routes()
+
 
 class OutcomeQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """With `wait`, the response is delayed until the job has finished or the time is up."""
@@ -53,6 +56,15 @@ class OutcomeQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=T
     wait: Wait | None = None
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/outcome",
+    "read",
+    "Get a job's state and its whole result",
+    returns=CallOutcome,
+    others=(202,),
+    subject=own_job,
+)
 async def get_outcome(call: Call[OutcomeQuery, None]) -> Reply | Pieces:
     """Return a job's state with its whole result. The status is 202 until the job has finished."""
     job_id = call.path("id")
@@ -149,18 +161,3 @@ async def _as_base64(data: _Bytes, before: bytes, after: bytes) -> _Bytes:
             yield base64.b64encode(rest[:whole])
             rest = rest[whole:]
     yield base64.b64encode(rest) + after
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/{id}/outcome",
-        "read",
-        get_outcome,
-        "Get a job's state and its whole result",
-        query=OutcomeQuery,
-        returns=CallOutcome,
-        others=(202,),
-        subject=own_job,
-    ),
-)

@@ -17,8 +17,8 @@ from actors.core.store.view import View
 from actors.errors import JobdError, NotFound
 from actors.model import keys
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.job_views import JobView
 from jobd.api.views.pool_views import (
     PoolDetail,
@@ -35,6 +35,8 @@ if TYPE_CHECKING:
 _Job = TypeVar("_Job", bound=JobView)
 _NO_WORD: Final = "the pool has not started it yet"
 
+ROUTES: Final = Routes()
+
 
 class PoolQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """With `job`, only that job's attempts are listed."""
@@ -42,12 +44,14 @@ class PoolQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True
     job: str = ""
 
 
+@ROUTES.add("GET", "/pools", "read", "List pools", returns=PoolPage)
 async def list_pools(call: Call[ReadQuery, None]) -> Reply:
     """List the pools that any node has in its configuration."""
     view = call.gateway.view
     return Reply(PoolPage([PoolView(**_fields(view, e)) for e in call.gateway.pools()], None))
 
 
+@ROUTES.add("GET", "/pools/{name}", "read", "Get a pool", returns=PoolDetail)
 async def get_pool(call: Call[PoolQuery, None]) -> Reply:
     """Return a pool, and the attempts that are waiting in it."""
     gateway, name = call.gateway, call.path("name")
@@ -136,11 +140,3 @@ def _fields(view: View, report: PoolReport) -> dict[str, Any]:
             most.cpu_milli / 1000 or None, most.memory_bytes or None, room.largest_gpus
         ),
     }
-
-
-ROUTES: Final = (
-    Route("GET", "/pools", "read", list_pools, "List pools", query=ReadQuery, returns=PoolPage),
-    Route(
-        "GET", "/pools/{name}", "read", get_pool, "Get a pool", query=PoolQuery, returns=PoolDetail
-    ),
-)

@@ -23,8 +23,8 @@ from jobd.api.jobs.job_metrics import with_progress
 from jobd.api.jobs.new_place import placed_anew
 from jobd.api.jobs.pools import with_pool_waits
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, PageSize, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.view_builders.jobs import detail_of, find_job, job_view
 from jobd.api.views.job_views import JobDetail, QueuedJob, QueueView
 
@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
 _EXPLAINED: Final = 5  # an explanation looks at every node and every attempt
 _NO_OBSTACLES: Final = frozenset(("cache_miss", "interrupted", "tasks", "unsaved"))
+
+ROUTES: Final = Routes()
 
 
 class QueueQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -53,6 +55,7 @@ class UpdateBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     pool: Annotated[str, Meta(min_length=1, max_length=128)] | None = None
 
 
+@ROUTES.add("GET", "/queue", "read", "List unfinished jobs in starting order", returns=QueueView)
 async def get_queue(call: Call[QueueQuery, None]) -> Reply:
     """List the running jobs, the queued jobs in starting order, and the other unfinished jobs.
 
@@ -87,21 +90,61 @@ def _obstacle(gateway: Gateway, job_id: str) -> str | None:
     return "; ".join(each["message"] for each in others or reasons) or None
 
 
+@ROUTES.add(
+    "POST",
+    "/jobs/{id}/next",
+    "run",
+    "Move a job to the front of the queue",
+    returns=JobDetail,
+    etag=True,
+    conditional=True,
+    errors=("conflict",),
+)
 async def start_job_next(call: Call[ChangeQuery, None]) -> Reply:
     """Move a waiting job to the front of the queue. No running job is interrupted."""
     return await _steer(call, steering.move_to_front)
 
 
+@ROUTES.add(
+    "POST",
+    "/jobs/{id}/hold",
+    "run",
+    "Put a job on hold",
+    returns=JobDetail,
+    etag=True,
+    conditional=True,
+    errors=("conflict",),
+)
 async def hold_job(call: Call[ChangeQuery, None]) -> Reply:
     """Keep a job from running. A running job needs a checkpoint, and is interrupted."""
     return await _steer(call, steering.hold)
 
 
+@ROUTES.add(
+    "POST",
+    "/jobs/{id}/release",
+    "run",
+    "Release a held job",
+    returns=JobDetail,
+    etag=True,
+    conditional=True,
+    errors=("conflict",),
+)
 async def release_job(call: Call[ChangeQuery, None]) -> Reply:
     """Return a held job to its place in the queue."""
     return await _steer(call, steering.release)
 
 
+@ROUTES.add(
+    "POST",
+    "/jobs/{id}/update",
+    "run",
+    "Change a job's priority, timeout or place",
+    returns=JobDetail,
+    etag=True,
+    conditional=True,
+    errors=("conflict",),
+)
 async def update_job(call: Call[ChangeQuery, UpdateBody]) -> Reply:
     """Change the priority, the timeout or the place of an unfinished job.
 
@@ -130,29 +173,3 @@ async def _steer(call: Call[ChangeQuery, Any], change: Steering) -> Reply:
     revision = await gateway.jobs.steer(job_id, change, call.if_match)
     detail = detail_of(gateway.view, job_id, find_job(gateway.view, job_id))
     return Reply(detail, etag=detail.revision, revision=revision)
-
-
-_change: Final = partial(
-    Route, "POST", returns=JobDetail, etag=True, conditional=True, errors=("conflict",)
-)
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/queue",
-        "read",
-        get_queue,
-        "List unfinished jobs in starting order",
-        query=QueueQuery,
-        returns=QueueView,
-    ),
-    _change("/jobs/{id}/next", "run", start_job_next, "Move a job to the front of the queue"),
-    _change("/jobs/{id}/hold", "run", hold_job, "Put a job on hold"),
-    _change("/jobs/{id}/release", "run", release_job, "Release a held job"),
-    _change(
-        "/jobs/{id}/update",
-        "run",
-        update_job,
-        "Change a job's priority, timeout or place",
-        body=UpdateBody,
-    ),
-)

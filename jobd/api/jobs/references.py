@@ -15,11 +15,13 @@ from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from jobd.api.base.problem import Place
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.health_views import Referrers
 
 _COMPARED: Final = 10  # finding the closest name is slow
+
+ROUTES: Final = Routes()
 
 
 class ReferenceQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -46,6 +48,9 @@ def definition_warnings(view: View, key: str) -> list[Place]:
     return reference_warnings(view, references_of(view, key))
 
 
+@ROUTES.add(
+    "GET", "/references", "read", "List the definitions that name an object", returns=Referrers
+)
 async def list_referrers(call: Call[ReferenceQuery, None]) -> Reply:
     """List the definitions that name an object, whether or not that object exists."""
     view, wanted, found = call.gateway.view, call.query.to, dict[str, None]()
@@ -57,16 +62,3 @@ async def list_referrers(call: Call[ReferenceQuery, None]) -> Reply:
             await asyncio.sleep(0)
     found.pop(wanted, None)
     return Reply(Referrers(list(found)[: limits.LIST_ITEMS], len(found)))
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/references",
-        "read",
-        list_referrers,
-        "List the definitions that name an object",
-        query=ReferenceQuery,
-        returns=Referrers,
-    ),
-)

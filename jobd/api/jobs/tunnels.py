@@ -14,14 +14,17 @@ from actors.core.tunnel import Port, Shell, running_attempt, supervisor_for_shel
 from actors.errors import InvalidInput
 from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call, Tunnel
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import NoQuery, ReadQuery, TaskIndex
-from jobd.api.routing.route import WEBSOCKET, Route
+from jobd.api.routing.route import WEBSOCKET
 from jobd.tunnel import MEETING_PATH, TICKET_HEADER
 from jobd.tunnel.ends import End
 from jobd.tunnel.legs import serve
 
 _PORTS: Final = range(1, 65_536)
 _Cells = Annotated[int, Meta(ge=1, le=65_535)]
+
+ROUTES: Final = Routes()
 
 
 class TunnelQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -42,6 +45,16 @@ class ExecQuery(TunnelQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tr
     columns: _Cells = 80
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/ports/{port}",
+    "run",
+    "Open a tunnel to a port of a job",
+    status=101,
+    produces=WEBSOCKET,
+    counted=True,
+    errors=("conflict", "read_only"),
+)
 async def forward_port(call: Call[TunnelQuery, None]) -> Tunnel:
     """Open a WebSocket that carries one TCP connection to a port of a running job.
 
@@ -56,6 +69,16 @@ async def forward_port(call: Call[TunnelQuery, None]) -> Tunnel:
     return Tunnel(partial(serve, opening=opening))
 
 
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/exec",
+    "run",
+    "Run a command in a job",
+    status=101,
+    produces=WEBSOCKET,
+    command="command",
+    errors=("conflict", "read_only"),
+)
 async def exec_in_job(call: Call[ExecQuery, None]) -> Tunnel:
     """Open a WebSocket to a new command in a running job. Closing it hangs up on the command.
 
@@ -87,48 +110,18 @@ async def _attempt_of(call: Call[Any, None]) -> str:
     return running_attempt(await view_of(call.gateway, job_id), job_id, call.query.task)
 
 
+@ROUTES.add(
+    "GET",
+    MEETING_PATH,
+    "public",
+    "Join a tunnel between nodes",
+    status=101,
+    produces=WEBSOCKET,
+    errors=("invalid_input", "unauthenticated"),
+)
 async def meet_tunnel(call: Call[NoQuery, None]) -> Tunnel:
     """Open the WebSocket that another node of the cluster has been asked for.
 
     Only nodes use this route. The header X-JobD-Ticket has a secret that works once.
     """
     return Tunnel(call.gateway.tunnels.redeem(call.headers.get(TICKET_HEADER, "")))
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/{id}/ports/{port}",
-        "run",
-        forward_port,
-        "Open a tunnel to a port of a job",
-        query=TunnelQuery,
-        status=101,
-        produces=WEBSOCKET,
-        counted=True,
-        errors=("conflict", "read_only"),
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/exec",
-        "run",
-        exec_in_job,
-        "Run a command in a job",
-        query=ExecQuery,
-        status=101,
-        produces=WEBSOCKET,
-        command="command",
-        errors=("conflict", "read_only"),
-    ),
-    Route(
-        "GET",
-        MEETING_PATH,
-        "public",
-        meet_tunnel,
-        "Join a tunnel between nodes",
-        query=NoQuery,
-        status=101,
-        produces=WEBSOCKET,
-        errors=("invalid_input", "unauthenticated"),
-    ),
-)

@@ -20,8 +20,8 @@ from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.problem import problem_of
 from jobd.api.jobs.job_filter import SCAN_CHUNK
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.schedules.schedule_views import view_of
 from jobd.api.triggers.servers import server_view
 from jobd.api.view_builders.jobs import job_view
@@ -30,6 +30,8 @@ from jobd.api.views.job_views import JobView
 
 _SHOWN_CALLS: Final = 100
 _FAILED: Final = ("failed", "expired")
+
+ROUTES: Final = Routes()
 
 
 class StatusQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -81,6 +83,13 @@ def _functions(call: Call[Any, None], *, has_calls: bool) -> list[str]:
     return [wanted]
 
 
+@ROUTES.add(
+    "GET",
+    "/apps/{name}/status",
+    "read",
+    "Get the calls, classes and schedules of an app",
+    returns=AppStatus,
+)
 async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
     """Return the waiting, running and failed calls of an app, and its classes and schedules."""
     view, app = call.gateway.view, call.path("name")
@@ -126,6 +135,14 @@ async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
     )
 
 
+@ROUTES.add(
+    "POST",
+    "/apps/{name}/retry",
+    "run",
+    "Retry the failed calls of an app",
+    returns=RetriedCalls,
+    errors=("conflict",),
+)
 async def retry_app_calls(call: Call[RetryCallsQuery, None]) -> Reply:
     """Retry all failed calls of an app that haven't been retried, on its current version."""
     await catch_up_of_request().by(call.gateway.barrier)  # another node may have retried some
@@ -158,26 +175,3 @@ async def retry_app_calls(call: Call[RetryCallsQuery, None]) -> Reply:
     if errors and not retries:
         raise errors[0]
     return Reply(RetriedCalls(len(failed), retries, problem_of(errors[0]) if errors else None))
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/apps/{name}/status",
-        "read",
-        get_app_status,
-        "Get the calls, classes and schedules of an app",
-        query=StatusQuery,
-        returns=AppStatus,
-    ),
-    Route(
-        "POST",
-        "/apps/{name}/retry",
-        "run",
-        retry_app_calls,
-        "Retry the failed calls of an app",
-        query=RetryCallsQuery,
-        returns=RetriedCalls,
-        errors=("conflict",),
-    ),
-)

@@ -27,15 +27,18 @@ from jobd.api.history.merged_pages import promptly
 from jobd.api.jobs.job_filter import JobList
 from jobd.api.overview import live_problems as live
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.health_views import AttentionItem, AttentionList
 
 _FAILED: Final = JobList(state=["failed", "expired"])
 _FIRST: Final = ("node", "run")  # then definitions, whose failures nobody may have seen
 _LAST: Final = ("job", "map")
 
+ROUTES: Final = Routes()
 
+
+@ROUTES.add("GET", "/attention", "read", "List what needs attention", returns=AttentionList)
 async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     """List what needs attention, the most urgent first.
 
@@ -68,6 +71,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     return Reply(AttentionList(list(map(_view, shown)), len(items), partial=not is_whole))
 
 
+@ROUTES.add("POST", "/jobs/{id}/seen", "run", "Mark a job as seen", status=204)
 async def mark_job_seen(call: Call[ChangeQuery, None]) -> Reply:
     """Keep a plain job's failure out of `GET /attention`. `jobctl run` does this when it shows one.
 
@@ -175,17 +179,3 @@ def _view(item: Item) -> AttentionItem:
         work=item.work or None,
         failures=item.failures,
     )
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/attention",
-        "read",
-        list_attention,
-        "List what needs attention",
-        query=ReadQuery,
-        returns=AttentionList,
-    ),
-    Route("POST", "/jobs/{id}/seen", "run", mark_job_seen, "Mark a job as seen", status=204),
-)

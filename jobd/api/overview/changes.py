@@ -21,8 +21,9 @@ from actors.model.keys import Key
 from jobd.api.base.stamp import Stamp, stamp
 from jobd.api.jobs.job_logs import Place, follow_task
 from jobd.api.routing.call import Call, Item, Items, Stream
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import Number, TaskIndex
-from jobd.api.routing.route import SSE, Route
+from jobd.api.routing.route import SSE
 from jobd.api.streams.topic_tail import TailQuery, tail_topic
 from jobd.api.view_builders.jobs import job_view
 from jobd.api.view_builders.runs import run_view
@@ -34,6 +35,8 @@ _COMMITS: Final = 1_000  # the latest so many are looked at in one tick
 _ROW_OF: Final = {"job": "job", "task": "job", "attempt": "job", "run": "run", "step": "run"}
 _T = TypeVar("_T")
 _Record = TypeVar("_Record")
+
+ROUTES: Final = Routes()
 
 
 class ChangesQuery(TailQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -77,6 +80,15 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
     stale_ms: int = 0
 
 
+@ROUTES.add(
+    "GET",
+    "/changes",
+    "read",
+    "Follow changes",
+    returns=Changes,
+    produces=SSE,
+    errors=("not_found",),
+)
 async def stream_changes(call: Call[ChangesQuery, None]) -> Stream:
     """Stream notifications of changes, so that a client knows what to reload.
 
@@ -167,18 +179,3 @@ async def _merged(*streams: Items) -> Items:
         await asyncio.gather(*pending.values(), return_exceptions=True)
         for stream in streams:
             await stream.aclose()
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/changes",
-        "read",
-        stream_changes,
-        "Follow changes",
-        query=ChangesQuery,
-        returns=Changes,
-        produces=SSE,
-        errors=("not_found",),
-    ),
-)

@@ -19,9 +19,11 @@ from jobd.api.overview.definition_views import (
 )
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_cursor
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ListQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.definition_views import DefinitionDetail, DefinitionKind, DefinitionPage
+
+ROUTES: Final = Routes()
 
 
 class DefinitionsQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -36,6 +38,13 @@ class DefinitionQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_onl
     kind: DefinitionKind | None = None
 
 
+@ROUTES.add(
+    "GET",
+    "/definitions",
+    "read",
+    "List saved jobs, schedules, triggers and pipelines",
+    returns=DefinitionPage,
+)
 async def list_definitions(call: Call[DefinitionsQuery, None]) -> Reply:
     """List saved jobs, schedules, triggers and pipelines, sorted by name."""
     query = call.query
@@ -45,6 +54,7 @@ async def list_definitions(call: Call[DefinitionsQuery, None]) -> Reply:
     return Reply(DefinitionPage([definition_view(call.gateway, stored) for stored in page], cursor))
 
 
+@ROUTES.add("GET", "/definitions/{name}", "read", "Get a definition", returns=DefinitionDetail)
 async def get_definition(call: Call[DefinitionQuery, None]) -> Reply:
     """Return a saved job, a schedule, a trigger or a pipeline, with its saved values."""
     name, kind = call.path("name"), call.query.kind
@@ -76,25 +86,3 @@ def _names_from(view: View, first: str) -> Iterator[str]:
     names = [(keys.last(key) for key, _ in scan) for scan in scans]
     for name, _ in groupby(heapq.merge(*names)):
         yield name
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/definitions",
-        "read",
-        list_definitions,
-        "List saved jobs, schedules, triggers and pipelines",
-        query=DefinitionsQuery,
-        returns=DefinitionPage,
-    ),
-    Route(
-        "GET",
-        "/definitions/{name}",
-        "read",
-        get_definition,
-        "Get a definition",
-        query=DefinitionQuery,
-        returns=DefinitionDetail,
-    ),
-)

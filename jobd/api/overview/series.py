@@ -11,10 +11,12 @@ from actors.core.scheduling.load import Load
 from actors.history.load_series import SAMPLE_S
 from jobd.api.base.reading import beside_loop
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery, Since, moment_or_ago
-from jobd.api.routing.route import Route
 
 _POINTS: Final = 720
+
+ROUTES: Final = Routes()
 
 
 class SeriesQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -48,6 +50,7 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
     gpus: list[GpuSeries]
 
 
+@ROUTES.add("GET", "/series", "read", "Get the load over time", returns=Series)
 async def get_series(call: Call[SeriesQuery, None]) -> Reply:
     """Return up to a day of slot usage, queue length and GPU memory, as this node observed them."""
     since_ms = moment_or_ago("since", call.query.since, call.clock())
@@ -86,16 +89,3 @@ def _gpus(steps: list[list[Load]]) -> list[GpuSeries]:
             gpu.reserved_bytes[i] = max(gpu.reserved_bytes[i] or 0, card.reserved_bytes)
             gpu.foreign_bytes[i] = max(gpu.foreign_bytes[i] or 0, card.foreign_bytes)
     return [gpus[key] for key in sorted(gpus)]
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/series",
-        "read",
-        get_series,
-        "Get the load over time",
-        query=SeriesQuery,
-        returns=Series,
-    ),
-)

@@ -20,8 +20,8 @@ from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import check_present, view_of
 from jobd.api.jobs.written_job import written_job
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.triggers.triggers import name_of
 from jobd.api.view_builders.runs import find_pipeline, pipeline_detail
@@ -30,6 +30,8 @@ from jobd.api.views.job_views import Source
 _NO_VALUES: Final = (
     "# The history doesn't keep the values of environment variables. Fill them in.\n"
 )
+
+ROUTES: Final = Routes()
 
 
 class JobSourceQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -44,6 +46,7 @@ class TriggerSourceQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_
     with_trigger: bool = False
 
 
+@ROUTES.add("GET", "/jobs/{id}/source", "read", "Get a job's spec as text", returns=Source)
 async def get_job_source(call: Call[JobSourceQuery, None]) -> Reply:
     """Return the spec of a job as text.
 
@@ -68,6 +71,9 @@ async def get_job_source(call: Call[JobSourceQuery, None]) -> Reply:
     return Reply(Source(note + await _yaml(written), entry.revision))
 
 
+@ROUTES.add(
+    "GET", "/schedules/{name}/source", "read", "Get a schedule's spec as text", returns=Source
+)
 async def get_schedule_source(call: Call[ReadQuery, None]) -> Reply:
     """Return the spec of a schedule's jobs, with its trigger, as text."""
     view, name = call.gateway.view, call.path("name")
@@ -83,6 +89,7 @@ async def get_schedule_source(call: Call[ReadQuery, None]) -> Reply:
     return Reply(Source(spec.source or await _yaml(written_job(spec)), entry.revision))
 
 
+@ROUTES.add("GET", "/triggers/{name}/source", "read", "Get a trigger's job as text", returns=Source)
 async def get_trigger_source(call: Call[TriggerSourceQuery, None]) -> Reply:
     """Return the spec of a trigger's jobs as text, by default without the trigger."""
     view, name = call.gateway.view, name_of(call.path("name"))
@@ -95,6 +102,9 @@ async def get_trigger_source(call: Call[TriggerSourceQuery, None]) -> Reply:
     return Reply(Source(spec.source or await _yaml(written_job(spec)), entry.revision))
 
 
+@ROUTES.add(
+    "GET", "/pipelines/{name}/source", "read", "Get a pipeline's spec as text", returns=Source
+)
 async def get_pipeline_source(call: Call[ReadQuery, None]) -> Reply:
     """Return the spec of a pipeline as text."""
     view, name = call.gateway.view, call.path("name")
@@ -110,29 +120,3 @@ async def _yaml(spec: dict[str, Any]) -> str:
         return as_yaml([spec])
 
     return await beside_loop(write)
-
-
-ROUTES: Final = tuple(
-    Route("GET", path, "read", handler, summary, query=query, returns=Source)
-    for path, handler, query, summary in (
-        ("/jobs/{id}/source", get_job_source, JobSourceQuery, "Get a job's spec as text"),
-        (
-            "/schedules/{name}/source",
-            get_schedule_source,
-            ReadQuery,
-            "Get a schedule's spec as text",
-        ),
-        (
-            "/triggers/{name}/source",
-            get_trigger_source,
-            TriggerSourceQuery,
-            "Get a trigger's job as text",
-        ),
-        (
-            "/pipelines/{name}/source",
-            get_pipeline_source,
-            ReadQuery,
-            "Get a pipeline's spec as text",
-        ),
-    )
-)

@@ -19,8 +19,8 @@ from jobd.api.history.past_runs import summary_of
 from jobd.api.jobs.shown_lines import ShownLines
 from jobd.api.overview.causes import chain_of
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.view_builders.jobs import attempts_of, find_job, last_attempt_of
 from jobd.api.view_builders.runs import run_detail
 from jobd.api.views.job_views import AttemptView
@@ -35,7 +35,10 @@ LOOKED_AT: Final = 10  # lines at the end of a log: the last may be empty
 LINE_CHARS: Final = 500
 _GOOD: Final = ("succeeded", "running", "scheduled", "waiting", "pending")
 
+ROUTES: Final = Routes()
 
+
+@ROUTES.add("GET", "/jobs/{id}/why", "read", "Trace a job to its original cause", returns=JobStory)
 async def why_job(call: Call[ReadQuery, None]) -> Reply:
     """Return the chain of causes that led to a job, and the outcome of its attempts."""
     job_id, gateway = call.path("id"), call.gateway
@@ -55,6 +58,7 @@ async def why_job(call: Call[ReadQuery, None]) -> Reply:
     return Reply(story)
 
 
+@ROUTES.add("GET", "/runs/{id}/why", "read", "Trace a run to its original cause", returns=RunStory)
 async def why_run(call: Call[ReadQuery, None]) -> Reply:
     """Return the chain of causes that led to a pipeline run, and the outcome of its steps."""
     run_id, gateway = call.path("id"), call.gateway
@@ -115,25 +119,3 @@ async def _last_line(gateway: Gateway, job_id: str, attempt: AttemptView) -> _Li
     screen = ShownLines(LOOKED_AT)
     lines = (line.data.strip() for line in (*screen.add(page.records, page.gaps), *screen.flush()))
     return _Line(next(filter(None, lines), b"").decode(errors="replace")[:LINE_CHARS] or None)
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/jobs/{id}/why",
-        "read",
-        why_job,
-        "Trace a job to its original cause",
-        query=ReadQuery,
-        returns=JobStory,
-    ),
-    Route(
-        "GET",
-        "/runs/{id}/why",
-        "read",
-        why_run,
-        "Trace a run to its original cause",
-        query=ReadQuery,
-        returns=RunStory,
-    ),
-)

@@ -37,9 +37,10 @@ from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import reference_warnings
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import forbidden, named
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
-from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.route import JSON
 from jobd.api.routing.submitter import origin_in, submitter_of
 from jobd.api.view_builders.fires import cron_preview
 from jobd.api.view_builders.runs import find_pipeline, pipeline_detail, pipeline_view
@@ -66,6 +67,8 @@ EXAMPLE: Final = {
     },
 }
 
+ROUTES: Final = Routes()
+
 
 class TriggerBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The inputs for a run. Any that you omit get the pipeline's defaults.
@@ -79,6 +82,19 @@ class TriggerBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     repeats: str = ""
 
 
+@ROUTES.add(
+    "PUT",
+    "/pipelines/{name}",
+    "write",
+    "Create or update a pipeline",
+    accepts=(JSON, *YAML),
+    content=pipeline_schema,
+    example=EXAMPLE,
+    returns=PipelinePut,
+    etag=True,
+    conditional=True,
+    errors=("invalid_spec",),
+)
 async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
     """Create or update a pipeline. Active runs keep the definition that they started with.
 
@@ -114,6 +130,17 @@ async def pipeline_request(call: Call[Any, bytes]) -> tuple[DefineRequest, ReadP
     return DefineRequest(name, read, principal, text=call.body, origin=origin_in(call)), read
 
 
+@ROUTES.add(
+    "POST",
+    "/pipelines/validate",
+    "read",
+    "Validate a pipeline without storing it",
+    accepts=(JSON, *YAML),
+    content=pipeline_schema,
+    example=EXAMPLE,
+    returns=PipelineRead,
+    errors=("invalid_spec",),
+)
 async def validate_pipeline(call: Call[ReadQuery, bytes]) -> Reply:
     """Check a pipeline's spec, and report whether storing it would change anything."""
     read = await _read(call)
@@ -138,12 +165,22 @@ async def validate_pipeline(call: Call[ReadQuery, bytes]) -> Reply:
     )
 
 
+@ROUTES.add("GET", "/pipelines", "read", "List pipelines", returns=PipelinePage)
 async def list_pipelines(call: Call[ListQuery, None]) -> Reply:
     """List pipelines, sorted by name."""
     page = page_of(call, keys.pipeline(""), partial(pipeline_view, call.gateway.view))
     return Reply(PipelinePage(*page))
 
 
+@ROUTES.add(
+    "GET",
+    "/pipelines/{name}",
+    "read",
+    "Get a pipeline",
+    returns=PipelineDetail,
+    etag=True,
+    subject=named("pipeline"),
+)
 async def get_pipeline(call: Call[ReadQuery, None]) -> Reply:
     """Return a pipeline and its spec. A narrow token gets only the spec's `name` and `inputs`."""
     view, name = call.gateway.view, call.path("name")
@@ -157,12 +194,26 @@ async def get_pipeline(call: Call[ReadQuery, None]) -> Reply:
     return Reply(detail, etag=entry.revision)
 
 
+@ROUTES.add(
+    "DELETE", "/pipelines/{name}", "write", "Delete a pipeline", status=204, conditional=True
+)
 async def delete_pipeline(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a pipeline. Its active runs continue. Supports `If-Match`."""
     name = call.path("name")
     return Reply(revision=await call.gateway.pipelines.delete(name, if_match=call.if_match))
 
 
+@ROUTES.add(
+    "POST",
+    "/pipelines/{name}/trigger",
+    "run",
+    "Start a run of a pipeline",
+    returns=RunBegun,
+    status=202,
+    repeatable=True,
+    headers=("Location",),
+    subject=named("pipeline"),
+)
 async def trigger_pipeline(call: Call[ChangeQuery, TriggerBody]) -> Reply:
     """Start a run of a pipeline. The response is 202 once the run is stored durably."""
     name = call.path("name")
@@ -263,78 +314,3 @@ def _risks(view: View, read: ReadPipeline) -> list[Place]:
     for child in filter(None, narrow.reached_from(view, narrow.children_of(read.spec)).values()):
         risks += [("$", warning) for _, warning in risky_templates(child)]
     return [Place(path, 0, 0, warning) for path, warning in risks]
-
-
-ROUTES: Final = (
-    Route(
-        "PUT",
-        "/pipelines/{name}",
-        "write",
-        put_pipeline,
-        "Create or update a pipeline",
-        body=bytes,
-        accepts=(JSON, *YAML),
-        content=pipeline_schema,
-        example=EXAMPLE,
-        returns=PipelinePut,
-        etag=True,
-        conditional=True,
-        errors=("invalid_spec",),
-    ),
-    Route(
-        "POST",
-        "/pipelines/validate",
-        "read",
-        validate_pipeline,
-        "Validate a pipeline without storing it",
-        query=ReadQuery,
-        body=bytes,
-        accepts=(JSON, *YAML),
-        content=pipeline_schema,
-        example=EXAMPLE,
-        returns=PipelineRead,
-        errors=("invalid_spec",),
-    ),
-    Route(
-        "GET",
-        "/pipelines",
-        "read",
-        list_pipelines,
-        "List pipelines",
-        query=ListQuery,
-        returns=PipelinePage,
-    ),
-    Route(
-        "GET",
-        "/pipelines/{name}",
-        "read",
-        get_pipeline,
-        "Get a pipeline",
-        query=ReadQuery,
-        returns=PipelineDetail,
-        etag=True,
-        subject=named("pipeline"),
-    ),
-    Route(
-        "DELETE",
-        "/pipelines/{name}",
-        "write",
-        delete_pipeline,
-        "Delete a pipeline",
-        status=204,
-        conditional=True,
-    ),
-    Route(
-        "POST",
-        "/pipelines/{name}/trigger",
-        "run",
-        trigger_pipeline,
-        "Start a run of a pipeline",
-        body=TriggerBody,
-        returns=RunBegun,
-        status=202,
-        repeatable=True,
-        headers=("Location",),
-        subject=named("pipeline"),
-    ),
-)

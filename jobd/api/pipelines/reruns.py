@@ -26,10 +26,12 @@ from jobd.api.gateway.gateway import Gateway
 from jobd.api.gateway.refusal import refusal
 from jobd.api.history.past_runs import check_present, summary_of
 from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.routing.submitter import submitter_of
 from jobd.api.views.run_views import PlannedStep, RerunPlan, RunBegun, RunDefinition
+
+ROUTES: Final = Routes()
 
 
 class RerunBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename={"since": "from"}):
@@ -54,6 +56,18 @@ class RerunQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tru
     latest: bool = False
 
 
+@ROUTES.add(
+    "POST",
+    "/runs/{id}/rerun",
+    "run",
+    "Repeat a finished run",
+    example={"from": "failed"},
+    returns=RunBegun,
+    status=202,
+    repeatable=True,
+    headers=("Location",),
+    errors=("conflict",),
+)
 async def rerun(call: Call[ChangeQuery, RerunBody]) -> Reply:
     """Repeat a finished run as a new run, reusing the steps that succeeded."""
     run_id = call.path("id")
@@ -78,6 +92,9 @@ async def rerun(call: Call[ChangeQuery, RerunBody]) -> Reply:
     return once(written, RunBegun(new_id, written.key, lost, unused, outdated), headers=location)
 
 
+@ROUTES.add(
+    "GET", "/runs/{id}/rerun", "read", "Plan a rerun", returns=RerunPlan, errors=("conflict",)
+)
 async def plan_rerun(call: Call[RerunQuery, None]) -> Reply:
     """List the steps that a rerun would keep and repeat, with the reasons."""
     run_id, view, query = call.path("id"), call.gateway.view, call.query
@@ -122,6 +139,7 @@ def _defaults(view: View, run: Run) -> dict[str, object]:
     return defaults_of(plan.spec) if plan is not None else {}
 
 
+@ROUTES.add("GET", "/runs/{id}/definition", "read", "Get a run's definition", returns=RunDefinition)
 async def get_run_definition(call: Call[ReadQuery, None]) -> Reply:
     """Return the definition with which a run started, in the form that you would write."""
     run, view = (await summary_of(call.gateway, call.path("id"))).run, call.gateway.view
@@ -132,40 +150,3 @@ async def get_run_definition(call: Call[ReadQuery, None]) -> Reply:
             remedy="`jobctl cluster retention` sets how long runs are kept whole.",
         )
     return Reply(RunDefinition(written_form(plan.spec)))
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/runs/{id}/rerun",
-        "run",
-        rerun,
-        "Repeat a finished run",
-        body=RerunBody,
-        example={"from": "failed"},
-        returns=RunBegun,
-        status=202,
-        repeatable=True,
-        headers=("Location",),
-        errors=("conflict",),
-    ),
-    Route(
-        "GET",
-        "/runs/{id}/rerun",
-        "read",
-        plan_rerun,
-        "Plan a rerun",
-        query=RerunQuery,
-        returns=RerunPlan,
-        errors=("conflict",),
-    ),
-    Route(
-        "GET",
-        "/runs/{id}/definition",
-        "read",
-        get_run_definition,
-        "Get a run's definition",
-        query=ReadQuery,
-        returns=RunDefinition,
-    ),
-)

@@ -6,34 +6,23 @@ from functools import partial
 
 from jobd.api.history.merged_pages import Merged
 from jobd.api.history.past_jobs import merged_jobs
-from jobd.api.history.past_runs import summary_of
 from jobd.api.jobs.job_deletion import erase_jobs
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
 from jobd.api.pipelines.run_list import RunList, page_of_runs
-from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.call import Call
 from jobd.api.routing.query import ChangeQuery
 from jobd.api.views.job_views import JobView
 from jobd.api.views.run_views import RunView
 
 
-async def delete_run(call: Call[ChangeQuery, None]) -> Reply:
-    """Delete a finished run and its sub-runs, with their jobs, logs, artifacts and history.
-
-    If the request is interrupted, repeat it to delete the rest.
-    """
-    await summary_of(call.gateway, call.path("id"))
-    await _delete(call, call.path("id"))
-    return Reply()
-
-
-async def _delete(call: Call[ChangeQuery, None], run_id: str) -> None:
+async def erase_run(call: Call[ChangeQuery, None], run_id: str) -> None:
     """Delete the run's row in the history last, so that a repeated request still finds the run."""
     gateway, now_ms, steps = call.gateway, call.clock(), JobList(run=run_id)
     await gateway.past.reached()  # so that nothing is deleted while the history is down
     await gateway.pipelines.delete_run(run_id)
     while sub_runs := _ids(await page_of_runs(gateway, RunList(of_run=run_id), now_ms)):
         for sub_run in sub_runs:
-            await _delete(call, sub_run)
+            await erase_run(call, sub_run)
     present = partial(matching_jobs, gateway, steps, now_ms)
     asked = past_filter(steps, now_ms, steps.limit)
     while jobs := _ids(await merged_jobs(gateway, present, asked, "")):

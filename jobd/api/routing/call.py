@@ -36,7 +36,7 @@ MOST_TAGS: Final = 16  # of one If-Match
 NEVER: Final = -2  # no object is at this revision
 
 Clock = Callable[[], int]  # Unix milliseconds
-Q = TypeVar("Q")
+Q = TypeVar("Q", covariant=True)
 B = TypeVar("B")
 
 

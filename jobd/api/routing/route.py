@@ -14,7 +14,8 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterat
 from contextlib import aclosing, contextmanager, suppress
 from dataclasses import dataclass
 from functools import cache, cached_property, partial
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from types import NoneType
+from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin, get_type_hints
 
 import msgspec
 from msgspec.structs import replace
@@ -72,20 +73,17 @@ Handler = Callable[[Call[Any, Any]], Awaitable[Answer]]
 class Route:
     """One operation of the API.
 
-    `body` is a struct type, or `bytes` if the handler parses the body itself. A route that
+    The handler's annotation `Call[Query, Body]` gives the types of the request. A route that
     `produces` SSE responds with a Stream of `returns`. `errors` lists additional error codes; those
     of authentication, paths, bodies and writes are added automatically.
     """
 
+    handler: Handler
     method: str
     path: str
     scope: Scope
-    handler: Handler
     summary: str
-    query: type[NoQuery] = ChangeQuery
-    body: Any = None
-    reads_body: bool = False  # the body may be large, so the handler calls `decode_body` itself
-    streams_body: bool = False  # the handler gets its pieces as they arrive
+    large_body: Any = None  # its type; the handler takes bytes, and calls `decode_body` itself
     accepts: tuple[str, ...] = (JSON,)
     content: Callable[[], dict[str, Any]] | None = None  # JSON Schema of a body of bytes
     example: Any = None  # of a body
@@ -110,6 +108,34 @@ class Route:
         if principal.is_isolated:
             return self.operation in OWN_WORK
         return self.subject is not None if principal.is_narrow else principal.may(self.scope)
+
+    @cached_property
+    def _annotated(self) -> tuple[type[NoQuery], Any]:
+        """The types of the query and the body. Resolving them all would delay a node's start."""
+        query, body = get_args(get_type_hints(self.handler)["call"])
+        return query, body
+
+    @cached_property
+    def query(self) -> type[NoQuery]:
+        """The struct type of the query."""
+        query, _ = self._annotated
+        return query
+
+    @cached_property
+    def body(self) -> Any:
+        """The body's struct type, `bytes` if the handler parses the body, or None without one."""
+        if self.large_body is not None:
+            return self.large_body
+        if self.streams_body:
+            return bytes
+        _, body = self._annotated
+        return None if body is NoneType else body
+
+    @cached_property
+    def streams_body(self) -> bool:
+        """Whether the handler gets the pieces of the body as they arrive."""
+        _, body = self._annotated
+        return get_origin(body) is AsyncIterator
 
     @property
     def body_bytes(self) -> int:
@@ -395,7 +421,7 @@ def encode_value(reply: Reply) -> bytes:
 
 
 def _bind(route: Route, raw: bytes) -> Any:
-    if route.body is bytes or route.reads_body:
+    if route.body is bytes or route.large_body is not None:
         return raw
     if route.body is None:
         if raw.translate(None, b" \t\r\n") not in (b"", b"{}"):

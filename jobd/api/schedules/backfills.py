@@ -13,13 +13,15 @@ from actors.core.recurrence.zone import day_span_ms
 from actors.core.spec.quantity import moment_ms
 from actors.errors import InvalidInput
 from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.views.schedule_views import (
     Backfilled,
     BackfillWork,
 )
+
+ROUTES: Final = Routes()
 
 
 class BackfillBody(
@@ -37,6 +39,16 @@ class BackfillBody(
     input: Any = None
 
 
+@ROUTES.add(
+    "POST",
+    "/schedules/{name}/backfill",
+    "run",
+    "Run a schedule for a past time range",
+    example={"from": "2026-11-01T00:00:00Z", "to": "2026-11-03T00:00:00Z"},
+    returns=Backfilled,
+    status=202,
+    repeatable=True,
+)
 async def backfill_schedule(call: Call[ChangeQuery, BackfillBody]) -> Reply:
     """Run a schedule once for each of its scheduled times in a past range."""
     schedule = entry_of(call.gateway.view, call.path("name")).record
@@ -88,44 +100,13 @@ def _span(name: str, text: str, zone: str) -> tuple[int, int]:
     )
 
 
+@ROUTES.add("GET", "/backfills/{id}", "read", "Get an unfinished backfill", returns=BackfillWork)
 async def get_backfill(call: Call[ReadQuery, None]) -> Reply:
     """Return the work that a backfill has left. A finished backfill no longer exists."""
     return Reply(await call.gateway.backfills.find(call.path("id")))
 
 
+@ROUTES.add("POST", "/backfills/{id}/cancel", "run", "Cancel a backfill", returns=BackfillWork)
 async def cancel_backfill(call: Call[ChangeQuery, None]) -> Reply:
     """Cancel a backfill with its unfinished jobs or runs, and return the work that it had left."""
     return Reply(await call.gateway.backfills.cancel(call.path("id")))
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/schedules/{name}/backfill",
-        "run",
-        backfill_schedule,
-        "Run a schedule for a past time range",
-        body=BackfillBody,
-        example={"from": "2026-11-01T00:00:00Z", "to": "2026-11-03T00:00:00Z"},
-        returns=Backfilled,
-        status=202,
-        repeatable=True,
-    ),
-    Route(
-        "GET",
-        "/backfills/{id}",
-        "read",
-        get_backfill,
-        "Get an unfinished backfill",
-        query=ReadQuery,
-        returns=BackfillWork,
-    ),
-    Route(
-        "POST",
-        "/backfills/{id}/cancel",
-        "run",
-        cancel_backfill,
-        "Cancel a backfill",
-        returns=BackfillWork,
-    ),
-)

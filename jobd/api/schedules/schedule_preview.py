@@ -21,8 +21,8 @@ from actors.model.ids import NAME_RE
 from actors.model.schedule import Schedule
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery, Since, moment_or_ago
-from jobd.api.routing.route import Route
 from jobd.api.view_builders.fires import previewed
 from jobd.api.views.fire_views import (
     Preview,
@@ -33,6 +33,8 @@ from jobd.api.views.fire_views import (
 
 PREVIEWED: Final = 100
 UPCOMING: Final = 1_000
+
+ROUTES: Final = Routes()
 
 
 class UpcomingQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -54,6 +56,7 @@ class PreviewQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=T
     after: Since | None = None
 
 
+@ROUTES.add("GET", "/schedules/upcoming", "read", "List upcoming scheduled runs", returns=Upcoming)
 async def list_upcoming(call: Call[UpcomingQuery, None]) -> Reply:
     """List the next scheduled runs across all schedules."""
     query, now_ms = call.query, call.clock()
@@ -100,6 +103,9 @@ def _moment_or_ahead(name: str, text: str | None, now_ms: int) -> int | None:
     return moment_or_ago(name, text, now_ms) if ahead_ms is None else now_ms + ahead_ms
 
 
+@ROUTES.add(
+    "GET", "/schedules/{name}/preview", "read", "Preview a schedule's run times", returns=Preview
+)
 async def preview_schedule(call: Call[PreviewQuery, None]) -> Reply:
     """Return the times at which a schedule will run next."""
     name, query = call.path("name"), call.query
@@ -121,25 +127,3 @@ def entry_of(view: View, name: str) -> Entry[Schedule]:
             f"there is no schedule {name!r}", remedy="`jobctl definitions` lists the schedules"
         )
     return entry
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/schedules/upcoming",
-        "read",
-        list_upcoming,
-        "List upcoming scheduled runs",
-        query=UpcomingQuery,
-        returns=Upcoming,
-    ),
-    Route(
-        "GET",
-        "/schedules/{name}/preview",
-        "read",
-        preview_schedule,
-        "Preview a schedule's run times",
-        query=PreviewQuery,
-        returns=Preview,
-    ),
-)

@@ -22,8 +22,9 @@ from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
-from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.route import JSON
 from jobd.api.routing.submitter import with_origin
 from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.schedules.schedule_views import detail_of, view_of
@@ -36,6 +37,8 @@ EXAMPLE: Final = {
     "trigger": {"cron": "0 2 * * *", "timezone": "Europe/Berlin"},
 }
 
+ROUTES: Final = Routes()
+
 
 class ScheduleQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """Schedules whose names begin with `prefix`."""
@@ -43,6 +46,7 @@ class ScheduleQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=
     prefix: str = ""
 
 
+@ROUTES.add("GET", "/schedules", "read", "List schedules", returns=SchedulePage)
 async def list_schedules(call: Call[ScheduleQuery, None]) -> Reply:
     """List schedules, sorted by name."""
     page = page_of(
@@ -54,11 +58,25 @@ async def list_schedules(call: Call[ScheduleQuery, None]) -> Reply:
     return Reply(SchedulePage(*page))
 
 
+@ROUTES.add("GET", "/schedules/{name}", "read", "Get a schedule", returns=ScheduleDetail, etag=True)
 async def get_schedule(call: Call[ReadQuery, None]) -> Reply:
     """Return a schedule, what it is waiting for, and the results of its recent runs."""
     return _detail(call, call.path("name"))
 
 
+@ROUTES.add(
+    "PUT",
+    "/schedules/{name}",
+    "write",
+    "Create or update a schedule",
+    accepts=(JSON, *YAML),
+    content=job_schema,
+    example=EXAMPLE,
+    returns=ScheduleDetail,
+    etag=True,
+    conditional=True,
+    errors=("invalid_spec", "conflict"),
+)
 async def put_schedule(call: Call[ChangeQuery, bytes]) -> Reply:
     """Create or update a schedule from a job spec with a recurring trigger.
 
@@ -77,12 +95,30 @@ async def put_schedule(call: Call[ChangeQuery, bytes]) -> Reply:
     return _detail(call, name, revision, found + fit_warnings(call.gateway, spec))
 
 
+@ROUTES.add(
+    "DELETE",
+    "/schedules/{name}",
+    "write",
+    "Delete a schedule",
+    status=204,
+    conditional=True,
+    errors=("conflict",),
+)
 async def delete_schedule(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a schedule. Jobs that it has already started continue. Supports `If-Match`."""
     revision = await call.gateway.schedules.delete(_name(call), if_match=call.if_match)
     return Reply(revision=revision)
 
 
+@ROUTES.add(
+    "POST",
+    "/schedules/{name}/pause",
+    "write",
+    "Pause a schedule",
+    returns=ScheduleDetail,
+    etag=True,
+    conditional=True,
+)
 async def pause_schedule(call: Call[ChangeQuery, None]) -> Reply:
     """Pause a schedule. It starts nothing until you resume it."""
     key = keys.schedule(_name(call))
@@ -90,6 +126,15 @@ async def pause_schedule(call: Call[ChangeQuery, None]) -> Reply:
     return _detail(call, call.path("name"), revision)
 
 
+@ROUTES.add(
+    "POST",
+    "/schedules/{name}/resume",
+    "write",
+    "Resume a schedule",
+    returns=ScheduleDetail,
+    etag=True,
+    conditional=True,
+)
 async def resume_schedule(call: Call[ChangeQuery, None]) -> Reply:
     """Resume a paused schedule. Runs that were due during the pause are skipped."""
     key = keys.schedule(_name(call))
@@ -126,71 +171,3 @@ def _name(call: Call[Any, Any]) -> str:
     """The name of a schedule that there is."""
     entry_of(call.gateway.view, call.path("name"))
     return call.path("name")
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/schedules",
-        "read",
-        list_schedules,
-        "List schedules",
-        query=ScheduleQuery,
-        returns=SchedulePage,
-    ),
-    Route(
-        "GET",
-        "/schedules/{name}",
-        "read",
-        get_schedule,
-        "Get a schedule",
-        query=ReadQuery,
-        returns=ScheduleDetail,
-        etag=True,
-    ),
-    Route(
-        "PUT",
-        "/schedules/{name}",
-        "write",
-        put_schedule,
-        "Create or update a schedule",
-        body=bytes,
-        accepts=(JSON, *YAML),
-        content=job_schema,
-        example=EXAMPLE,
-        returns=ScheduleDetail,
-        etag=True,
-        conditional=True,
-        errors=("invalid_spec", "conflict"),
-    ),
-    Route(
-        "DELETE",
-        "/schedules/{name}",
-        "write",
-        delete_schedule,
-        "Delete a schedule",
-        status=204,
-        conditional=True,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/schedules/{name}/pause",
-        "write",
-        pause_schedule,
-        "Pause a schedule",
-        returns=ScheduleDetail,
-        etag=True,
-        conditional=True,
-    ),
-    Route(
-        "POST",
-        "/schedules/{name}/resume",
-        "write",
-        resume_schedule,
-        "Resume a schedule",
-        returns=ScheduleDetail,
-        etag=True,
-        conditional=True,
-    ),
-)

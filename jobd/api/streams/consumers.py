@@ -10,9 +10,11 @@ from msgspec import Meta
 from actors.errors import Conflict
 from actors.model.ids import ID_RE
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.group_views import Redriven
+
+ROUTES: Final = Routes()
 
 
 class BatchCommit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -25,6 +27,15 @@ class BatchCommit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     offset: Annotated[int, Meta(ge=0, le=2**53)] | None = None
 
 
+@ROUTES.add(
+    "POST",
+    "/jobs/{id}/commit",
+    "run",
+    "Commit the records of a running job",
+    example={"token": "01kb7x3m9q5t2v8w4y6z0a1c2d:1", "offset": 41},
+    status=204,
+    errors=("conflict",),
+)
 async def commit_batch(call: Call[ChangeQuery, BatchCommit]) -> Reply:
     """Commit some or all of a running job's records, so that they aren't redelivered if it fails.
 
@@ -37,6 +48,14 @@ async def commit_batch(call: Call[ChangeQuery, BatchCommit]) -> Reply:
     return Reply(revision=revision)
 
 
+@ROUTES.add(
+    "POST",
+    "/streams/{topic}/groups/{group}/redrive",
+    "write",
+    "Process a group's dead letters again",
+    returns=Redriven,
+    errors=("conflict",),
+)
 async def redrive_group(call: Call[ChangeQuery, None]) -> Reply:
     """Send a consumer group's current dead letters to its trigger again, once each.
 
@@ -45,27 +64,3 @@ async def redrive_group(call: Call[ChangeQuery, None]) -> Reply:
     """
     found = await call.gateway.consumers.redrive(call.path("topic"), call.path("group"))
     return Reply(Redriven(*found))
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/jobs/{id}/commit",
-        "run",
-        commit_batch,
-        "Commit the records of a running job",
-        body=BatchCommit,
-        example={"token": "01kb7x3m9q5t2v8w4y6z0a1c2d:1", "offset": 41},
-        status=204,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/streams/{topic}/groups/{group}/redrive",
-        "write",
-        redrive_group,
-        "Process a group's dead letters again",
-        returns=Redriven,
-        errors=("conflict",),
-    ),
-)

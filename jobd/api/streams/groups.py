@@ -20,8 +20,8 @@ from actors.model.ids import GROUP_RE, MEMBER_RE
 from actors.model.topic import Start
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, Number, ReadQuery, Wait, wait_seconds
-from jobd.api.routing.route import Route
 from jobd.api.streams.group_views import group_detail, group_moved, group_view
 from jobd.api.streams.topic_records import Partition
 from jobd.api.views.group_views import Assignment, GroupDetail, GroupMoved, GroupPage, Share
@@ -31,6 +31,8 @@ _GROUP: Final = _GROUPS + "/{group}"
 _MEMBER: Final = _GROUP + "/members/{member}"
 
 StartFrom = Annotated[Any, Meta(extra_json_schema=START.schema)]
+
+ROUTES: Final = Routes()
 
 
 class GroupReset(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -84,6 +86,7 @@ class Commit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     offsets: Annotated[list[PartitionOffset], Meta(max_length=limits.TOPIC_PARTITIONS)]
 
 
+@ROUTES.add("GET", _GROUPS, "read", "List a topic's consumer groups", returns=GroupPage)
 async def list_groups(call: Call[ListQuery, None]) -> Reply:
     """List a topic's consumer groups and their lag."""
     topic = find_topic(call.gateway.view, call.path("topic"))
@@ -97,6 +100,7 @@ async def list_groups(call: Call[ListQuery, None]) -> Reply:
     return Reply(GroupPage(items, cursor))
 
 
+@ROUTES.add("GET", _GROUP, "read", "Get a consumer group", returns=GroupDetail)
 async def get_group(call: Call[ReadQuery, None]) -> Reply:
     """Return a consumer group with its members, and its offset and lag in each partition."""
     topic, name, group, _ = find_group(call.gateway.view, *_names(call))
@@ -106,6 +110,14 @@ async def get_group(call: Call[ReadQuery, None]) -> Reply:
     return Reply(group_detail(call.gateway.view, name, group, [each[name] for each in standings]))
 
 
+@ROUTES.add(
+    "PUT",
+    _GROUP,
+    "write",
+    "Reset or create a consumer group",
+    example={"start_from": "earliest", "dry_run": True},
+    returns=GroupMoved,
+)
 async def put_group(call: Call[ChangeQuery, GroupReset]) -> Reply:
     """Reset a consumer group's offsets, or create a group for clients.
 
@@ -117,6 +129,22 @@ async def put_group(call: Call[ChangeQuery, GroupReset]) -> Reply:
     return Reply(group_moved(moved, dry_run=dry_run))
 
 
+@ROUTES.add("DELETE", _GROUP, "write", "Delete a consumer group", status=204, errors=("conflict",))
+async def delete_group(call: Call[ChangeQuery, None]) -> Reply:
+    """Delete an unused consumer group and its offsets."""
+    await call.gateway.groups.delete(*_names(call))
+    return Reply()
+
+
+@ROUTES.add(
+    "POST",
+    _GROUP + "/skip",
+    "write",
+    "Skip records for a consumer group",
+    example={"partition": 0},
+    returns=GroupMoved,
+    errors=("conflict",),
+)
 async def skip_records(call: Call[ChangeQuery, GroupSkip]) -> Reply:
     """Skip a consumer group's next records in a partition. With `dry_run`, nothing is changed."""
     body, groups = call.body, call.gateway.groups
@@ -124,12 +152,15 @@ async def skip_records(call: Call[ChangeQuery, GroupSkip]) -> Reply:
     return Reply(group_moved(moved, dry_run=body.dry_run))
 
 
-async def delete_group(call: Call[ChangeQuery, None]) -> Reply:
-    """Delete an unused consumer group and its offsets."""
-    await call.gateway.groups.delete(*_names(call))
-    return Reply()
-
-
+@ROUTES.add(
+    "PUT",
+    _MEMBER,
+    "write",
+    "Join a consumer group",
+    example={"start_from": "earliest"},
+    returns=Assignment,
+    errors=("conflict",),
+)
 async def join_group(call: Call[ChangeQuery, Joining]) -> Reply:
     """Join a consumer group as a client, creating the group if it doesn't exist.
 
@@ -140,6 +171,15 @@ async def join_group(call: Call[ChangeQuery, Joining]) -> Reply:
     return _assignment(call)
 
 
+@ROUTES.add(
+    "POST",
+    _MEMBER + "/heartbeat",
+    "write",
+    "Renew a member's lease",
+    example={"generation": 1},
+    returns=Assignment,
+    errors=("conflict", "no_quorum", "outcome_unknown", "read_only"),
+)
 async def send_heartbeat(call: Call[BeatQuery, Beat]) -> Reply:
     """Renew a member's lease and return its assigned partitions. Any node accepts heartbeats.
 
@@ -150,6 +190,16 @@ async def send_heartbeat(call: Call[BeatQuery, Beat]) -> Reply:
     return _assignment(call)
 
 
+@ROUTES.add(
+    "POST",
+    _MEMBER + "/commit",
+    "write",
+    "Commit a member's offsets",
+    example={"generation": 1, "offsets": [{"partition": 0, "offset": 0}]},
+    status=204,
+    errors=("conflict",),
+    counted=True,
+)
 async def commit_offsets(call: Call[ChangeQuery, Commit]) -> Reply:
     """Commit offsets. If the member has lost any of the partitions, nothing is committed.
 
@@ -161,6 +211,7 @@ async def commit_offsets(call: Call[ChangeQuery, Commit]) -> Reply:
     return Reply()
 
 
+@ROUTES.add("DELETE", _MEMBER, "write", "Leave a consumer group", status=204)
 async def leave_group(call: Call[ChangeQuery, None]) -> Reply:
     """Remove a member from its group. Its partitions are reassigned immediately."""
     await call.gateway.groups.leave(*_names(call), _member_id(call))
@@ -202,91 +253,3 @@ def _start(value: Any) -> Start:
     for problem in problems.listed(lambda _: (0, 0)):
         raise InvalidInput(f"{problem.path}: {problem.message}")
     return start
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        _GROUPS,
-        "read",
-        list_groups,
-        "List a topic's consumer groups",
-        query=ListQuery,
-        returns=GroupPage,
-    ),
-    Route(
-        "GET",
-        _GROUP,
-        "read",
-        get_group,
-        "Get a consumer group",
-        query=ReadQuery,
-        returns=GroupDetail,
-    ),
-    Route(
-        "PUT",
-        _GROUP,
-        "write",
-        put_group,
-        "Reset or create a consumer group",
-        body=GroupReset,
-        example={"start_from": "earliest", "dry_run": True},
-        returns=GroupMoved,
-    ),
-    Route(
-        "DELETE",
-        _GROUP,
-        "write",
-        delete_group,
-        "Delete a consumer group",
-        status=204,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        _GROUP + "/skip",
-        "write",
-        skip_records,
-        "Skip records for a consumer group",
-        body=GroupSkip,
-        example={"partition": 0},
-        returns=GroupMoved,
-        errors=("conflict",),
-    ),
-    Route(
-        "PUT",
-        _MEMBER,
-        "write",
-        join_group,
-        "Join a consumer group",
-        body=Joining,
-        example={"start_from": "earliest"},
-        returns=Assignment,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        _MEMBER + "/heartbeat",
-        "write",
-        send_heartbeat,
-        "Renew a member's lease",
-        query=BeatQuery,
-        body=Beat,
-        example={"generation": 1},
-        returns=Assignment,
-        errors=("conflict", "no_quorum", "outcome_unknown", "read_only"),
-    ),
-    Route(
-        "POST",
-        _MEMBER + "/commit",
-        "write",
-        commit_offsets,
-        "Commit a member's offsets",
-        body=Commit,
-        example={"generation": 1, "offsets": [{"partition": 0, "offset": 0}]},
-        status=204,
-        errors=("conflict",),
-        counted=True,
-    ),
-    Route("DELETE", _MEMBER, "write", leave_group, "Leave a consumer group", status=204),
-)

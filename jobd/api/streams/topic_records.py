@@ -25,6 +25,7 @@ from jobd.api.base.reading import beside_loop
 from jobd.api.gateway import Written
 from jobd.api.kv import BYTES
 from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import (
     ChangeQuery,
     Number,
@@ -34,7 +35,7 @@ from jobd.api.routing.query import (
     moment_or_ago,
     wait_seconds,
 )
-from jobd.api.routing.route import Route, decode_body
+from jobd.api.routing.route import decode_body
 from jobd.api.routing.submitter import submitter_of
 from jobd.api.views.topic_views import END, FROM, NEXT, START, Placed, PlacedBatch, PlacedRecords
 
@@ -44,6 +45,8 @@ _ON_LOOP_BYTES: Final = 256 * 1024
 _ON_LOOP_RECORDS: Final = 2_000  # some five milliseconds
 
 Partition = Annotated[int, Meta(ge=0, lt=limits.TOPIC_PARTITIONS)]
+
+ROUTES: Final = Routes()
 
 
 class RecordsBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -123,6 +126,18 @@ async def _create(call: Call[Any, Any]) -> None:
         await call.gateway.topics.put(call.path("topic"), {})
 
 
+@ROUTES.add(
+    "POST",
+    "/streams/{topic}/records",
+    "write",
+    "Produce records",
+    large_body=RecordsBody,
+    example={"records": [{"key": "customer-7", "data": {"orderId": 1}}]},
+    returns=PlacedRecords,
+    status=201,
+    repeatable=True,
+    counted=True,
+)
 async def produce_records(call: Call[ChangeQuery, bytes]) -> Reply:
     """Produce records. The response comes once a majority of the replicas have them on disk.
 
@@ -149,20 +164,6 @@ async def produce_records(call: Call[ChangeQuery, bytes]) -> Reply:
     offsets = {number: iter(range(each.base, each.end)) for number, each in produced.items()}
     items = [Placed(number, next(offsets[number])) for number in partitions]
     return _reply(call, repeat, produced, PlacedRecords(items))
-
-
-async def produce_batch(call: Call[BatchQuery, bytes]) -> Reply:
-    """Produce one RecordBatch v2, uncompressed or gzipped. The batch is stored as you send it."""
-    topic, number = _destination(call, call.query.topic_id), call.query.partition
-    check_partition(topic, number)
-    cause, repeat = await submitter_of(call), _Repeat.of(call)
-    checked = await _done(partial(admitted, call.body, cause), is_light(call.body))
-    if not topic.id:
-        await _create(call)
-        topic = topic_of(call)
-    produced = await _produce(call, topic, {number: checked}, repeat)
-    placed = PlacedBatch(number, produced[number].base, produced[number].end)
-    return _reply(call, repeat, produced, placed)
 
 
 class _Repeat(NamedTuple):
@@ -208,6 +209,14 @@ def _records_body(body: bytes) -> RecordsBody:
 # -- reading
 
 
+@ROUTES.add(
+    "GET",
+    "/streams/{topic}/partitions/{partition}/records",
+    "read",
+    "Read the records of a partition",
+    returns=RecordPage,
+    errors=("corrupt",),
+)
 async def list_records(call: Call[RecordQuery, None]) -> Reply:
     """Read a partition's records in order. Only acknowledged records are returned."""
     text = call.path("partition")
@@ -223,6 +232,42 @@ async def list_records(call: Call[RecordQuery, None]) -> Reply:
     return Reply(await read_page(fetched, offset, call.query.limit, shown))
 
 
+@ROUTES.add(
+    "POST",
+    "/streams/{topic}/batches",
+    "write",
+    "Produce a binary record batch",
+    accepts=(BYTES,),
+    body_limit="TOPIC_BATCH_BYTES",
+    returns=PlacedBatch,
+    status=201,
+    repeatable=True,
+    counted=True,
+)
+async def produce_batch(call: Call[BatchQuery, bytes]) -> Reply:
+    """Produce one RecordBatch v2, uncompressed or gzipped. The batch is stored as you send it."""
+    topic, number = _destination(call, call.query.topic_id), call.query.partition
+    check_partition(topic, number)
+    cause, repeat = await submitter_of(call), _Repeat.of(call)
+    checked = await _done(partial(admitted, call.body, cause), is_light(call.body))
+    if not topic.id:
+        await _create(call)
+        topic = topic_of(call)
+    produced = await _produce(call, topic, {number: checked}, repeat)
+    placed = PlacedBatch(number, produced[number].base, produced[number].end)
+    return _reply(call, repeat, produced, placed)
+
+
+@ROUTES.add(
+    "GET",
+    "/streams/{topic}/batches",
+    "read",
+    "Read binary record batches",
+    returns=bytes,
+    produces=BYTES,
+    headers=(FROM, NEXT, START, END),
+    errors=("corrupt",),
+)
 async def fetch_batches(call: Call[FetchQuery, None]) -> Reply:
     """Read whole batches (RecordBatch v2) from a partition, in their stored form.
 
@@ -284,58 +329,3 @@ def is_light(batches: bytes) -> bool:
 
 async def _done(work: Callable[[], T], is_quick: bool) -> T:
     return work() if is_quick else await beside_loop(work)
-
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/streams/{topic}/records",
-        "write",
-        produce_records,
-        "Produce records",
-        body=RecordsBody,
-        reads_body=True,
-        example={"records": [{"key": "customer-7", "data": {"orderId": 1}}]},
-        returns=PlacedRecords,
-        status=201,
-        repeatable=True,
-        counted=True,
-    ),
-    Route(
-        "GET",
-        "/streams/{topic}/partitions/{partition}/records",
-        "read",
-        list_records,
-        "Read the records of a partition",
-        query=RecordQuery,
-        returns=RecordPage,
-        errors=("corrupt",),
-    ),
-    Route(
-        "POST",
-        "/streams/{topic}/batches",
-        "write",
-        produce_batch,
-        "Produce a binary record batch",
-        query=BatchQuery,
-        body=bytes,
-        accepts=(BYTES,),
-        body_limit="TOPIC_BATCH_BYTES",
-        returns=PlacedBatch,
-        status=201,
-        repeatable=True,
-        counted=True,
-    ),
-    Route(
-        "GET",
-        "/streams/{topic}/batches",
-        "read",
-        fetch_batches,
-        "Read binary record batches",
-        query=FetchQuery,
-        returns=bytes,
-        produces=BYTES,
-        headers=(FROM, NEXT, START, END),
-        errors=("corrupt",),
-    ),
-)

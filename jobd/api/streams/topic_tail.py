@@ -17,7 +17,7 @@ from collections import deque
 from contextlib import suppress
 from functools import partial
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
@@ -33,8 +33,9 @@ from actors.model.ids import ID_RE
 from actors.model.topic import Topic
 from jobd.api.base.problem import problem_of
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Stream
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import PageSize, ReadQuery, Since, moment_or_ago
-from jobd.api.routing.route import SSE, Route
+from jobd.api.routing.route import SSE
 from jobd.api.streams.topic_records import Partition, read_page, topic_of
 from jobd.api.triggers.events import Filter, read_filters
 
@@ -45,6 +46,8 @@ if TYPE_CHECKING:
 _ID: Final = re.compile(rf"({ID_RE.pattern})((?:\.[0-9]{{0,16}})+)")
 _WAIT_S: Final = 5.0  # of a fetch, which stays at the owner when the listener leaves
 _AGAIN_S: Final = 0.5  # after a partition has failed to answer
+
+ROUTES: Final = Routes()
 
 
 class TailQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -82,14 +85,17 @@ class _Wanted(NamedTuple):
             return False
 
 
-async def tail_topic(call: Call[Any, None]) -> Stream:
+@ROUTES.add(
+    "GET", "/streams/{topic}/tail", "read", "Follow a topic", returns=RecordView, produces=SSE
+)
+async def tail_topic(call: Call[TailQuery, None]) -> Stream:
     """Stream a topic's records as `record` events, in order within each partition.
 
     A `position` event carries only an id that you can resume from. A `gap` event means that
     retention deleted records before you read them. If the topic is deleted or a record is damaged,
     the stream ends with a `problem` event.
     """
-    query: TailQuery = call.query
+    query = call.query
     topics = call.gateway.topics
     if query.last is not None and query.since is not None:
         raise InvalidInput("`last` can't be combined with `since`", remedy="Give one of them.")
@@ -300,17 +306,3 @@ class _Tail:
             return await self._topics.offset_at(partition, self._since_ms)
         found: Described = await self._topics.ask(Describe(partition))
         return found.end
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/streams/{topic}/tail",
-        "read",
-        tail_topic,
-        "Follow a topic",
-        query=TailQuery,
-        returns=RecordView,
-        produces=SSE,
-    ),
-)

@@ -22,8 +22,8 @@ from jobd.api.base.stamp import stamp
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
-from jobd.api.routing.route import Route
 from jobd.api.views.topic_views import (
     DamageView,
     PartitionView,
@@ -36,6 +36,8 @@ from jobd.api.views.topic_views import (
 UNLIMITED: Final = "unlimited"
 Retention = Annotated[str, Meta(extra_json_schema={"pattern": f"^{UNLIMITED}$|{DURATION_PATTERN}"})]
 Size = Annotated[str, Meta(extra_json_schema={"pattern": f"^{UNLIMITED}$|{SIZE_PATTERN}"})]
+
+ROUTES: Final = Routes()
 
 
 class TopicQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -70,6 +72,7 @@ class TopicBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     allow_loops: bool | None = None
 
 
+@ROUTES.add("GET", "/streams", "read", "List topics", returns=TopicPage)
 async def list_topics(call: Call[TopicQuery, None]) -> Reply:
     """List topics. A partition that doesn't respond within a second is reported as unavailable."""
     found, cursor = page_of(call, keys.topic(call.query.prefix), _settings, root=keys.TOPICS)
@@ -93,6 +96,9 @@ async def _described(gateway: Gateway, found: Sequence[TopicSettings]) -> list[T
     ]
 
 
+@ROUTES.add(
+    "GET", "/streams/{topic}", "read", "Get a topic with its partitions", returns=TopicDetail
+)
 async def get_topic(call: Call[ReadQuery, None]) -> Reply:
     """Return a topic and its partitions.
 
@@ -106,6 +112,18 @@ async def get_topic(call: Call[ReadQuery, None]) -> Reply:
     return Reply(TopicDetail(**_fields(settings, grants, answers), partitions=partitions))
 
 
+@ROUTES.add(
+    "PUT",
+    "/streams/{topic}",
+    "write",
+    "Create or update a topic",
+    example={"partitions": 3, "retention": "7d"},
+    returns=TopicSettings,
+    others=(201,),
+    errors=("conflict",),
+    etag=True,
+    conditional=True,
+)
 async def put_topic(call: Call[PutQuery, TopicBody]) -> Reply:
     """Create a topic (201), or update the settings given in the body (200).
 
@@ -136,6 +154,7 @@ async def put_topic(call: Call[PutQuery, TopicBody]) -> Reply:
     return Reply(shown, status=201 if is_new else 200, etag=shown.revision)
 
 
+@ROUTES.add("DELETE", "/streams/{topic}", "write", "Delete a topic", status=204, conditional=True)
 async def delete_topic(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a topic and all its records. Supports `If-Match`."""
     revision = await call.gateway.topics.delete(call.path("topic"), if_match=call.if_match)
@@ -223,49 +242,3 @@ def _partition(number: int, grant: Grant, answer: Described | None) -> Partition
         size_bytes=answer.size_bytes,
         damaged=tuple([DamageView(*each) for each in answer.damaged]),
     )
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/streams",
-        "read",
-        list_topics,
-        "List topics",
-        query=TopicQuery,
-        returns=TopicPage,
-    ),
-    Route(
-        "GET",
-        "/streams/{topic}",
-        "read",
-        get_topic,
-        "Get a topic with its partitions",
-        query=ReadQuery,
-        returns=TopicDetail,
-    ),
-    Route(
-        "PUT",
-        "/streams/{topic}",
-        "write",
-        put_topic,
-        "Create or update a topic",
-        query=PutQuery,
-        body=TopicBody,
-        example={"partitions": 3, "retention": "7d"},
-        returns=TopicSettings,
-        others=(201,),
-        errors=("conflict",),
-        etag=True,
-        conditional=True,
-    ),
-    Route(
-        "DELETE",
-        "/streams/{topic}",
-        "write",
-        delete_topic,
-        "Delete a topic",
-        status=204,
-        conditional=True,
-    ),
-)

@@ -19,8 +19,9 @@ from actors.model.event import Event, Where, event_id, is_where, parse_event_id
 from jobd.api.base.stamp import stamp
 from jobd.api.history.past_jobs import events_of, view_of
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream, once
-from jobd.api.routing.query import PageSize, ReadQuery
-from jobd.api.routing.route import SSE, Route
+from jobd.api.routing.declaration import Routes
+from jobd.api.routing.query import ChangeQuery, PageSize, ReadQuery
+from jobd.api.routing.route import SSE
 from jobd.api.routing.submitter import submitter_of
 from jobd.api.view_builders.jobs import cause_view
 from jobd.api.views.event_views import Emitted, EventPageView, EventView
@@ -43,6 +44,8 @@ EventId = Annotated[str, Meta(extra_json_schema={"pattern": f"^{_ID.pattern}$"})
 
 
 Filter = Annotated[str, Meta(extra_json_schema={"pattern": "^[^=]+=.*$"})]
+
+ROUTES: Final = Routes()
 
 
 class EventQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -85,6 +88,7 @@ class EventBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     data: dict[str, Any] = {}
 
 
+@ROUTES.add("GET", "/events", "read", "List events", returns=EventPageView)
 async def list_events(call: Call[EventQuery, None]) -> Reply:
     """List events, oldest first."""
     query = call.query
@@ -155,26 +159,11 @@ async def _filtered(
     return EventPage(tuple(found), gap), last.id
 
 
-async def list_job_events(call: Call[JobEventQuery, None]) -> Reply:
-    """List the events of a job."""
-    job_id = call.path("id")
-    await view_of(call.gateway, job_id)
-    return await events_about(call, keys.job(job_id))
-
-
 async def events_about(call: Call[JobEventQuery, None], subject: str) -> Reply:
     """Return a page of the events about one thing."""
     after = _after(call.query.after)
     page = await events_of(call.gateway, after, call.query.limit, (), subject)
     return Reply(_page(page))
-
-
-async def stream_events(call: Call[FollowQuery, None]) -> Stream:
-    """Stream events as they happen. A `gap` item means that some events are no longer stored."""
-    resumed = call.last_event_id or call.query.after
-    after = _after(resumed) if resumed else (call.gateway.view.revision, _LAST)
-    types, where = _split(call.query.types), read_filters(call.query.filter)
-    return Stream(_follow(call.gateway, after, types, call.query.subject, where))
 
 
 async def _follow(
@@ -237,7 +226,17 @@ def _place(event: Event) -> tuple[int, int]:
     return event.revision, event.k
 
 
-async def emit_event(call: Call[Any, EventBody]) -> Reply:
+@ROUTES.add(
+    "POST",
+    "/events",
+    "write",
+    "Emit a custom event",
+    example={"type": "order:created", "subject": "orders/7", "data": {"total": 12}},
+    returns=Emitted,
+    status=201,
+    repeatable=True,
+)
+async def emit_event(call: Call[ChangeQuery, EventBody]) -> Reply:
     """Emit a custom event.
 
     When you emit an event from inside a job, send the value of `JOBD_JOB_ID` in the `JobD-Job`
@@ -258,6 +257,23 @@ async def emit_event(call: Call[Any, EventBody]) -> Reply:
         cause=await submitter_of(call),
     )
     return once(made, Emitted(event_id(made.revision, 0)))
+
+
+@ROUTES.add("GET", "/events/stream", "read", "Follow events", returns=EventView, produces=SSE)
+async def stream_events(call: Call[FollowQuery, None]) -> Stream:
+    """Stream events as they happen. A `gap` item means that some events are no longer stored."""
+    resumed = call.last_event_id or call.query.after
+    after = _after(resumed) if resumed else (call.gateway.view.revision, _LAST)
+    types, where = _split(call.query.types), read_filters(call.query.filter)
+    return Stream(_follow(call.gateway, after, types, call.query.subject, where))
+
+
+@ROUTES.add("GET", "/jobs/{id}/events", "read", "List a job's events", returns=EventPageView)
+async def list_job_events(call: Call[JobEventQuery, None]) -> Reply:
+    """List the events of a job."""
+    job_id = call.path("id")
+    await view_of(call.gateway, job_id)
+    return await events_about(call, keys.job(job_id))
 
 
 def _check_depth(data: dict[str, Any]) -> None:
@@ -306,47 +322,3 @@ def _view(event: Event) -> EventView:
         event.trace,
         cause_view(event.cause),
     )
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/events",
-        "read",
-        list_events,
-        "List events",
-        query=EventQuery,
-        returns=EventPageView,
-    ),
-    Route(
-        "POST",
-        "/events",
-        "write",
-        emit_event,
-        "Emit a custom event",
-        body=EventBody,
-        example={"type": "order:created", "subject": "orders/7", "data": {"total": 12}},
-        returns=Emitted,
-        status=201,
-        repeatable=True,
-    ),
-    Route(
-        "GET",
-        "/events/stream",
-        "read",
-        stream_events,
-        "Follow events",
-        query=FollowQuery,
-        returns=EventView,
-        produces=SSE,
-    ),
-    Route(
-        "GET",
-        "/jobs/{id}/events",
-        "read",
-        list_job_events,
-        "List a job's events",
-        query=JobEventQuery,
-        returns=EventPageView,
-    ),
-)

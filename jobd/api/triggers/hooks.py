@@ -25,8 +25,9 @@ from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
-from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.route import JSON
 from jobd.api.triggers.source_warnings import with_pipeline_warnings
 from jobd.api.triggers.triggers import name_of, shown
 from jobd.api.view_builders.health import health_view
@@ -47,7 +48,10 @@ EXAMPLE: Final = {
 }
 _ID: Final = re.compile(r"[0-9]{1,15}-[0-9]{1,5}")
 
+ROUTES: Final = Routes()
 
+
+@ROUTES.add("GET", "/hooks", "read", "List hooks", returns=HookPage)
 async def list_hooks(call: Call[ListQuery, None]) -> Reply:
     """List hooks."""
     view = call.gateway.view
@@ -55,6 +59,7 @@ async def list_hooks(call: Call[ListQuery, None]) -> Reply:
     return Reply(HookPage(*page))
 
 
+@ROUTES.add("GET", "/hooks/{name}", "read", "Get a hook", returns=HookDetail, etag=True)
 async def get_hook(call: Call[ReadQuery, None]) -> Reply:
     """Return a hook and its spec."""
     view, name = call.gateway.view, name_of(call.path("name"))
@@ -66,6 +71,19 @@ async def get_hook(call: Call[ReadQuery, None]) -> Reply:
     return Reply(detail, etag=entry.revision)
 
 
+@ROUTES.add(
+    "PUT",
+    "/hooks/{name}",
+    "write",
+    "Create or update a hook",
+    accepts=(JSON, *YAML),
+    content=hook_schema,
+    example=EXAMPLE,
+    returns=HookPut,
+    etag=True,
+    conditional=True,
+    errors=("conflict", "invalid_spec"),
+)
 async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
     """Create or update a hook from YAML or JSON.
 
@@ -107,6 +125,7 @@ async def warnings_of_hook(view: View, spec: HookSpec) -> list[Place]:
     return await with_pipeline_warnings(view, spec.warnings, target, spec.events)
 
 
+@ROUTES.add("DELETE", "/hooks/{name}", "write", "Delete a hook", status=204, conditional=True)
 async def delete_hook(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a hook and its deliveries. Supports `If-Match`.
 
@@ -120,6 +139,9 @@ async def delete_hook(call: Call[ChangeQuery, None]) -> Reply:
     )
 
 
+@ROUTES.add(
+    "GET", "/hooks/{name}/deliveries", "read", "List a hook's deliveries", returns=DeliveryPage
+)
 async def list_deliveries(call: Call[ListQuery, None]) -> Reply:
     """List a hook's pending deliveries and its last 100 finished deliveries."""
     view, name = call.gateway.view, name_of(call.path("name"))
@@ -130,15 +152,15 @@ async def list_deliveries(call: Call[ListQuery, None]) -> Reply:
     return Reply(DeliveryPage(*page))
 
 
-async def redeliver(call: Call[ChangeQuery, None]) -> Reply:
-    """Send a delivery again with the same delivery id."""
-    name, id_ = name_of(call.path("name")), call.path("delivery")
-    if not _ID.fullmatch(id_):
-        raise InvalidInput(f"{id_!r} is not a delivery id such as 42-0")
-    revision = await call.gateway.hooks.redeliver(name, *parse_event_id(id_))
-    return Reply(Redelivered(id_), revision=revision)
-
-
+@ROUTES.add(
+    "POST",
+    "/hooks/{name}/test",
+    "write",
+    "Send a test message",
+    returns=HookTested,
+    status=202,
+    errors=("conflict",),
+)
 async def send_hook_test(call: Call[ChangeQuery, None]) -> Reply:
     """Send a test message to an alert, or an event of the type `test` to a webhook.
 
@@ -146,6 +168,24 @@ async def send_hook_test(call: Call[ChangeQuery, None]) -> Reply:
     """
     revision, ids = await call.gateway.hooks.send_test(name_of(call.path("name")))
     return Reply(HookTested(ids), revision=revision)
+
+
+@ROUTES.add(
+    "POST",
+    "/hooks/{name}/deliveries/{delivery}/redeliver",
+    "write",
+    "Send a delivery again",
+    returns=Redelivered,
+    status=202,
+    errors=("conflict",),
+)
+async def redeliver(call: Call[ChangeQuery, None]) -> Reply:
+    """Send a delivery again with the same delivery id."""
+    name, id_ = name_of(call.path("name")), call.path("delivery")
+    if not _ID.fullmatch(id_):
+        raise InvalidInput(f"{id_!r} is not a delivery id such as 42-0")
+    revision = await call.gateway.hooks.redeliver(name, *parse_event_id(id_))
+    return Reply(Redelivered(id_), revision=revision)
 
 
 def _hook(view: View, name: str) -> Entry[HookRecord]:
@@ -194,71 +234,3 @@ def _delivery(key: str, delivery: Delivery) -> DeliveryView:
         due_at=stamp_or_none(delivery.due_ms) if delivery.state == "pending" else None,
         last_at=stamp_or_none(delivery.last_ms),
     )
-
-
-ROUTES: Final = (
-    Route("GET", "/hooks", "read", list_hooks, "List hooks", query=ListQuery, returns=HookPage),
-    Route(
-        "GET",
-        "/hooks/{name}",
-        "read",
-        get_hook,
-        "Get a hook",
-        query=ReadQuery,
-        returns=HookDetail,
-        etag=True,
-    ),
-    Route(
-        "PUT",
-        "/hooks/{name}",
-        "write",
-        put_hook,
-        "Create or update a hook",
-        body=bytes,
-        accepts=(JSON, *YAML),
-        content=hook_schema,
-        example=EXAMPLE,
-        returns=HookPut,
-        etag=True,
-        conditional=True,
-        errors=("conflict", "invalid_spec"),
-    ),
-    Route(
-        "DELETE",
-        "/hooks/{name}",
-        "write",
-        delete_hook,
-        "Delete a hook",
-        status=204,
-        conditional=True,
-    ),
-    Route(
-        "GET",
-        "/hooks/{name}/deliveries",
-        "read",
-        list_deliveries,
-        "List a hook's deliveries",
-        query=ListQuery,
-        returns=DeliveryPage,
-    ),
-    Route(
-        "POST",
-        "/hooks/{name}/test",
-        "write",
-        send_hook_test,
-        "Send a test message",
-        returns=HookTested,
-        status=202,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/hooks/{name}/deliveries/{delivery}/redeliver",
-        "write",
-        redeliver,
-        "Send a delivery again",
-        returns=Redelivered,
-        status=202,
-        errors=("conflict",),
-    ),
-)

@@ -11,10 +11,12 @@ from actors.core.registration import is_finished
 from actors.core.spec.registration import parse_registration, registration_schema
 from jobd.api.base.reading import read_text
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery
-from jobd.api.routing.route import Route
 from jobd.api.triggers.source_warnings import source_warnings
 from jobd.api.triggers.triggers import name_of
+
+ROUTES: Final = Routes()
 
 
 class Registered(msgspec.Struct, frozen=True):
@@ -25,6 +27,16 @@ class Registered(msgspec.Struct, frozen=True):
     warnings: tuple[str, ...] = ()
 
 
+@ROUTES.add(
+    "PUT",
+    "/registrations/{name}",
+    "write",
+    "Register a JavaScript function",
+    content=registration_schema,
+    example={"job": "01kb7x3m9q5t2v8w4y6z0a1c2d", "function": "onTick", "cron": "0 * * * *"},
+    returns=Registered,
+    errors=("conflict", "invalid_spec", "not_found"),
+)
 async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
     """Register a function in a job's module to run on a schedule, for events or for records.
 
@@ -41,31 +53,14 @@ async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
     return Reply(Registered(name, finished, warnings), revision=revision)
 
 
+@ROUTES.add(
+    "DELETE",
+    "/registrations/{name}",
+    "write",
+    "Delete a registration",
+    status=204,
+    errors=("conflict",),
+)
 async def delete_registration(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a registration. This never deletes a schedule or trigger created in another way."""
     return Reply(revision=await call.gateway.registrations.delete(name_of(call.path("name"))))
-
-
-ROUTES: Final = (
-    Route(
-        "PUT",
-        "/registrations/{name}",
-        "write",
-        put_registration,
-        "Register a JavaScript function",
-        body=bytes,
-        content=registration_schema,
-        example={"job": "01kb7x3m9q5t2v8w4y6z0a1c2d", "function": "onTick", "cron": "0 * * * *"},
-        returns=Registered,
-        errors=("conflict", "invalid_spec", "not_found"),
-    ),
-    Route(
-        "DELETE",
-        "/registrations/{name}",
-        "write",
-        delete_registration,
-        "Delete a registration",
-        status=204,
-        errors=("conflict",),
-    ),
-)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import partial
 from itertools import islice
@@ -20,14 +20,17 @@ from actors.model.job import TERMINAL
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.routing.call import Call, Proxied, Reply, Tunnel
 from jobd.api.routing.cursor import make_cursor, read_cursor
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import named
 from jobd.api.routing.query import ListQuery, NoQuery, ReadQuery, SenderQuery
-from jobd.api.routing.route import ANY_TYPE, PROXIED, WEBSOCKET, Route
+from jobd.api.routing.route import ANY_TYPE, PROXIED, WEBSOCKET
 from jobd.api.routing.submitter import calling_job
 from jobd.api.views.trigger_views import ServerPage, ServerView
 from jobd.tunnel.ends import End
 from jobd.tunnel.legs import serve
 from jobd.tunnel.narrow_calls import for_narrow_token
+
+ROUTES: Final = Routes()
 
 
 def server_view(view: View, server: Server) -> ServerView:
@@ -50,6 +53,7 @@ def server_view(view: View, server: Server) -> ServerView:
     )
 
 
+@ROUTES.add("GET", "/servers", "read", "List servers", returns=ServerPage)
 async def list_servers(call: Call[ListQuery, None]) -> Reply:
     """List servers with their states."""
     view, query = call.gateway.view, call.query
@@ -61,12 +65,26 @@ async def list_servers(call: Call[ListQuery, None]) -> Reply:
     return Reply(ServerPage(items, cursor))
 
 
+@ROUTES.add(
+    "GET", "/servers/{name}", "read", "Get a server", returns=ServerView, subject=named("trigger")
+)
 async def get_server(call: Call[ReadQuery, None]) -> Reply:
     """Return a server's state, without starting it. A narrow token doesn't get the `detail`."""
     shown = server_view(call.gateway.view, server_named(call.gateway.view, call.path("name")))
     return Reply(shown if call.principal.scopes else msgspec.structs.replace(shown, detail=None))
 
 
+@ROUTES.add(
+    "GET",
+    "/triggers/{name}/tunnel",
+    "run",
+    "Open a tunnel to a server",
+    status=101,
+    produces=WEBSOCKET,
+    counted=True,
+    errors=("invalid_input", "read_only"),
+    subject=named("trigger"),
+)
 async def forward_server(call: Call[NoQuery, None]) -> Tunnel:
     """Open a WebSocket that carries one TCP connection to a server, which starts if necessary.
 
@@ -93,8 +111,8 @@ async def _opening(call: Call[Any, Any], *, is_request: bool) -> AbstractAsyncCo
     )
 
 
-def _passing_on(method: str) -> Callable[[Call[SenderQuery, Any]], Awaitable[Proxied]]:
-    async def pass_on(call: Call[SenderQuery, Any]) -> Proxied:
+def _declare_proxy(method: str) -> None:
+    async def pass_on(call: Call[SenderQuery, AsyncIterator[bytes]]) -> Proxied:
         """Pass a request on to a server, which starts if necessary, and stream its response back.
 
         The server gets the path and the query, but neither your token nor cookies. The status is
@@ -104,53 +122,20 @@ def _passing_on(method: str) -> Callable[[Call[SenderQuery, Any]], Awaitable[Pro
         return Proxied(await _opening(call, is_request=True), call.body)
 
     pass_on.__name__ = f"{method.lower()}_at_server"
-    return pass_on
-
-
-ROUTES: Final = (
-    Route(
-        "GET", "/servers", "read", list_servers, "List servers", query=ListQuery, returns=ServerPage
-    ),
-    Route(
-        "GET",
-        "/servers/{name}",
-        "read",
-        get_server,
-        "Get a server",
-        query=ReadQuery,
-        returns=ServerView,
-        subject=named("trigger"),
-    ),
-    Route(
-        "GET",
-        "/triggers/{name}/tunnel",
+    declare = ROUTES.add(
+        method,
+        "/servers/{name}/{rest:.*}",
         "run",
-        forward_server,
-        "Open a tunnel to a server",
-        query=NoQuery,
-        status=101,
-        produces=WEBSOCKET,
+        f"Send a {method} request to a server",
+        accepts=(ANY_TYPE,),
+        body_limit="SERVER_BODY_BYTES",
+        produces=PROXIED,
         counted=True,
-        errors=("invalid_input", "read_only"),
+        errors=("server_failed", "unavailable"),
         subject=named("trigger"),
-    ),
-    *(
-        Route(
-            method,
-            "/servers/{name}/{rest:.*}",
-            "run",
-            _passing_on(method),
-            f"Send a {method} request to a server",
-            query=SenderQuery,
-            body=bytes,
-            streams_body=True,
-            accepts=(ANY_TYPE,),
-            body_limit="SERVER_BODY_BYTES",
-            produces=PROXIED,
-            counted=True,
-            errors=("server_failed", "unavailable"),
-            subject=named("trigger"),
-        )
-        for method in ("GET", "POST", "PUT", "PATCH", "DELETE")
-    ),
-)
+    )
+    declare(pass_on)
+
+
+for _method in ("GET", "POST", "PUT", "PATCH", "DELETE"):
+    _declare_proxy(_method)

@@ -30,8 +30,9 @@ from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
-from jobd.api.routing.route import JSON, Route
+from jobd.api.routing.route import JSON
 from jobd.api.routing.submitter import with_origin
 from jobd.api.triggers.servers import server_view
 from jobd.api.triggers.source_warnings import source_warnings, with_pipeline_warnings
@@ -56,13 +57,17 @@ EXAMPLE: Final = {
     "emit": "github:${headers.x-github-event}",
 }
 
+ROUTES: Final = Routes()
 
+
+@ROUTES.add("GET", "/triggers", "read", "List triggers", returns=TriggerPage)
 async def list_triggers(call: Call[ListQuery, None]) -> Reply:
     """List triggers."""
     page = page_of(call, keys.trigger(""), partial(trigger_view, call.gateway))
     return Reply(TriggerPage(*page))
 
 
+@ROUTES.add("GET", "/triggers/{name}", "read", "Get a trigger", returns=TriggerDetail, etag=True)
 async def get_trigger(call: Call[ReadQuery, None]) -> Reply:
     """Return a trigger."""
     view, name = call.gateway.view, name_of(call.path("name"))
@@ -80,6 +85,19 @@ async def get_trigger(call: Call[ReadQuery, None]) -> Reply:
     return Reply(detail, etag=entry.revision)
 
 
+@ROUTES.add(
+    "PUT",
+    "/triggers/{name}",
+    "write",
+    "Create or update a trigger",
+    accepts=(JSON, *YAML),
+    content=trigger_schema,
+    example=EXAMPLE,
+    returns=TriggerPut,
+    etag=True,
+    conditional=True,
+    errors=("conflict", "invalid_spec"),
+)
 async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
     """Create or update a trigger.
 
@@ -113,12 +131,16 @@ async def read_trigger(call: Call[Any, bytes]) -> TriggerSpec:
     return spec
 
 
+@ROUTES.add("DELETE", "/triggers/{name}", "write", "Delete a trigger", status=204, conditional=True)
 async def delete_trigger(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a trigger and the job template that belongs to it. Supports `If-Match`."""
     name = name_of(call.path("name"))
     return Reply(revision=await call.gateway.hooks.delete_trigger(name, if_match=call.if_match))
 
 
+@ROUTES.add(
+    "POST", "/triggers/{name}/pause", "write", "Pause a trigger", status=204, errors=("conflict",)
+)
 async def pause_trigger(call: Call[ChangeQuery, None]) -> Reply:
     """Stop a trigger from starting new jobs. Running jobs continue.
 
@@ -129,6 +151,9 @@ async def pause_trigger(call: Call[ChangeQuery, None]) -> Reply:
     return Reply(revision=await call.gateway.pauses.set(keys.trigger(name), paused=True))
 
 
+@ROUTES.add(
+    "POST", "/triggers/{name}/resume", "write", "Resume a trigger", status=204, errors=("conflict",)
+)
 async def resume_trigger(call: Call[ChangeQuery, None]) -> Reply:
     """Resume a trigger, with any partitions of its stream that a failed record has paused."""
     name = name_of(call.path("name"))
@@ -235,68 +260,3 @@ def trigger_spec(view: View, record: TriggerRecord) -> dict[str, Any] | None:
             return None
         return normal_form(msgspec.structs.replace(template.record, trigger=Trigger.of(record)))
     return record.spec if record.spec.keys() & {"event", "webhook"} else None
-
-
-ROUTES: Final = (
-    Route(
-        "GET",
-        "/triggers",
-        "read",
-        list_triggers,
-        "List triggers",
-        query=ListQuery,
-        returns=TriggerPage,
-    ),
-    Route(
-        "GET",
-        "/triggers/{name}",
-        "read",
-        get_trigger,
-        "Get a trigger",
-        query=ReadQuery,
-        returns=TriggerDetail,
-        etag=True,
-    ),
-    Route(
-        "PUT",
-        "/triggers/{name}",
-        "write",
-        put_trigger,
-        "Create or update a trigger",
-        body=bytes,
-        accepts=(JSON, *YAML),
-        content=trigger_schema,
-        example=EXAMPLE,
-        returns=TriggerPut,
-        etag=True,
-        conditional=True,
-        errors=("conflict", "invalid_spec"),
-    ),
-    Route(
-        "DELETE",
-        "/triggers/{name}",
-        "write",
-        delete_trigger,
-        "Delete a trigger",
-        status=204,
-        conditional=True,
-    ),
-    Route(
-        "POST",
-        "/triggers/{name}/pause",
-        "write",
-        pause_trigger,
-        "Pause a trigger",
-        status=204,
-        errors=("conflict",),
-    ),
-    Route(
-        "POST",
-        "/triggers/{name}/resume",
-        "write",
-        resume_trigger,
-        "Resume a trigger",
-        status=204,
-        errors=("conflict",),
-    ),
-)

@@ -22,12 +22,15 @@ from jobd.api.gateway import Taken
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.large_output import large_output
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import SenderQuery
-from jobd.api.routing.route import ANY_TYPE, Route
+from jobd.api.routing.route import ANY_TYPE
 from jobd.api.triggers.triggers import name_of
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
+
+ROUTES: Final = Routes()
 
 
 class WebhookReply(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
@@ -48,6 +51,18 @@ class WebhookReply(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True
     error: str | None = None
 
 
+@ROUTES.add(
+    "POST",
+    "/webhooks/{path}",
+    "public",
+    "Receive a webhook",
+    accepts=(ANY_TYPE,),
+    returns=WebhookReply,
+    status=202,
+    errors=("conflict", "unauthenticated"),
+    others=(200,),
+    body_limit="WEBHOOK_BYTES",
+)
 async def receive_webhook(call: Call[SenderQuery, bytes]) -> Reply:
     """Receive a webhook.
 
@@ -154,21 +169,3 @@ def _outcome(work: Job | Run, output: Any, why: str) -> dict[str, Any]:
 
 
 _TERMINAL: Final = ("succeeded", "failed", "cancelled", "expired")
-
-ROUTES: Final = (
-    Route(
-        "POST",
-        "/webhooks/{path}",
-        "public",
-        receive_webhook,
-        "Receive a webhook",
-        query=SenderQuery,
-        body=bytes,
-        accepts=(ANY_TYPE,),
-        returns=WebhookReply,
-        status=202,
-        errors=("conflict", "unauthenticated"),
-        others=(200,),
-        body_limit="WEBHOOK_BYTES",
-    ),
-)
