@@ -32,7 +32,9 @@ def agreed_version("""
     },
     "actors/model/codec.py": {
         f"\nSCHEMA: Final = {SCHEMA}": f"\nSCHEMA: Final = {SCHEMA + 1}",
-        " Job: lambda job: ": " Job: lambda job: SCHEMA if job.labels else ",
+    },
+    "actors/model/record_needs.py": {
+        " Job: _of_job,": f" Job: lambda job: {SCHEMA + 1} if job.labels else _of_job(job),",
     },
 }
 

@@ -1,0 +1,337 @@
+"""Find the schema that a record needs: that of the newest field that the record uses."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from operator import attrgetter
+from typing import Any, Final
+
+from actors.model.app import APP_SCHEMA, VERSIONS_SCHEMA, App
+from actors.model.broadcast import Broadcast
+from actors.model.cache import CachedResult
+from actors.model.call import CallRecord
+from actors.model.certificate import LOCAL_SCHEMA, Authority, NodeCertificate
+from actors.model.checkpoint import CUSTODY_SCHEMA, MOVES_SCHEMA, PARTIAL_SCHEMA, Custody
+from actors.model.content import Content
+from actors.model.dataset import Dataset
+from actors.model.deploy import IMPORTS_SCHEMA, Deploy
+from actors.model.file_set import TIMES_SCHEMA, FileSet, FileTimes
+from actors.model.health import HEALTH_SCHEMA, SEEN_SCHEMA, SEPARATE_SCHEMA, HealthRecord, SeenJobs
+from actors.model.hook import Delivery, HookRecord
+from actors.model.invite import Invite
+from actors.model.job import Attempt, FreshStart, Job, Permit, Task
+from actors.model.job_files import ArtifactRecord
+from actors.model.keeping import KEEPING_SCHEMA, PROMISES_SCHEMA, Deletion, Keep, Uptime
+from actors.model.leftovers import UNSAVED_SCHEMA
+from actors.model.login import Login
+from actors.model.module import Module
+from actors.model.node import SETTINGS_SCHEMA, NodeRecord
+from actors.model.origin import ORIGIN_SCHEMA
+from actors.model.pipeline import Definition, Pipeline
+from actors.model.pool import PoolLease
+from actors.model.provider import Provider
+from actors.model.receipt import Receipt
+from actors.model.registration import Registration
+from actors.model.restore import RESTORE_SCHEMA, Restore
+from actors.model.retention import RetentionPolicy
+from actors.model.run import WAIT_SCHEMA, WARNINGS_SCHEMA, Run, Step
+from actors.model.schedule import Schedule
+from actors.model.session import FORMER_SCHEMA, Session
+from actors.model.spec import JobSpec
+from actors.model.spec_needs import schema_of_spec
+from actors.model.token import REVOKED_SCHEMA, RevokedToken, Token
+from actors.model.topic import Cursor, Grant, Group, Topic
+from actors.model.trigger import INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRecord
+from actors.model.used_image import USED_IMAGE_SCHEMA
+from actors.model.worker_starts import WORKER_STARTS_SCHEMA, WorkerStarts
+
+_SHARED_FIELDS_OF_7: Final = ("place_ms", "reservation", "displaced_by", "unsaved", "metrics")
+_TASK_FIELDS_OF_7: Final = attrgetter(*_SHARED_FIELDS_OF_7)
+_JOB_FIELDS_OF_8: Final = attrgetter(
+    "stop_cause", "fresh_start", "callers", "cache_lookup", "caller"
+)
+_JOB_FIELDS_OF_7: Final = attrgetter(
+    "is_awaited",
+    "child_inputs",
+    *_SHARED_FIELDS_OF_7,
+    "front_ms",
+    "is_held",
+    "released_ms",
+    "timeout_ms",
+    "resumes",
+    "commits",
+    "undone_n",
+)
+_CAUSE: Final = attrgetter("cause")
+_IMAGE: Final = attrgetter("image")
+_LACKS_STATE: Final = attrgetter("lacks_state")
+
+
+def _has_shared_fields_of_8(record: Job | Task) -> bool:
+    return bool(record.last) and (record.left is not None or any(map(_CAUSE, record.last)))
+
+
+def _has_image(record: Job | Task) -> bool:
+    return bool(record.last) and any(map(_IMAGE, record.last))
+
+
+def _has_losses_of_9(record: Job | Task, start: FreshStart | None = None) -> bool:
+    if start is not None and (start.is_after_pool or start.copy_age_ms or start.busy):
+        return True
+    return bool(record.last) and any(map(_LACKS_STATE, record.last))
+
+
+def _is_unsaved(record: Job | Task) -> bool:
+    return record.left is not None and record.left.unsaved is not None
+
+
+def _of_app(app: App) -> int:
+    if app.earlier or app.origin or app.restores or app.last_number:
+        return VERSIONS_SCHEMA
+    return APP_SCHEMA
+
+
+def _of_attempt(attempt: Attempt) -> int:
+    if attempt.can_set_timeout:
+        return 7
+    if attempt.port:
+        return 6
+    if attempt.pool:
+        return 5
+    if attempt.gpus:
+        return 3
+    return 1
+
+
+def _of_cached_result(result: CachedResult) -> int:
+    if result.child_inputs or (result.artifacts and result.artifacts.has_result):
+        return 7
+    return 6
+
+
+def _of_custody(custody: Custody) -> int:
+    if any(copy.busy for copy in custody.copies.kept):
+        return PARTIAL_SCHEMA
+    if custody == Custody(custody.owner, custody.inherited, custody.freed):
+        return CUSTODY_SCHEMA
+    return MOVES_SCHEMA
+
+
+def _of_steps(head: Definition) -> int:
+    if head.needs_schema_6:
+        return 6
+    if head.has_newer_steps:
+        return 5
+    if head.is_packed:
+        return 2
+    return 1
+
+
+def _of_definition(head: Definition) -> int:
+    schema = max(head.schema, _of_steps(head))
+    if head.origin:
+        return max(schema, ORIGIN_SCHEMA)
+    return schema
+
+
+def _of_delivery(delivery: Delivery) -> int:
+    if delivery.claimed_until_ms or delivery.reached or delivery.is_unconfirmed:
+        return HEALTH_SCHEMA
+    return 1
+
+
+def _of_deploy(deploy: Deploy) -> int:
+    if deploy.missing_imports or deploy.found_imports:
+        return IMPORTS_SCHEMA
+    return VERSIONS_SCHEMA
+
+
+def _of_group(group: Group) -> int:
+    seats = [member.seat for member in group.members if member.seat]
+    if any(seat.rejoin_ms for seat in seats):
+        return 6
+    if seats:
+        return 5
+    return 4
+
+
+def _of_health(health: HealthRecord) -> int:
+    if health.separate or health.failed_events:
+        return SEPARATE_SCHEMA
+    return HEALTH_SCHEMA
+
+
+def _of_hook(hook: HookRecord) -> int:
+    if hook.failed_events:
+        return SEPARATE_SCHEMA
+    if hook.alert:
+        return HEALTH_SCHEMA
+    return 1
+
+
+def _of_job(job: Job) -> int:
+    if _has_image(job):
+        return USED_IMAGE_SCHEMA
+    if _is_unsaved(job):
+        return UNSAVED_SCHEMA
+    if job.unused_gpu or job.date or _has_losses_of_9(job, job.fresh_start):
+        return 9
+    if any(_JOB_FIELDS_OF_8(job)) or _has_shared_fields_of_8(job):
+        return 8
+    if any(_JOB_FIELDS_OF_7(job)):
+        return 7
+    if job.parent or job.awaits:
+        return 6
+    return 1
+
+
+def _of_artifacts(record: ArtifactRecord) -> int:
+    if record.is_costly:
+        return KEEPING_SCHEMA
+    if record.has_result:
+        return 7
+    return 5
+
+
+def _of_node(node: NodeRecord) -> int:
+    if node.settings:
+        return SETTINGS_SCHEMA
+    if node.profile and node.profile.devices:
+        return 7
+    if node.gpus_paused_until_ms or node.profile or node.kafka:
+        return 5
+    return 1
+
+
+def _of_pipeline(pipeline: Pipeline) -> int:
+    if pipeline.description:
+        return 7
+    if pipeline.source:
+        return 3
+    return 1
+
+
+def _of_run(run: Run) -> int:
+    if run.after:
+        return WAIT_SCHEMA
+    if run.stop_cause or run.timeout_ms:
+        return 8
+    if run.commits or run.date or run.resumes or run.latest:
+        return 7
+    if run.caller or run.datasets or run.no_cache:
+        return 6
+    if run.inputs_digest or run.outputs_digest:
+        return 2
+    return 1
+
+
+def _of_schedule(schedule: Schedule) -> int:
+    if any(backfill.input is not None for backfill in schedule.backfills):
+        return 8
+    return 1
+
+
+def _of_session(session: Session) -> int:
+    if session.former:
+        return max(FORMER_SCHEMA, _of_node(session.former.record))
+    return 1
+
+
+def _of_step(step: Step) -> int:
+    if step.wait:
+        return WAIT_SCHEMA
+    if step.warnings:
+        return WARNINGS_SCHEMA
+    if step.retries:
+        return 8
+    return 1
+
+
+def _of_task(task: Task) -> int:
+    if _has_image(task):
+        return USED_IMAGE_SCHEMA
+    if _is_unsaved(task):
+        return UNSAVED_SCHEMA
+    if _has_losses_of_9(task):
+        return 9
+    if _has_shared_fields_of_8(task):
+        return 8
+    if any(_TASK_FIELDS_OF_7(task)):
+        return 7
+    return 1
+
+
+def _of_token(token: Token) -> int:
+    if token.identity and token.identity.needs_trust:
+        return 7
+    if token.only or token.identity:
+        return 6
+    return 1
+
+
+def _of_trigger(trigger: TriggerRecord) -> int:
+    if trigger.is_newer:
+        return MANUAL_SCHEMA
+    if trigger.events and trigger.events.inherit_date:
+        return INHERITED_DATE_SCHEMA
+    if trigger.failed_events:
+        return SEPARATE_SCHEMA
+    if trigger.serve:
+        return trigger.serve.schema
+    if trigger.stream:
+        return 4
+    return 1
+
+
+# The records of all other types need only the first schema.
+NEEDS: Final[dict[type, Callable[[Any], int]]] = {
+    App: _of_app,
+    Attempt: _of_attempt,
+    Authority: lambda authority: 7 if authority.recovery else 5,
+    Broadcast: lambda _: 3,
+    CachedResult: _of_cached_result,
+    CallRecord: lambda call: 7 if call.options or call.outcome else 6,
+    Content: lambda _: 2,
+    Cursor: lambda cursor: 5 if cursor.metadata else 4,
+    Custody: _of_custody,
+    Dataset: lambda _: 6,
+    Definition: _of_definition,
+    Deletion: lambda deletion: PROMISES_SCHEMA if deletion.was_promised else KEEPING_SCHEMA,
+    Delivery: _of_delivery,
+    Deploy: _of_deploy,
+    FileSet: lambda _: 5,
+    FileTimes: lambda _: TIMES_SCHEMA,
+    Grant: lambda _: 4,
+    Group: _of_group,
+    HealthRecord: _of_health,
+    HookRecord: _of_hook,
+    Job: _of_job,
+    ArtifactRecord: _of_artifacts,
+    Invite: lambda invite: 6 if invite.only else 5,
+    JobSpec: schema_of_spec,
+    Keep: lambda _: KEEPING_SCHEMA,
+    Login: lambda _: 3,
+    Module: lambda module: 5 if module.set else 3,
+    NodeRecord: _of_node,
+    NodeCertificate: lambda record: LOCAL_SCHEMA if record.request.local else 5,
+    Receipt: lambda _: 3,
+    Registration: lambda _: 3,
+    Permit: lambda permit: 6 if permit.per_ms else 1,
+    Pipeline: _of_pipeline,
+    PoolLease: lambda _: 5,
+    Provider: lambda provider: provider.schema,
+    Restore: lambda _: RESTORE_SCHEMA,
+    RetentionPolicy: lambda _: 6,
+    RevokedToken: lambda _: REVOKED_SCHEMA,
+    Run: _of_run,
+    Schedule: _of_schedule,
+    SeenJobs: lambda _: SEEN_SCHEMA,
+    Session: _of_session,
+    Step: _of_step,
+    Task: _of_task,
+    Token: _of_token,
+    Topic: lambda _: 4,
+    TriggerRecord: _of_trigger,
+    Uptime: lambda _: KEEPING_SCHEMA,
+    WorkerStarts: lambda _: WORKER_STARTS_SCHEMA,
+}
