@@ -35,6 +35,8 @@ def missing_packages_advice(
         return None
     log = end_of_log(client, job["id"]) if job["reason"] == "exit" else ""
     if remedy := library_remedy(log):
+        if library_remedy(job["detail"]):  # the node adds the remedy to a Python job's exception
+            return Advice("The job's node lacks a system library.")
         return Advice(f"You need to {remedy}.")
     if not typed or job["type"] != "command" or (file := requirements_file(Path())) is None:
         return None

@@ -8,7 +8,6 @@ from typing import Any
 import click
 
 from jobd.cli.base.client import Client
-from jobd.cli.base.drawing.words import short
 from jobd.cli.base.output import print_one
 from jobd.cli.base.remarks import say_done
 from jobd.cli.jobs.follow import end_open_line, follow_log, wait_for
@@ -56,7 +55,8 @@ def print_started(form: str, made: dict[str, Any], kind: str, id_: str) -> None:
     """Print the id of what has been started, or the whole response."""
     if form == "table":
         click.echo(id_)
-        how = "" if kind == "backfill" else f" To follow it: `jobctl logs -f {short(id_)}`"
+        # A narrow token can't resolve a short id, and the full id is on the screen anyway.
+        how = "" if kind == "backfill" else f" To follow it: `jobctl logs -f {id_}`"
         say_done(f"Submitted the {kind}.{how}")
     else:
         print_one(form, made, name=f"{kind}/{id_}")
