@@ -304,8 +304,6 @@ async def _serve(
             runners.append(runner)
         machine.start()
         if await _before(stopping, _announce(config, directory, node, http, metrics)):
-            if config.log.format != "json":
-                welcome(directory.path)
             await stopping.wait()
         if not (node.fatal.done() or node.arrived.done()):
             stopping.clear()  # the next signal, or the disk's end, is not waited behind a job
@@ -526,6 +524,8 @@ async def _announce(
     _point_to(directory.path)
     _log.info("node %s serves %s (data in %s)", directory.node_id, url, directory.path)
     await adopt_token(node, token_file)
+    if config.log.format != "json":
+        welcome(directory.path)
 
 
 def _point_to(data: Path) -> None:
