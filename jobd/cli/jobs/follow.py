@@ -14,8 +14,6 @@ from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager
 from typing import Any, BinaryIO, Final
 
-import click
-
 from actors.core.text.unmatched import unmatched_in
 from actors.errors import JobdError
 from actors.limits import LOG_TAIL_LINES
@@ -32,8 +30,6 @@ from jobd.client.retry import outlasting
 PAGE_LINES: Final = 500  # the most that a node gives at once
 WAIT_S: Final = 30  # of one long poll; the node's limit is above
 ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
-_LAST_LINES: Final = 10
-_LINE_CHARS: Final = 500
 _line_is_open: Final[dict[bool, bool]] = {}  # by whether the stream is stdout
 
 
@@ -235,19 +231,6 @@ def poll(
         if deadline is not None and time.monotonic() >= deadline:
             cause = f"{what} is still {body['state']}"
             raise Failure(cause, remedy=remedy, exit_code=failure.WAITED_OUT)
-
-
-def last_lines(client: Client, job: dict[str, Any]) -> list[str]:
-    """Return the end of a failed job's log as indented text, if it can be read."""
-    if job["reason"] == "install":
-        return []  # the job's detail has the error
-    try:
-        page = client.call(Ops.read_logs(job["id"], task=job.get("failed_task"), tail=_LAST_LINES))
-    except JobdError:
-        return []
-    texts = [click.unstyle(_data_of(record).decode(errors="replace")) for record in page["items"]]
-    lines = [line for text in texts for line in text.splitlines()]
-    return [f"  {line.expandtabs()[:_LINE_CHARS]}" for line in lines[-_LAST_LINES:]]
 
 
 def _write(to: BinaryIO, data: bytes) -> None:

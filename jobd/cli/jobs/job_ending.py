@@ -11,10 +11,11 @@ from actors.errors import JobdError
 from jobd.cli.base import failure
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import joined, took
-from jobd.cli.base.ending import Advice, Ending, capitalized, jobctl_line, shown_id, write_ending
+from jobd.cli.base.ending import Advice, Ending, capitalized, jobctl_line, write_ending
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.remarks import is_watched
-from jobd.cli.jobs.follow import end_open_line, last_lines
+from jobd.cli.base.screen_reads import last_lines, usable_id
+from jobd.cli.jobs.follow import end_open_line
 from jobd.cli.jobs.left_files import folder_advice, left_files_advice, left_files_fact
 from jobd.cli.jobs.narrator import place_of, title_of
 from jobd.cli.jobs.typed_line import TypedLine
@@ -23,6 +24,7 @@ from jobd.client.retry import without_waiting
 
 # With these reasons, the job's program never ran, so it is no news that it wrote nothing.
 _UNSTARTED: Final = ("image", "install", "login", "registry", "spawn")
+_LINE_CHARS: Final = 500
 
 
 class Arrival(NamedTuple):
@@ -80,7 +82,7 @@ def _ending(client: Client, job: dict[str, Any], stay: Stay) -> Ending:
         facts,
         step,
         _warnings(job, stay.arrival),
-        last_lines(client, job) if is_log_needed else (),
+        log_excerpt(client, job) if is_log_needed else (),
     )
 
 
@@ -99,12 +101,11 @@ def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice 
         from jobd.cli.jobs.old_paths import old_path_advice
 
         yield old_path_advice(client, job)
-    logs = jobctl_line("logs", shown_id(job["id"]))
     if job["reason"] == "install":
-        yield Advice("To see the whole installation:", logs)
+        yield Advice("To see the whole installation:", line_for(client, "logs", job["id"]))
     yield left_files_advice(job)
     if job["state"] == "failed" and job["reason"] not in _UNSTARTED and not stay.has_shown_log:
-        yield Advice("To see its log:", logs)
+        yield Advice("To see its log:", line_for(client, "logs", job["id"]))
     if has_succeeded and arrival.unmatched:
         yield folder_advice(client, job["id"])
     yield arrival.step
@@ -165,3 +166,15 @@ def duration_words(work: dict[str, Any]) -> str:
     if not (duration := took(work)):
         return ""
     return f"in {duration}" if work["state"].startswith("succeeded") else f"after {duration}"
+
+
+def log_excerpt(client: Client, job: dict[str, Any]) -> list[str]:
+    """Return the end of a failed job's log as indented text, if it can be read."""
+    if job["reason"] == "install":
+        return []  # the job's detail has the error
+    return [f"  {line.expandtabs()[:_LINE_CHARS]}" for line in last_lines(client, job)]
+
+
+def line_for(client: Client, verb: str, id_: str) -> str:
+    """Return a command whose id even a narrow token can resolve."""
+    return jobctl_line(verb, usable_id(client, id_) if is_watched() else id_)

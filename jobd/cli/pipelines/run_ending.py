@@ -9,10 +9,9 @@ from actors.core.text.unmatched import unmatched_in
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import dim, joined, short, words
-from jobd.cli.base.ending import Advice, Ending, jobctl_line, shown_id, write_ending
+from jobd.cli.base.ending import Advice, Ending, shown_id, write_ending
 from jobd.cli.base.failure import CANCELLED, FAILED, OUT_OF_TIME
-from jobd.cli.jobs.follow import last_lines
-from jobd.cli.jobs.job_ending import duration_words
+from jobd.cli.jobs.job_ending import duration_words, line_for, log_excerpt
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
@@ -33,7 +32,7 @@ def end_run(client: Client, ended: dict[str, Any], noun: str = "run") -> int:
         state, joined(headline, cause, by=": "), f"{noun} {id_} {state}: {cause}", warnings=warnings
     )
     if state == "failed" and _failed_step(ended):
-        retry = Advice("To run the failed steps again:", jobctl_line("retry", shown_id(id_)))
+        retry = Advice("To run the failed steps again:", line_for(client, "retry", id_))
         ending = ending._replace(step=retry)
         with suppress(JobdError), without_waiting():  # the exit code matters more
             ending = ending._replace(excerpt=_failure_lines(client, ended, ended["pipeline"]))
@@ -61,7 +60,7 @@ def _failure_lines(client: Client, run: dict[str, Any], path: str) -> list[str]:
                 return _failure_lines(client, inner, f"{path}/{step['name']}")
     for job in client.call(Ops.list_jobs(run=run["id"], state=["failed"]))["items"]:
         if job["step"].partition("/")[0] == step["name"]:
-            lines = last_lines(client, client.call(Ops.get_job(job["id"])))
+            lines = log_excerpt(client, client.call(Ops.get_job(job["id"])))
             title = f"The last lines of {path}/{job['step']} ({shown_id(job['id'])}):"
             return [dim(title, err=True), *lines] if lines else []
     return []
