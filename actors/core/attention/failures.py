@@ -130,7 +130,9 @@ class PastFailures:
             return ((subject, given),)
         if isinstance(work, Run):
             return ((subject, work.inputs_digest, as_text(work.inputs)),)
-        calls = descriptions_of(self._view, keys.last(key), spec) if spec else ()
+        if spec is None:
+            return ()
+        calls = descriptions_of(self._view, keys.last(key), spec, is_plain=not subject)
         return tuple((subject, display_name(work), call) for call in calls)
 
     def _has_dead_letters(self, subject: str) -> bool:

@@ -16,12 +16,14 @@ from actors.model.run_changes import RunChanges
 from actors.model.spec import JobSpec
 
 
-def descriptions_of(view: View, job_id: str, spec: JobSpec) -> list[bytes]:
+def descriptions_of(view: View, job_id: str, spec: JobSpec, *, is_plain: bool) -> list[bytes]:
     """Return a description by the job's values, and another by its recorded changes alone.
 
     The second still matches after you have fixed the definition's own arguments or input.
     """
     changes = spec.changes or RunChanges()
+    if is_plain and spec.changes is None:  # without a definition, each variable is the job's own
+        changes = RunChanges(variables=tuple(filter(_describes_work, spec.environment)))
     if changes.variables:
         # The history has no values of variables, so only a retry can repair a job there.
         if (stored := view.get(keys.spec(job_id))) is None:
@@ -37,6 +39,11 @@ def descriptions_of(view: View, job_id: str, spec: JobSpec) -> list[bytes]:
     if spec.changes is None or spec.input_digest:
         return [by_values]
     return [by_values, as_text((besides_input, changed_input(spec, changes)))]
+
+
+def _describes_work(variable: str) -> bool:
+    """Leave out the variables in which clients describe code and packages, which a fix changes."""
+    return variable == "JOBD_DATE" or not variable.startswith("JOBD_")
 
 
 def as_text(value: object) -> bytes:

@@ -277,3 +277,13 @@ def test_apply_warns_only_about_the_names_that_its_files_lack(site, jobctl, tmp_
     said = apply(**followers, load=plain)
     assert "pipeline/ingest is still needed by trigger/audit, pipeline/chart\n" in said
     assert "there is no pipeline ingest" in apply(mail=job)
+
+
+@pytest.mark.parametrize("variable", ["CUSTOMER", "JOBD_DATE"])
+def test_only_the_same_variables_repair_a_plain_job(site, variable):
+    site.run(1, environment={variable: "beta", "JOBD_PROJECT": "shop==1"})
+    for other in {variable: "acme"}, {}:
+        site.run(0, environment=other)
+        assert site.listed() == [("job/train", "failed", 1)]
+    site.run(0, environment={variable: "beta", "JOBD_PROJECT": "shop==2"})
+    assert site.listed() == []
