@@ -76,11 +76,24 @@ class Started:
         """Return the newest work, or for a cancellation the only unfinished. Raises Failure."""
         if ended is False:
             unfinished = list(islice(self.newest_first(ended=False), LISTED))
+            self._mention_backfills(unfinished)
             return only_of(self.kind, unfinished, ended, f"belong to {self._id}")
         newest = self.newest(ended=ended)
         if newest and ended and not resume:
             self._check_repeat(newest)
         return newest
+
+    def _mention_backfills(self, unfinished: list[dict[str, Any]]) -> None:
+        """Say how to stop a backfill, which would otherwise go on with its next day."""
+        causes = {work["cause"]["kind"] for work in unfinished if work["cause"]}
+        if "backfill" not in causes:
+            return
+        schedule = peek(self._client, "schedule", self.definition["name"])
+        if schedule is None:
+            return
+        for backfill in schedule["backfills"]:
+            if peek(self._client, "backfill", backfill["id"]):  # an older node can't cancel it
+                note(f"jobctl: to stop the whole backfill, use `jobctl cancel {backfill['id']}`")
 
     def _check_repeat(self, newest: dict[str, Any]) -> None:
         """Raise Failure if a retry would repeat a success although other work has failed."""

@@ -120,3 +120,12 @@ def test_the_children_of_a_backfilled_job_have_its_date(jobctl, served):
     served.node.clock.time_ms += 86_400_000
     dates = [date_of(served, "jobs", job_id) for job_id in (parent, successor, submit(successor))]
     assert len(set(dates)) == 3
+
+
+@pytest.mark.parametrize("kind", ["jobs", "runs"])
+@pytest.mark.parametrize("target", ["p", "schedule/p"])
+def test_cancelling_one_day_names_the_backfill_that_continues(jobctl, served, kind, target):
+    define(served, kind)
+    backfill_id = started(jobctl, "schedule", "backfill", "p", *DAYS)
+    start_due(served, kind)
+    assert f"`jobctl cancel {backfill_id}`" in jobctl("cancel", target, code=0).err
