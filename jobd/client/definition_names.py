@@ -46,6 +46,20 @@ class Definition(NamedTuple):
         return str(self.view["starts"] or "").partition("/")[0]
 
 
+def joined_with_trigger(namesakes: list[Definition]) -> list[Definition]:
+    """Let a pipeline stand for a standalone trigger that has its name and starts it.
+
+    They are edited and deleted separately, but the name can only mean the pipeline's runs.
+    """
+    by_kind = {definition.kind: definition for definition in namesakes}
+    pipeline, trigger = by_kind.get("pipeline"), by_kind.get("trigger")
+    if pipeline is None or trigger is None or trigger.view["starts"] != pipeline.id:
+        return namesakes
+    del by_kind["trigger"]
+    by_kind["pipeline"] = pipeline._replace(parts=pipeline.parts | trigger.parts)
+    return list(by_kind.values())
+
+
 def definitions_named(name: str, *, is_current: bool = False) -> Flow[list[Definition]]:
     """Return the definitions of a name. There are two if a pipeline shares its name with a job.
 
@@ -79,7 +93,7 @@ def _from_each_kind(name: str) -> Flow[list[Definition]]:
         except Forbidden as error:
             refusal = error
             continue
-        if "pipeline" in found and view["starts"] in ("pipeline", f"pipeline/{name}"):
+        if "pipeline" in found and view["spec"] is None:  # the pipeline's spec defines it
             found["pipeline"].parts[kind] = view
         else:
             found[kind] = Definition(kind, name, {kind: view})

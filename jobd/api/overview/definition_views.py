@@ -9,6 +9,7 @@ from msgspec.structs import asdict
 from actors.core import dag
 from actors.core.dag.trigger import defaults_of
 from actors.core.define.marks import mark_of
+from actors.core.define.stored import starters_of
 from actors.core.pipeline_spec import written_form
 from actors.core.python.app_name import APP
 from actors.core.registration import registered_by
@@ -72,7 +73,8 @@ def stored_under(view: View, name: str) -> list[Stored]:
     of_pipeline: list[DefinitionKind] = []
     if pipeline := view.get(keys.pipeline(name)):
         target = Target("pipeline", name)
-        of_pipeline = [kind for kind, starter in starters.items() if starter.target == target]
+        own = starters_of(view, keys.pipeline(name))
+        of_pipeline = [kind for kind in starters if f"{kind}/{name}" in own]
         found.append(Stored(name, ("pipeline", *of_pipeline), target, pipeline.record.created_ms))
     for kind, starter in starters.items():
         if kind not in of_pipeline:

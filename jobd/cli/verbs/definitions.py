@@ -13,7 +13,12 @@ from actors.errors import Forbidden, JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.namesakes import peek
-from jobd.client.definition_names import STORED_KINDS, Definition, definitions_named
+from jobd.client.definition_names import (
+    STORED_KINDS,
+    Definition,
+    definitions_named,
+    joined_with_trigger,
+)
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.short_ids import id_with_part
 
@@ -25,6 +30,7 @@ GROUP_KINDS: Final = {
 }
 # A pipeline is started through its schedule, so that the run gets the schedule's inputs.
 _START_KINDS: Final = ("schedule", "pipeline", "trigger")
+_ACT_ON_SPECS: Final = ("get", "delete")  # the other verbs start or stop work
 _HOW_TO_SAVE: Final = "To save a job, give its spec `trigger: manual`, and use `jobctl apply`."
 _INSTEAD: Final = {
     "job": {
@@ -52,12 +58,17 @@ def split_kind(text: str) -> tuple[str, str]:
     return (kind, name) if slash and kind in STORED_KINDS else ("", text)
 
 
-def find_definition(client: Client, text: str) -> Definition | None:
+def _named(client: Client, verb: str, name: str) -> list[Definition]:
+    found = client.run(definitions_named(name, is_current=True))
+    return found if verb in _ACT_ON_SPECS else joined_with_trigger(found)
+
+
+def find_definition(client: Client, verb: str, text: str) -> Definition | None:
     """Return the definition that NAME or KIND/NAME means, if any. Raises Failure, Forbidden."""
     kind, name = split_kind(text)
     if not name:  # an unset variable of a script
         raise Failure("the definition's name is empty", exit_code=USAGE)
-    found = client.run(definitions_named(name, is_current=True))
+    found = _named(client, verb, name)
     if kind:
         found = [definition for definition in found if kind in definition.parts]
     if len(found) > 1:
@@ -67,14 +78,14 @@ def find_definition(client: Client, text: str) -> Definition | None:
 
 def one_definition(client: Client, verb: str, text: str) -> Definition:
     """Return the definition on which a verb acts. Raises Failure, Forbidden."""
-    if definition := find_definition(client, text):
+    if definition := find_definition(client, verb, text):
         return definition
     raise missing(client, verb, text)
 
 
 def check_first_name(client: Client, verb: str, names: Sequence[str]) -> None:
     """Raise Failure if a command was written like `delete secret a`."""
-    if len(names) < 2 or find_definition(client, names[0]):
+    if len(names) < 2 or find_definition(client, verb, names[0]):
         return
     if remedy := _group_remedy(verb, names):
         raise Failure(f"there is no definition {names[0]}", remedy=remedy, exit_code=USAGE)
@@ -83,7 +94,7 @@ def check_first_name(client: Client, verb: str, names: Sequence[str]) -> None:
 def in_group(client: Client, verb: str, group: str, name: str) -> tuple[str, Definition]:
     """Return the kind that a group's command prefers, and its definition. Raises as above."""
     kinds = GROUP_KINDS[group]
-    found = client.run(definitions_named(name, is_current=True))
+    found = _named(client, verb, name)
     for kind in kinds:
         for definition in found:
             if kind in definition.parts:
@@ -127,7 +138,10 @@ def missing(client: Client, verb: str, text: str) -> Failure:
         return Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
     if not kind and (work := _kind_of_work(client, text)):
         return _error_for_work(client, verb, work, text)
-    advice = _group_remedy(verb, name.split("/", 1)) or _HOW_TO_SAVE
+    advice = _HOW_TO_SAVE
+    if of_group := _group_remedy(verb, name.split("/", 1)):
+        # A bare word like `backup` is a group, but also a usual name for a job.
+        advice = of_group if "/" in name else f"{advice} {of_group}"
     remedy = f"`jobctl definitions` lists them. {advice}"
     return Failure(cause + _similar(client, name), remedy=remedy, exit_code=NOT_FOUND)
 

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
-
 import click
 
-from actors.errors import NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import DEFINITION
 from jobd.cli.base.deletion import note_deleted
@@ -14,7 +11,7 @@ from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.verbs.definitions import check_first_name, one_definition, split_kind
 from jobd.client.definition_names import Definition
-from jobd.client.endpoints import Ops, endpoint_named
+from jobd.client.endpoints import endpoint_named
 
 
 @click.command()
@@ -32,9 +29,6 @@ def delete(session: Session, names: tuple[str, ...]) -> None:
     distinct = {definition.id: definition for definition in found}
     for definition in distinct.values():
         client.call(endpoint_named(f"delete_{definition.kind}")(definition.name))
-        if definition.kind == "pipeline" and "trigger" in definition.parts:
-            with suppress(NotFound):  # only a trigger with a spec of its own is still there
-                client.call(Ops.delete_trigger(definition.name))
         note_deleted(client, definition.id)
 
 

@@ -16,7 +16,7 @@ from jobd.cli.base.output import note
 from jobd.cli.base.session import LISTED, STATES, Session, Target, only_of
 from jobd.cli.verbs.definitions import ambiguous
 from jobd.cli.verbs.started import Started, created_at, listed_work
-from jobd.client.definition_names import Definition
+from jobd.client.definition_names import Definition, joined_with_trigger
 
 # Whether a verb acts on finished work. The other verbs only read, and take work in any state.
 ENDED: Final = {"cancel": False, "retry": True}
@@ -40,7 +40,7 @@ class NamedWork:
         self._verb = verb
         self._ended = ENDED.get(verb)
         self._client = session.client if self._ended is None else session.current
-        self._definitions = definitions
+        self._definitions = joined_with_trigger(definitions)
         self._name = definitions[0].name
 
     def target(self, *, resume: bool) -> Target:

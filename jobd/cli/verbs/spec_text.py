@@ -20,7 +20,7 @@ from jobd.client.endpoints import Ops
 
 def print_spec(session: Session, kind: str, text: str) -> None:
     """Print a spec. A definition's name means the definition, whatever has run. Raises Failure."""
-    if definition := find_definition(session.client, f"{kind}/{text}" if kind else text):
+    if definition := find_definition(session.client, "get", f"{kind}/{text}" if kind else text):
         spec = _of_definition(session.client, definition)
     else:
         spec = _of_other(session.client, find_target(session, "get", kind, text, resume=False))

@@ -290,8 +290,11 @@ def test_a_name_with_two_definitions_changes_nothing(jobctl, named):
     assert named.is_cancelled(job)
 
 
-@pytest.mark.parametrize("which", ["saved job", "scheduled job", "pipeline with both"])
-def test_a_node_without_the_list_of_definitions_has_the_verbs(jobctl, named, monkeypatch, which):
+def test_a_missing_definition_may_have_the_name_of_a_group(jobctl):
+    assert "To save a job" in jobctl("start", "backup", code=66).err
+
+
+def hide_the_list_of_definitions(monkeypatch):
     send = Client.send
 
     def without_route(client, asked, *more):
@@ -300,6 +303,35 @@ def test_a_node_without_the_list_of_definitions_has_the_verbs(jobctl, named, mon
         return send(client, asked, *more)
 
     monkeypatch.setattr(Client, "send", without_route)
+
+
+@pytest.mark.parametrize("is_old_node", [False, True])
+def test_a_standalone_trigger_is_no_part_of_its_pipeline(
+    served, jobctl, named, monkeypatch, is_old_node
+):
+    named.define("scheduled pipeline")
+    served.api("PUT", "/triggers/deploy", {"event": "push", "pipeline": "deploy"})
+    if is_old_node:
+        hide_the_list_of_definitions(monkeypatch)
+    assert "event: push" in jobctl("get", "trigger/deploy", "--spec", code=0).text
+
+    for pause in ["pause"], ["pipeline", "pause"]:
+        jobctl(*pause, "deploy", code=0)
+        assert named.pauses() == {True}
+        jobctl("resume", "deploy", code=0)
+        assert named.pauses() == {False}
+    served.api("POST", "/triggers/deploy/fire", {})
+    jobctl("cancel", "deploy", code=0)
+    jobctl("start", "deploy", code=0)
+
+    assert "pipeline/deploy or trigger/deploy" in jobctl("delete", "deploy", code=64).err
+    jobctl("delete", "trigger/deploy", code=0)
+    jobctl("get", "pipeline/deploy", code=0)
+
+
+@pytest.mark.parametrize("which", ["saved job", "scheduled job", "pipeline with both"])
+def test_a_node_without_the_list_of_definitions_has_the_verbs(jobctl, named, monkeypatch, which):
+    hide_the_list_of_definitions(monkeypatch)
     named.define(which)
     jobctl("get", "deploy", code=0)
     named.fail(named.started_by("start", "deploy", "-o", "name"))
