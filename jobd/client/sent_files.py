@@ -7,11 +7,12 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
-from actors.errors import InvalidSpec, Problem, TooLarge
+from actors.errors import Conflict, Forbidden, InvalidSpec, Problem, TooLarge
 from actors.limits import SPEC_BYTES
 from jobd.client.durations import with_durations
+from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Work
 from jobd.client.json_value import json_fields, json_of
 from jobd.client.operation import Operation, Spec
@@ -19,6 +20,7 @@ from jobd.files.local_paths import has_local_paths
 from jobd.files.spec_values import default_warnings, read_spec_values, with_whole_steps
 
 T = TypeVar("T")
+_BEFORE_RUN_FILES: Final = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.", "0.6.")
 
 
 def with_spec(
@@ -33,9 +35,23 @@ def with_spec(
     return result
 
 
+def check_takes_run_files() -> Flow[None]:
+    """Raise Conflict before an upload, if the node can't give a single run other files."""
+    try:
+        status = yield Ops.get_status()
+    except Forbidden:
+        return  # a token may be allowed to start a job, but not to read
+    if status["version"].startswith(_BEFORE_RUN_FILES):
+        raise Conflict(
+            f"the node has JobD {status['version']}, which can't give a single run other files",
+            remedy="Upgrade the node, or save the job again with these files.",
+        )
+
+
 def with_run_changes(operation: Operation[T], files: Sequence[Any], **changes: Any) -> Flow[T]:
     """Start a definition with changes for one run. `files` has local paths, as in a spec."""
     if files:
+        yield from check_takes_run_files()
         sent = yield from sent_values({"type": "command", "files": files})
         changes["files"] = sent["files"]
     result: T = yield operation.with_body(json_fields(**changes))

@@ -89,8 +89,9 @@ def start_command(verb: str, text: str, group: str = "") -> click.Command:
         caveat = ""
         has_saved_files = kind == "job" and found and sent_paths(found["spec"] or {})
         if has_saved_files and not start.send:
+            owner = "saved job" if found and found.get("manual") else noun
             caveat = (
-                f"The {noun} keeps the files that were sent when you saved it. If you have edited "
+                f"The {owner} keeps the files that were sent when you saved it. If you have edited "
                 "them, save it again, or try them with --send."
             )
         after_start(session.client, kind, reply, wait=wait, follow=follow, form=form, caveat=caveat)
@@ -190,7 +191,9 @@ class _Start(NamedTuple):
             changes["tasks"] = self.tasks
         if self.send:
             from jobd.client.resuming import files_to_send  # it loads the code for files
+            from jobd.client.sent_files import check_takes_run_files
 
+            self.session.client.run(check_takes_run_files())
             local = self.session.client.run(files_to_send(spec, self.send))
             job = {"type": spec.get("type", "command"), "files": local}
             changes["files"] = with_sent_files(self.session, job, Path())["files"]

@@ -114,3 +114,8 @@ def test_this_jobctl_applies_to_a_node_of_0_6_0(site):
     assert "`jobctl schedule delete cron`" in site.new("apply", "-f", ".", code=76).err
     site.new("schedule", "delete", "cron", code=0)
     assert changes(site.new) == {"trigger/cron": "created"}
+
+
+def test_other_files_for_one_run_ask_for_an_upgrade(site):
+    site.old("apply", "-f", "saved.yaml", code=0)
+    assert "Upgrade the node" in site.new("start", "saved", "--send", "data.txt", code=76).err
