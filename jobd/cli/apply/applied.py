@@ -65,6 +65,7 @@ class Applied:
         folders = [path for path in tree.paths if path != "-" and Path(path).is_dir()]
         self._read = {_path(file) for path in tree.paths for file in files_of(path)} - {""}
         self._folders = {Path(file).parent for file in self._read}
+        self._other_files = tree.other_files
         self._recursed = {Path(folder).resolve() for folder in folders if tree.is_recursive}
         self._whole_sets = {set_of(tree.given), *(set_of([folder]) for folder in folders)}
         self._left_out = {id_of(document) for document in tree.left_out}
@@ -211,6 +212,8 @@ class Applied:
         """Return whether the files would contain a marked object, had nobody removed it."""
         if not mark.set or any(_may_be_same(mark.file, file) for file in self._unreadable):
             return False
+        if any(_is_same_or_clone(mark.file, other) for other in self._other_files):
+            return False  # its spec may only be damaged
         file = Path(mark.file)
         if mark.set not in self._own_sets:
             return not self._name and self._is_of_deleted_subfolder(mark)
@@ -241,6 +244,11 @@ class Applied:
 def _path(file: str) -> str:
     """Return a file's absolute path. A link stays in the folder in which it was found."""
     return "" if file == "-" else str(Path(file).parent.resolve() / Path(file).name)
+
+
+def _is_same_or_clone(marked: str, file: str) -> bool:
+    """Compare the folder's name too, because data may share its file's name with a spec."""
+    return Path(marked).parts[-2:] == Path(_path(file)).parts[-2:]
 
 
 def _may_be_same(marked: str, file: str) -> bool:

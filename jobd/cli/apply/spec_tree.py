@@ -13,6 +13,7 @@ import click
 from actors import limits
 from actors.errors import InvalidSpec, TooLarge
 from actors.model.spec_kind import KIND_BY_KEY
+from jobd.cli.apply.other_files import is_other_file
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.specs.documents import Document, divide, files_of, id_of, read_documents, values_of
@@ -36,6 +37,7 @@ class SpecTree(NamedTuple):
     paths: list[str]  # the given paths, and the subfolders that are included
     documents: list[Document]
     left_out: list[Document]  # the specs in the other subfolders, which may be invalid
+    other_files: list[str]  # the files of the included folders that have no specs
 
 
 def read_tree(given: Sequence[str], *, recursive: bool) -> SpecTree:
@@ -64,12 +66,22 @@ def read_tree(given: Sequence[str], *, recursive: bool) -> SpecTree:
     for advice, folders in skipped.items():
         note(f"jobctl: the specs in {some_of(folders)} are left out; {advice}")
     try:
-        documents = list(dict.fromkeys(read_documents(paths)))
+        other_files = _other_files(paths, named) if recursive else []
+        documents = list(dict.fromkeys(read_documents(paths, skipped=set(other_files))))
     except OSError as error:
         raise Failure(
             f"{error.filename} can't be read: {error.strerror}", exit_code=USAGE
         ) from None
-    return SpecTree(given, recursive, paths, documents, left_out)
+    return SpecTree(given, recursive, paths, documents, left_out, other_files)
+
+
+def _other_files(paths: Sequence[str], named: set[Path]) -> list[str]:
+    """Name and return the files without specs, except for those that you have asked for."""
+    files = [file for path in paths for file in files_of(path)]
+    others = [file for file in files if Path(file).resolve() not in named and is_other_file(file)]
+    if others:
+        note(f"jobctl: skipped the files that don't look like specs: {some_of(others)}")
+    return others
 
 
 def _subfolders(top: Path) -> Iterator[Path]:

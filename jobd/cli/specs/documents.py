@@ -10,7 +10,7 @@ import itertools
 import json
 import re
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from graphlib import CycleError, TopologicalSorter
@@ -94,7 +94,7 @@ class Document(NamedTuple):
         return list(map(placed, found))
 
 
-def read_documents(files: Iterable[str]) -> list[Document]:
+def read_documents(files: Iterable[str], skipped: Container[str] = ()) -> list[Document]:
     """Return the documents of files and directories in their order; empty ones are none.
 
     Raises Failure for a file that can't be read, and when there is nothing at all.
@@ -103,6 +103,7 @@ def read_documents(files: Iterable[str]) -> list[Document]:
         document
         for name in files
         for file in files_of(name)
+        if file not in skipped
         for document in divide(file, read_spec(file))
     ]
     if not found:

@@ -131,3 +131,15 @@ def test_a_terminal_gets_the_next_run_of_a_saved_schedule(folder, monkeypatch, m
     folder.write(a=make("a", CRON | {"timezone": "Europe/Berlin"}))
     assert "Europe/Berlin" in run(folder, "apply", code=0).err
     assert "Europe/Berlin" not in run(folder, "apply", code=0).err
+
+
+@pytest.mark.parametrize("named", [(), WEB])
+def test_recursion_names_and_skips_the_other_files_of_a_repository(folder, named):
+    folder.write(mkdocs={"site_name": "x"}, a=job("a", CRON), **{"etl/b": job("b", CRON)})
+    folder.write(**{"db/compose": {"name": "shop", "services": {}}, "data/a": [1, 2]})
+    assert "db/compose.json" in folder.apply(*named, "-R").err
+    folder.apply(*named, "-R", only="mkdocs", code=78)
+    folder.apply(*named, "-R", *PRUNE, a={"name": "a", "trigger": CRON}, code=78)
+    # A file that is damaged beyond recognition keeps its definition.
+    folder.apply(*named, "-R", *PRUNE, a=None, c=job("c", CRON), **{"etl/b": {"name": "b"}})
+    assert folder.there() == {"schedule/b", "schedule/c"}
