@@ -185,7 +185,7 @@ jobctl uses the first of these that is set:
 
 The token comes from `--token`, from `JOBD_TOKEN`, or from the context or data directory, in that
 order. If you give a token but no URL, it is sent only to
-[a node on this machine](../operations/security.md#where-clients-send-your-token).
+[a node on this machine](access.md#where-clients-send-your-token).
 
 With a context from [`jobctl login`](../operations/remote-access.md), jobctl trusts only the
 cluster's certificate authority. For a URL that you give, `JOBD_CA` can name its PEM file.
