@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
+EXAMPLE_FOLDERS = ROOT / "docs" / "examples"
 
 FENCE = re.compile(r"^```(\w*)[^\n]*\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 RUNNABLE = (
@@ -37,6 +38,12 @@ def blocks(text: str, mark: str = "test") -> Iterator[Block]:
     for found in re.finditer(RUNNABLE.format(mark), text, re.MULTILINE | re.DOTALL):
         line = text.count("\n", 0, found.start("step" if found["step"] else "fence")) + 1
         yield Block(line, found["step"] or found["language"], found["command"] or found["code"])
+
+
+def commented_session(spec: Path) -> str:
+    """Return the console session in a spec's opening comment, or "" if it has none."""
+    found = re.search(r"^# \$ .*\n(?:# .*\n)*", spec.read_text("utf-8"), re.MULTILINE)
+    return re.sub(r"(?m)^# ", "", found[0]) if found else ""
 
 
 def files(text: str) -> dict[str, str]:

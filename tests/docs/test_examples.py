@@ -6,13 +6,12 @@ default URL.
 
 from __future__ import annotations
 
-import json
 import shutil
 from pathlib import Path
 
 import pytest
 
-from tests.docs.pages import ROOT, Block, blocks, pages
+from tests.docs.pages import EXAMPLE_FOLDERS, ROOT, Block, blocks, commented_session, links, pages
 from tests.docs.session import agrees, commands, environment, run, sessions, with_forks
 from tests.integration.node_process import NodeProcess
 from tests.support.parts import need
@@ -23,6 +22,8 @@ EXAMPLES = {
     if (found := list(blocks(page.read_text("utf-8"))))
 }
 DEFAULT_URL = "http://127.0.0.1:8080"
+HOST_NAME = "uname -n"  # a node's default name, whereas the shared node is `vm`
+SPECS = sorted(EXAMPLE_FOLDERS.glob("*/*.yaml"))
 QUICK = ("README.md",)
 
 
@@ -36,7 +37,6 @@ def test_examples_run(page: str, node: NodeProcess, tmp_path: Path, tmp_path_fac
         need("jq", shutil.which("jq") is not None, "jq is not installed")
     if any("node site.mjs" in block.code for block in EXAMPLES[page]):
         need("npm", shutil.which("node") is not None, "Node.js is not installed")
-    url = json.loads((node.data / "run" / "node.json").read_text())["url"]
     (tmp_path / "jobd-data").symlink_to(node.data)
     for name in ("LICENSE", "docs"):
         (tmp_path / name).symlink_to(ROOT / name)
@@ -44,9 +44,29 @@ def test_examples_run(page: str, node: NodeProcess, tmp_path: Path, tmp_path_fac
     if page not in QUICK:
         variables = with_forks(variables, tmp_path_factory.mktemp("bin"))
     for block in sessions(EXAMPLES[page]):
-        code = block.code.replace(DEFAULT_URL, url)
+        code = block.code.replace(DEFAULT_URL, node.url).replace(HOST_NAME, "echo vm")
         wrong = run(block._replace(code=code), tmp_path, variables)
         assert not wrong, f"{page}:{block.line}\n{wrong}"
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize(
+    "spec", list(filter(commented_session, SPECS)), ids=lambda spec: spec.parent.name
+)
+def test_a_copy_of_a_folder_works_as_its_spec_says(spec, node, tmp_path, tmp_path_factory) -> None:
+    folder = shutil.copytree(spec.parent, tmp_path / spec.parent.name)
+    variables = environment(tmp_path) | {"JOBD_DATA": str(node.data)}
+    variables = with_forks(variables, tmp_path_factory.mktemp("bin"))
+    session = commented_session(spec).replace(DEFAULT_URL, node.url)
+    # Without `set -e`, a `…` would hide the error of a failed command.
+    wrong = run(Block(1, "console", f"$ set -e\n{session}"), folder, variables)
+    assert not wrong, wrong
+
+
+def test_the_index_of_the_examples_lists_every_spec() -> None:
+    listed = links((EXAMPLE_FOLDERS / "README.md").read_text("utf-8"))
+    assert sorted(EXAMPLE_FOLDERS / link for link in listed if link.endswith(".yaml")) == SPECS
 
 
 def problems_of(page: str, directory: Path) -> str:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import shutil
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from tests.docs.pages import FENCE, ROOT, files
+from tests.docs.pages import EXAMPLE_FOLDERS, FENCE, ROOT, files
 from tests.docs.session import INTERPRETERS, environment
 from tests.integration.containers.engines import Engine
 from tests.integration.containers.offline_node import offline_node
@@ -30,6 +31,9 @@ class Reader:
     def save_files(self, page: str) -> None:
         for name, text in files((ROOT / page).read_text("utf-8")).items():
             (self.folder / name).write_text(text)
+
+    def copy_example(self, name: str) -> None:
+        shutil.copytree(EXAMPLE_FOLDERS / name, self.folder, dirs_exist_ok=True)
 
     def start(self, commands: str) -> subprocess.Popen[str]:
         pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}

@@ -16,7 +16,7 @@ from tests.support.parts import need
 
 def _example(environment):
     """Return the recipe's program, whose jobs also get these variables."""
-    code = (ROOT / "docs" / "examples" / "embed.py").read_text("utf-8")
+    code = (ROOT / "docs/examples/embeddings/embed.py").read_text("utf-8")
     assert code.count("idempotent=True") == 1
     return code.replace("idempotent=True", f"idempotent=True, environment={environment!r}")
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import hashlib
 import os
-import shutil
 import subprocess
 import threading
 from contextlib import contextmanager
@@ -18,7 +17,6 @@ from pathlib import Path
 import pytest
 
 from tests.bench.environments import interpreter
-from tests.docs.pages import ROOT
 from tests.environments.pools.engine import in_network
 from tests.environments.recipes.reader import example, reading
 from tests.integration.containers.engines import running_engine
@@ -73,9 +71,7 @@ def mirroring(snapshot):
 
 
 def save_recipe(reader):
-    reader.save_files(PAGE)
-    for name in ("Dockerfile", "search.py"):
-        shutil.copy(ROOT / "docs" / "examples" / name, reader.folder)
+    reader.copy_example("embeddings")
     spec = reader.folder / "nightly.yaml"
     for_cpu = "build: {context: ., args: {RUNTIME: onnxruntime}}"
     assert for_cpu in (reader.folder / "Dockerfile").read_text()

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import shutil
-
 import pytest
 
-from tests.docs.pages import ROOT
 from tests.environments.install.mirror import conda_package
 from tests.environments.reach.llama import client_python, model_file
 from tests.environments.recipes.reader import example, reading
@@ -48,9 +45,8 @@ def reader(tmp_path_factory):
         engine.build("ollama/ollama", folder)
         import_image(engine, "python:3.12-slim", python=client_python())
         with reading(engine, folder, JOBD_CFG_EXECUTION__CONTAINER__HOST_NETWORK="python") as ready:
-            ready.save_files(PAGE)
-            for name in ("answer.sh", "ask.py", "ask.yaml"):
-                shutil.copy(ROOT / "docs" / "examples" / name, ready.folder)
+            ready.copy_example("ollama-batch")
+            ready.copy_example("ollama-client")
             (ready.folder / "prompts.txt").write_text("\n\n".join(PROMPTS))
             yield ready
 

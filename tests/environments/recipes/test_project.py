@@ -7,13 +7,10 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
-from pathlib import Path
 
 import pytest
 import yaml
 
-from tests.docs.pages import ROOT
 from tests.environments.recipes.reader import Reader, example
 from tests.integration.gpu.downloads import REACH
 from tests.integration.node_process import NodeProcess, until
@@ -48,11 +45,9 @@ def epochs(log):
 
 
 def test_a_model_is_fine_tuned_and_then_trained_for_more_epochs(reader):
-    (reader.folder / "requirements.txt").write_text(example(FINE_TUNE, "# requirements.txt"))
-    script = Path(shutil.copy(ROOT / "docs" / "examples" / "train.py", reader.folder))
-    (reader.folder / "texts").mkdir()
-    (reader.folder / "texts" / "a.txt").write_text("JobD runs jobs.\nFiles travel with them.\n")
-    command = example(FINE_TUNE, "--project .")
+    reader.copy_example("fine-tune")
+    script = reader.folder / "train.py"
+    command = example(FINE_TUNE, "--name train")
     assert command.replace("--name train ", "") == example("README.md", "--project .")
 
     first = reader.run(command)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import re
-import shutil
 import signal
 import tarfile
 from pathlib import Path
@@ -16,7 +15,6 @@ from urllib.request import Request, urlopen
 
 import pytest
 
-from tests.docs.pages import ROOT
 from tests.environments.recipes.reader import example, reading
 from tests.environments.recipes.training import IMAGE, offline_model, training_python
 from tests.integration.containers.engines import running_engine
@@ -71,10 +69,8 @@ def test_a_container_trains_with_an_ordinary_data_loader(reader):
 
 
 def test_a_model_is_fine_tuned_and_then_trained_for_more_epochs(reader):
-    reader.save_files(FINE_TUNE)
-    script = Path(shutil.copy(ROOT / "docs" / "examples" / "train.py", reader.folder))
-    (reader.folder / "texts").mkdir()
-    (reader.folder / "texts" / "a.txt").write_text("JobD runs jobs.\nFiles travel with them.\n")
+    reader.copy_example("fine-tune")
+    script = reader.folder / "train.py"
 
     def epochs(log):
         return re.findall(r"'loss'.*'epoch': '?(\d)", log)

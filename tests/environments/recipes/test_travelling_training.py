@@ -49,7 +49,7 @@ def variables():
 def write_project(folder):
     (folder / "texts").mkdir(parents=True)
     (folder / "texts" / "a.txt").write_text(TEXT)
-    shutil.copy(ROOT / "docs" / "examples" / "train.py", folder)
+    shutil.copy(ROOT / "docs/examples/fine-tune/train.py", folder)
 
 
 def weights_in(folder):

@@ -12,7 +12,7 @@ import yaml
 
 from jobd.system.user_folders import cache_folder
 from tests.bench.environments import interpreter
-from tests.docs.pages import ROOT, files
+from tests.docs.pages import ROOT
 from tests.support.parts import need
 
 # The stage `programs` shares this environment, so that PyTorch is installed only once.
@@ -52,9 +52,8 @@ def set_up_recipe(folder: Path, text: str) -> dict[str, Any]:
     """Put the script and a text into a folder, and return the recipe's spec without a program."""
     (folder / "texts").mkdir(parents=True)
     (folder / "texts" / "a.txt").write_text(text)
-    shutil.copy(ROOT / "docs" / "examples" / "train.py", folder)
-    page = (ROOT / "docs" / "recipes" / "fine-tune.md").read_text("utf-8")
-    recipe = yaml.safe_load(files(page)["train.yaml"])
+    shutil.copy(ROOT / "docs/examples/fine-tune/train.py", folder)
+    recipe = yaml.safe_load((ROOT / "docs/examples/fine-tune/train.yaml").read_text())
     assert recipe["volumes"] == ["cache:/root/.cache"], "HF_HOME stands in for it"
     spec = {key: recipe[key] for key in ("name", "files", "artifacts", "checkpoint")}
     environment = {"HF_HOME": str(folder.parent / "models")}

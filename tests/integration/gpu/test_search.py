@@ -25,7 +25,7 @@ RECIPE = (ROOT / "docs" / "recipes" / "embeddings.md").read_text("utf-8")
 def test_a_question_from_a_laptop_finds_the_right_note(tmp_path: Path) -> None:
     folder = tmp_path / "laptop"
     shutil.copytree(ROOT / "docs" / "start", folder / "notes")
-    program = (ROOT / "docs" / "examples" / "search.py").read_text("utf-8")
+    program = (ROOT / "docs/examples/embeddings/search.py").read_text("utf-8")
     program = program.replace("onnxruntime-gpu[cuda,cudnn]", "onnxruntime")
     (folder / "search.py").write_text(program)
     locked = {"UV_CONSTRAINT": ROOT / "scripts" / "requirements-search.lock"}

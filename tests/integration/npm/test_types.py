@@ -53,7 +53,7 @@ def test_the_file_is_written_to_the_current_folder(tmp_path, monkeypatch):
 
 def test_the_examples_of_the_guides_have_the_right_types(tmp_path):
     text = "".join((DOCS / page).read_text() for page in PAGES)
-    files = {}
+    files = {path.name: path.read_text() for path in DOCS.glob("examples/*/*.ts")}
     for number, (ending, code) in enumerate(BLOCKS.findall(text)):
         name = FILE_NAME.match(code)
         files[name[1] if name else f"block{number}.{ending}"] = code

@@ -10,7 +10,7 @@ import yaml
 from actors.core.job import Ending
 from actors.core.supervisor.volume import is_name
 from jobd.client.endpoints import Ops
-from tests.docs.pages import ROOT, files
+from tests.docs.pages import ROOT
 from tests.unit.cli.jobs import newest, spec_of, succeed
 
 
@@ -68,7 +68,7 @@ def test_a_port_that_makes_no_sense_is_explained_beside_a_forward(jobctl):
 
 
 def test_the_fine_tuning_recipe_keeps_its_downloads_in_a_named_volume():
-    spec = files((ROOT / "docs/recipes/fine-tune.md").read_text("utf-8"))["train.yaml"]
+    spec = (ROOT / "docs/examples/fine-tune/train.yaml").read_text()
     ((name, target),) = (each.split(":") for each in yaml.safe_load(spec)["volumes"])
     assert is_name(name)
     assert Path("/root/.cache/huggingface").is_relative_to(target)

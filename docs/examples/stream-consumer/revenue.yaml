@@ -1,0 +1,19 @@
+# Runs revenue.py for each batch of records in the topic `sales`.
+#
+# $ jobctl apply -f revenue.yaml
+# …
+# $ jobctl stream produce sales < sales.ndjson
+# 3 records produced
+# $ timeout 60 sh -c 'until jobctl logs -f revenue 2> /dev/null; do sleep 1; done'
+# berlin: 42
+# paris: 8
+# $ jobctl delete revenue
+# …
+name: revenue
+type: command
+cmd: python3
+args: [revenue.py]
+files: [revenue.py]
+stdin: input
+trigger:
+  stream: {topic: sales, start_from: earliest, batch_size: 100, batch_timeout: 1s}
