@@ -31,6 +31,10 @@ HIDDEN_STEPS = {
     "until": "SECONDS=0; until { %s; } &> /dev/null; do\n"
     "((SECONDS < 120)) || { echo timed out; break; }; sleep 0.$((SECONDS < 2 ? 2 : 7)); done",
 }
+DOCTEST = """
+import doctest
+doctest.run_docstring_examples({!r}, globals(), optionflags=doctest.ELLIPSIS)
+"""
 BETWEEN = "\x1e"  # printed behind each command of a session
 VARYING = (
     (r"\b[0-9a-hjkmnp-tv-z]{26}\b", "ID"),
@@ -85,10 +89,12 @@ def sessions(blocks: Iterable[Block]) -> Iterator[Block]:
 
 
 def _as_runnable(block: Block) -> Block:
-    """Turn a file or a hidden step into a silent command of the reader's terminal."""
+    """Turn a file, a REPL session or a hidden step into a silent command of the reader's terminal."""
     if name := FILE_NAME.match(block.code):
         path = Path(name[1])
         command = f"mkdir -p {path.parent} && printf %s {shlex.quote(block.code)} > {path}"
+    elif block.language == "pycon":
+        command = f"printf %s {shlex.quote(DOCTEST.format(block.code))} | jobd repl"
     elif block.language in HIDDEN_STEPS:
         command = HIDDEN_STEPS[block.language] % block.code
     else:
