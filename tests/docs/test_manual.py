@@ -20,12 +20,12 @@ def test_the_manual_has_at_most_50_000_words() -> None:
     assert words <= 50_000, "remove a passage that another page or the reference repeats"
 
 
-def test_only_the_page_on_compatibility_names_older_releases() -> None:
+def test_only_the_pages_on_compatibility_name_older_releases() -> None:
     _, *older = re.findall(r"^## (\d+\.\d+\.\d+)", CHANGELOG, re.MULTILINE)
     release = re.compile(rf"(?<![\w.=-])(?:{'|'.join(map(re.escape, older))})\b")
     pages = [*MANUAL, *(DOCS / "reference").glob("*.md")]
     naming = [page.name for page in pages if release.search(page.read_text("utf-8"))]
-    assert naming == ["compatibility.md"]
+    assert sorted(naming) == ["compatibility.md", "upgrade-notes.md"]
 
 
 def test_each_version_begins_with_its_five_main_changes() -> None:
@@ -33,6 +33,13 @@ def test_each_version_begins_with_its_five_main_changes() -> None:
         first = version.split("\n### ")[1]
         assert first.startswith("Main changes\n"), version[:20]
         assert len(re.findall(r"^\d+\. ", first, re.MULTILINE)) == 5, version[:20]
+
+
+def test_each_upgrade_fits_two_screens_and_lists_changed_behavior_by_itself() -> None:
+    _introduction, *upgrades, _first_release = CHANGELOG.split("\n## ")
+    for version in upgrades:
+        assert len(version.split()) <= 700, f"{version[:5]}: move details to the upgrade notes"
+        assert "\n### Changed behavior\n" in version, version[:5]
 
 
 def test_the_manual_teaches_one_command_for_each_action_on_a_definition() -> None:
