@@ -89,7 +89,7 @@ def sessions(blocks: Iterable[Block]) -> Iterator[Block]:
 
 
 def _as_runnable(block: Block) -> Block:
-    """Turn a file, a REPL session or a hidden step into a silent command of the reader's terminal."""
+    """Turn a file, a REPL session or a hidden step into a silent shell command."""
     if name := FILE_NAME.match(block.code):
         path = Path(name[1])
         command = f"mkdir -p {path.parent} && printf %s {shlex.quote(block.code)} > {path}"

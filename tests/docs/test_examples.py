@@ -98,6 +98,13 @@ def test_a_failing_hidden_step_is_noticed(tmp_path: Path, step: str, problem: st
     assert problems_of(f"<!-- test {step} -->\n", tmp_path).endswith(f"{problem}\n")
 
 
+@pytest.mark.slow
+def test_a_wrong_repl_session_is_noticed(node: NodeProcess, tmp_path: Path) -> None:
+    (tmp_path / "jobd-data").symlink_to(node.data)
+    page = marked("pycon", ">>> nodes()[0].name\n'pc'\n")
+    assert "Got:\n    'vm'" in problems_of(page, tmp_path)
+
+
 def test_marked_blocks_are_found_and_others_are_not() -> None:
     text = "```bash\nno\n```\n\n<!-- test -->\n```python\nprint(1)\n```\n"
     assert list(blocks(text)) == [Block(6, "python", "print(1)\n")]
