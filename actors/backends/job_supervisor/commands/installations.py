@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -31,7 +31,7 @@ from actors.backends.python.environments.choice import (
     enter,
     environment_of,
 )
-from actors.core.supervisor.launch import Isolation, Volume
+from actors.core.supervisor.launch import Isolation, Packages, Python, Volume
 from actors.core.supervisor.log_record import PROGRESS, STDERR
 from actors.limits import PYTHON_INSTALL_S
 
@@ -52,6 +52,19 @@ class _Installation:
 def isolated_environments(isolation: Isolation) -> Volume:
     """Return the folder with the environments of isolated jobs."""
     return Volume(folder := f"{isolation.data}/{_FOLDER}/isolated", folder)
+
+
+def needs_of(waiting: Waiting, declared: Packages | Python, *, inherited: Collection[str]) -> Needs:
+    """Return an attempt's needs. `inherited` names the variables that it has from its node."""
+    return Needs(
+        declared.dependencies,
+        declared.versions,
+        waiting.plan.environment,
+        waiting.plan.cwd,
+        is_command=isinstance(declared, Packages),
+        inherited=inherited,
+        secrets=waiting.attempt.launch.secrets.by_variable,
+    )
 
 
 class Installations:

@@ -15,13 +15,14 @@ from actors.backends.job_supervisor.commands.cgroup import Group
 from actors.backends.job_supervisor.commands.installations import (
     Installations,
     isolated_environments,
+    needs_of,
 )
 from actors.backends.job_supervisor.commands.process import Process
 from actors.backends.job_supervisor.commands.runner import Commands
 from actors.backends.job_supervisor.commands.spawn import Plan, SpawnError
 from actors.backends.job_supervisor.commands.waiting import Delaying, Waiting
 from actors.backends.job_supervisor.poller import Poller
-from actors.backends.python.environments.choice import THIN, Environment, Needs
+from actors.backends.python.environments.choice import THIN, Environment
 from actors.core.supervisor.launch import Isolation, Volume
 
 
@@ -45,18 +46,10 @@ class ProjectCommands(Delaying):
         return isolated_environments(isolation), Volume(thin := str(_thin_of(attempt)), thin)
 
     def _prepare(self, waiting: Waiting) -> None:
-        attempt, plan, _ = waiting
+        attempt = waiting.attempt
         packages = attempt.launch.packages
         assert packages is not None, "other commands don't wait"
-        needs = Needs(
-            packages.dependencies,
-            packages.versions,
-            plan.environment,
-            plan.cwd,
-            is_command=True,
-            inherited=self._environment,
-            secrets=attempt.launch.secrets.by_variable,
-        )
+        needs = needs_of(waiting, packages, inherited=self._environment)
         data = Path(attempt.directory).parents[1]
         self._installations.provide(waiting, needs, data, partial(self._add_thin, waiting))
 

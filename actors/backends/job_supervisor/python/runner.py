@@ -20,6 +20,7 @@ from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.commands.installations import (
     Installations,
     isolated_environments,
+    needs_of,
 )
 from actors.backends.job_supervisor.commands.spawn import SpawnError
 from actors.backends.job_supervisor.commands.waiting import Waiting
@@ -27,7 +28,7 @@ from actors.backends.job_supervisor.forked.runner import Forked, Program
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.python.own_node import CLIENT_KEY, node_variables
 from actors.backends.python import REASONS
-from actors.backends.python.environments.choice import Environment, Needs
+from actors.backends.python.environments.choice import Environment
 from actors.core.python.durable import (
     RECORDED_CALLS,
     REPLAY,
@@ -59,18 +60,10 @@ class Pythons(Forked):
         self._retry_at = NEVER
 
     def _prepare(self, waiting: Waiting) -> None:
-        attempt, plan, _ = waiting
+        attempt = waiting.attempt
         python = attempt.launch.python
         assert python is not None, "only Python jobs come here"
-        needs = Needs(
-            python.dependencies,
-            python.versions,
-            plan.environment,
-            plan.cwd,
-            is_command=False,
-            inherited=self._environment,
-            secrets=attempt.launch.secrets.by_variable,
-        )
+        needs = needs_of(waiting, python, inherited=self._environment)
         data = Path(attempt.directory).parents[2]
         self._installations.provide(waiting, needs, data, partial(self._run_in, waiting))
 
