@@ -11,15 +11,13 @@ from pathlib import Path
 
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.children import Children
-from actors.backends.job_supervisor.commands.cgroup import Group
 from actors.backends.job_supervisor.commands.installations import (
     Installations,
     isolated_environments,
     needs_of,
 )
 from actors.backends.job_supervisor.commands.process import Process
-from actors.backends.job_supervisor.commands.runner import Commands
-from actors.backends.job_supervisor.commands.spawn import Plan, SpawnError
+from actors.backends.job_supervisor.commands.spawn import SpawnError
 from actors.backends.job_supervisor.commands.waiting import Delaying, Waiting
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.python.environments.choice import THIN, Environment
@@ -34,11 +32,8 @@ class ProjectCommands(Delaying):
         self._installations = Installations(poller, children, self.refused)
         self._holds: dict[str, int] = {}  # by attempt: the lock on its cached environment
 
-    def _spawn(self, attempt: Attempt, plan: Plan, group: Group | None) -> None:
-        if attempt.launch.packages is None:
-            Commands._spawn(self, attempt, plan, group)
-        else:
-            super()._spawn(attempt, plan, group)
+    def _must_prepare(self, attempt: Attempt) -> bool:
+        return attempt.launch.packages is not None
 
     def _volumes(self, attempt: Attempt, isolation: Isolation) -> tuple[Volume, ...]:
         if attempt.launch.packages is None:

@@ -37,6 +37,10 @@ class Delaying(Commands):
         self._waiting: dict[str, Waiting] = {}
         self._stops: dict[str, Stop] = {}  # for attempts that it was too late to withdraw
 
+    def _must_prepare(self, attempt: Attempt) -> bool:
+        """Return False for an attempt that can start at once, as a plain command."""
+        return True
+
     def _prepare(self, waiting: Waiting) -> None:
         """Call `forked` or `refused` for an attempt, now or later."""
         raise NotImplementedError
@@ -46,6 +50,9 @@ class Delaying(Commands):
         raise NotImplementedError
 
     def _spawn(self, attempt: Attempt, plan: Plan, group: Group | None) -> None:
+        if not self._must_prepare(attempt):
+            super()._spawn(attempt, plan, group)
+            return
         waiting = self._waiting[attempt.key] = Waiting(attempt, plan, group)
         self._prepare(waiting)
 
