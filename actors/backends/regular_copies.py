@@ -70,7 +70,8 @@ class _Copier:
         while True:
             await asyncio.sleep(self._rest_s / _LOOKS)
             await self._look(settling)
-            is_late = time.monotonic() >= give_up_s - self._rest_s * settling.is_between_saves
+            earlier_s = self._rest_s if settling.is_between_saves else 0
+            is_late = time.monotonic() >= give_up_s - earlier_s
             is_spoiled = max(spoiled.values(), default=0) >= _DRAFTS
             whole = None if is_late or is_spoiled else settling.between_writes()
             if not (settling.is_quiet or is_late or whole):

@@ -147,7 +147,7 @@ class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
     def never_runs(self, spec: JobSpec) -> list[Reason]:
         """Return why a job would wait even if the pool were empty."""
         if (kind := KINDS.get(self.kind)) is not None and spec.type not in kind.job_types:
-            remedy = "; give it an `image` (--image)" * ("container" in kind.job_types)
+            remedy = "; give it an `image` (--image)" if "container" in kind.job_types else ""
             text = f"the job has type {spec.type}, but {kind.description}{remedy}"
             return [Reason("type", text, True)]
         asked, most = spec.resources, self.largest

@@ -239,4 +239,5 @@ def _other_names(path: str) -> Iterator[str]:
     folder, name = posixpath.split(path)
     stem, suffix = posixpath.splitext(name.encode()[:_NAME_BYTES].decode(errors="ignore"))
     for number in itertools.count(1):
-        yield posixpath.join(folder, f"{stem}.from-job{f'-{number}' * (number > 1)}{suffix}")
+        serial = f"-{number}" if number > 1 else ""
+        yield posixpath.join(folder, f"{stem}.from-job{serial}{suffix}")

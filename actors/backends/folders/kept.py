@@ -120,7 +120,8 @@ class KeptDirectories:
         for name in names:
             parts = filter(None, (self._work.path(name), _old_part(self._work, name)))
             size_bytes = sum(size_of(part, check) for part in parts) + in_engine.get(name, 0)
-            sizes[name] = FolderSize(size_bytes, name in in_engine, problem * (name in in_engine))
+            is_in_engine = name in in_engine
+            sizes[name] = FolderSize(size_bytes, is_in_engine, problem if is_in_engine else "")
         return sizes
 
     @refusing(_WHAT)

@@ -47,7 +47,9 @@ class ModuleFiles:
 
     def offer_module(self, module: types.ModuleType, path: str, source: str | None) -> None:
         """Let workers import a module as the job does, which is up to its first submission."""
-        name = module.__name__.replace(".", "/") + "/__init__" * ("__path__" in module.__dict__)
+        name = module.__name__.replace(".", "/")
+        if "__path__" in module.__dict__:
+            name += "/__init__"
         self._write(self._attempt, f"modules/{name}.py", _STUB % (path, source, module.__file__))
         sys.path.insert(0, self._folder)
 

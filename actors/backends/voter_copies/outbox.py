@@ -87,7 +87,8 @@ class DiskOutbox:
             parts, next_seq = self._parts(original, is_new=after == START)
             parts = [part for part in parts if part.number >= after[0]]
             for part in parts:
-                offset, room = after[1] * (part.number == after[0]), _MESSAGE_BYTES - len(data)
+                offset = after[1] if part.number == after[0] else 0
+                room = _MESSAGE_BYTES - len(data)
                 read = part.read(offset, room + 1)
                 size_bytes = min(len(read), room)
                 is_last = part is parts[-1] and len(read) <= room

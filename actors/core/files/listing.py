@@ -196,7 +196,8 @@ def check_entries(entries: Sequence[FileEntry]) -> None:
 def check_new(entries: Iterable[FileEntry]) -> None:
     """Raise InvalidInput or TooLarge unless a new set may have these valid entries (L5)."""
     count, last = 0, ""
-    for path in sorted(each.path + "/" * (each.kind == "directory") for each in entries):
+    paths = (f"{entry.path}/" if entry.kind == "directory" else entry.path for entry in entries)
+    for path in sorted(paths):
         _check_names(path)
         count += not path.endswith("/")
         folder = path

@@ -147,7 +147,9 @@ class Settling:
 
     def _rests(self, its: _Writes) -> bool:
         rested_s, often_s = self._now_s - its.last_s, _OFTEN * self._rest_s
-        is_often = its.pause_s > 0 and its.last_s - its.first_s >= often_s * (1 + 2 * its.has_grown)
+        if its.has_grown:  # it may be a single slow save
+            often_s *= 3
+        is_often = its.pause_s > 0 and its.last_s - its.first_s >= often_s
         return rested_s >= (its.pause_s / 2 if is_often else self._rest_s)
 
     def _is_log(self, path: str) -> bool:

@@ -190,7 +190,7 @@ def recorded_work(view: View, attempt: str) -> int:
     if (work := load(view, job_id, index)) is None:
         return 0
     ran_ms = max([1, *(e.ended_ms - e.started_ms for e in work.record.last if e.n == n)])
-    return ran_ms * is_costly_run(work.spec, ran_ms)
+    return ran_ms if is_costly_run(work.spec, ran_ms) else 0
 
 
 def may_forget_artifacts(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:

@@ -213,7 +213,8 @@ def _fresh_start_warning(job: Job) -> str:
     place = f" on node {start.node}"
     if start.is_after_pool:
         place, why = "", "the latest checkpoint was lost in its pool"
-        source += " (or from scratch if it had none)" * (start.has_copy and not start.copy_age_ms)
+        if start.has_copy and not start.copy_age_ms:
+            source += " (or from scratch if it had none)"
     text = f"{attempt} started from {source}{place}, because {why}"
     if start.copy_age_ms:
         age = duration_text(max(1000, start.copy_age_ms // 1000 * 1000))

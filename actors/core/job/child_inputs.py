@@ -140,7 +140,9 @@ def why_uncacheable(view: View, inputs: ChildInputs, cache: Cache) -> str:
 def why_outdated(view: View, inputs: ChildInputs | None, kept: Mapping[str, str]) -> str:
     """Return why new children would get other inputs, or "". `kept` overrides datasets."""
     if inputs is None:
-        return "an older version of JobD didn't record its children's inputs" * are_stored(view)
+        if are_stored(view):
+            return "an older version of JobD didn't record its children's inputs"
+        return ""
     for key, version in inputs.versions.items():
         name = keys.last(key)
         if keys.kind(key) == "dataset":

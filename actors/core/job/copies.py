@@ -70,8 +70,10 @@ def copy_warning(view: View, job_id: str, job: Job) -> str:
     """Return why a job's latest saves have no copy, or may never get one, or ""."""
     entry = view.get(keys.spec(job_id)) if job.type == "container" else None
     unkept = ""
-    if entry and (spec := entry.record).placement.pool and spec.is_resumable:
-        unkept = unkept_start(spec.cwd, has_work=spec.starts_in_work) * (job.state != "succeeded")
+    if entry and job.state != "succeeded":
+        spec = entry.record
+        if spec.placement.pool and spec.is_resumable:
+            unkept = unkept_start(spec.cwd, has_work=spec.starts_in_work)
     return unkept or (copies_of(view, job_id, job).problem if job.state == "running" else "")
 
 

@@ -69,7 +69,8 @@ def _shown(path: str) -> str:
 def named_paths(paths: Sequence[str], count: int = 0) -> str:
     """Name the first paths, and count the others."""
     others = (count or len(paths)) - _NAMED
-    return ", ".join(map(_shown, sorted(paths)[:_NAMED])) + f" and {others:,} more" * (others > 0)
+    named = ", ".join(map(_shown, sorted(paths)[:_NAMED]))
+    return f"{named} and {others:,} more" if others > 0 else named
 
 
 def discarded_warning(tally: Tally) -> str:

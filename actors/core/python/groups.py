@@ -45,7 +45,8 @@ def summary(done: int, failed: Sequence[int], left: int) -> str:
     if failed:
         listed = ", ".join(map(str, failed[:LISTED_BY_JOB]))
         more = " and others" if len(failed) > LISTED_BY_JOB else ""
-        parts.append(f"{len(failed)} of {done} item{'s' * (done > 1)} failed: {listed}{more}")
+        noun = "items" if done > 1 else "item"
+        parts.append(f"{len(failed)} of {done} {noun} failed: {listed}{more}")
     if left:
         parts.append(f"{left} {'items were' if left > 1 else 'item was'} left to other jobs")
     return "; ".join(parts)

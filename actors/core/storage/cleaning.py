@@ -138,7 +138,8 @@ def named_items(
             )
     for kind, name in sorted(missing):
         is_in_home = kind == "cache" and (kind, name) != BUILD_CACHE
-        problems.append(f"{kind} {name} was not found" + _WHICH_CACHES * is_in_home)
+        hint = _WHICH_CACHES if is_in_home else ""
+        problems.append(f"{kind} {name} was not found{hint}")
     return chosen, problems
 
 

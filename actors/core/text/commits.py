@@ -5,4 +5,5 @@ from __future__ import annotations
 
 def commit_text(commit: str, has_edits: bool) -> str:
     """Return a short commit, as in `1a2b3c4` or `1a2b3c4 with edits`."""
-    return commit[:7] + " with edits" * has_edits
+    short = commit[:7]
+    return f"{short} with edits" if has_edits else short

@@ -29,4 +29,6 @@ def did_you_mean(word: str, known: Iterable[str], least: float = 0.6) -> str:
 def one_of(word: str, known: Collection[str]) -> str:
     """Return `; did you mean X?` when a known word is close, and otherwise list the known words."""
     listed = ", ".join([each[:_COMPARED_CHARACTERS] for each in sorted(known)[:_LISTED]])
-    return did_you_mean(word, known) or f"; use one of {listed}{', …' * (len(known) > _LISTED)}"
+    if len(known) > _LISTED:
+        listed += ", …"
+    return did_you_mean(word, known) or f"; use one of {listed}"

@@ -69,7 +69,8 @@ def lacking(view: View, logs: Logs) -> list[str]:
         partial = [str(number) for number, log in found if log.epochs and not log.is_whole]
         for numbers, what in ((missing, "all"), (partial, "the newest")):
             if numbers:
-                which = f"partition{'s' * (len(numbers) > 1)} {', '.join(numbers)}"
+                noun = "partitions" if len(numbers) > 1 else "partition"
+                which = f"{noun} {', '.join(numbers)}"
                 sentences.append(f"the topic {name} lacks {what} records of its {which}")
     return sentences
 

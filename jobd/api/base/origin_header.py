@@ -16,7 +16,8 @@ _COMMIT: Final = re.compile("[0-9a-f]{0,64}")
 
 def origin_headers(origin: Origin) -> dict[str, str]:
     """Return the headers that state an origin, unless its folder can't be shown."""
-    values = {"folder": origin.folder, "commit": origin.commit, "edits": "true" * origin.has_edits}
+    edits = "true" if origin.has_edits else ""
+    values = {"folder": origin.folder, "commit": origin.commit, "edits": edits}
     text = urlencode(values, safe="/")
     is_valid = len(text) <= limits.ORIGIN_BYTES and origin.folder.isprintable()
     return {ORIGIN_HEADER: text} if is_valid else {}

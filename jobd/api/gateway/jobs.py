@@ -136,7 +136,9 @@ class Jobs:
         """
         now_ms = self._clock.now_ms()
         known_as = await self._identify(idempotency_key, principal, now_ms)
-        asked = f"{'older ' * older_copy}{'resume' if resume else 'retry'} {job_id}"
+        asked = f"resume {job_id}" if resume else f"retry {job_id}"
+        if older_copy:
+            asked = f"older {asked}"
         body_hash = hash_key(f"{asked} latest {given_input!r}" if latest else asked)
 
         def make() -> tuple[JobSpec, Txn]:

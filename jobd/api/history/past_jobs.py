@@ -41,8 +41,11 @@ async def check_present(gateway: Gateway, job_id: str) -> None:
     """Reject a change to a job that is only in the history. Raises NotFound, Conflict."""
     if await view_of(gateway, job_id) is not gateway.view:
         gone = why_deleted(gateway.view, job_id, "checkpoint")
+        cause = f"job {job_id} has moved to the history"
+        if gone:
+            cause += f"; its checkpoint was {gone}"
         raise Conflict(
-            f"job {job_id} has moved to the history" + f"; its checkpoint was {gone}" * bool(gone),
+            cause,
             remedy="Submit its spec as a new job. `jobctl cluster retention` sets how long jobs "
             "can be run again.",
         )

@@ -274,7 +274,9 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
             "uncollected files of a job that has a checkpoint or a GPU, or ran for a minute. It "
             "does so for a day by default, and longer for costly work while it has room."
         )
-    whose = f"attempt {n} of " * bool(n) + f"task {task} of " * spec.fanned_out
+    whose = f"attempt {n} of " if n else ""
+    if spec.fanned_out:
+        whose += f"task {task} of "
     return NotFound(f"no node keeps a folder of {whose}job {job_id}", remedy=remedy)
 
 

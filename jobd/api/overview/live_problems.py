@@ -112,7 +112,12 @@ async def of_topics(gateway: Gateway) -> AsyncIterator[Item]:
 
 def _facts(counts: dict[str, int]) -> list[str]:
     """Put each count that isn't 0 before its text, in which `%` stands for the plural's s."""
-    return [f"{n} {text.replace('%', 's' * (n != 1))}" for text, n in counts.items() if n]
+    facts = []
+    for text, count in counts.items():
+        if count:
+            ending = "" if count == 1 else "s"
+            facts.append(f"{count} {text.replace('%', ending)}")
+    return facts
 
 
 async def _dead_letters(gateway: Gateway, source: StreamSource, letters: TopicView | None) -> int:

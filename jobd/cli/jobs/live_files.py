@@ -143,7 +143,9 @@ class LiveFiles:
             from jobd.client.tunnels import open_tunnel
             from jobd.tunnel.command_output import collect_output
 
-            script = 'cd "$JOBD_CHECKPOINT" && ' * self._checkpoint + 'exec tar -cf - "$@"'
+            script = 'exec tar -cf - "$@"'
+            if self._checkpoint:
+                script = f'cd "$JOBD_CHECKPOINT" && {script}'
             command = ("sh", "-c", script, "sh", *words)
             tunnel = Ops.exec_in_job(self._job["id"], command=command, task=self._task)
             async with open_tunnel(self._client.nodes, tunnel) as shell:

@@ -42,7 +42,9 @@ def edits_since_sending(client: Client, job_id: str, folder: Path) -> list[str]:
 def warn_of_edits(edited: list[str]) -> None:
     """Say how to make those edits count."""
     if edited:
-        paths = shlex.join(edited[:_NAMED]) + " …" * (len(edited) > _NAMED)
+        paths = shlex.join(edited[:_NAMED])
+        if len(edited) > _NAMED:
+            paths += " …"
         warn(
             "you have changed files since the job was sent, but the downloaded files are newer, so "
             f"`make` may skip your changes; to prevent that, run: touch {paths}"

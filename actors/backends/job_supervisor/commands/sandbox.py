@@ -153,7 +153,8 @@ class Sandbox:
         files.callback(os.close, listed)
         os.pwrite(listed, os.fsencode("".join([f"{word}\0" for word in words])), 0)
         program = bubblewrap.find_tool(bubblewrap.NAME) or f"/usr/bin/{bubblewrap.NAME}"
-        session = (bubblewrap.find_tool("setsid") or "setsid", *["--ctty"] * has_terminal, "--")
+        terminal_flags = ["--ctty"] if has_terminal else []
+        session = (bubblewrap.find_tool("setsid") or "setsid", *terminal_flags, "--")
         return [program, "--args", str(_FIRST_EXTRA), "--", *session], [
             listed,
             *namespaces.values(),

@@ -76,7 +76,8 @@ def extract(
         archive.extract(member, top, set_attrs=False)
         if member.isreg():
             (top / member.name).chmod(member.mode)
-        stamped += [member] * has_times
+        if has_times:
+            stamped.append(member)
         archive.members.clear()  # type: ignore[attr-defined]  # a dataset may have millions
     for member in stamped:
         os.utime(top / member.name, (member.mtime, member.mtime), follow_symlinks=False)

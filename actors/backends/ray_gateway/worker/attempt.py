@@ -124,7 +124,9 @@ class Attempt:
         except (OSError, tarfile.TarError) as error:
             is_full = getattr(error, "errno", 0) in (errno.ENOSPC, errno.EDQUOT)
             why = f"its files can't be written on the Ray worker: {error}"
-            raise _CannotStart(why + "; free some disk space" * is_full, "files") from None
+            if is_full:
+                why += "; free some disk space"
+            raise _CannotStart(why, "files") from None
         self._environment |= self._home.variables
 
     async def _run_while_connected(self) -> None:

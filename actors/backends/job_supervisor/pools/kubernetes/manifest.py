@@ -179,13 +179,14 @@ def _pod_spec(name: str, launch: Launch, container: Container) -> Json:
     # The files belong to root, and the image may have any user.
     secret = {"secretName": name, "defaultMode": 0o600 if ids.get("runAsUser") == 0 else 0o644}
     secrets = [{"name": _FILES_VOLUME, "secret": secret}] if launch.secret_files else []
+    gpu_toleration = {"key": _GPU, "operator": "Exists", "effect": "NoSchedule"}
     return {
         "restartPolicy": "Never",
         "schedulingGates": [{"name": GATE}],
         "shareProcessNamespace": True,
         "terminationGracePeriodSeconds": math.ceil(launch.kill_grace_ms / 1000) + rescue_s,
         "securityContext": ids,  # for all containers, so that the sidecar may signal the job
-        "tolerations": [{"key": _GPU, "operator": "Exists", "effect": "NoSchedule"}] * has_gpu,
+        "tolerations": [gpu_toleration] if has_gpu else [],
         "hostAliases": [{"ip": address, "hostnames": [host]} for host, _, address in hosts],
         "imagePullSecrets": [{"name": name}] if container.login.by_variable else [],
         "volumes": [{"name": _VOLUME, "emptyDir": {}}, *in_memory, *secrets],

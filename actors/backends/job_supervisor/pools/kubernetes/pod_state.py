@@ -82,7 +82,9 @@ class PodState:
 
     def _name(self, unread: list[str]) -> None:
         if unread and unread != self._unread:
-            names = ", ".join(unread[:5]) + ", …" * (len(unread) > 5)
+            names = ", ".join(unread[:5])
+            if len(unread) > 5:
+                names += ", …"
             self._events.noted(self._handover.key, f"its copy lacks unreadable files: {names}")
         self._unread = unread
 
