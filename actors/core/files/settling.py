@@ -203,16 +203,28 @@ class Settling:
         if not busy:
             return self._without(set())
         saving = busy - self._independent - inputs
-        changed = (path for path, its in self._copied.items() if self._stamps.get(path) != its)
-        replaced = list(filterfalse(self._is_log, set(changed) - busy - inputs))
+        replaced = self._outdated_in_copy() - busy - inputs
         writes = [self._writes[path] for path in replaced if path in self._writes]
+        # Replacing only some files of a save would leave the copy with a mixture of two saves.
         only_adds = bool(replaced) and any(self._may_belong(path, writes) for path in saving)
         if only_adds:  # there may be no previous copy, or it may lack a part of the last save
-            slow = (e for e, its in self._writes.items() if its.last_s > its.first_s)
-            saving.update(filterfalse(self._is_log, slow), self._writes.keys() & replaced)
+            saving |= self._written_slowly()
+            saving |= replaced & self._writes.keys()
         held = busy | saving | self._of_unfinished_saves(saving)
-        held |= self._of_same_databases(held.union(replaced) if only_adds else held)
+        # A database and its journal keep their previous versions together.
+        staying = held | replaced if only_adds else held
+        held |= self._of_same_databases(staying)
         return self._without(held, busy)._replace(only_adds=only_adds)
+
+    def _outdated_in_copy(self) -> set[str]:
+        """Return the files, apart from logs, that have changed or gone since the previous copy."""
+        changed = (path for path, stamp in self._copied.items() if self._stamps.get(path) != stamp)
+        return set(filterfalse(self._is_log, changed))
+
+    def _written_slowly(self) -> set[str]:
+        """Return the files, apart from logs, that were seen to change more than once."""
+        slow = (path for path, writes in self._writes.items() if writes.last_s > writes.first_s)
+        return set(filterfalse(self._is_log, slow))
 
     def _without(self, held: Set[str], busy: Set[str] = frozenset()) -> Cut:
         """Return a copy that lacks these files, and has the logs as they were before those (Q4)."""
