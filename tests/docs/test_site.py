@@ -20,7 +20,7 @@ def python(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def build(python: Path, checkout: Path, folder: Path) -> tuple[int, str]:
-    command = [python, checkout / "scripts" / "docs_site.py", folder]
+    command = [python, checkout / "scripts/documentation/website.py", folder]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     return done.returncode, done.stdout + done.stderr
 

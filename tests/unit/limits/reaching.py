@@ -19,7 +19,7 @@ from typing import Any
 
 from actors import errors, limits
 from jobd.api.base.problem import STATUS, problem_of
-from scripts.docs import quantity, read_limits
+from scripts.documentation.generate import quantity, read_limits
 from tests.integration.node_process import Refused, until
 
 

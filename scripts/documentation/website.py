@@ -1,4 +1,4 @@
-"""Build the documentation as a website with search: `docs_site.py FOLDER` writes FOLDER/site.
+"""Build the documentation as a website with search: `website.py FOLDER` writes FOLDER/site.
 
 Zensical renders a copy of the pages that has the repository's layout, so that their links work
 unchanged. The index, docs/README.md, supplies the navigation and llms.txt. A broken link or anchor
@@ -15,7 +15,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 LINK = re.compile(r"\[([^\]]+)\]\(([^)]+)\)")
 COMMENT = re.compile(r"^<!-- .* -->\n", re.MULTILINE)
 
@@ -44,7 +44,7 @@ def configuration(sections: dict[str, str]) -> str:
     navigation: list[object] = [{"Home": "README.md"}, {"All pages": "docs/README.md"}]
     for heading, entries in sections.items():
         navigation.append({heading: [{title: path} for title, path in LINK.findall(entries)]})
-    settings = (ROOT / "scripts" / "docs_site.yml").read_text("utf-8")
+    settings = Path(__file__).with_suffix(".yml").read_text("utf-8")
     return f"{settings}nav: {json.dumps(navigation)}\n"
 
 

@@ -3,9 +3,9 @@
 Each page has one source:
 - `reference/limits.md`: the constants in `actors/limits.py` and their comments
 - `reference/errors.md`: the classes in `actors/errors.py`
-- the API, jobctl and client references: `docs_doors.py` and `docs_client.py`
-- the history and import references: `docs_history.py` and `docs_import.py`
-- `reference/job-types.md`: the table of a test, through `docs_features.py`
+- the API, jobctl and client references: `interfaces.py` and `client.py`
+- the history and import references: `history.py` and `importers.py`
+- `reference/job-types.md`: the table of a test, through `features.py`
 - the table of public names in `reference/compatibility.md`: each module's `__all__`
 - `decisions/README.md`: the titles and subjects of the decisions
 
@@ -25,17 +25,14 @@ from pathlib import Path
 from typing import NamedTuple
 
 from actors import errors, limits
+from scripts.documentation.client import client_page
+from scripts.documentation.features import SOURCE as FEATURES
+from scripts.documentation.features import features_page
+from scripts.documentation.history import history_page
+from scripts.documentation.importers import import_page
+from scripts.documentation.interfaces import http_page, jobctl_page, openapi_page
 
-ROOT = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / "scripts"))  # also when a test loads this file by its path
-
-from docs_client import client_page  # noqa: E402
-from docs_doors import http_page, jobctl_page, openapi_page  # noqa: E402
-from docs_features import SOURCE as FEATURES  # noqa: E402
-from docs_features import features_page  # noqa: E402
-from docs_history import history_page  # noqa: E402
-from docs_import import import_page  # noqa: E402
-
+ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 NOTICE = "<!-- Generated from {source} by scripts/docs: change it there. -->\n\n"
 

@@ -1,4 +1,4 @@
-# Zensical's settings for `scripts/docs site`. docs_site.py adds the navigation.
+# Zensical's settings for `scripts/docs site`. website.py adds the navigation.
 site_name: JobD
 docs_dir: pages
 use_directory_urls: false

@@ -22,7 +22,7 @@ TAIL = """
 
 def features_page() -> str:
     """Return docs/reference/job-types.md."""
-    table = yaml.safe_load((Path(__file__).parents[1] / SOURCE).read_text("utf-8"))
+    table = yaml.safe_load((Path(__file__).parents[2] / SOURCE).read_text("utf-8"))
     types: dict[str, str] = table["types"]
     notes: list[str] = []
 
