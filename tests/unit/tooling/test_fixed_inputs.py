@@ -28,7 +28,7 @@ def drawn(folder, count, application="", **variables):
     folder.mkdir()
     (folder / "application.py").write_text(application)
     program = PROPERTY.format(count=count)
-    variables["PYTHONPATH"] = str(Path(__file__).parents[2])
+    variables["PYTHONPATH"] = str(Path(__file__).parents[3])
     variables["LD_LIBRARY_PATH"] = os.environ.get("LD_LIBRARY_PATH", "")
     command = [sys.executable, "-c", program]
     return subprocess.check_output(command, cwd=folder, env=variables).splitlines()

@@ -15,7 +15,7 @@ import pytest
 
 pytestmark = pytest.mark.slow
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 BUILT = shutil.ignore_patterns("node_modules", ".next", "out", "static", "__pycache__")
 PROGRAM = """
 import actors

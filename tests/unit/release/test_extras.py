@@ -12,7 +12,7 @@ from jobd.upgrade.machine import _extras_from_pip
 
 
 def test_a_node_recognises_every_extra_that_adds_a_package():
-    project = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())["project"]
+    project = tomllib.loads((Path(__file__).parents[3] / "pyproject.toml").read_text())["project"]
     declared = project["optional-dependencies"].keys() - {"python", "test"}
     assert {extra.name for extra in EXTRAS if find_spec(extra.package)} == declared
 

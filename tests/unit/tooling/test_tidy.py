@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-SCRIPT = Path(__file__).resolve().parents[2] / "scripts" / "tidy.py"
+SCRIPT = Path(__file__).resolve().parents[3] / "scripts" / "tidy.py"
 tidy = runpy.run_path(str(SCRIPT))["main"]
 
 CLEAN = {
