@@ -9,7 +9,6 @@ T3  A redefined trigger continues from its position. A new trigger starts with t
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import NamedTuple
 
 import msgspec
@@ -155,24 +154,13 @@ def remove_hook(view: View, name: str) -> Change:
 
 
 def remove_own_secret(view: View, name: str) -> Change:
-    """Return what deletes the secret with an alert's URL, unless another definition uses it."""
+    """Return the change that deletes the secret with an alert's URL, if the alert has its own."""
     hook, secret = view.get(keys.hook(name)), own_secret(name)
     entry = view.get(keys.secret(secret))
     alert = hook.record.alert if hook else None
-    if entry is None or alert is None or alert.to != (secret,) or secret in _secrets(view, name):
+    if entry is None or alert is None or alert.to != (secret,):
         return Change((), ())
     return Change((at(keys.secret(secret), entry.revision),), ((keys.secret(secret), None),))
-
-
-def _secrets(view: View, without_hook: str) -> Iterator[str]:
-    """Yield the secrets of the hooks, and of the jobs that hooks, triggers and schedules start."""
-    for key, entry in view.scan(keys.HOOKS):
-        if (alert := entry.record.alert) and key != keys.hook(without_hook):
-            yield from alert.to
-        if sends := entry.record.sends:
-            yield from (*sends.secrets, *sends.told_secrets)
-    for _, template in view.scan(keys.template("")):
-        yield from template.record.secret_names
 
 
 def _kind(record: TriggerRecord) -> str:

@@ -20,6 +20,8 @@ from actors.errors import (
 from actors.model import keys
 from actors.model.event import event_id
 from actors.model.hook import HookRecord
+from actors.model.ids import own_secret
+from jobd.api.gateway.referrers import referrers_of
 from jobd.api.gateway.repeats import Repeats
 from jobd.api.gateway.writer import check_place
 
@@ -56,6 +58,8 @@ class Hooks:
 
         Raises NotFound, PreconditionFailed.
         """
+        if with_secret and await self._is_own_secret_shared(name):
+            with_secret = False
 
         def decide() -> Txn:
             change = remove_hook(self._state, name)
@@ -65,6 +69,15 @@ class Hooks:
             return Txn(checks, ops, now_ms=self._clock.now_ms())
 
         return await self._writer.write(decide, frees=True)
+
+    async def _is_own_secret_shared(self, name: str) -> bool:
+        """Return whether another definition needs the secret with an alert's URL."""
+        await self._writer.catch_up()  # that definition may just have been saved at another node
+        secret = keys.secret(own_secret(name))
+        if self._state.get(secret) is None:
+            return False
+        referrers = await referrers_of(self._state, secret)
+        return any(referrer != keys.hook(name) for referrer in referrers)
 
     async def redeliver(self, name: str, revision: int, k: int) -> int:
         """Send a delivery again. Raises NotFound, Conflict (the hook is disabled)."""

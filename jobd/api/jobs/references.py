@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterable
 from typing import Final
 
 from actors import limits
 from actors.core.health.references import Reference, missing, references_of
-from actors.core.health.subjects import DEFINED_KINDS
 from actors.core.records.names import unknown
 from actors.core.store.view import View
 from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from jobd.api.base.problem import Place
+from jobd.api.gateway.referrers import referrers_of
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
@@ -54,11 +53,8 @@ def definition_warnings(view: View, key: str) -> list[Place]:
 async def list_referrers(call: Call[ReferenceQuery, None]) -> Reply:
     """List the definitions that name an object, whether or not that object exists."""
     view, wanted, found = call.gateway.view, call.query.to, dict[str, None]()
-    for kind in DEFINED_KINDS:
-        for key in [key for key, _ in view.scan(f"{kind}/")]:
-            if any(each.key == wanted for each in references_of(view, key)):
-                pipeline = keys.pipeline(keys.last(key))  # its own schedule or trigger has its name
-                found[pipeline if subject_of(view, key) == pipeline else key] = None
-            await asyncio.sleep(0)
+    for key in await referrers_of(view, wanted):
+        pipeline = keys.pipeline(keys.last(key))  # its own schedule or trigger has its name
+        found[pipeline if subject_of(view, key) == pipeline else key] = None
     found.pop(wanted, None)
     return Reply(Referrers(list(found)[: limits.LIST_ITEMS], len(found)))

@@ -67,6 +67,28 @@ def test_the_api_deletes_the_secret_too_unless_a_job_needs_it(served):
     assert _secrets(served) == ["alert-shared"]
 
 
+_STEP = {
+    "type": "command",
+    "cmd": "true",
+    "environment": {"URL": {"secret": "alert-phone"}},
+}
+_WEBHOOK = {"path": "a", "auth": {"scheme": "github", "secret": "alert-phone"}}
+
+
+@pytest.mark.parametrize(
+    ("path", "spec"),
+    [
+        ("/pipelines/a", {"name": "a", "jobs": {"a": _STEP}}),
+        ("/triggers/a", {"webhook": _WEBHOOK, "emit": "a"}),
+    ],
+)
+def test_a_secret_stays_for_a_pipeline_or_a_webhook(served, path, spec):
+    _add(served, "phone", "alert-phone")
+    assert served.api("PUT", path, spec).status < 300
+    assert served.api("DELETE", "/hooks/phone").status == 204
+    assert _secrets(served) == ["alert-phone"]
+
+
 def test_only_an_admin_deletes_the_secret(served):
     _add(served, "phone", "alert-phone")
     token = served.do(served.node.mint, "read", "write")
