@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from jobd.release.build import CHECKOUT
+from jobd.release.build import CHECKOUT, LOCKS
 from jobd.release.first_uv import first_uv
 from jobd.release.installer.archive import BASE_LOCK
 from jobd.release.installer.command import reporting_failures
@@ -20,15 +20,15 @@ from jobd.release.installer.programs import say
 
 
 def _create_venv() -> int:
-    folder, scripts = CHECKOUT / ".venv", CHECKOUT / "scripts"
+    folder, locks = CHECKOUT / ".venv", CHECKOUT / LOCKS
     folder.mkdir()
     with TemporaryDirectory(dir=folder) as work:
-        uv = first_uv((scripts / BASE_LOCK).read_text("utf-8"), Path(work))
+        uv = first_uv((locks / BASE_LOCK).read_text("utf-8"), Path(work))
         uv.create(folder, folder / ".python", is_shared=False)
         say("Installing the locked packages in .venv...")
-        uv.install(folder, [Path(shutil.copy(scripts / "requirements-pip.lock", work))])
+        uv.install(folder, [Path(shutil.copy(locks / "requirements-pip.lock", work))])
         try:
-            uv.install(folder, [Path(shutil.copy(scripts / BASE_LOCK, work))])
+            uv.install(folder, [Path(shutil.copy(locks / BASE_LOCK, work))])
         except InstallError as error:  # scripts/install-lock follows, and can compile packages
             say(f"Warning: {error.cause}")
     return 0

@@ -31,6 +31,7 @@ from jobd.system.user_folders import cache_folder
 from jobd.ui.npm import has_system_node
 
 CHECKOUT: Final = Path(__file__).resolve().parents[2]
+LOCKS: Final = Path("scripts", "locks")  # in a checkout
 _SOURCES: Final = ("actors", "docs", "jobd", "pyproject.toml", "README.md", "LICENSE")
 _DATE: Final = (1980, 1, 1, 0, 0, 0)
 _EPOCH: Final = "315532800"  # the same moment
@@ -90,13 +91,13 @@ def _build_in(
     work: Path, checkout: Path, folder: Path, *, with_ui: bool, with_packages: bool
 ) -> Path:
     source, tools = clean_copy(checkout, work / "source"), work / "tools"
-    lock = (checkout / "scripts" / BASE_LOCK).read_text("utf-8")
+    lock = (checkout / LOCKS / BASE_LOCK).read_text("utf-8")
     uv = first_uv(lock, work)
     (work / "tools.lock").write_text(locked_entry(lock, "setuptools"), "utf-8")
     locks = [work / "tools.lock"]
     if with_ui and not has_system_node():
         say("Downloading Node.js...")
-        locks.append(Path(shutil.copy(checkout / "scripts" / "requirements-node.lock", work)))
+        locks.append(Path(shutil.copy(checkout / LOCKS / "requirements-node.lock", work)))
     uv.create(tools, work / "python", is_shared=False)
     uv.install(tools, locks)
     python = program(tools, "python")
@@ -159,7 +160,7 @@ def default_index(uv: Path, python: Path) -> str:
     printed = run(
         [uv, "pip", "compile", "-", "--python", python, *options],
         failure="uv doesn't name its package index",
-        remedy="Use the version of uv that scripts/requirements.lock names.",
+        remedy="Use the version of uv that scripts/locks/requirements.lock names.",
         environment={name: value for name, value in os.environ.items() if name[:3] != "UV_"},
     )
     return printed.split()[1]
@@ -179,7 +180,7 @@ def pack(checkout: Path, wheel: Path, index: str, folder: Path) -> Path:
         raise InstallError("actors/model/codec.py names no SCHEMA", "Correct the checkout.")
     manifest = Manifest(wheel.name.split("-")[1], int(schema[1]), tuple(sorted(extras - {"test"})))
     for name in (BASE_LOCK, *map(extra_lock, manifest.extras)):
-        members[name] = (checkout / "scripts" / name).read_text("utf-8").encode()
+        members[name] = (checkout / LOCKS / name).read_text("utf-8").encode()
     members[wheel.name] = wheel.read_bytes()
     members[MANIFEST] = manifest.encode()
     members[DEFAULT_INDEX] = f"{index}\n".encode()

@@ -39,7 +39,7 @@ _GOALS: Final = {"jobctl --help": 5, "jobctl run -- true": 9, "import jobd.clien
 
 def _install(directory: Path) -> Path:
     """Install the checkout with its locked dependencies, and return the folder of its programs."""
-    lock = (ROOT / "scripts" / "requirements.lock").read_text().splitlines()
+    lock = (ROOT / "scripts" / "locks" / "requirements.lock").read_text().splitlines()
     python = interpreter("installed", tuple(line.rstrip(" \\") for line in lock if "==" in line))
     pip = [python, "-m", "pip", "install", "-qq", "--disable-pip-version-check", "--no-deps"]
     wheel = wheel_of_checkout(directory)

@@ -54,9 +54,9 @@ def open_to_others(folder: Path) -> None:
 
 
 def install_lock(name: str, place: Path, *, part: str) -> Path:
-    """Create an environment from `scripts/requirements-NAME.lock`, and return its Python."""
+    """Install `scripts/locks/requirements-NAME.lock` in a new environment; return its Python."""
     venv.create(place, symlinks=True)
-    command = [_SCRIPTS / "install-lock", place, _SCRIPTS / f"requirements-{name}.lock"]
+    command = [_SCRIPTS / "install-lock", place, _SCRIPTS / f"locks/requirements-{name}.lock"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     need(part, done.returncode == 0, done.stderr)
     return place / "bin" / "python"

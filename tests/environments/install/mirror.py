@@ -13,7 +13,7 @@ import threading
 from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from jobd.release.build import CHECKOUT
+from jobd.release.build import CHECKOUT, LOCKS
 from jobd.release.installer.interpreter import SUPPLIED
 from jobd.system.user_folders import cache_folder
 from tests.support.parts import need
@@ -43,7 +43,7 @@ def conda_package(name, version, *options, build=""):
 
 def wheels(python):
     """Return a cached folder with the wheels of the base and of the extra `s3` for a Python."""
-    locks = [CHECKOUT / "scripts" / name for name in ("requirements.lock", "extras/s3.lock")]
+    locks = [CHECKOUT / LOCKS / name for name in ("requirements.lock", "extras/s3.lock")]
     key = hashlib.sha256(
         b"".join([bytes(python.resolve()), *(lock.read_bytes() for lock in locks)])
     )

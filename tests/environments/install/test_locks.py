@@ -6,7 +6,7 @@ import sys
 import pytest
 import uv
 
-from jobd.release.build import CHECKOUT
+from jobd.release.build import CHECKOUT, LOCKS
 from jobd.release.installer.interpreter import SUPPORTED
 
 NODES = ("x86_64-manylinux_2_31", "aarch64-manylinux_2_31")
@@ -20,8 +20,10 @@ def test_nothing_has_to_be_built_or_lacks_a_hash(tmp_path, platform):
     command = [uv.find_uv_bin(), "pip", "install", "--quiet", "--dry-run", "--target", tmp_path]
     command += ["--python", sys.executable, "--python-platform", platform]
     command += ["--no-build", "--require-hashes", "--requirements", "requirements.lock"]
-    extras = [f"--requirements=extras/{path.name}" for path in CHECKOUT.glob("scripts/extras/*")]
+    extras = [
+        f"--requirements=extras/{path.name}" for path in CHECKOUT.glob("scripts/locks/extras/*")
+    ]
     for version in SUPPORTED:
         for chosen in [extras, *([extra] for extra in extras)] if platform in NODES else OF_LAPTOPS:
             arguments = [*command, "--python-version", version, *chosen]
-            subprocess.run(arguments, cwd=CHECKOUT / "scripts", check=True)
+            subprocess.run(arguments, cwd=CHECKOUT / LOCKS, check=True)

@@ -48,7 +48,7 @@ def python_job(node, code, **keys):
 
 
 def test_the_script_starts_no_ray_whose_requests_it_cannot_disable(tmp_path):
-    lock = Path(SCRIPT).with_name("requirements-ray.lock").read_text()
+    lock = (Path(SCRIPT).parent / "locks/requirements-ray.lock").read_text()
     python = (Path(SCRIPT).parents[1] / ".venv/bin/python").resolve()
     digest = hashlib.sha256(f"{lock}{python}\n".encode()).hexdigest()
     empty = tmp_path / f"jobd/ray-{digest[:12]}"

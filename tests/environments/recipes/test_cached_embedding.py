@@ -52,7 +52,7 @@ PAGES = {
 
 
 def _steps(node, pages, question):
-    lock = ROOT / "scripts" / "requirements-search.lock"
+    lock = ROOT / "scripts" / "locks" / "requirements-search.lock"
     common = {
         "type": "python",
         "code": CODE,

@@ -23,7 +23,7 @@ def _example(environment):
 
 @pytest.mark.timeout(400)
 def test_two_runs_load_the_model_once(tmp_path):
-    uv = {"UV_CONSTRAINT": str(ROOT / "scripts" / "requirements-search.lock")}
+    uv = {"UV_CONSTRAINT": str(ROOT / "scripts" / "locks" / "requirements-search.lock")}
     (tmp_path / "embed.py").write_text(_example(REACH | uv))
     (folder := tmp_path / "notes").mkdir()
     notes = [f"Invoice {n} is paid." for n in range(30)]

@@ -54,7 +54,8 @@ def _extract(commit, place):
 
 def _install(checkout):
     """Use uv, which takes a fraction of the time of the release's own `scripts/setup`."""
-    environment, lock = checkout / ".venv", checkout / "scripts/requirements.lock"
+    environment = checkout / ".venv"
+    (lock,) = checkout.glob("scripts/**/requirements.lock")  # in `locks` only after 0.6.0
     venv.create(environment, clear=True, symlinks=True)
     subprocess.run([ROOT / "scripts/install-lock", environment, lock], check=True)
     _copy_bytecode(sys.prefix / _PACKAGES, environment / _PACKAGES)

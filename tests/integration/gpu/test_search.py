@@ -28,7 +28,7 @@ def test_a_question_from_a_laptop_finds_the_right_note(tmp_path: Path) -> None:
     program = (ROOT / "docs/examples/embeddings/search.py").read_text("utf-8")
     program = program.replace("onnxruntime-gpu[cuda,cudnn]", "onnxruntime")
     (folder / "search.py").write_text(program)
-    locked = {"UV_CONSTRAINT": ROOT / "scripts" / "requirements-search.lock"}
+    locked = {"UV_CONSTRAINT": ROOT / "scripts" / "locks" / "requirements-search.lock"}
     variables = [f"--env={name}={value}" for name, value in (REACH | locked).items()]
     index, ask = (shlex.split(line)[2:] for line in re.findall(r"(?m)^jobctl run .*", RECIPE))
     ask[-1] = "Do I have to install a database for JobD?"

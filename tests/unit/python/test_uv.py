@@ -16,7 +16,7 @@ from tests.docs.pages import ROOT
 
 
 def test_the_lock_of_a_plain_installation_has_uv():
-    assert re.search(r"^uv==", (ROOT / "scripts/requirements.lock").read_text(), re.MULTILINE)
+    assert re.search(r"^uv==", (ROOT / "scripts/locks/requirements.lock").read_text(), re.MULTILINE)
 
 
 def test_a_service_finds_uv_without_a_path(monkeypatch):

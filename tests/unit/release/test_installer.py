@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from actors.errors import InvalidInput
-from jobd.release.build import CHECKOUT, clean_copy, zipped
+from jobd.release.build import CHECKOUT, LOCKS, clean_copy, zipped
 from jobd.release.installed import lasting_program, own_release, read_manifest
 from jobd.release.installer import command, index
 from jobd.release.installer.archive import Archive
@@ -24,7 +24,6 @@ from jobd.release.installer.interpreter import why_not_shared
 from jobd.release.installer.manifest import Manifest
 from jobd.release.installer.uv_wheel import choose_wheel, locked_entry, platform_tags
 
-SCRIPTS = CHECKOUT / "scripts"
 GOOD = {"format": 1, "version": "7.1", "schema": 9, "extras": ["s3"], "later": {}}
 
 
@@ -68,10 +67,10 @@ def test_the_installer_needs_only_the_standard_library_of_python_3_8():
 @pytest.mark.slow
 def test_each_extra_has_a_lock_file_with_the_tested_versions():
     project = tomllib.loads((CHECKOUT / "pyproject.toml").read_text())["project"]
-    tested = (SCRIPTS / "requirements-test.lock").read_text()
+    tested = (CHECKOUT / LOCKS / "requirements-test.lock").read_text()
     for extra, requirements in project["optional-dependencies"].items():
         if extra != "test":
-            lock = (SCRIPTS / "extras" / f"{extra}.lock").read_text()
+            lock = (CHECKOUT / LOCKS / "extras" / f"{extra}.lock").read_text()
             pins = dict(re.findall(r"(?m)^([\w-]+)==(\S+)", lock))
             assert {re.match(r"[\w-]+", each)[0] for each in requirements} <= pins.keys()
             assert all(locked_entry(lock, name) == locked_entry(tested, name) for name in pins)
@@ -187,7 +186,7 @@ def test_a_switch_takes_over_from_pip_and_keeps_other_programs(tmp_path, monkeyp
         path.write_text("pip")
     locks = ("requirements.lock", "extras/s3.lock", "extras/otel.lock", "extras/python.lock")
     manifest = Manifest("7.1", 9, ("otel", "python", "s3")).encode()
-    members = {name: (SCRIPTS / name).read_bytes() for name in locks}
+    members = {name: (CHECKOUT / LOCKS / name).read_bytes() for name in locks}
     about = 'Requires-Dist: botocore>=1; extra == "s3"\nRequires-Dist: sdk; extra == "otel"\n'
     members["jobd.whl"] = zipped({"jobd.dist-info/METADATA": about.encode()})
     archive = Archive(zipped(members | {"release.json": manifest}))
