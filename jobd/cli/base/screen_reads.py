@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from contextlib import suppress
 from typing import Any, Final
 
@@ -9,13 +10,14 @@ import click
 
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
-from jobd.cli.base.drawing.words import short
+from jobd.cli.base.drawing.words import dim, short
 from jobd.cli.base.job_text import display_name
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 from jobd.client.retry import without_waiting
 
 _LOG_LINES: Final = 5
+_LOG_WAIT_S: Final = 2.0
 _RUNS: Final = 100
 
 
@@ -34,7 +36,14 @@ def usable_id(client: Client, id_: str) -> str:
 def last_lines(client: Client, job: dict[str, Any]) -> list[str]:
     """Return the end of the log of a job or its failed task, without colors and redrawn text."""
     read = Ops.read_logs(job["id"], task=job.get("failed_task") or 0, tail=2 * _LOG_LINES)
-    records = if_available(client, read).get("items", ())
+    # If the job's node has just gone to sleep, the read takes a quarter of a minute to fail.
+    page: dict[str, Any] = {}
+    reader = threading.Thread(target=lambda: page.update(if_available(client, read)), daemon=True)
+    reader.start()
+    reader.join(_LOG_WAIT_S)
+    if reader.is_alive():
+        return [dim("(the node with the log is not responding)")]
+    records = page.get("items", ())
     text = click.unstyle("".join(record.get("text", "") for record in records))
     lines = [line.rstrip().rpartition("\r")[2] for line in text.split("\n")]
     return [line for line in lines if line and not line.startswith("::report ")][-_LOG_LINES:]

@@ -29,14 +29,15 @@ class Attention(NamedTuple):
     items: Sequence[dict[str, Any]] = ()
     total: int = 0
     remarks: Sequence[str] = ()
-    is_known: bool = False
+    is_known: bool = False  # an older node reports only its definitions
 
 
 def read_attention(client: Client) -> Attention:
     """Return what needs attention, as far as the node can tell at once."""
     try:
         with without_waiting():
-            body = client.find(Ops.list_attention()) or {"items": list(_of_older_node(client))}
+            listed = client.find(Ops.list_attention())
+            body = listed or {"items": list(_of_older_node(client))}
     except Forbidden:  # a narrow token can't read the list
         return Attention()
     except JobdError as error:
@@ -47,7 +48,7 @@ def read_attention(client: Client) -> Attention:
         remarks.append(f"… and {total - len(items)} more")
     if body.get("partial"):
         remarks.append("Some failures may be missing; see `jobctl job list --state failed`.")
-    return Attention(items, total, remarks, is_known=True)
+    return Attention(items, total, remarks, is_known=listed is not None)
 
 
 def attention_lines(client: Client) -> list[str]:

@@ -118,7 +118,7 @@ COLUMNS: Final[tuple[Column, ...]] = (
 LAYOUT: Final = Layout(
     cells={"DEPLOYED": cells.relative("deployed_at"), "ID": cells.short_id()},
     drop=("FUNCTIONS", "DEPLOYED", "WAITING", "SINCE"),
-    shorten=("VERSION", "HEALTH", "STATE"),
+    shorten=("VERSION", "HEALTH", "STATE", "LAST REASON"),
     empty="There are no apps.",
     create="jobctl app deploy MODULE:NAME",
 )

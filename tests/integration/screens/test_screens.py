@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import signal
 from pathlib import Path
 
 import click
@@ -11,6 +12,9 @@ import pytest
 from rich.cells import cell_len
 
 from jobd.cli.__main__ import cli
+from jobd.cli.base import screen_reads
+from jobd.cli.base.session import Session
+from jobd.discovery.choice import Given
 from tests.integration.node_process import running, until
 from tests.integration.screens.busy_node import MARKUP, busy_node
 from tests.integration.screens.commands import MOST_USED, OTHERS, SCREENS
@@ -29,6 +33,11 @@ INTERNAL = re.compile(
 def node(tmp_path_factory):
     with busy_node(tmp_path_factory.mktemp("screens")) as started:
         yield started
+
+
+@pytest.fixture(autouse=True)
+def _patient_with_logs(monkeypatch):
+    monkeypatch.setattr(screen_reads, "_LOG_WAIT_S", 60)
 
 
 def lines_of(node, line, columns=80, **options):
@@ -125,6 +134,17 @@ def test_a_credential_is_revoked_by_its_short_id(node, create, listing, revoke):
     (short_id,) = listed() - before
     on_terminal(node, f"{revoke} {short_id}")
     assert listed() == before
+
+
+def test_a_detail_does_not_wait_for_the_log_of_a_sleeping_node(node, monkeypatch):
+    monkeypatch.setattr(screen_reads, "_LOG_WAIT_S", 0.1)
+    (job,) = node.call("GET", "/jobs?name=scrape")["items"]
+    client = Session(Given(node.url, node.token)).client
+    os.kill(node.pid, signal.SIGSTOP)
+    try:
+        assert "not responding" in screen_reads.last_lines(client, job)[0]
+    finally:
+        os.kill(node.pid, signal.SIGCONT)
 
 
 def test_a_blank_node_says_so_and_its_next_steps_work(tmp_path):
