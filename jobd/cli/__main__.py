@@ -16,7 +16,7 @@ with permanent_imports():
 
     from actors.errors import InvalidSpec, JobdError
     from jobd.cli.base.context_name import CONTEXT
-    from jobd.cli.base.failure import CANCELLED, USAGE, of_error, remedy_of
+    from jobd.cli.base.failure import CANCELLED, USAGE, UnknownName, of_error, remedy_of
     from jobd.cli.base.stdio import exit_code_of, streams
     from jobd.cli.commands import Commands, Jobctl
     from jobd.cli.completion import COMPLETE_VARIABLE
@@ -83,7 +83,7 @@ def main(args: list[str] | None = None) -> None:
         Commands.is_whole_process = True
         atexit.register(_skip_final_collections)
     with streams():
-        code = exit_code_of("jobctl", partial(_call, args))
+        code = exit_code_of("jobctl", partial(_call, sys.argv[1:] if args is None else args))
     sys.exit(code)
 
 
@@ -93,7 +93,7 @@ def _skip_final_collections() -> None:
         gc.freeze()
 
 
-def _call(args: list[str] | None) -> int:
+def _call(args: list[str]) -> int:
     if COMPLETE_VARIABLE in os.environ:
         # Somebody is typing: whatever goes wrong is not for their line.
         sys.stderr = open(os.devnull, "w")  # noqa: PTH123, SIM115
@@ -103,14 +103,24 @@ def _call(args: list[str] | None) -> int:
             args, prog_name="jobctl", standalone_mode=False, windows_expand_args=False
         )
     except JobdError as e:
+        if isinstance(e, UnknownName) and (meant := _guess(args, e.name)):
+            return _call(meant)
         _say(e)
         return of_error(e)
     except click.ClickException as e:
-        _say_usage(e, sys.argv[1:] if args is None else args)
+        if meant := _guess(args):
+            return _call(meant)
+        _say_usage(e, args)
         return USAGE
     except (KeyboardInterrupt, click.Abort):
         return CANCELLED
     return result if isinstance(result, int) else 0
+
+
+def _guess(args: list[str], unknown_name: str = "") -> list[str] | None:
+    from jobd.cli.guesses.rules import guess  # only a rejected line needs it
+
+    return guess(cli, args, unknown_name)
 
 
 def _say_usage(error: click.ClickException, args: list[str]) -> None:
@@ -120,11 +130,11 @@ def _say_usage(error: click.ClickException, args: list[str]) -> None:
         return
     from jobd.cli.base.shown import one_line
     from jobd.cli.base.suggestions import suggest_options, with_options
-    from jobd.cli.hints import usage_remedy
+    from jobd.cli.guesses.hints import usage_remedy
+    from jobd.cli.guesses.rules import split_line
 
-    root = click.Context(cli, info_name="jobctl", resilient_parsing=True)
-    given, words, _ = cli.make_parser(root).parse_args(list(args))
-    suggest_options(**{name: given.get(name) for name in ("url", "data", "context")})
+    root, words = split_line(cli, args)
+    suggest_options(**{name: root.params.get(name) for name in ("url", "data", "context")})
     is_unknown = isinstance(error, click.NoSuchCommand | click.NoSuchOption)
     cause = error.message if is_unknown else error.format_message()
     remedy = one_line(with_options(usage_remedy(root, error, words)))

@@ -201,6 +201,13 @@ Data is printed to stdout, and messages to stderr. Choose the format with
 `-o table|wide|json|yaml|name`. `json` prints the API response unchanged. Color is used only on a
 terminal, and never if `NO_COLOR` is set.
 
+## Spellings from other tools
+
+jobctl accepts many spellings from gh, Docker, kubectl and systemctl, such as `jobctl secrets list`,
+`jobctl apply etl.yaml` and `jobctl ps --json`. It does so only if the line is otherwise invalid and
+has one meaning. For a typo, or a verb with several meanings such as `stop` or `rm`, it suggests
+commands and runs nothing. In scripts, use the spellings on this page.
+
 ## Job names
 
 You can [refer to a job](../guides/jobctl.md#refer-to-a-job) by its id, a part of its id or its

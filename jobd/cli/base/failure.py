@@ -79,6 +79,14 @@ class Failure(JobdError):
         self.exit_code = exit_code
 
 
+class UnknownName(Failure):
+    """An argument names nothing, and the command has changed nothing. It may be a kind instead."""
+
+    def __init__(self, name: str, cause: str, *, remedy: str, exit_code: int = NOT_FOUND) -> None:
+        super().__init__(cause, remedy=remedy, exit_code=exit_code)
+        self.name = name
+
+
 def too_old(feature: str) -> Failure:
     """Return the error for a node whose release lacks a feature."""
     return Failure(

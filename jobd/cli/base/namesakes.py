@@ -86,7 +86,7 @@ def _verb() -> str:
 
 def other_kind_remedy(kind: str, *names: str) -> str:
     """Return the remedy for a word such as `nodes` in the place of a job, or "" for other words."""
-    from jobd.cli.hints import kind_remedy
+    from jobd.cli.guesses.hints import kind_remedy
 
     return kind_remedy(kind, _verb(), names)
 

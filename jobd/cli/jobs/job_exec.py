@@ -20,28 +20,10 @@ from jobd.cli.jobs.follow import ENDED, wait_for
 from jobd.cli.specs.job_spec import ARGV, SpecCommand, what_runs
 from jobd.client.endpoints import Ops
 
-_TERMINAL_FLAGS: Final = ("-i", "-t", "--interactive", "--stdin", "--tty")
 _SETTLE_S: Final = 3  # for the end of an attempt to reach the job's record
 
 
-class ShellCommand(SpecCommand):
-    """A command to which users of Docker and kubectl would give `-it`."""
-
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Raise Failure with a hint for `-it`, in any of its spellings."""
-        try:
-            return super().parse_args(ctx, args)
-        except click.NoSuchOption as error:
-            if error.option_name not in _TERMINAL_FLAGS:
-                raise
-        raise Failure(
-            "there is no -it, because the command always gets your input",
-            remedy="Leave it out. You get a terminal whenever standard input is a terminal.",
-            exit_code=USAGE,
-        )
-
-
-@click.command("exec", cls=ShellCommand)
+@click.command("exec", cls=SpecCommand)
 @click.argument("reference", metavar="JOB", type=JOB)
 @click.argument("words", nargs=-1, metavar="[--] CMD…")
 @click.option("--task", type=click.IntRange(min=0), help="The task of a fan-out.  [default: 0]")

@@ -33,7 +33,8 @@ def _instead_of(client: Client, typed: TypedLine) -> Advice | None:
     from pkgutil import resolve_name
 
     program, *args = typed.command
-    if program in resolve_name(ENTRY_POINTS["runs"]).commands:
+    verbs = resolve_name(ENTRY_POINTS["runs"]).commands
+    if program in (*verbs, "view", "watch"):  # gh's verbs work there too
         return Advice("If you meant pipeline runs:", jobctl_line("runs", program, *args))
     if program in ("docker", "docker-compose", "podman"):
         return Advice(

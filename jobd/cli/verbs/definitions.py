@@ -11,7 +11,7 @@ from actors import limits
 from actors.core.text.spelling import did_you_mean
 from actors.errors import Forbidden, JobdError
 from jobd.cli.base.client import Client
-from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, UnknownName
 from jobd.cli.base.namesakes import peek
 from jobd.client.definition_names import (
     STORED_KINDS,
@@ -88,7 +88,8 @@ def check_first_name(client: Client, verb: str, names: Sequence[str]) -> None:
     if len(names) < 2 or find_definition(client, verb, names[0]):
         return
     if remedy := _group_remedy(verb, names):
-        raise Failure(f"there is no definition {names[0]}", remedy=remedy, exit_code=USAGE)
+        cause = f"there is no definition {names[0]}"
+        raise UnknownName(names[0], cause, remedy=remedy, exit_code=USAGE)
 
 
 def in_group(client: Client, verb: str, group: str, name: str) -> tuple[str, Definition]:
@@ -143,7 +144,7 @@ def missing(client: Client, verb: str, text: str) -> Failure:
         # A bare word like `backup` is a group, but also a usual name for a job.
         advice = of_group if "/" in name else f"{advice} {of_group}"
     remedy = f"`jobctl definitions` lists them. {advice}"
-    return Failure(cause + _similar(client, name), remedy=remedy, exit_code=NOT_FOUND)
+    return UnknownName(text, cause + _similar(client, name), remedy=remedy)
 
 
 def _error_for_work(client: Client, verb: str, kind: str, text: str) -> Failure:
@@ -186,6 +187,6 @@ def _remedy_for_hook_or_app(client: Client, verb: str, name: str) -> str:
 
 
 def _group_remedy(verb: str, words: Sequence[str]) -> str:
-    from jobd.cli.hints import group_remedy  # only an error needs it
+    from jobd.cli.guesses.hints import group_remedy  # only an error needs it
 
     return group_remedy(words[0], verb, words[1:])

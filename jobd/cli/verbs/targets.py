@@ -15,7 +15,7 @@ from typing import Final
 
 from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id
-from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, UnknownName, of_error
 from jobd.cli.base.namesakes import mention_definition, peek
 from jobd.cli.base.output import note
 from jobd.cli.base.session import Session, Target
@@ -94,7 +94,7 @@ class _Finder:
             with suppress(Forbidden):
                 if group_id := self._session.client.run(id_with_end("broadcast", text)):
                     return self.of_kind("broadcast", group_id)
-            raise
+            raise UnknownName(text, no_job.message, remedy=no_job.remedy) from no_job
 
     def _step(self, path: str) -> Target:
         return self._session.step_at(path, self._run)

@@ -15,9 +15,9 @@ COMMAND = {"name": "a", "type": "command", "cmd": "true"}
 
 
 @pytest.mark.parametrize("flags", ["-it", "-ti", "-i -t", "-t -i", "--tty", "--interactive -t"])
-def test_the_flags_of_docker_get_a_hint(jobctl, flags):
-    code, _, err = jobctl("job", "exec", *flags.split(), "a", "--", "bash")
-    assert (code, "there is no -it" in err, "Leave it" in err) == (64, True, True), err
+def test_the_flags_of_docker_change_nothing(jobctl, flags):
+    plain = jobctl("job", "exec", "a", "--", "bash", code=66)
+    assert jobctl("job", "exec", *flags.split(), "a", "--", "bash") == plain
 
 
 @pytest.mark.parametrize("command", ["exec {}", "forward {} 80"])
@@ -27,7 +27,7 @@ def test_the_error_for_a_job_that_has_ended_leads_to_the_cause(served, jobctl, c
     assert f"`jobctl job why {job_id}`" in jobctl("job", *command.format(job_id).split()).err
 
 
-def test_other_mistakes_and_the_commands_own_flags_get_no_such_hint(jobctl):
+def test_other_mistakes_and_the_commands_own_flags_are_rejected(jobctl):
     for line in ("run --nosuch grep -i a", "run -t nosuch -- grep -i a", "job exec a ls -l"):
         code, _, err = jobctl(*line.split())
         assert (code, "-it" in err) == (64, False), err

@@ -46,14 +46,8 @@ def test_usage_errors_are_64(jobctl: InProcess, args: list[str]) -> None:
     assert ran.err
 
 
-def test_a_verb_without_its_noun_is_told_where_it_is(jobctl: InProcess) -> None:
-    assert "Did you mean `jobctl job attempts x`?" in jobctl("attempts", "x").err
+def test_a_word_that_resembles_no_command_gets_no_suggestion(jobctl: InProcess) -> None:
     assert "Did you mean" not in jobctl("xyzzy").err
-
-
-def test_an_option_of_jobctl_after_its_command_is_told_where_it_goes(jobctl: InProcess) -> None:
-    ran = jobctl("job", "list", "--url", "http://127.0.0.1:9", code=64)
-    assert "Put it before the command: `jobctl --url … job list`." in ran.err
 
 
 def test_a_wrong_token_is_told_where_to_give_another(jobctl: InProcess) -> None:

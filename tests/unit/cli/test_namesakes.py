@@ -99,8 +99,8 @@ def test_before_the_first_job_the_remedy_stops_the_definition(
         ("job delete trigger/a;b", "trigger delete 'a;b'"),
         ("job cancel schedule/a", "schedule cancel a"),
         ("get secret/a", "secret list"),
-        ("get nodes", "node list"),
-        ("get runs", "runs list"),
+        ("get node", "node list"),
+        ("logs runs", "runs list"),
     ],
 )
 def test_another_kind_leads_to_its_own_command(jobctl: InProcess, line: str, meant: str) -> None:

@@ -1,0 +1,75 @@
+"""A line that comes from another tool works, or leads to its counterpart in jobctl."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from pathlib import Path
+
+import pytest
+
+from jobd.cli.__main__ import cli
+from jobd.cli.guesses.rules import guess
+from tests.support.jobctl import InProcess
+from tests.unit.cli.command_lines import parse
+from tests.unit.http.facade import Facade
+
+TABLE = Path(__file__).with_name("guesses.txt").read_text().splitlines()
+ACCEPTED = dict(row.split(" = ") for row in TABLE if " = " in row)
+HINTED = dict(row.split(" ? ") for row in TABLE if " ? " in row)
+JOB = {"type": "command", "cmd": "x"}
+
+
+@pytest.mark.parametrize("line", ACCEPTED)
+def test_a_line_with_one_meaning_is_accepted(line: str) -> None:
+    meant = shlex.split(ACCEPTED[line])
+    assert guess(cli, shlex.split(line)) == meant
+    assert guess(cli, meant) is None
+    parse(cli, meant)
+
+
+def test_any_other_line_gets_at_most_three_commands(jobctl: InProcess) -> None:
+    suggested = {}
+    for line in HINTED:
+        assert guess(cli, shlex.split(line)) is None, line
+        err = jobctl(*shlex.split(line), code=64).err
+        assert "never-printed" not in err
+        suggested[line] = " | ".join(re.findall("`jobctl (.*?)`", err))
+    assert suggested == HINTED
+
+
+def test_a_guess_prints_the_same_as_its_command(jobctl: InProcess) -> None:
+    assert jobctl("secrets", "--json") == jobctl("secret", "list", "-o", "json", code=0)
+
+
+def test_a_word_is_a_kind_only_if_nothing_has_that_name(served: Facade, jobctl: InProcess) -> None:
+    served.api("POST", "/jobs", JOB | {"name": "a"})
+    assert jobctl("get", "jobs", "-o", "name") == jobctl("ps", "-o", "name", code=0)
+    jobctl("get", "job", code=66)
+    jobctl("cancel", "job", "a", code=0)
+    namesake = served.api("POST", "/jobs", JOB | {"name": "jobs"}).json["id"]
+    assert jobctl("get", "jobs", "-o", "name").out.decode() == f"job/{namesake}\n"
+
+
+def test_a_schedule_is_created_and_deleted_as_in_other_tools(jobctl: InProcess) -> None:
+    jobctl("schedule", "create", "a", "--cron", "0 3 * * *", "--", "date", code=0)
+    jobctl("rm", "a", code=64)
+    assert jobctl("schedules", "-q").out == b"schedule/a\n"
+    jobctl("delete", "schedule", "a", "-y", code=0)
+    assert jobctl("schedules", "-q").out == b""
+
+
+@pytest.mark.parametrize(
+    ("line", "hint"),
+    [
+        ("job list --name", "See `jobctl job list --help`"),
+        ("--url", "See `jobctl --help`"),
+        ("get a b", "See `jobctl get --help`"),
+        ("job create a -t container b --gpus all", "before the image"),
+        ("run --image b --shm-size", "give it a value"),
+        ("run --imag a", "Did you mean `--image`"),
+    ],
+)
+def test_a_wrong_flag_gets_a_hint(jobctl: InProcess, line: str, hint: str) -> None:
+    code, _, err = jobctl(*line.split())
+    assert (code, hint in err) == (64, True), err
