@@ -9,10 +9,10 @@ from actors import limits
 from actors.core.store.view import Entry
 from actors.errors import InvalidInput, NotFound, TooLarge
 from actors.model import keys
-from actors.model.ids import NAME_RE
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, page_of, read_cursor
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
 from jobd.api.views.kv_views import KvItem, KvPage, Namespace, NamespacePage
@@ -110,10 +110,7 @@ async def delete_value(call: Call[ChangeQuery, None]) -> Reply:
 
 
 def _place(namespace: str, key: str) -> tuple[str, str]:
-    if not NAME_RE.fullmatch(namespace):
-        raise InvalidInput(
-            f"{namespace!r} is not a valid namespace: it must match {NAME_RE.pattern}"
-        )
+    valid_name(namespace, "namespace")
     if not KEY_RE.fullmatch(key):
         raise InvalidInput("a key must be 1 to 256 visible ASCII characters")
     return namespace, key

@@ -6,14 +6,13 @@ from typing import Final
 
 from actors.core.security.sealing import exposed_generations
 from actors.core.store.view import Entry
-from actors.errors import InvalidInput
 from actors.model import keys
-from actors.model.ids import NAME_RE
 from actors.model.secret import Secret
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ListQuery
 from jobd.api.views.access_views import SecretPage, SecretPut, SecretView
 
@@ -70,8 +69,4 @@ async def delete_secret(call: Call[ChangeQuery, None]) -> Reply:
 
 
 def _name(name: str) -> str:
-    if not NAME_RE.fullmatch(name):
-        raise InvalidInput(
-            f"{name!r} is not a valid name for a secret: it must match {NAME_RE.pattern}"
-        )
-    return name
+    return valid_name(name, "secret")

@@ -16,6 +16,7 @@ from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissi
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.views.access_views import Dependents, DependentsPage, Minted, TokenPage, TokenView
 
@@ -81,8 +82,7 @@ async def list_tokens(call: Call[ReadQuery, None]) -> Reply:
 async def create_token(call: Call[ChangeQuery, TokenBody]) -> Reply:
     """Create an API token. The token is returned only once."""
     body = call.body
-    if not NAME_RE.fullmatch(body.name):
-        raise InvalidInput(f"a token's name must match {NAME_RE.pattern}")
+    valid_name(body.name, "token")
     ttl_ms = 0 if body.ttl is None else duration_ms(body.ttl)
     if ttl_ms is None or (body.ttl is not None and ttl_ms == 0):
         raise InvalidInput(f"ttl must be a duration such as 30d, not {body.ttl!r}")

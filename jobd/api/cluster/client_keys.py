@@ -7,12 +7,11 @@ from typing import Annotated, Final
 import msgspec
 from msgspec import Meta
 
-from actors.errors import InvalidInput
 from actors.model import keys
-from actors.model.ids import NAME_RE
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.views.access_views import ClientKeyPage, ClientKeyPut, ClientKeyView
 
@@ -69,8 +68,4 @@ async def delete_client_key(call: Call[ChangeQuery, None]) -> Reply:
 
 
 def _name(name: str) -> str:
-    if not NAME_RE.fullmatch(name):
-        raise InvalidInput(
-            f"{name!r} is not a valid name for a key: it must match {NAME_RE.pattern}"
-        )
-    return name
+    return valid_name(name, "key")

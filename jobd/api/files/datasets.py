@@ -11,16 +11,17 @@ from actors.core.cluster.node_names import name_of
 from actors.core.files import datasets
 from actors.core.files.references import holders_of
 from actors.core.store.view import View
-from actors.errors import Conflict, InvalidInput
+from actors.errors import Conflict
 from actors.model import keys
 from actors.model.dataset import Dataset
-from actors.model.ids import ID_RE, NAME_RE
+from actors.model.ids import ID_RE
 from actors.model.job import TERMINAL
 from actors.model.job_files import ArtifactRecord
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.views.file_views import DatasetPage, DatasetView
 
@@ -47,12 +48,7 @@ class DatasetChunksBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True)
 def name_in_path(call: Call[Any, Any]) -> str:
     """Return the dataset that a request names. Raises InvalidInput."""
     name = call.path("name")
-    if not NAME_RE.fullmatch(name):
-        raise InvalidInput(
-            f"{name[:80]!r} is not a valid name for a dataset",
-            remedy="Use up to 63 lower-case letters, digits, dots, dashes and underscores.",
-        )
-    return name
+    return valid_name(name, "dataset")
 
 
 def _shown(view: View, name: str, dataset: Dataset) -> DatasetView:

@@ -17,10 +17,8 @@ from actors.core.spec.trigger_document import TriggerSpec, parse_trigger_or_job,
 from actors.core.store.view import Entry, View
 from actors.core.trigger.definition import find_trigger
 from actors.core.trigger.start import shortage
-from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.event import event_id
-from actors.model.ids import NAME_RE
 from actors.model.spec import Trigger
 from actors.model.trigger import EventSource, StreamSource, TriggerRecord
 from jobd.api.base.reading import read_text
@@ -31,6 +29,7 @@ from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
 from jobd.api.routing.submitter import with_origin
@@ -162,9 +161,7 @@ async def resume_trigger(call: Call[ChangeQuery, None]) -> Reply:
 
 def name_of(name: str) -> str:
     """Return a name of the path. Raises InvalidInput."""
-    if not NAME_RE.fullmatch(name):
-        raise InvalidInput(f"{name!r} is not a valid name: it must match {NAME_RE.pattern}")
-    return name
+    return valid_name(name, "definition")
 
 
 def shown(source: EventSource) -> SourceView:

@@ -73,3 +73,15 @@ def test_a_schedule_is_created_and_deleted_as_in_other_tools(jobctl: InProcess) 
 def test_a_wrong_flag_gets_a_hint(jobctl: InProcess, line: str, hint: str) -> None:
     code, _, err = jobctl(*line.split())
     assert (code, hint in err) == (64, True), err
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        f"secret put API_KEY --from-file {shlex.quote(__file__)}",
+        "token create API_KEY --scope read",
+        "kv put API_KEY/a 1",
+    ],
+)
+def test_an_invalid_name_gets_a_valid_name(jobctl: InProcess, line: str) -> None:
+    assert "; try api-key" in jobctl(*shlex.split(line), code=64).err
