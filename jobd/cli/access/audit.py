@@ -14,6 +14,7 @@ from jobd.cli.base.failure import CONFLICT, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import Column, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.since import SINCE
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops
 
@@ -49,6 +50,7 @@ _LAYOUT: Final = Layout(
 @click.option("--denied", is_flag=True, help="Only denied requests.")
 @click.option(
     "--since",
+    type=SINCE,
     metavar="TIME|DURATION",
     help="Only records since this time, or since this long ago, such as 2h.",
 )

@@ -34,6 +34,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.progress import why_lines
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.session import Session, Target, pass_session
+from jobd.cli.base.since import SINCE
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.jobs.follow import ENDED, wait_for
 from jobd.cli.jobs.job_batch import batch
@@ -187,6 +188,7 @@ for _command in (
 @click.option("--run", type=RUN, help="Only jobs that belong to this pipeline run.")
 @click.option(
     "--since",
+    type=SINCE,
     metavar="TIME",
     help="Only jobs submitted since this time, or within this period, such as 12h.",
 )

@@ -34,6 +34,7 @@ from jobd.cli.base.output import (
     print_one,
 )
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.since import SINCE
 from jobd.cli.streams import stream_groups, stream_jobs
 from jobd.cli.streams.stream_member import consume_in_group
 from jobd.cli.verbs.verbs import add_verbs
@@ -273,7 +274,10 @@ def produce(
 )
 @click.option("--offset", type=click.IntRange(0), help="Start at this offset in each partition.")
 @click.option(
-    "--since", metavar="MOMENT|DURATION", help="Start at this time, or this long ago, such as 10m."
+    "--since",
+    type=SINCE,
+    metavar="MOMENT|DURATION",
+    help="Start at this time, or this long ago, such as 10m.",
 )
 @click.option("--limit", type=click.IntRange(1), help="Stop after this many records.")
 @click.option(
@@ -345,7 +349,10 @@ def consume(
     help="Start with this many of the most recent records.",
 )
 @click.option(
-    "--since", metavar="MOMENT|DURATION", help="Start at this time, or this long ago, such as 10m."
+    "--since",
+    type=SINCE,
+    metavar="MOMENT|DURATION",
+    help="Start at this time, or this long ago, such as 10m.",
 )
 @click.option("--limit", type=click.IntRange(1), help="Stop after this many records.")
 @pass_session

@@ -17,6 +17,7 @@ from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import follow_option, input_option, no_cache_option, wait_option
 from jobd.cli.base.output import UNIT_MS, output_option, print_one
 from jobd.cli.base.session import Session, Target
+from jobd.cli.base.since import SINCE
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.base.watch import watch_option
 from jobd.cli.verbs.kinds import DEFINITIONS, KINDS, WORK, doer, verbs_of
@@ -77,6 +78,7 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
             (*WORK, "app"),
             click.option(
                 "--since",
+                type=SINCE,
                 metavar="TIME|DURATION",
                 help="Only output since this time, or since this long ago, such as 10m.",
             ),
