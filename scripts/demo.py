@@ -15,11 +15,12 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
 
 from actors.errors import Conflict, JobdError
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.words import short
 from jobd.cli.ui import invitation
 from jobd.client.endpoints import Ops
 from jobd.dev.demo import PIPELINE, demo_jobs
@@ -42,12 +43,16 @@ def main() -> int:
         client = find_node(node)
         if client is not None:
             with building_ui(node):
-                sweep = time.strftime("demo-%Y%m%d-%H%M%S")
-                trainings = begin_sweep(client, sweep)
+                started = datetime.now(UTC)
+                trainings = begin_sweep(client, f"demo-{started:%Y%m%d-%H%M%S}")
                 run_id = begin_pipeline(client)
-                show(client, run_jobs(client), run_id)
-                compare(client, trainings)
-            suggest(client, sweep, trainings[0], run_id)
+                wait_for(client, [*run_jobs(client), *trainings], run_id)
+                show("The jobs", "ps", "--since", started.isoformat(timespec="seconds"))
+                show("The pipeline", "get", run_id)
+                show(
+                    "The training runs, best first", "job", "compare", "--sort", "loss", *trainings
+                )
+            suggest(client, trainings[0])
         node.wait()
     except KeyboardInterrupt:
         print("\nstopping …", flush=True)
@@ -121,7 +126,7 @@ def begin_sweep(client: Client, sweep: str) -> list[str]:
             "artifacts": ["model.json"],
         }
         ids.append(client.call(Ops.submit_job(body=spec))["id"])
-        print(f"submitted {'demo-train':12} {ids[-1]}  fit at learning rate {rate}", flush=True)
+        announce("Submitted", "demo-train", ids[-1], f"fit at learning rate {rate}")
     with suppress(Conflict):  # the job has ended already
         interrupt(client, ids[0])
     return ids
@@ -135,18 +140,9 @@ def interrupt(client: Client, job_id: str) -> None:
             while client.call(Ops.get_job(job_id))["state"] == "running":
                 time.sleep(0.05)
             client.call(Ops.release_job(job_id))
-            print(f"stopped   {'demo-train':12} {job_id}  it resumes from a checkpoint", flush=True)
+            announce("Stopped", "demo-train", job_id, "it resumes from a checkpoint")
             return
         time.sleep(0.2)
-
-
-def compare(client: Client, trainings: list[str]) -> None:
-    """Wait for the training jobs, and print their ranking."""
-    for job_id in trainings:
-        client.call(Ops.get_job(job_id, until="terminal").waiting(30))
-    print("\nThe training runs, best first:", flush=True)
-    command = ["--data", data_directory(), "job", "compare", "--sort", "loss", *trainings]
-    subprocess.run([*JOBCTL, *command], check=False)
 
 
 def begin_pipeline(client: Client) -> str:
@@ -154,59 +150,54 @@ def begin_pipeline(client: Client) -> str:
     client.call(Ops.put_pipeline(str(PIPELINE["name"]), body=PIPELINE))
     body = {"inputs": {"day": "today"}}
     run_id: str = client.call(Ops.trigger_pipeline(str(PIPELINE["name"]), body=body))["run_id"]
-    print(
-        f"triggered {PIPELINE['name']!s:12} {run_id}  four steps, one of which may fail", flush=True
-    )
+    announce("Started", str(PIPELINE["name"]), run_id, "four steps, one of which may fail")
     return run_id
 
 
-def run_jobs(client: Client) -> dict[str, dict[str, Any]]:
-    """Submit all jobs at once, cancel the endless one, and return them as they ended."""
-    ids = {}
+def run_jobs(client: Client) -> list[str]:
+    """Submit all jobs at once, cancel the endless job, and return their ids."""
+    ids = []
     for title, spec in demo_jobs(REPOSITORY, ("README.md", "docs"), "*.md").items():
-        made = client.call(Ops.submit_job(body={"type": "command", **spec}))
-        ids[title] = made["id"]
-        print(f"submitted {spec['name']:12} {made['id']}  {title}", flush=True)
-    endless = list(ids.values())[-1]
+        ids.append(client.call(Ops.submit_job(body={"type": "command", **spec}))["id"])
+        announce("Submitted", spec["name"], ids[-1], title)
+    endless = ids[-1]
     client.call(Ops.get_job(endless, until="running").waiting(10))
     client.call(Ops.cancel_job(endless, body={"reason": "the demo has seen enough"}))
-    return {
-        title: client.call(Ops.get_job(id_, until="terminal").waiting(30))
-        for title, id_ in ids.items()
-    }
+    return ids
 
 
-def show(client: Client, jobs: dict[str, dict[str, Any]], run_id: str) -> None:
-    """Print the results of the jobs and the run, and their outputs."""
-    print()
-    for job in jobs.values():
-        detail = job["detail"] or job["reason"]
-        print(f"{job['name']:12} {job['state']:10} attempt {job['attempt']}  {detail}")
-    run = client.call(Ops.get_run(run_id).waiting(30))
-    print(f"{run['pipeline']:12} {run['state']}  {run['detail']}")
-    checksum, words = list(jobs.values())[:2]
-    archive = client.call(Ops.get_output(checksum["id"]))
-    total = sum(client.call(Ops.get_output(words["id"], task=task)) for task in range(10))
-    print(f"\ndocs.tgz has {archive['bytes']:,} bytes, sha256 {archive['sha256'][:16]}…")
-    print(f"the documentation has {total:,} words")
+def wait_for(client: Client, job_ids: list[str], run_id: str) -> None:
+    """Wait until the jobs and the run have finished."""
+    for job_id in job_ids:
+        client.call(Ops.get_job(job_id, until="terminal").waiting(30))
+    client.call(Ops.get_run(run_id).waiting(30))
 
 
-def suggest(client: Client, sweep: str, interrupted: str, run_id: str) -> None:
-    """Print commands to try next, and the link to the UI."""
-    data = data_directory()
+def announce(action: str, name: str, id_: str, purpose: str) -> None:
+    """Print one step of the demo."""
+    print(f"{action} {name} ({short(id_)}): {purpose}", flush=True)
+
+
+def show(title: str, *words: str) -> None:
+    """Print a screen of jobctl."""
+    print(f"\n{title}:", flush=True)
+    subprocess.run([*JOBCTL, "--data", data_directory(), *words], check=False)
+
+
+def suggest(client: Client, interrupted: str) -> None:
+    """Print three commands to try next, and the link to the UI."""
     print(
         f"""
-The node serves {client.url}, its token is in {data}/admin.token. In another terminal:
+The node is running at {client.url}. Connect another terminal to it:
 
     source .venv/bin/activate
-    export JOBD_DATA={shlex.quote(str(Path(data).resolve()))}
-    jobctl job list
-    jobctl job logs {interrupted}
-    jobctl job compare --label sweep={sweep} --sort loss
-    jobctl runs graph {run_id}
-    jobctl run --cwd "$PWD" -- sha256sum README.md
-    jobctl job create hello "echo 'Hello, World!'"
-    curl -H "Authorization: Bearer $(cat "$JOBD_DATA/admin.token")" {client.url}/api/v1/status
+    export JOBD_DATA={shlex.quote(str(Path(data_directory()).resolve()))}
+
+Then run a job, see how the stopped training resumed, or check on the node:
+
+    jobctl run --send README.md -- sha256sum README.md
+    jobctl logs {short(interrupted)}
+    jobctl status
 
 {invitation(client)}
 

@@ -15,10 +15,10 @@ from tests.docs.pages import ROOT
 from tests.docs.session import environment
 
 ENDED = {
-    "checksum": "succeeded  attempt 1",
-    "count-words": "succeeded  attempt 0",
-    "flaky": "succeeded  attempt 3",
-    "endless": "cancelled  attempt 1",
+    "checksum": "succeeded",
+    "count-words": "succeeded",
+    "flaky": "succeeded",
+    "endless": "cancelled",
 }
 
 
@@ -42,15 +42,15 @@ def test_the_demo(tmp_path: Path) -> None:
             if line.startswith("Ctrl-C"):
                 break
         for name, ended in ENDED.items():
-            assert re.search(rf"^{name} +{ended}  ", said, re.MULTILINE), said
-        assert "nightly-report succeeded_with_warnings  failures ignored: validate" in said
+            assert re.search(rf"^\w+ +{name} .*{ended}", said, re.MULTILINE), said
+        assert "failures ignored: validate" in said.partition("The pipeline:")[2], said
         assert re.search(r"^http://127.0.0.1:\d+/#login=\w+$", said, re.MULTILINE), said
         ranking = said.partition("best first:")[2]
         assert "train" not in ranking.split(), "the recipes download the newest job of that name"
         rates = re.findall(r"succeeded.*? (0\.0+1) ", ranking)
         assert rates == ["0.01", "0.001", "0.0001"], said
         suggested = re.findall(r"^    (?!source )(.+)$", said, re.MULTILINE)
-        assert len(suggested) > 5, said
+        assert [line.split()[0] for line in suggested] == ["export", *["jobctl"] * 3], said
         elsewhere = f"cd {tmp_path}; jobctl status"
         tried = subprocess.run(
             ["bash", "-euo", "pipefail", "-c", "\n".join([*suggested, elsewhere])],
