@@ -20,6 +20,7 @@ with permanent_imports():
     from jobd.cli.base.stdio import exit_code_of, streams
     from jobd.cli.commands import Commands, Jobctl
     from jobd.cli.completion import COMPLETE_VARIABLE
+    from jobd.cli.local_paths import LOCAL_PATH
 
 
 def _print_version(ctx: click.Context, param: click.Parameter, wanted: bool) -> None:
@@ -31,23 +32,14 @@ def _print_version(ctx: click.Context, param: click.Parameter, wanted: bool) -> 
 @click.group(
     cls=Jobctl,
     commands=Commands(),
-    examples={
-        "Run a command, and watch its output.": "jobctl run -- uname -a",
-        "List your jobs.": "jobctl ps",
-        "Create the jobs, schedules or pipelines of a spec file.": "jobctl apply -f nightly.yaml",
-    },
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
-@click.option(
-    "--url", help="The URL of a node, or several URLs separated by commas.  [env: JOBD_URL]"
-)
+@click.option("--url", help="The URLs of nodes, separated by commas.  [env: JOBD_URL]")
 @click.option("--token", help="The API token.  [env: JOBD_TOKEN]")
-@click.option("--data", help="Connect to the node that uses this data directory.  [env: JOBD_DATA]")
 @click.option(
-    "--context",
-    type=CONTEXT,
-    help="Use this saved connection (see `jobctl context`).  [env: JOBD_CONTEXT]",
+    "--data", type=LOCAL_PATH, help="The data directory of a local node.  [env: JOBD_DATA]"
 )
+@click.option("--context", type=CONTEXT, help="A saved connection.  [env: JOBD_CONTEXT]")
 @click.option(
     "--version",
     is_flag=True,
@@ -66,8 +58,7 @@ def cli(
 ) -> None:
     """Submit and manage jobs on a JobD cluster.
 
-    On a machine that runs a node, jobctl finds the node's URL and token automatically. On any
-    other machine, begin with `jobctl login`.
+    To see the options and examples of a command, use `jobctl help COMMAND`.
     """
     from jobd.cli.base.session import Session
     from jobd.cli.base.suggestions import suggest_options

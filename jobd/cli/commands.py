@@ -11,164 +11,102 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.long_help import LongHelp
+from jobd.cli.local_paths import complete_paths
 from jobd.system.loading import permanent_imports
 
-# The sections of `jobctl --help`, with each command's entry point and summary.
-_SECTIONS: Final = {
-    "Run jobs": {
-        "run": ("jobd.cli.jobs.job_create:run", "Run a command as a job and stream its output."),
-        "ps": ("jobd.cli.jobs.job:list_", "List jobs, newest first. Short for `job list`."),
-        "queue": ("jobd.cli.jobs.queue:queue", "List running and waiting jobs in starting order."),
-        "get": ("jobd.cli.verbs.verbs:get", "Show a job, a run or a definition."),
-        "logs": ("jobd.cli.verbs.verbs:logs", "Print the logs of a job, a run or a node."),
-        "wait": ("jobd.cli.verbs.verbs:wait", "Wait for jobs or runs to finish."),
-        "retry": ("jobd.cli.verbs.verbs:retry", "Repeat a finished job or run."),
-        "cancel": ("jobd.cli.verbs.verbs:cancel", "Cancel jobs or runs."),
-        "exec": (
-            "jobd.cli.jobs.job_exec:exec_",
-            "Run a command in a running job. Short for `job exec`.",
-        ),
-        "job": ("jobd.cli.jobs.job:job", "Create, inspect and cancel jobs."),
-        "gpu": (
-            "jobd.cli.cluster.gpu:gpu",
-            "List GPUs, pause them, and check whether a job would fit.",
-        ),
-        "top": (
-            "jobd.cli.cluster.top:top",
-            "Show a live view of nodes, slots, the queue and jobs.",
-        ),
-        "ui": ("jobd.cli.ui:ui", "Open the admin UI in your browser."),
+# Each command's entry point, under its topic in `jobctl --help`.
+_TOPICS: Final = {
+    "Jobs": {
+        "run": "jobd.cli.jobs.job_create:run",
+        "ps": "jobd.cli.jobs.job:list_",
+        "queue": "jobd.cli.jobs.queue:queue",
+        "get": "jobd.cli.verbs.verbs:get",
+        "logs": "jobd.cli.verbs.verbs:logs",
+        "wait": "jobd.cli.verbs.verbs:wait",
+        "retry": "jobd.cli.verbs.verbs:retry",
+        "cancel": "jobd.cli.verbs.verbs:cancel",
+        "exec": "jobd.cli.jobs.job_exec:exec_",
+        "job": "jobd.cli.jobs.job:job",
+        "gpu": "jobd.cli.cluster.gpu:gpu",
+        "top": "jobd.cli.cluster.top:top",
+        "ui": "jobd.cli.ui:ui",
     },
-    "Automate": {
-        "apply": ("jobd.cli.apply.apply:apply", "Create or update resources from spec files."),
-        "definitions": (
-            "jobd.cli.verbs.definition_screens:definitions",
-            "List saved jobs, schedules and pipelines.",
-        ),
-        "start": (
-            "jobd.cli.triggers.trigger:start",
-            "Start a saved job, a schedule or a pipeline now.",
-        ),
-        "pause": ("jobd.cli.verbs.pausing:pause", "Stop definitions from starting new work."),
-        "resume": ("jobd.cli.verbs.pausing:resume", "Resume paused definitions."),
-        "delete": ("jobd.cli.verbs.deleting:delete", "Delete saved jobs, schedules or pipelines."),
-        "validate": (
-            "jobd.cli.apply.apply:validate",
-            "Check spec files without contacting a node.",
-        ),
-        "explain": (
-            "jobd.cli.explain:explain",
-            "Describe the keys of a spec without contacting a node.",
-        ),
-        "plan": ("jobd.cli.apply.apply:plan", "Preview how jobs and pipelines would run."),
-        "diff": (
-            "jobd.cli.apply.apply:diff",
-            "Compare spec files with the jobs and pipelines in the cluster.",
-        ),
-        "schedule": ("jobd.cli.triggers.schedule:schedule", "Manage schedules."),
-        "pipeline": ("jobd.cli.pipelines.pipeline:pipeline", "Define and run pipelines."),
-        "runs": (
-            "jobd.cli.pipelines.run:runs",
-            "Inspect, cancel, approve and rerun pipeline runs.",
-        ),
-        "trigger": (
-            "jobd.cli.triggers.trigger:trigger",
-            "Manage triggers for events and webhooks.",
-        ),
-        "app": (
-            "jobd.cli.jobs.app:app",
-            "Deploy Python apps, whose functions you can then call by name.",
-        ),
-        "server": ("jobd.cli.triggers.server:server", "List the servers that start on demand."),
-        "alert": (
-            "jobd.cli.triggers.alert:alert",
-            "Get a message when work breaks and when it recovers.",
-        ),
-        "hook": (
-            "jobd.cli.triggers.hook:hook",
-            "Manage hooks, which send webhooks or start jobs on events.",
-        ),
-        "event": ("jobd.cli.event:event", "Emit, list and follow events."),
-        "broadcast": (
-            "jobd.cli.broadcast:broadcast",
-            "Run a job on every node and combine the outputs.",
-        ),
-        "import": (
-            "jobd.cli.importers.import_:import_",
-            "Convert another scheduler's configuration to JobD specs.",
-        ),
-        "why": ("jobd.cli.why:why", "Trace a job or a pipeline run back to its original cause."),
+    "Automation": {
+        "apply": "jobd.cli.apply.apply:apply",
+        "definitions": "jobd.cli.verbs.definition_screens:definitions",
+        "start": "jobd.cli.triggers.trigger:start",
+        "pause": "jobd.cli.verbs.pausing:pause",
+        "resume": "jobd.cli.verbs.pausing:resume",
+        "delete": "jobd.cli.verbs.deleting:delete",
+        "validate": "jobd.cli.apply.apply:validate",
+        "explain": "jobd.cli.explain:explain",
+        "plan": "jobd.cli.apply.apply:plan",
+        "diff": "jobd.cli.apply.apply:diff",
+        "schedule": "jobd.cli.triggers.schedule:schedule",
+        "pipeline": "jobd.cli.pipelines.pipeline:pipeline",
+        "runs": "jobd.cli.pipelines.run:runs",
+        "trigger": "jobd.cli.triggers.trigger:trigger",
+        "app": "jobd.cli.jobs.app:app",
+        "server": "jobd.cli.triggers.server:server",
+        "alert": "jobd.cli.triggers.alert:alert",
+        "hook": "jobd.cli.triggers.hook:hook",
+        "event": "jobd.cli.event:event",
+        "broadcast": "jobd.cli.broadcast:broadcast",
+        "import": "jobd.cli.importers.import_:import_",
+        "why": "jobd.cli.why:why",
     },
-    "Work with data": {
-        "dataset": (
-            "jobd.cli.jobs.dataset:dataset",
-            "Keep large folders on a node, for jobs to share.",
-        ),
-        "stream": (
-            "jobd.cli.streams.stream:stream",
-            "Manage topics, and produce and consume their records.",
-        ),
-        "kv": ("jobd.cli.kv:kv", "Read and write the key-value store."),
-        "secret": ("jobd.cli.access.secret:secret", "Manage the secrets that jobs use."),
-        "module": (
-            "jobd.cli.jobs.module:module",
-            "Manage stored JavaScript modules, which jobs can run by name.",
-        ),
-        "sql": ("jobd.cli.sql:sql", "Query the history of jobs, runs and events with SQL."),
+    "Data": {
+        "dataset": "jobd.cli.jobs.dataset:dataset",
+        "stream": "jobd.cli.streams.stream:stream",
+        "kv": "jobd.cli.kv:kv",
+        "secret": "jobd.cli.access.secret:secret",
+        "module": "jobd.cli.jobs.module:module",
+        "sql": "jobd.cli.sql:sql",
     },
-    "Manage the cluster": {
-        "status": (
-            "jobd.cli.cluster.node:status",
-            "Show what needs attention, and the node's status.",
-        ),
-        "node": (
-            "jobd.cli.cluster.node:node",
-            "List, troubleshoot, upgrade, configure and drain nodes.",
-        ),
-        "cluster": (
-            "jobd.cli.cluster.cluster:cluster",
-            "Show the cluster's status and manage its members.",
-        ),
-        "pool": (
-            "jobd.cli.cluster.pool:pool",
-            "Show the Ray and Kubernetes clusters in which jobs can run.",
-        ),
-        "backup": ("jobd.cli.cluster.backup:backup", "Create, verify and restore backups."),
+    "Cluster": {
+        "status": "jobd.cli.cluster.node:status",
+        "node": "jobd.cli.cluster.node:node",
+        "cluster": "jobd.cli.cluster.cluster:cluster",
+        "pool": "jobd.cli.cluster.pool:pool",
+        "backup": "jobd.cli.cluster.backup:backup",
     },
-    "Manage access": {
-        "login": (
-            "jobd.cli.access.invite:login",
-            "Log in to a cluster with an invite or single sign-on.",
-        ),
-        "invite": ("jobd.cli.access.invite:invite", "Invite a person or a node to the cluster."),
-        "context": ("jobd.cli.access.context:context", "Manage saved cluster connections."),
-        "token": ("jobd.cli.access.token:token", "Create, list and revoke API tokens."),
-        "sso": ("jobd.cli.access.sso:sso", "Manage single sign-on with OpenID Connect."),
-        "audit": ("jobd.cli.access.audit:audit", "Show the audit trail, newest record first."),
+    "Access": {
+        "login": "jobd.cli.access.invite:login",
+        "invite": "jobd.cli.access.invite:invite",
+        "context": "jobd.cli.access.context:context",
+        "token": "jobd.cli.access.token:token",
+        "sso": "jobd.cli.access.sso:sso",
+        "audit": "jobd.cli.access.audit:audit",
     },
-    "Other commands": {
-        "api": ("jobd.cli.api:api", "Send a request to the HTTP API and print the response body."),
-        "mcp": ("jobd.cli.mcp.command:mcp", "Let an AI assistant use the cluster through MCP."),
-        "actor": ("jobd.cli.cluster.actor:actor", "Inspect the actors inside a node."),
-        "store": (
-            "jobd.cli.cluster.store:store",
-            "Migrate, export or import the state of a stopped node.",
-        ),
-        "dev": (
-            "jobd.cli.cluster.dev:dev",
-            "Simulate failures in a cluster started with `jobd dev`.",
-        ),
-        "completion": (
-            "jobd.cli.completion:completion",
-            "Print a shell completion script for jobctl.",
-        ),
-        "help": ("jobd.cli.help:help_", "Show the help of jobctl or of a command."),
-        "version": ("jobd.cli.version:version", "Show the version of jobctl."),
+    "Other": {
+        "api": "jobd.cli.api:api",
+        "mcp": "jobd.cli.mcp.command:mcp",
+        "actor": "jobd.cli.cluster.actor:actor",
+        "store": "jobd.cli.cluster.store:store",
+        "dev": "jobd.cli.cluster.dev:dev",
+        "completion": "jobd.cli.completion:completion",
+        "help": "jobd.cli.help:help_",
+        "version": "jobd.cli.version:version",
     },
 }
-ENTRY_POINTS: Final = {
-    name: place for section in _SECTIONS.values() for name, (place, _) in section.items()
+ENTRY_POINTS: Final = {name: place for topic in _TOPICS.values() for name, place in topic.items()}
+# The help describes these commands, and only names the others.
+_EVERYDAY: Final = {
+    "run": "Run a command as a job: jobctl run -- uname -a",
+    "ps": "List jobs, newest first.",
+    "get": "Show a job, a run or a definition.",
+    "logs": "Print the logs of a job, a run or a node.",
+    "cancel": "Cancel jobs or runs.",
+    "retry": "Repeat a finished job or run.",
+    "apply": "Save jobs and pipelines from files: jobctl apply -f etl.yaml",
+    "definitions": "List saved jobs, schedules and pipelines.",
+    "start": "Start a definition now.",
+    "pause": "Stop definitions from starting new work.",
+    "resume": "Resume paused definitions.",
+    "delete": "Delete definitions.",
+    "status": "Show what needs attention.",
+    "ui": "Open the admin UI in your browser.",
+    "login": "Connect to a cluster on other machines.",
 }
 # Other names for a group's commands. Every `list` is also called `ls`.
 _ALIASES: Final = {
@@ -180,17 +118,19 @@ _ALIASES: Final = {
 }
 
 
-class Jobctl(LongHelp, click.Group):
-    """The top-level command, whose help is grouped by task."""
+class Jobctl(click.Group):
+    """The top-level command, whose help fits on one screen."""
 
-    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """List the commands without importing them."""
-        width = max(map(len, ENTRY_POINTS))
-        for title, section in _SECTIONS.items():
-            with formatter.section(title):
-                formatter.write_dl(
-                    [(name.ljust(width), summary) for name, (_, summary) in section.items()]
-                )
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """List the commands without importing them, and then the options."""
+        with formatter.section("Everyday commands"):
+            formatter.write_dl(list(_EVERYDAY.items()))
+        others = []
+        for topic, names in _TOPICS.items():
+            others.append((f"{topic}:", ", ".join(name for name in names if name not in _EVERYDAY)))
+        with formatter.section("More commands"):
+            formatter.write_dl(others)
+        click.Command.format_options(self, ctx, formatter)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         """Return the command that has this name or alias."""
@@ -207,6 +147,7 @@ class Commands(UserDict[str, click.Command]):
         with permanent_imports() if self.is_whole_process else nullcontext():
             command: click.Command = getattr(import_module(module), attribute)
         _say_whole(command)
+        complete_paths(command)
         _add_aliases(command)
         self.data[name] = command
         return command

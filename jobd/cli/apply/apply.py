@@ -43,6 +43,7 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.status_line import StatusLine
+from jobd.cli.local_paths import SpecFilesCommand
 from jobd.cli.specs.documents import (
     Document,
     check,
@@ -84,7 +85,7 @@ _set_option: Final = click.option(
 )
 
 
-@click.command()
+@click.command(cls=SpecFilesCommand)
 @file_option
 @recursive_option
 @click.option(
@@ -187,7 +188,7 @@ def print_applied(form: str, applied: list[dict[str, Any]]) -> None:
         print_items(form, {"items": applied}, kind="job", columns=_APPLIED, layout=_APPLIED_LAYOUT)
 
 
-@click.command()
+@click.command(cls=SpecFilesCommand)
 @file_option
 @recursive_option
 def validate(files: tuple[str, ...], recursive: bool) -> None:
@@ -203,7 +204,7 @@ def validate(files: tuple[str, ...], recursive: bool) -> None:
     note(f"{len(documents)} spec{'s are' if len(documents) > 1 else ' is'} valid")
 
 
-@click.command()
+@click.command(cls=SpecFilesCommand)
 @file_option
 @recursive_option
 @_set_option
@@ -227,7 +228,7 @@ def diff(session: Session, files: tuple[str, ...], recursive: bool, set_name: st
         raise SystemExit(DIFFERENT)
 
 
-@click.command()
+@click.command(cls=SpecFilesCommand)
 @file_option
 @recursive_option
 @output_option

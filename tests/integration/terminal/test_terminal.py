@@ -163,21 +163,46 @@ def test_colours_are_for_terminals(
     assert (GREEN in screen, RED in screen) == (coloured, coloured)
 
 
-def test_zsh_completes_words_and_live_names(
-    environment: dict[str, str], node: NodeProcess, tmp_path: Path
+SHELLS = {
+    "bash": ("bash --norc", "source <(jobctl completion bash)"),
+    "zsh": ("zsh -f", "autoload -U compinit; compinit -u -D; source <(jobctl completion zsh)"),
+    "fish": (
+        "fish --no-config",
+        "set fish_autosuggestion_enabled 0; jobctl completion fish | source",
+    ),
+}
+# The text that you type, and the text that Tab adds.
+COMPLETIONS = {
+    "va": "lidate",
+    "job get pack": "aging",
+    "logs night": "ly",
+    "run --send hel": "lo.py",
+    "run --project sou": "rces/",
+    "run python3 hel": "lo.py",
+    "run -- python3 -u hel": "lo.py",
+    "apply -f et": "l.yaml",
+    "apply et": "l.yaml",
+}
+
+
+@pytest.mark.parametrize("shell", SHELLS)
+def test_a_shell_completes_words_paths_and_live_names(
+    environment: dict[str, str], node: NodeProcess, tmp_path: Path, shell: str
 ) -> None:
-    need("zsh", shutil.which("zsh") is not None, "zsh is not installed")
+    if shell != "bash":
+        need(shell, shutil.which(shell) is not None, f"{shell} is not installed")
     node.ended(node.submit(name="packaging", cmd="true"))
-    opened = Terminal(tmp_path / "tmux", environment, "zsh -f")
+    (tmp_path / "sources").mkdir()
+    (tmp_path / "hello.py").touch()
+    (tmp_path / "etl.yaml").write_text("{name: nightly, jobs: {a: {type: command, cmd: date}}}")
+    command, setup = SHELLS[shell]
+    opened = Terminal(tmp_path / "tmux", environment, command)
     try:
-        opened.type("PS1='> '; autoload -U compinit; compinit -u -D; clear; echo rea''dy")
-        opened.until("ready\n>")
-        opened.type("source <(jobctl completion zsh); clear; echo lear''ned")
-        opened.until("learned\n>")
-        opened.press("jobctl va", "Tab")
-        opened.until("> jobctl validate")
-        opened.press("C-u", "jobctl job get pack", "Tab")
-        opened.until("> jobctl job get packaging")
+        opened.type(f"cd {tmp_path}; {setup}; jobctl apply etl.yaml && clear && echo rea''dy")
+        opened.until("ready\n")
+        for typed, added in COMPLETIONS.items():
+            opened.press("C-u", f"jobctl {typed}", "Tab")
+            opened.until(f"jobctl {typed}{added}")
     finally:
         opened.end()
 

@@ -15,7 +15,9 @@ from click.testing import CliRunner
 import jobd.__main__
 import jobd.cli.__main__
 from jobd.cli.commands import ENTRY_POINTS
+from jobd.cli.guesses.reading import command_words
 from tests.support.jobctl import InProcess
+from tests.unit.cli import command_lines
 
 PROGRAMS = {"jobctl": jobd.cli.__main__.cli, "jobd": jobd.__main__.cli}
 SCREEN_LINES, SCREEN_COLUMNS = 40, 100
@@ -33,13 +35,9 @@ def helps(ctx: click.Context) -> Iterator[tuple[click.Context, str]]:
 def parse(line: str) -> str:
     """Parse a command line without running it, and return the name of its command."""
     name, *words = shlex.split(line.removeprefix("sudo "))
-    ctx = PROGRAMS[name].make_context(name, [*words])
-    while isinstance(ctx.command, click.Group):
-        _, command, rest = ctx.command.resolve_command(ctx, words)
-        assert command is not None
-        ctx, words = command.make_context(words[0], [*rest], ctx), rest
+    ctx = command_lines.parse(PROGRAMS[name], words)
     assert not any(word.startswith("-") for word in ctx.params.get("words", ())), line
-    return ctx.command_path
+    return " ".join([name, *command_words(ctx)])
 
 
 @pytest.mark.parametrize("name", PROGRAMS)
@@ -71,9 +69,18 @@ def test_run_lists_the_ten_usual_options_first(jobctl: InProcess) -> None:
     ]
 
 
-@pytest.mark.parametrize("program", [jobd.__main__.cli, jobd.cli.__main__.cli])
-def test_no_line_is_cut_off_in_a_terminal_of_80_columns(program: click.Group) -> None:
-    shown = CliRunner().invoke(program, ["--help"], terminal_width=80).stdout
+def test_the_help_fits_one_screen_and_names_every_command(
+    jobctl: InProcess, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    text = jobctl("--help").out.decode()
+    assert len(text.splitlines()) <= SCREEN_LINES
+    assert max(map(len, text.splitlines())) <= 80
+    assert set(ENTRY_POINTS) <= set(re.findall(r"(\w+)(?:,|\n|  )", text))
+
+
+def test_no_line_is_cut_off_in_a_terminal_of_80_columns() -> None:
+    shown = CliRunner().invoke(jobd.__main__.cli, ["--help"], terminal_width=80).stdout
     _, commands = shown.split("Show this message and exit.\n")
     assert commands
     assert [line for line in commands.splitlines() if line.endswith("...")] == []
@@ -88,7 +95,7 @@ def test_the_help_starts_with_run_and_imports_no_command() -> None:
     done = subprocess.run(
         [sys.executable, "-c", script], capture_output=True, text=True, check=True
     )
-    assert "and exit.\n\nRun jobs:\n  run " in done.stdout
+    assert "\n\nEveryday commands:\n  run " in done.stdout
     modules = {place.partition(":")[0] for place in ENTRY_POINTS.values()}
     assert modules & set(done.stderr.split()) <= {"jobd.cli.completion"}
 
@@ -128,8 +135,8 @@ def test_help_is_a_command_too(jobctl: InProcess, words: list[str]) -> None:
 
 def test_help_runs_nothing_and_rejects_an_unknown_command(jobctl: InProcess) -> None:
     assert jobctl("help", "run", "echo", "hi") == jobctl("run", "--help")
-    code, _, err = jobctl("help", "job", "stop")
-    assert (code, "`jobctl job cancel`" in err) == (64, True)
+    code, _, err = jobctl("help", "job", "cancle")
+    assert (code, "`jobctl job cancel JOB`" in err) == (64, True)
 
 
 def test_the_tail_of_a_log_has_the_short_flag_of_docker(jobctl: InProcess) -> None:
