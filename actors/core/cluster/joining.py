@@ -2,7 +2,7 @@
 
 Rules:
 J1  Only an empty node can join, because its data would belong to another cluster and neither
-    cluster would have all of it. `jobctl store export|import` moves data.
+    cluster would have all of it. `jobctl store export` and `import` move data.
 J2  A one-time token authorizes the join, and is consumed by the transaction that writes the node's
     record. A node that already has a record with the same key needs no token, because its join may
     have been interrupted after that transaction.

@@ -42,5 +42,5 @@ def unused_gpu_warning(view: View, job_id: str, job: Job) -> str:
     what = "holds a GPU, but hasn't used it yet" if is_running else "held a GPU, but never used it"
     return (
         f"{who} {what}. Check that its packages are built for CUDA, and for a version that the "
-        "node's driver supports (`jobctl doctor`)"
+        "node's driver supports (`jobctl node doctor NODE`)"
     )

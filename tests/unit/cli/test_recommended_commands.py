@@ -6,7 +6,7 @@ import ast
 import re
 import shlex
 from collections.abc import Iterator
-from itertools import chain
+from itertools import chain, takewhile
 from pathlib import Path
 
 import click
@@ -20,6 +20,7 @@ from jobd.cli.guesses.hints import CHOICES, USAGES
 ROOT = Path(jobd.__file__).parent.parent
 PROGRAMS = {"jobctl": jobd.cli.__main__.cli, "jobd": jobd.__main__.cli}
 COMPUTED = "…"  # stands for any part of a message that is known only at run time
+SHELL_SYNTAX = ("|", "<", ">", "&", "#")
 QUOTED = re.compile(r"`(?:sudo )?(job(?:ctl|d) [^`]+)`")
 # Outside backticks, only the second word tells a command from a sentence about jobctl.
 BARE = re.compile(
@@ -49,7 +50,7 @@ def commands_in(node: ast.AST) -> Iterator[str]:
 
 def problem_of(line: str) -> str:
     """Return why the parser rejects a line, or "". A message may leave out the last arguments."""
-    name, *words = shlex.split(re.split(r" [|<>&#]", line)[0])
+    name, *words = takewhile(lambda word: not word.startswith(SHELL_SYNTAX), shlex.split(line))
     ctx = click.Context(PROGRAMS[name])
     while True:
         try:
@@ -63,7 +64,7 @@ def problem_of(line: str) -> str:
                 return f"{value} is no choice"
         if not isinstance(ctx.command, click.Group) or ctx.command.name == "why":
             break
-        if not words or COMPUTED in words[0]:
+        if not words or COMPUTED in words[0] or words[0].isupper():
             return ""
         command = ctx.command.get_command(ctx, words[0])
         if command is None:
