@@ -26,7 +26,7 @@ def _fill(node: NodeProcess) -> None:
     node.call("PUT", "/pipelines/etl", {"name": "etl", "jobs": steps})
     for _ in range(100):
         node.call("POST", "/pipelines/etl/trigger", {})
-        node.ended(node.submit(name="transcode-videos", cmd="/opt/ffmpeg/bin/ffmpeg"))
+        node.ended(node.submit(name="transcode-videos", cmd="/usr/ffmpeg/bin/ffmpeg"))
     until(lambda: not node.call("GET", "/runs?state=running")["items"])
 
 

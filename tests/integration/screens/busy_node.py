@@ -91,7 +91,7 @@ def _run_pipelines(node: NodeProcess) -> None:
 
 def _run_jobs(node: NodeProcess) -> None:
     on_terminal(node, "run --name evaluate --send evaluate.sh --get report.html -- sh evaluate.sh")
-    node.ended(node.submit(name="transcode-holiday-videos", cmd="/opt/ffmpeg-7.1/bin/ffmpeg"))
+    node.ended(node.submit(name="transcode-holiday-videos", cmd="/usr/ffmpeg-7.1/bin/ffmpeg"))
     hostile = rf"printf '{MARKUP} \033]0;title\007\033[2J'; exit 2"
     node.ended(node.submit(name="scrape", shell=hostile, description=MARKUP))
     node.submit(name="simulate", cmd="true", placement={"pool": "university"})

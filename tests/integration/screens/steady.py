@@ -35,8 +35,8 @@ _VALUES = {
     "executors": ["command", "js", "python"],
     "addresses": {"http": "127.0.0.1:8080"},
     "conditions": [],
-    "folder": "/home/ada/shop",
-    "file": "/home/ada/shop/work.yaml",
+    "folder": "~/shop",
+    "file": "~/shop/work.yaml",
 }
 
 
