@@ -117,7 +117,9 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     names |= {"progress": progress_text(job), "metrics": last_values(job)}
     if origin := job.get("origin"):
         commit = commit_text(origin["commit"] or "", origin["has_edits"])
-        names["origin"] = origin["folder"] + f", commit {commit}" * bool(commit)
+        names["origin"] = origin["folder"]
+        if commit:
+            names["origin"] += f", commit {commit}"
     if display_name(job) == job["name"]:
         names["display_name"] = ""
     if "gpu" in job.get("spec", ()) and job["node"]:

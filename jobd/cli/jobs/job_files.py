@@ -142,8 +142,11 @@ def files(
     print_items(form, body, kind="file", columns=_COLUMNS, key="path", layout=_LAYOUT)
     if body["next_cursor"] and form in ("table", "wide"):
         note(f"jobctl: there are more files; continue with --cursor {body['next_cursor']}")
-    flags = " --folder" * is_kept + " --checkpoint" * checkpoint
-    flags += f" --task {task}" * bool(task) + f" --attempt {attempt}" * bool(attempt)
+    flags = _source_flags(is_kept=is_kept, checkpoint=checkpoint)
+    if task:
+        flags += f" --task {task}"
+    if attempt:
+        flags += f" --attempt {attempt}"
     mention_tensorboard(job_id, flags, [each["path"] for each in body["items"]])
     session.mention_task(job_id)
     if not (body["items"] or is_kept or checkpoint):
@@ -239,7 +242,7 @@ def download(
         note(f"jobctl: downloaded {files_text(done.files, done.size_bytes)} to {folder.absolute()}")
     if step:
         note(f"jobctl: {step.text}", *step.command_lines)
-    flag = " --folder" * is_kept + " --checkpoint" * checkpoint
+    flag = _source_flags(is_kept=is_kept, checkpoint=checkpoint)
     if done.unmatched:
         _reject_unmatched(session.client, job_id, done.unmatched, flag)
     if not (done.files or running or flag):
@@ -272,3 +275,11 @@ def _unwritten(job_id: str, paths: Sequence[str]) -> NotFound:
         f"job {job_id} is running, and has written no {', '.join(paths) or 'files'} there yet",
         remedy=f"`jobctl job files {job_id}` lists its working directory.",
     )
+
+
+def _source_flags(*, is_kept: bool, checkpoint: bool) -> str:
+    """Return the flags with which a suggested command reaches the same files."""
+    flags = " --folder" if is_kept else ""
+    if checkpoint:
+        flags += " --checkpoint"
+    return flags

@@ -53,7 +53,9 @@ def _retention(item: dict[str, Any]) -> str:
     forms = (f"{ms // size}{unit}" for unit, size in UNIT_MS.items() if not ms % size)
     parts = [next(forms)] if ms else []
     parts += [f"{size_bytes}B"] if size_bytes else []
-    return ",".join(parts + ["compact"] * item["compact"]) or "unlimited"
+    if item["compact"]:
+        parts.append("compact")
+    return ",".join(parts) or "unlimited"
 
 
 def _trouble(item: dict[str, Any]) -> str:

@@ -104,7 +104,8 @@ class _Finder:
             return self._session.job_id(text)
         if self._ended and not self._resume and (scheduled := self._scheduled_job(text)):
             return scheduled
-        return self._session.one_job(text, ended=self._ended, resume_in=["."] * self._resume)
+        resume_in = ["."] if self._resume else []
+        return self._session.one_job(text, ended=self._ended, resume_in=resume_in)
 
     def _scheduled_job(self, text: str) -> str:
         """Return the newest finished job of the schedule or the saved job of this name, or ""."""
