@@ -8,7 +8,6 @@ import pytest
 from tests.docs.pages import ROOT
 
 FIRST = secrets.randbelow(10**9)
-CALLING_APPS = "tests/integration/calling_apps"
 CAMPAIGNS = [
     f"scripts/sim --seed {FIRST} --seeds 500",
     f"python -m tests.sim.node.campaign --seed {FIRST} --seeds 200",
@@ -17,10 +16,12 @@ CAMPAIGNS = [
     f"python -m tests.sim.topics.campaign --seed {FIRST} --seeds 30",
     f"python -m tests.sim.jobs.model --first {FIRST} --seeds 1000",
     f"python -m tests.sim.jobs.calling 300 {FIRST}",
-    f"env JOBD_TEST_APPS=100 JOBD_TEST_FIRST_APP={FIRST} scripts/test {CALLING_APPS}",
     f"python -m tests.sim.pools.model --first {FIRST} --seeds 1000",
     f"python -m tests.sim.pipelines.search {FIRST} {FIRST + 500}",
     f"python -m tests.sim.retention.year 20 {FIRST}",
+    f"env JOBD_TEST_SEEDS={FIRST}+100 scripts/test tests/integration/calling_apps",
+    f"env JOBD_TEST_SEEDS={FIRST}+20 scripts/test tests/integration/week",
+    f"env JOBD_TEST_SEEDS={FIRST}+100 scripts/test tests/unit/cli/test_apply_converges.py",
     f"scripts/fuzz properties --seed {FIRST}",
 ]
 

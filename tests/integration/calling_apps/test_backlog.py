@@ -1,7 +1,5 @@
 """The README's app gets tasks that wait for its GPU function. The model is a placeholder."""
 
-import os
-
 import pytest
 
 from actors import limits
@@ -9,6 +7,7 @@ from tests.bench.load import processes_of
 from tests.bench.processes import rss_mib
 from tests.integration.calling_apps.home import two_nodes
 from tests.integration.node_process import until
+from tests.support.seeds import chosen_seeds
 
 _SHOP = """\
 import os, jobd
@@ -31,7 +30,7 @@ def transcribe(timeout_s: float | None) -> int:
     return embed.submit([]).result(timeout_s)
 """
 # Without reuse, 200 processes import the client, which takes too long for CI.
-_REUSES = "JOBD_TEST_APPS" not in os.environ
+_REUSES = not chosen_seeds()
 
 
 @pytest.fixture(scope="module")

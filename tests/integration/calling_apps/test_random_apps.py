@@ -1,10 +1,9 @@
 """Each app gives the result of `testing.inline()`, unless it needs the only GPU twice at once.
 
-`JOBD_TEST_APPS=100` tries more apps, and `JOBD_TEST_FIRST_APP` sets the first seed.
+`JOBD_TEST_SEEDS=0+100` tries more apps.
 """
 
 import importlib
-import os
 
 import pytest
 
@@ -12,9 +11,8 @@ from jobd import testing
 from tests.integration.calling_apps.home import two_nodes
 from tests.integration.calling_apps.random_app import random_functions, source_of
 from tests.integration.node_process import until
+from tests.support.seeds import chosen_seeds
 
-FIRST = int(os.environ.get("JOBD_TEST_FIRST_APP", "0"))
-APPS = int(os.environ.get("JOBD_TEST_APPS", "5"))
 INPUTS = (1, 2, 3)  # enough calls to take every slot
 
 
@@ -25,7 +23,7 @@ def home(tmp_path_factory):
         yield home
 
 
-@pytest.mark.parametrize("seed", range(FIRST, FIRST + APPS))
+@pytest.mark.parametrize("seed", chosen_seeds() or range(5))
 def test_an_app_behaves_as_it_does_inline(home, seed, monkeypatch):
     app, functions = f"calling{seed}", random_functions(seed)
     path = home.deploy(app, source_of(app, functions))

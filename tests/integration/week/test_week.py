@@ -1,6 +1,6 @@
 """A week under JobD differs from a week in a shell only as the guide to projects says.
 
-`JOBD_TEST_WEEKS=100` plays that many weeks. `JOBD_TEST_RELEASE=0.6.0` uses that release.
+`JOBD_TEST_SEEDS=0+100` plays 100 weeks. `JOBD_TEST_RELEASE=0.6.0` uses that release.
 """
 
 from __future__ import annotations
@@ -15,10 +15,11 @@ from tests.environments.upgrade.releases import checkout_of
 from tests.integration.node_process import NodeProcess
 from tests.integration.week.week import Difference, Week
 from tests.support.jobctl import InProcess, Laptop
+from tests.support.seeds import chosen_seeds
 
 _RELEASE = os.environ.get("JOBD_TEST_RELEASE")
 _RICH_SEEDS = (0, 44)  # each of these weeks shows every intended difference
-_SEEDS = range(int(os.environ.get("JOBD_TEST_WEEKS", "0"))) or _RICH_SEEDS
+_SEEDS = chosen_seeds() or _RICH_SEEDS
 
 
 @pytest.fixture(scope="module")

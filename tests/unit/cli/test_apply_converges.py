@@ -5,7 +5,6 @@ Wherever the connection is cut, each name has its old or its new definition.
 
 from __future__ import annotations
 
-import os
 import random
 import shutil
 from collections import Counter
@@ -15,6 +14,7 @@ import pytest
 
 from actors import limits
 from jobd.cli.base.client import Client
+from tests.support.seeds import chosen_seeds
 from tests.unit.cli.applied_folder import (
     AT,
     CRON,
@@ -31,7 +31,6 @@ from tests.unit.http.facade import facade
 
 NAMES = "abcd"
 EDITS = 14
-SEEDS = int(os.environ.get("JOBD_APPLY_SEEDS", "4"))
 FOLDERS = ("", "", "etl/", "etl/old/")
 ANCHOR = job("anchor", webhook("taken"))  # it is never edited, and its path causes the conflicts
 
@@ -197,7 +196,7 @@ class _Repository:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.parametrize("seed", chosen_seeds() or range(4))
 def test_any_edits_end_as_a_new_cluster_would(served, jobctl, tmp_path, monkeypatch, seed):
     folder = Folder(served, jobctl, tmp_path / "jobs")
     repo = _Repository(folder, seed, monkeypatch)
