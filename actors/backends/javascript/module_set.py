@@ -10,18 +10,24 @@ from typing import Final
 from actors.backends.javascript.engine import Module, ScriptError
 from actors.backends.javascript.source_map import SourceMap, split_map
 from actors.core.supervisor.module_names import names_of
-from actors.core.typescript import TypeScriptError, to_javascript, with_calls_through
+from actors.core.typescript import TypeScriptError, Watched, to_javascript, watched
 
 _javascript: Final = lru_cache(maxsize=32)(to_javascript)  # of jobs that a worker runs again
-_watched: Final = lru_cache(maxsize=32)(with_calls_through)
+_watched: Final = lru_cache(maxsize=32)(watched)
 _ENTRIES: Final = ("run", "main")
-# Parsing is slow, so these patterns pick the code that may call its entry. In a bundle, whose
-# packages have many namesakes, only a call at the start of a line counts.
-_CALL: Final = re.compile(r"(?:run|main)(?<!function run)(?<!function main)\s*[(),]")
-_BUNDLED_CALL: Final = re.compile(
-    r"\n(?:await |void )?(?:(?:run|main)\(|\w.{0,200}\.then\((?:run|main)\))"
+# Parsing is slow, so these patterns pick the code that may use its entry. A bundle's packages have
+# many namesakes, so only its end is searched, where the bundler puts the job's own module.
+_USE: Final = re.compile(
+    r"(?<![\w$.'\"])(?<!function )(?:run|main)\b(?!\s*=| \w|\([\w$, ]*\) ?\{)|import\.meta"
 )
-_USES_PROCESS: Final = re.compile(r"process\.(?:env|exit|exitCode)\b")
+_EXPORT_LIST: Final = re.compile(r"export\s*\{[^{}]*\}")
+_LICENSES: Final = "/*! Bundled license information"  # which esbuild appends to the code
+_BUNDLE_END_CHARS: Final = 4000
+_USES_PROCESS: Final = re.compile(
+    r"process\.(?:env|exit|exitCode|on|once|argv|nextTick|stdout|stderr)\b"
+)
+_ASKS_IF_MAIN: Final = re.compile(r"require\.main\b|module\.parent\b")
+_TESTS_FOR_COMMONJS: Final = re.compile(r"typeof\W+(?:require|module|exports)\b")
 _TESTS_FOR_PROCESS: Final = re.compile(r"typeof process|\.process\b")
 _PLACE: Final = re.compile(r"(?m)^(    at (?:.* \()?)([^\s()]+):(\d{1,9}):(\d{1,9})")  # of a stack
 _PACKAGE: Final = re.compile(r"(?!.*\.(?:m?[jt]s|json)$)[\w@][\w./-]*")
@@ -54,14 +60,26 @@ class ModuleSet:
             text = f"{place}: {error.what}. {error.remedy}".rstrip(" .") + "."
             raise ScriptError("SyntaxError", text) from None
 
-    def entry(self, name: str) -> Module:
-        """Return a job's first module, whose own calls of `run` and `main` tell `host/job.js`."""
-        module = self[name]
-        if not (_BUNDLED_CALL if name in self._maps else _CALL).search(module.source):
-            return module
-        return Module(name, _watched(module.source, _ENTRIES, "__jobd"))
+    def entry(self, name: str) -> tuple[Module, dict[str, object]]:
+        """Return a job's first module, and the facts about its code that `host/job.js` needs."""
+        source = self[name].source
+        is_bundle = name in self._maps
+        own_source = source.partition(_LICENSES)[0][-_BUNDLE_END_CHARS:] if is_bundle else source
+        code = Watched(source)
+        if _USE.search(_EXPORT_LIST.sub("", own_source)):
+            code = _watched(source, _ENTRIES, "__jobd")
+        asks_if_main = not is_bundle and _ASKS_IF_MAIN.search(source) is not None
+        return Module(name, code.source), {
+            "path": f"/{name}",
+            "used": code.used,
+            "usedLater": code.used_later,
+            "hasExports": code.has_exports,
+            "readsArguments": "process.argv[1]" in own_source,
+            "needsProcess": self._need_process(),
+            "needsModule": asks_if_main and not _TESTS_FOR_COMMONJS.search(source),
+        }
 
-    def need_process(self) -> bool:
+    def _need_process(self) -> bool:
         """Return whether the code uses Node's `process`, and doesn't test for it to detect Node."""
         sources = [source for source in self._sources.values() if "process" in source]
         return any(map(_USES_PROCESS.search, sources)) and not any(

@@ -11,6 +11,7 @@ Invariants
 from __future__ import annotations
 
 import heapq
+import json
 import os
 import re
 from collections.abc import Callable
@@ -43,7 +44,7 @@ _JOBS: Final = 1000  # of promises, between two looks at the outbox
 _FLUSH_S: Final = 0.05
 _PIECE_BYTES: Final = 1024 * 1024  # of a message
 _STREAMS: Final[dict[str, Literal[1, 2]]] = {"o": 1, "e": 2, "j": 2}  # j: JobD's warnings
-_EFFECTS: Final = frozenset("oect")  # the messages of the job's log lines, calls and timers
+_EFFECTS: Final = frozenset("oerct")  # the messages of the job's log lines, calls and timers
 _SHAPES: Final = re.sub(rb"[^0.]", b" ", bytes.maketrans(b"123456789", b"000000000"))
 _LONG_INTEGER: Final = b" " + b"0" * 16  # in a text whose bytes are replaced by their shapes
 _NO_MEMORY: Final = ("InternalError", "out of memory")
@@ -75,6 +76,8 @@ class Script:
         self._queue: list[tuple[float, int]] = []  # of timers; one that was stopped stays here
         self._origins: dict[int, str] = {}  # of pending calls and timers: a phrase and a stack
         self._native: dict[int, tuple[str, str]] = {}  # operations, which queue like timers
+        self._idle_waits: list[int] = []  # which become timers once nothing else is pending
+        self._has_ended = False  # its `exit` listeners have run, so no timer or call counts
         self._operations: Operations | None = None
         self._output: str | None = None  # once its function has returned
         self._exported: list[str] | None = None  # its functions, if none of them is the entry
@@ -109,8 +112,9 @@ class Script:
         return self._step(lambda: self._begin(run))
 
     def _begin(self, run: Run) -> None:
-        self._prepare(*_json(run.given), "true" if self._modules.need_process() else "false")
-        self._context.begin(self._modules.entry(run.code), self._start)
+        module, facts = self._modules.entry(run.code)
+        self._prepare(*_json(run.given), json.dumps(facts))
+        self._context.begin(module, self._start)
 
     def answered(self, answer: Answer) -> Ended | None:
         """Continue with the answer of a call."""
@@ -162,7 +166,14 @@ class Script:
             return failed if code else self._finished(self._output or "")
         if failure is not None:
             return self._failed(explained(failure))
-        if self._calls or len(self._timers) > len(self._in_background):
+        return self._end_if_idle()
+
+    def _end_if_idle(self) -> Ended | None:
+        is_busy = self._calls or len(self._timers) > len(self._in_background)
+        if is_busy and not self._has_ended:
+            return None
+        if self._idle_waits:
+            self._add_timer(self._idle_waits.pop(), 0)
             return None
         if self._output is None:
             may_be_told = self._listens and not self._is_stopped
@@ -285,6 +296,12 @@ class Script:
                 self._output = text
             case "z":
                 self._final_code = int(text)
-            case "q":
+            case "r":
+                self._log(1 if text[0] == "1" else 2, text[1:].encode())
+            case "i":
+                self._idle_waits.append(int(text))
+            case "l":
+                self._has_ended = True
+            case "q" if self._exit_code is None:
                 code, _, self._output = text.partition(" ")
                 self._exit_code = int(code)

@@ -9,7 +9,8 @@ rejected with its line and a remedy (namespaces with values, decorators).
 
 from __future__ import annotations
 
-from actors.core.typescript.javascript import to_javascript, with_calls_through
+from actors.core.typescript.javascript import to_javascript
 from actors.core.typescript.scanner import TypeScriptError
+from actors.core.typescript.uses import Watched, watched
 
-__all__ = ["TypeScriptError", "to_javascript", "with_calls_through"]
+__all__ = ["TypeScriptError", "Watched", "to_javascript", "watched"]

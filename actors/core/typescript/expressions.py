@@ -352,7 +352,8 @@ class Expressions(Types):
         if self.is_mark("{"):
             self.block(is_body=True)
         else:
-            self.assignment(in_choice)
+            with self.within(Scope(self.scope)):
+                self.assignment(in_choice)
 
     def function(self) -> bool:
         """Go past a function; return whether it has a body: one without declares only types."""

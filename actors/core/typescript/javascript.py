@@ -3,17 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Container
 from typing import Final
 
-from actors.core.typescript.scanner import Edit, TypeScriptError, Unexpected
-from actors.core.typescript.scope import Reference
+from actors.core.typescript.scanner import Edit, Unexpected
 from actors.core.typescript.statements import Statements
 
 _VISIBLE: Final = re.compile(r"[^\n\r\u2028\u2029]")
-_ARGUMENTS: Final = re.compile(r"\s*\(")
-_END_OF_ARGUMENT: Final = re.compile(r"\s*[,)]")
-_CALLS_LATER: Final = (".then(", ".finally(", "setTimeout(", "setImmediate(", "queueMicrotask(")
 
 
 def to_javascript(source: str) -> str:
@@ -32,35 +27,7 @@ def to_javascript(source: str) -> str:
         raise module.refuse(module.start, "the code is nested too deeply", "") from None
     _remove_unneeded(module)
     _qualify_members(module)
-    return _edited(source, module.edits)
-
-
-def with_calls_through(source: str, names: Container[str], hook: str) -> str:
-    """Turn each call `f(…)` of these top-level names into `hook(f)(…)`, and likewise `.then(f)`.
-
-    JavaScript that this parser can't read stays as it is, because only the engine judges it.
-    """
-    module = Statements(source)
-    try:
-        module.module()
-    except (Unexpected, TypeScriptError, RecursionError):
-        return source
-    edits = [
-        Edit(each.at, each.at + len(each.name), f"{hook}({each.name})")
-        for each in module.references
-        if each.name in names and each.declared_in() is module.scope and _is_called(each, source)
-    ]
-    return _edited(source, list(set(edits)))
-
-
-def _is_called(function: Reference, source: str) -> bool:
-    end = function.at + len(function.name)
-    if _ARGUMENTS.match(source, end):
-        return not source.endswith("new ", 0, function.at)
-    if function.scope.outer is not None:
-        return False  # a function that polls passes itself to a timer
-    is_whole_argument = _END_OF_ARGUMENT.match(source, end) is not None
-    return is_whole_argument and source[: function.at].rstrip().endswith(_CALLS_LATER)
+    return edited(source, module.edits)
 
 
 def _remove_unneeded(module: Statements) -> None:
@@ -88,7 +55,8 @@ def _qualify_members(module: Statements) -> None:
             module.write(reference.at, reference.at, f"{key}{enum}.")
 
 
-def _edited(source: str, edits: list[Edit]) -> str:
+def edited(source: str, edits: list[Edit]) -> str:
+    """Return the source with these edits, which must not overlap."""
     pieces, at = [], 0
     for edit in sorted(edits, key=lambda edit: (edit.start, edit.end)):
         pieces.append(source[at : edit.start])

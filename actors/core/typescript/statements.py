@@ -53,11 +53,14 @@ class Statements(Enums):
     def __init__(self, source: str) -> None:
         self.imports: list[Import] = []
         self.exports: list[Name] = []
+        self.starts: list[int] = []  # of the top-level statements
+        self.catch_bodies: list[int] = []  # the positions behind their opening braces
         super().__init__(source)
 
     def module(self) -> None:
         """Go past all."""
         while self.kind != Kind.END:
+            self.starts.append(self.start)
             self.statement()
 
     def block(self, *, is_body: bool = False) -> None:
@@ -167,6 +170,7 @@ class Statements(Enums):
         with self.within():
             if self.is_mark("("):
                 self.signature()
+            self.catch_bodies.append(self.end)
             self.block()
 
     def _variables(self) -> None:

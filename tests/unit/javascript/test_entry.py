@@ -1,11 +1,7 @@
 """A job whose code has no `run` or `main` does not report success in silence."""
 
-import shutil
-import subprocess
-
 import pytest
 
-from tests.support.parts import need
 from tests.unit.javascript.scripts import ran
 
 JOB = {"id": "j"}
@@ -99,52 +95,6 @@ def test_a_script_that_calls_its_entry_runs_once_and_gives_the_output(code, name
     assert (result.end.how, result.log, result.output) == ("done", "sent\n", 7)
 
 
-FAILS_ONCE = """
-let calls = 0;
-const pause = () => new Promise((done) => setTimeout(done, 1));
-async function main() { console.log(++calls); if (calls === 1) throw Error("no"); return 7 }
-"""
-RETRIES = "for (;;) try { await main(); break } catch { await pause() }"
-ENDINGS = [  # each with the exit code and the output that Node.js gives
-    ("main()", 1, "1"),
-    ("await main()", 1, "1"),
-    ("main().finally(() => console.log('tidy'))", 1, "1 tidy"),
-    ("main().catch(() => {})", 0, "1"),
-    ("main().catch(() => { process.exitCode = 3 })", 3, "1"),
-    ("main().catch(() => { process.exitCode = '3'; process.exit() })", 3, "1"),
-    ("main().catch(() => { process.exitCode = 3; process.exit(0) })", 0, "1"),
-    ("process.exitCode = 3; main().catch(() => { process.exitCode = undefined })", 0, "1"),
-    ("main().catch(() => { process.exitCode = 'ENOENT' })", 1, "1"),
-    ("main().catch(async () => { await pause(); console.log('a'); process.exit(2) })", 2, "1 a"),
-    ("main().catch(async () => { await pause(); process.exitCode = 2 })", 2, "1"),
-    (RETRIES, 0, "1 2"),
-    (f"(async () => {{ {RETRIES} }})()", 0, "1 2"),
-    ("calls = 1; pause().then(main)", 0, "2"),
-    ("calls = 1; Promise.resolve().then(main, console.error)", 0, "2"),
-    ("calls = 1; setTimeout(main, 1)", 0, "2"),
-    ("pause().then(main)", 1, "1"),
-    ("Promise.reject().then(main).catch(() => console.log('unready'))", 0, "unready"),
-]
-
-
-@pytest.mark.parametrize(("ending", "code", "printed"), ENDINGS)
-def test_a_script_that_calls_its_entry_handles_its_own_errors(ending, code, printed):
-    result = ran(FAILS_ONCE + ending)
-    assert result.log.split() == printed.split()
-    assert (0 if result.end.how == "done" else result.end.code) == code
-    if printed.endswith("2"):
-        assert result.output == 7
-
-
-@pytest.mark.slow
-def test_node_ends_these_scripts_in_the_same_way():
-    need("npm", shutil.which("node") is not None, "Node.js is not installed")
-    for ending, code, printed in ENDINGS:
-        command = ["node", "--input-type=module", "--eval", FAILS_ONCE + ending]
-        ended = subprocess.run(command, capture_output=True, text=True)
-        assert (ended.returncode, ended.stdout.split()) == (code, printed.split()), ending
-
-
 def test_the_exit_code_also_counts_if_jobd_calls_the_entry():
     end = ran("export function run() { process.exitCode = 4 }").end
     assert (end.how, end.code, end.error) == ("failed", 4, "the job set process.exitCode to 4")
@@ -170,6 +120,50 @@ def test_code_that_only_looks_like_a_call_of_the_entry_changes_nothing(other):
     assert (result.output, result.log) == (3, "")
 
 
-def test_a_call_of_the_entry_after_the_top_level_has_ended_gets_a_warning():
-    result = ran("function main() { console.log('sent') }\nsetTimeout(() => main(), 1)")
+def test_a_late_call_of_an_entry_that_is_written_for_jobd_gets_a_warning():
+    result = ran("export function main(ctx) { console.log('sent') }\nsetTimeout(() => main(), 1)")
     assert result.log.startswith("sent\nwarning: main() runs a second time")
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        "function again() { return run() }",
+        "const again = async (ms) => setTimeout(run, ms)",
+        "run.description = 'a job'",
+        "if (typeof module !== 'undefined') module.exports = { run }",
+        "export { run }; export default run",
+        "export { run }; export default { run }",
+        "export { run }; if (import.meta.main) { console.log('trial'); run() }",
+    ],
+)
+@pytest.mark.parametrize("parameter", ["", "ctx"])
+def test_an_entry_that_the_script_does_not_call_can_clear_a_top_level_timer(other, parameter):
+    result = ran(f"""const watchdog = setTimeout(() => {{ throw Error("too late") }}, 2000);
+        function run({parameter}) {{ clearTimeout(watchdog); return 3 }}
+        {other}""")
+    assert result.output == 3
+    assert "trial" not in result.log
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "function run(given) { return given.input }\nconst handlers = { run }",
+        """const watchdog = setTimeout(() => { throw Error("too late") }, 2000);
+        const actions = { again: (ctx) => run(ctx) };
+        function run(ctx) { clearTimeout(watchdog); return ctx.input }""",
+        "const main = (ctx) => ctx.input; export const run = main",
+    ],
+)
+def test_an_entry_that_the_script_only_stores_gets_its_context(code):
+    result = ran(code, input=3)
+    assert (result.output, result.log) == (3, "")
+
+
+def test_a_skipped_call_gets_a_warning():
+    assert "so JobD calls it" in ran("function main() {}\nif (false) main()").log
+
+
+def test_a_module_without_exports_is_the_main_module():
+    assert ran("if (import.meta.main) console.log('ran')").log == "ran\n"

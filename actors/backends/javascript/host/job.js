@@ -1,7 +1,7 @@
 // What a job's code finds, and how it is started: `ctx` and its functions.
 (host) => {
   "use strict";
-  const { Promise, TypeError } = globalThis;
+  const { ReferenceError, TypeError } = globalThis;
   const { eval: evaluate } = globalThis; // called by another name, it sees what is global
   const { defineProperty, keys } = Object;
   const { toStringTag } = Symbol;
@@ -10,10 +10,11 @@
   let given; // the values of `ctx`
   let whole; // the promise of the top-level code and the entry function
   let output;
-  let called; // the entry function, once this file has called it
-  const ownEntries = []; // `run` and `main`, if the top-level code calls them itself
-  let exitCode;
   let controller;
+  let loadFailure; // holds the error of the top-level code
+  let isOnlyCaller = false; // JobD has called a function that the top-level code doesn't use
+  let hasFinished = false;
+  host.node = undefined; // `web/process.js`, if the code needs it
 
   const asJson = (value) => {
     const text = host.toJson(value);
@@ -70,118 +71,109 @@
     return [...functionsOf(exports), ...methods.map((name) => `default.${name}`)];
   };
 
-  const ownEntryOf = (run) => {
-    for (let i = 0; i < ownEntries.length; i++) if (ownEntries[i].run === run) return ownEntries[i];
+  // `ModuleSet.entry` rewrites the code so that it calls these functions.
+  const hooks = {
+    use: (run) => (wanted === null && !isOnlyCaller ? host.web("own_calls").use(run) : run),
+    caught: () => host.web("own_calls").caught(),
+    meta: (meta) => {
+      if (wanted !== null) return meta;
+      // JobD imports a module that has exports, so its code for a direct start must not run.
+      if (!host.code.hasExports) meta.main = true;
+      if (host.node && host.code.readsArguments) meta.url = `file://${host.code.path}`;
+      return meta;
+    },
+  };
+  defineProperty(globalThis, "__jobd", { __proto__: null, value: hooks });
+
+  // Define just enough of CommonJS for `require.main === module`.
+  const defineModule = () => {
+    const module = { exports: {}, parent: wanted === null ? null : {} };
+    const require = () => {
+      throw new ReferenceError("require is not defined");
+    };
+    require.main = module.parent ?? module;
+    Object.assign(globalThis, { module, require, exports: module.exports });
   };
 
-  // Make a script's own call. Its errors are the script's, and its first success gives the output.
-  const callOwn = (entry, values) => {
-    const { run } = entry;
-    if (entry.running !== undefined || entry.hasResult) return run(...values);
-    let settle;
-    entry.running = new Promise((resolve) => (settle = resolve));
-    const failed = (error) => {
-      entry.running = undefined;
-      settle();
-      throw error;
-    };
-    const succeeded = (result) => {
-      entry.hasResult = true;
-      entry.result = result;
-      settle();
-      entry.onLateResult?.(result);
-      return result;
-    };
-    let result;
+  host.exit = (code) => host.send("q", `${code} ${output ?? ""}`);
+
+  // A script for Node.js may return anything from its function, such as a client.
+  const takeOwnResult = (result) => {
+    if (result === undefined) return;
     try {
-      result = run(...values);
+      output = asJson(result);
     } catch (error) {
-      failed(error);
+      host.warnOnce(`the function's result can't be the job's output: ${error.message}`);
     }
-    return result instanceof Promise ? result.then(succeeded, failed) : succeeded(result);
-  };
-
-  // `ModuleSet.entry` turns the script's own `main(…)` into `__jobd(main)(…)`.
-  const watch = (run) => {
-    if (wanted !== null || typeof run !== "function") return run;
-    if (called === undefined && !ownEntryOf(run)) ownEntries[ownEntries.length] = { __proto__: null, run };
-    const entry = ownEntryOf(run);
-    if (entry?.running !== undefined) return run;
-    if (entry) return (...values) => callOwn(entry, values);
-    return (...values) => {
-      if (called === run && values.length === 0) {
-        called = null; // warn once
-        host.send("e", `warning: ${run.name}() runs a second time, because JobD calls it once the top-level code has ended. If that isn't intended, use \`await\` at the top level.`);
-      }
-      return run(...values);
-    };
-  };
-  defineProperty(globalThis, "__jobd", { __proto__: null, value: watch });
-
-  const makeProcess = () => ({
-    env: { ...given.env },
-    exit(code = exitCode) {
-      host.send("q", `${code & 255} ${output ?? ""}`);
-      throw new TypeError("the job has exited");
-    },
-    get exitCode() {
-      return exitCode;
-    },
-    set exitCode(code) {
-      if ((code ?? 0) % 1 !== 0) throw new TypeError(`process.exitCode must be an integer, not ${code}`);
-      exitCode = code;
-      host.send("z", `${code & 255}`);
-    },
-  });
-
-  const finish = (result) => {
-    if (result !== undefined) output = asJson(result);
-    host.send("d", output ?? "");
+    if (hasFinished) host.send("d", output ?? "");
   };
 
   // Take what is known of the job, before any of its code runs.
-  host.prepare = (text, hasLongInteger, needsProcess) => {
+  host.prepare = (text, hasLongInteger, facts) => {
     const known = host.fromJson(text, hasLongInteger === "true");
     ({ function: wanted, isFire: host.loadsForFire, ...given } = known);
     host.startClock();
     host.job = given.job;
-    if (needsProcess === "true") globalThis.process = makeProcess();
+    host.env = given.env;
     host.fence = Number(given.env?.JOBD_FENCE);
+    host.code = JSON.parse(facts);
+    if (host.code.needsProcess) {
+      host.node = host.web("process");
+      globalThis.process = host.node.process;
+    }
+    if (host.code.needsModule) defineModule();
+    if (wanted === null && host.code.used.length > 0) host.web("own_calls").watchHandlers();
+  };
+
+  const callEntry = async (exports) => {
+    host.loadsForFire = false;
+    host.lookUp = (name) => named(exports, name);
+    host.onLoad?.();
+    const name = wanted ?? (find(exports, "run") == null ? "main" : "run");
+    const run = wanted === null ? find(exports, name) : named(exports, name);
+    if (typeof run !== "function") return host.send("n", exportedFunctions(exports).join("\n"));
+    if (GENERATORS[run[toStringTag]])
+      throw new TypeError(`${run.name} is a generator, so calling it runs nothing; remove the \`*\``);
+    const mayBeOwn = wanted === null && host.isLoaded("own_calls");
+    if (mayBeOwn && !(await host.web("own_calls").isLeftToJobd(name, run, takeOwnResult))) return;
+    isOnlyCaller = !mayBeOwn;
+    const result = await run(makeContext());
+    if (result !== undefined) output = asJson(result);
   };
 
   // Call the entry function once the code has run.
   const start = async (loading, exports) => {
-    await loading;
-    host.loadsForFire = false;
-    host.lookUp = (name) => named(exports, name);
-    host.onLoad?.();
-    const run =
-      wanted === null ? (find(exports, "run") ?? find(exports, "main")) : named(exports, wanted);
-    if (typeof run !== "function") {
-      host.send("n", exportedFunctions(exports).join("\n"));
-      finish();
-    } else if (GENERATORS[run[toStringTag]]) {
-      throw new TypeError(`${run.name} is a generator, so calling it runs nothing; remove the \`*\``);
-    } else {
-      called = run;
-      const entry = ownEntryOf(run);
-      if (!entry) return finish(await run(makeContext()));
-      await entry.running;
-      // Without a result, the script has handled an error or hasn't made its call yet.
-      if (!entry.hasResult) entry.onLateResult = finish;
-      finish(entry.hasResult ? await entry.result : undefined);
+    try {
+      await loading;
+    } catch (error) {
+      loadFailure = { error };
+      if (!host.node?.forgivesError(error)) throw error;
     }
+    if (loadFailure === undefined) await callEntry(exports);
+    hasFinished = true;
+    host.send("d", output ?? "");
+    await host.node?.end();
   };
   host.start = (loading, exports) => {
     whole = start(loading, exports);
   };
 
-  // An uncaught error fails the job, unless a listener for the events of `web/scope.js` prevents it.
+  const fail = (error) => {
+    host.node?.emitExit(1);
+    throw error;
+  };
+
+  // An uncaught error fails the job, unless a listener on the global object or `process` takes it.
   host.rejected = (promise, reason, isHandled) => {
-    if (isHandled) host.scope?.handled(promise, reason);
-    else if (promise === whole || !host.scope?.forgivesRejection(promise, reason)) throw reason;
+    if (isHandled) return host.scope?.handled(promise, reason);
+    if (promise === whole) fail(reason);
+    // The engine rejects a second promise with the error of a module's top-level code.
+    if (loadFailure !== undefined && loadFailure.error === reason) return;
+    if (host.scope?.forgivesRejection(promise, reason)) return;
+    if (!host.node?.forgivesRejection(promise, reason)) fail(reason);
   };
   host.uncaught = (error) => {
-    if (!host.scope?.forgivesError(error)) throw error;
+    if (host.scope?.forgivesError(error)) return;
+    if (!host.node?.forgivesError(error)) fail(error);
   };
 }

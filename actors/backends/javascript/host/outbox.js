@@ -88,6 +88,10 @@
   // Choose whether a job that is otherwise done ends without waiting for a timer.
   host.inBackground = (id, isWanted = true) => host.send(isWanted ? "b" : "f", `${id}`);
 
+  // Return a promise that resolves once no call or timer holds up the job.
+  host.idle = () => new Promise((resolve) => host.send("i", `${wait({ resolve })}`));
+  host.countBegun = () => last;
+
   host.stop = (id) => {
     if (waiting[id]?.reject !== undefined || waiting[id] === undefined) return; // no timer
     forget(id);

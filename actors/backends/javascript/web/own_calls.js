@@ -1,0 +1,97 @@
+// Decide whether a script calls its entry function itself, so that JobD doesn't call it again.
+//
+// The rule: if the script may still call the function, it first runs until it has nothing left to
+// do. JobD then calls the function only if the script hasn't, and hasn't given up either.
+(host) => {
+  "use strict";
+  const { Promise, Proxy } = globalThis;
+  const { apply } = Reflect;
+  const NAMES_CONTEXT = /^(?:[^(=]*\(\s*|async )?(?:ctx|context)\b/; // as a function's first parameter
+  const entries = new Map(); // by function, and by its proxy
+  let calledByJobd;
+  let hasCaught = false;
+
+  const caught = () => {
+    hasCaught = true;
+  };
+
+  // `catch` blocks call `caught` themselves. This does the same for the handlers of promises.
+  const { then } = Promise.prototype;
+  const watchHandlers = () => {
+    if (host.code.hasExports) return; // its errors don't affect the decision
+    Promise.prototype.then = function (onResult, onError) {
+      if (typeof onError !== "function") return apply(then, this, [onResult]);
+      const handle = (error) => {
+        caught();
+        return onError(error);
+      };
+      return apply(then, this, [onResult, handle]);
+    };
+  };
+
+  // Make a script's own call. Its errors are the script's, and its first success gives the output.
+  const callOwn = (entry, call) => {
+    const order = ++entry.calls;
+    const succeeded = (result) => {
+      const isOutermost = order < entry.resultOrder; // a recursive call ends before its caller
+      if (!isOutermost) return result;
+      Object.assign(entry, { result, resultOrder: order });
+      entry.onResult?.(result);
+      return result;
+    };
+    const result = call();
+    if (!(result instanceof Promise)) return succeeded(result);
+    entry.first ??= result;
+    return result.then(succeeded);
+  };
+
+  // Return a stand-in for a function, which notices the calls wherever the script passes it.
+  const use = (run) => {
+    if (typeof run !== "function") return run;
+    if (entries.has(run)) return entries.get(run).proxy;
+    const entry = { calls: 0, resultOrder: Infinity };
+    entry.proxy = new Proxy(run, {
+      apply(_, receiver, values) {
+        const call = () => (receiver === undefined ? run(...values) : apply(run, receiver, values));
+        if (calledByJobd !== run) return callOwn(entry, call);
+        host.warnOnce(`${run.name}() runs a second time, because JobD calls it once the top-level code has ended. If that isn't intended, use \`await\` at the top level.`);
+        return call();
+      },
+    });
+    entries.set(run, entry).set(entry.proxy, entry);
+    return entry.proxy;
+  };
+
+  // Return whether JobD has to call the function. If not, `onResult` gets the script's own result.
+  const isLeftToJobd = async (name, run, onResult) => {
+    const { used, usedLater, hasExports } = host.code;
+    const takesContext = run.length > 0;
+    const isAlias = entries.get(run)?.proxy === run; // as in `export const run = main`
+    const isHandedOn = entries.has(run) && !isAlias;
+    const mayCallLater = isHandedOn || usedLater.includes(name);
+    const entry = entries.get(use(run));
+    entry.onResult = onResult;
+    onResult(entry.result);
+    // Such a function is written for JobD, and may have to clear a timer of the top-level code.
+    const isForJobd = takesContext && (hasExports || NAMES_CONTEXT.test(run));
+    if (entry.calls === 0 && mayCallLater && !isForJobd) await host.idle();
+    if (entry.calls > 0) {
+      await entry.first?.catch(() => {});
+      return false;
+    }
+    entry.onResult = undefined;
+    if (!used.includes(name)) return true;
+    const isPlainScript = !hasExports && !takesContext;
+    const hasFailed = (host.node?.process.exitCode & 255) !== 0;
+    if (isPlainScript && (hasCaught || hasFailed)) {
+      host.warnOnce(`the script ended after an error, without calling ${name}(). To have JobD always call it, set \`function: ${name}\` in the job's spec.`);
+      return false;
+    }
+    if (isPlainScript)
+      host.warnOnce(`the script ended without calling ${name}(), so JobD calls it. To prevent that, rename the function. To confirm it, set \`function: ${name}\` in the job's spec.`);
+    if (mayCallLater && isForJobd) calledByJobd = run;
+    return true;
+  };
+
+  return { use, caught, watchHandlers, isLeftToJobd };
+}
