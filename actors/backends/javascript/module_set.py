@@ -18,7 +18,11 @@ _ENTRIES: Final = ("run", "main")
 # Parsing is slow, so these patterns pick the code that may use its entry. A bundle's packages have
 # many namesakes, so only its end is searched, where the bundler puts the job's own module.
 _USE: Final = re.compile(
-    r"(?<![\w$.'\"])(?<!function )(?:run|main)\b(?!\s*=| \w|\([\w$, ]*\) ?\{)|import\.meta"
+    "|".join(  # each name comes before its conditions, which makes the search much faster
+        rf"{name}(?<![\w$.'\"]{name})(?<!function {name})\b(?!\s*=| \w|\([\w$, ]*\) ?\{{)"
+        for name in _ENTRIES
+    )
+    + r"|import\.meta\.main|process\.argv\[1\]"
 )
 _EXPORT_LIST: Final = re.compile(r"export\s*\{[^{}]*\}")
 _LICENSES: Final = "/*! Bundled license information"  # which esbuild appends to the code

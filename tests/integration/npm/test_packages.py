@@ -15,6 +15,7 @@ from cryptography.hazmat.primitives.asymmetric import padding
 from tests.integration.node_process import running
 from tests.integration.npm.packages import installed, sent
 from tests.integration.scripts.jobs import ended
+from tests.unit.javascript.scripts import ran
 from tests.unit.javascript.server import WAIT_S, response, serving
 
 JSON = b"Content-Type: application/json"
@@ -56,6 +57,14 @@ def in_turns(server, first, last):
 
     server.answers["/got"] = got
     return answer
+
+
+@pytest.mark.parametrize("call", ["main()", "setTimeout(() => main(), 1)", ""])
+def test_the_entry_of_a_bundle_runs_once(call):
+    source = f"""import {{ DateTime }} from "luxon";
+        export async function main() {{ console.log(DateTime.fromMillis(0).year) }}
+        {call}"""
+    assert ran(sent(source, "main.js")["code"]).log == "1970\n"
 
 
 def test_openai(node, server):
