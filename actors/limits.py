@@ -526,6 +526,9 @@ TERMINAL_KEEP_BROADCASTS: Final = 500
 HEALTH_UNPLACED_S: Final = 30
 # Work that waits for a node that is away is unhealthy after this time.
 HEALTH_AWAY_S: Final = 24 * 3600
+# Work that waits for its usual node is unhealthy after this time. If it was saved while that node
+# was alone, it also waits this long for the node to return.
+USUAL_NODE_WAIT_S: Final = 600
 # A voter is unhealthy once it has been away for this time, and for its `wait_when_away`.
 HEALTH_VOTER_AWAY_S: Final = 120
 # A schedule stays healthy after an outage if its next run is due within this time.

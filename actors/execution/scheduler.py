@@ -446,7 +446,7 @@ class Scheduler(RoomKeeper):
         self._waiting.blocked.discard(job_id, index)
         record = record_of(self.view, job_id, index)
         if isinstance(txn, job.Wait):
-            if txn.reason == "concurrency":
+            if txn.reason in ("concurrency", "usual_node"):
                 self._waiting.update(record)
             else:
                 self._waiting.withdraw(job_id, index)

@@ -35,13 +35,23 @@ from actors.model.spec import JobSpec
 from actors.runtime import Context, Effect, Effects, Tell, handles
 from actors.store.store_actor import StoreActor
 
+_OF_USUAL_NODES: Final = ("usual", "run", "health")
 _HOLDERS: Final = (keys.FILE_SETS, keys.NODES, keys.SESSIONS)  # say whether files can be fetched
 
 
 class SlotKeeper(StoreActor):
     """Keeps a node's queue and slots in step with the store. A subclass decides what to claim."""
 
-    follows: ClassVar = ("job", "task", "attempt", "permit", "node", "session", "fileset")
+    follows: ClassVar = (
+        "job",
+        "task",
+        "attempt",
+        "permit",
+        "node",
+        "session",
+        "fileset",
+        *_OF_USUAL_NODES,
+    )
 
     def __init__(self, state: State, peers: Peers, node: str, held: SlotTable) -> None:
         super().__init__(state)
@@ -125,8 +135,10 @@ class SlotKeeper(StoreActor):
                 yield from self._look_at_slots(work_of(key)[0])
         elif key.startswith("permit/"):
             self._waiting.permit_changed(key.split("/")[1], is_freed=change.deleted)
-        elif key.startswith(_HOLDERS):
-            self._waiting.holders_changed()
+        else:
+            self._waiting.watched_changed(key)
+            if key.startswith(_HOLDERS):
+                self._waiting.holders_changed()
 
     def _no_work(self) -> WaitingWork:
         held = self._held

@@ -22,12 +22,13 @@ from actors.core.health.gates import assess_gate, gates_of
 from actors.core.health.nodes import assess_node, node_problems
 from actors.core.health.references import REFERRED_KINDS
 from actors.core.health.subjects import DEFINED_KINDS
+from actors.core.health.usual_nodes import put_usual, refreshed
 from actors.core.health.work_index import WorkIndex
 from actors.core.ownership.homes import ranks
 from actors.core.placement import DISK_FULL, NodeRoom
 from actors.core.store.level import level_of
 from actors.core.store.state import State
-from actors.core.store.txn import Committed, Result
+from actors.core.store.txn import Committed, Result, merged
 from actors.core.store.view import Change, walk
 from actors.core.timing.due import DueIndex
 from actors.model import keys
@@ -47,6 +48,7 @@ _NEWS_MS: Final = 30_000  # of a subject for which a reminder or delayed news ma
 _SPREAD_MS: Final = 10  # is added for each such subject, which bounds the rate of checks
 _DEFINED: Final = tuple(f"{kind}/" for kind in DEFINED_KINDS)
 _REFERRED: Final = tuple(f"{kind}/" for kind in REFERRED_KINDS)
+_OF_NODES: Final = (keys.NODES, keys.SESSIONS, keys.health(keys.NODES))
 _READ_KINDS: Final = tuple(
     dict.fromkeys((*DEFINED_KINDS, *REFERRED_KINDS, "template", "job", "run", "step", "deploy"))
 )
@@ -59,7 +61,7 @@ class _Look(msgspec.Struct, frozen=True):
 class HealthWatch(StoreActor):
     """One per node. `rooms` returns the live nodes, and `conditions` this node's conditions."""
 
-    follows: ClassVar = ("health", "session", "cluster")
+    follows: ClassVar = ("health", "session", "cluster", "node", "usual")
 
     def __init__(
         self,
@@ -92,10 +94,11 @@ class HealthWatch(StoreActor):
         self._index, self._due = WorkIndex(self._state), DueIndex()
         self._unscanned, self._unread = self._stored_keys(), deque[str]()
         self._unchecked = self._definitions()
+        self._unrefreshed: Iterator[str] = iter(())
         self._node_problems: dict[str, str] = {}
 
     def _stored_keys(self) -> Iterator[str]:
-        for prefix in (keys.HEALTH, keys.RUNS):
+        for prefix in (keys.HEALTH, keys.USUAL_NODES, keys.RUNS):
             after = ""
             while row := next(self.view.scan(str(prefix), after), None):
                 yield (after := row[0])
@@ -116,6 +119,10 @@ class HealthWatch(StoreActor):
             return
         if key == keys.LEVEL:  # more subjects may have health now
             self.rescan()
+        if key.startswith(keys.USUAL_NODES):
+            self._unread.append(key)
+        elif key.startswith(_OF_NODES):  # a node may have joined or returned
+            self._unrefreshed = (usual for usual, _ in walk(self.view, keys.USUAL_NODES))
         if key.startswith((keys.RUNS, keys.STEPS)) and self._has_own_news(key):
             self._due.set(key, 0)
         if key.startswith(_REFERRED) and change.deleted:
@@ -173,7 +180,8 @@ class HealthWatch(StoreActor):
 
     def _catch_up(self) -> bool:
         """Read some keys, and return whether the index is up to date."""
-        batch = list(islice(chain(self._unchecked, self._unscanned), _READ_PER_TURN))
+        unseen = chain(self._unchecked, self._unscanned, self._unrefreshed)
+        batch = list(islice(unseen, _READ_PER_TURN))
         while self._unread and len(batch) < _READ_PER_TURN:
             batch.append(self._unread.popleft())
         for key in batch:
@@ -182,8 +190,8 @@ class HealthWatch(StoreActor):
                     self._due.set(subject, 0)
             elif key.startswith(keys.DEPLOYS):
                 self._due.set(keys.app(keys.last(key)), 0)
-            elif key.startswith(keys.HEALTH):
-                self._due.set(key.removeprefix(keys.HEALTH), 0)
+            elif key.startswith((keys.HEALTH, keys.USUAL_NODES)):
+                self._due.set(key.partition("/")[2], 0)
             else:
                 subjects = self._index.last_subject(key), self._index.read_definition(key)
                 for subject in filter(None, subjects):
@@ -200,8 +208,14 @@ class HealthWatch(StoreActor):
     def _record(self, subjects: list[str], now_ms: int) -> Iterator[Effect]:
         rooms = self._rooms() if subjects else ()
         found: dict[str, HealthRecord | None] = {}
+        usual_nodes = []
         for subject in subjects:
             try:
+                usual = refreshed(
+                    self.view, subject, now_ms, has_work=self._index.has_open(subject)
+                )
+                if change := put_usual(self.view, subject, usual):
+                    usual_nodes.append(change)
                 found[subject] = self._assess(subject, rooms, now_ms)
             except Exception as error:
                 self.report_failure(subject, error)
@@ -209,6 +223,8 @@ class HealthWatch(StoreActor):
         self._submitted = {subject: self._index.reach(subject) for subject in found}
         self._awaited = {key for key, each in found.items() if each and may_have_news(key, each)}
         txn = announce(self.view, found, now_ms)
+        if usual_nodes:
+            txn = merged(now_ms, txn, *usual_nodes)
         if txn is None:
             self._settle()
         yield from self.submit(keys.HEALTH, txn)

@@ -52,6 +52,7 @@ from actors.model.spec import JobSpec
 from actors.model.token import RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import TriggerRecord
+from actors.model.usual_node import UsualNode
 from actors.model.worker_starts import WorkerStarts
 
 SCHEMA: Final = 10  # the newest that this node reads
@@ -121,6 +122,7 @@ RECORD_TYPES: Final[dict[str, Any]] = {
     "topic": Topic,
     "trigger": TriggerRecord,
     "uptime": Uptime,
+    "usual": UsualNode,
     "wait": TriggerRecord,
     "webhook": str,
 }

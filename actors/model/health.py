@@ -11,6 +11,7 @@ from actors import limits
 HEALTH_SCHEMA: Final = 7
 SEPARATE_SCHEMA: Final = 8
 SEEN_SCHEMA: Final = 9
+MOVED: Final = "moved"  # the finding and the news of work that has left its usual node
 
 
 class HealthFinding(msgspec.Struct, frozen=True, array_like=True):
@@ -87,6 +88,8 @@ class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     separate_count: int = 0  # including those that are no longer listed
     untold: dict[str, int] = {}  # how many of the newest a destination hasn't heard of
     failed_events: dict[str, int] = {}  # how many it has counted, by `<definition>@<since_ms>`
+    move: HealthFinding | None = None  # the latest move away from its usual node
+    told_of_move: tuple[str, ...] = ()  # the destinations that have heard of it
 
     def is_separate(self, finding: HealthFinding | None) -> bool:
         """Return whether a finding is the newest separate failure."""

@@ -152,6 +152,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     caller: str = ""  # the token that made a call by name, or the narrow token that started it
     unused_gpu: UnusedGpu | None = None
     date: str = ""  # if it has taken over the date of another job or run
+    move_warning: str = ""  # about its latest attempt away from its usual node
 
     @property
     def repeats(self) -> str:

@@ -54,6 +54,7 @@ if TYPE_CHECKING:
     from actors.model.token import RevokedToken, Token
     from actors.model.topic import Cursor, Grant, Group, Topic
     from actors.model.trigger import TriggerRecord
+    from actors.model.usual_node import UsualNode
     from actors.model.worker_starts import WorkerStarts
 
 
@@ -118,6 +119,7 @@ APPS: Final[Key[App]] = "app/"
 TOPICS: Final[Key[Topic]] = "topic/"
 TRIGGERS: Final[Key[TriggerRecord]] = "trigger/"
 UPTIMES: Final[Key[Uptime]] = "uptime/"
+USUAL_NODES: Final[Key[UsualNode]] = "usual/"
 WAITS: Final[Key[TriggerRecord]] = "wait/"
 
 # The records of the cluster itself.
@@ -506,6 +508,11 @@ def consumer(topic_name: str, group_name: str) -> Key[str]:
 def health(subject: str) -> Key[HealthRecord]:
     """The health of a subject, such as `schedule/backup`."""
     return f"health/{subject}"
+
+
+def usual_node(subject: str) -> Key[UsualNode]:
+    """The usual node of a definition, such as `schedule/backup`."""
+    return f"usual/{subject}"
 
 
 def hook(name: str) -> Key[HookRecord]:

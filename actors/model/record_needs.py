@@ -43,6 +43,7 @@ from actors.model.token import REVOKED_SCHEMA, RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRecord
 from actors.model.used_image import USED_IMAGE_SCHEMA
+from actors.model.usual_node import USUAL_SCHEMA, UsualNode
 from actors.model.worker_starts import WORKER_STARTS_SCHEMA, WorkerStarts
 
 _SHARED_FIELDS_OF_7: Final = ("place_ms", "reservation", "displaced_by", "unsaved", "metrics")
@@ -156,6 +157,8 @@ def _of_group(group: Group) -> int:
 
 
 def _of_health(health: HealthRecord) -> int:
+    if health.move or health.told_of_move:
+        return USUAL_SCHEMA
     if health.separate or health.failed_events:
         return SEPARATE_SCHEMA
     return HEALTH_SCHEMA
@@ -170,6 +173,8 @@ def _of_hook(hook: HookRecord) -> int:
 
 
 def _of_job(job: Job) -> int:
+    if job.move_warning:
+        return USUAL_SCHEMA
     if _has_image(job):
         return USED_IMAGE_SCHEMA
     if _is_unsaved(job):
@@ -212,6 +217,8 @@ def _of_pipeline(pipeline: Pipeline) -> int:
 
 
 def _of_run(run: Run) -> int:
+    if run.node:
+        return USUAL_SCHEMA
     if run.after:
         return WAIT_SCHEMA
     if run.stop_cause or run.timeout_ms:
@@ -333,5 +340,6 @@ NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Topic: lambda _: 4,
     TriggerRecord: _of_trigger,
     Uptime: lambda _: KEEPING_SCHEMA,
+    UsualNode: lambda _: USUAL_SCHEMA,
     WorkerStarts: lambda _: WORKER_STARTS_SCHEMA,
 }

@@ -33,7 +33,7 @@ from actors.core.store.view import View
 from actors.core.trigger.deliveries import OwnMessage, enqueue_own, room_of
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.health import Announced, HealthRecord
+from actors.model.health import MOVED, Announced, HealthRecord
 from actors.model.hook import ALERT_NEWS, Delivery, HookRecord
 from actors.model.keys import Key
 
@@ -59,6 +59,7 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
     known = {subject: health for subject, health in found.items() if health is not None}
     announced: dict[str, dict[str, Announced]] = {subject: {} for subject in known}
     untold: dict[str, dict[str, int]] = {subject: {} for subject in known}
+    told_of_move: dict[str, tuple[str, ...]] = dict.fromkeys(known, ())
     messages: dict[str, list[OwnMessage]] = {}
     for destination, hook in destinations(view).items() if known else ():
         name, secret = destination.split("/")
@@ -70,6 +71,11 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
                 notices.append(_notice(view, subject, health, last := news))
             if last is not None:
                 announced[subject][destination] = last
+            if destination in health.told_of_move:
+                told_of_move[subject] += (destination,)
+            elif has_room and health.move and health.move.at_ms >= hook.updated_ms:
+                notices.append(Notice(subject, subject_name(view, subject), MOVED, health.move))
+                told_of_move[subject] += (destination,)
         failures, left = _failure_news(view, destination, hook, known)
         for told in failures:
             last = announced[told.subject].get(destination)
@@ -85,7 +91,9 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
             message = OwnMessage(ALERT_NEWS, secret, data, due_ms)
             messages.setdefault(name, []).append(message)
     updated = {
-        key: replace(health, announced=announced[key], untold=untold[key])
+        key: replace(
+            health, announced=announced[key], untold=untold[key], told_of_move=told_of_move[key]
+        )
         for key, health in known.items()
     }
     txn = record_health(view, {**found, **updated}, now_ms)

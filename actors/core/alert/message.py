@@ -16,7 +16,7 @@ from actors import limits
 from actors.core.health.results import listed
 from actors.core.python.app_name import APP
 from actors.core.spec.quantity import duration_text
-from actors.model.health import HealthFinding, SeparateFailure
+from actors.model.health import MOVED, HealthFinding, SeparateFailure
 from actors.model.hook import Delivery
 
 FAILED: Final = "failed"  # the news of separate failures
@@ -27,6 +27,7 @@ _VERBS: Final = {
     "disabled": "is disabled",
     "incomplete": "is incomplete",
     "missed": "missed a run",
+    MOVED: "ran on another node",
     "overdue": "is overdue",
     "skipped": "skipped a run",
     "stuck": "is stuck",
@@ -122,13 +123,13 @@ def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
 def _latest_notices(deliveries: Iterable[Delivery]) -> tuple[list[Notice], bool]:
     """Merge the notices about each subject, and return whether some may have arrived before.
 
-    A subject has at most one notice for its state, and another in which its failures add up.
+    A subject has at most one notice for its state, one for a move, and one for all its failures.
     """
-    latest: dict[tuple[str, bool], Notice] = {}
-    unconfirmed: set[tuple[str, bool]] = set()
+    latest: dict[tuple[str, str], Notice] = {}
+    unconfirmed: set[tuple[str, str]] = set()
     for delivery in deliveries:
         for notice in msgspec.convert(delivery.event.data.get("notices", ()), list[Notice]):
-            of_state, of_failures = (notice.subject, False), (notice.subject, True)
+            of_state, of_failures = (notice.subject, ""), (notice.subject, FAILED)
             state = latest.get(of_state)
             breaks = notice.news == "broken" or any(not work.input for work in notice.separate)
             if state and state.news == "recovered" and breaks:  # the recovery is outdated
@@ -136,7 +137,7 @@ def _latest_notices(deliveries: Iterable[Delivery]) -> tuple[list[Notice], bool]
                 if unsent := _unsent_failure(state):
                     kept = replace(state, news=FAILED, failures=1, separate=(unsent,))
                     latest[of_failures] = _merged(latest.get(of_failures), kept)
-            key = of_failures if notice.news == FAILED else of_state
+            key = (notice.subject, notice.news) if notice.news in (FAILED, MOVED) else of_state
             latest[key] = _merged(latest.get(key), notice)
             if may_have_arrived(delivery):
                 unconfirmed.add(key)

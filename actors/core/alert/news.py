@@ -85,4 +85,5 @@ def owes_recovery(view: View, subject: str, told: Sequence[SeparateFailure]) -> 
 def may_have_news(subject: str, health: HealthRecord) -> bool:
     """Return whether news may arise while the health stays the same."""
     is_open = any(each.news == "broken" for each in health.announced.values())
-    return is_open or bool(health.problem or health.separate) or subject.startswith(_WATCHED)
+    has_findings = bool(health.problem or health.separate or health.move)
+    return is_open or has_findings or subject.startswith(_WATCHED)

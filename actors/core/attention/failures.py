@@ -12,9 +12,10 @@ from actors.core.attention.seen import is_seen
 from actors.core.health.apps import app_of
 from actors.core.health.origin import origin_of
 from actors.core.health.results import is_inconclusive, result_of
-from actors.core.health.subjects import starter_of, subject_name
+from actors.core.health.subjects import subject_name
 from actors.core.health.uploads import empty_upload
 from actors.core.job.display_name import display_name
+from actors.core.job.starter import starter_of
 from actors.core.python.map_progress import map_of
 from actors.core.store.view import View
 from actors.model import keys

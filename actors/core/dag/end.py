@@ -11,11 +11,13 @@ from actors.core.dag.draft import Draft
 from actors.core.dag.states import move_run
 from actors.core.dag.template import TemplateError, fill
 from actors.core.dag.verdict import verdict
+from actors.core.job.usual_node.learning import record_success
 from actors.core.job.work import brief
-from actors.core.records.content import Change
+from actors.core.records.content import Change, combined
 from actors.core.store.txn import Txn
 from actors.errors import Busy, TooLarge
-from actors.model.run import RunState
+from actors.model import keys
+from actors.model.run import RUN_SUCCEEDED, RunState
 
 _WORDS: dict[RunState, str] = {
     "succeeded": "completed",
@@ -39,6 +41,8 @@ def end_run(draft: Draft) -> None:
             state, reason, detail = "failed", "outputs", str(error)
         except (Busy, TooLarge) as error:
             state, reason, detail = "failed", "outputs", error.message
+    if run.node and state in RUN_SUCCEEDED:
+        held = combined(held, record_success(draft.view, keys.pipeline(run.pipeline), run.node))
     if run.slot:
         draft.delete(run.slot)
     draft.merge(Txn(held.checks, held.ops))

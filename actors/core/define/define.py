@@ -19,6 +19,7 @@ from actors.core.define.request import DefineRequest, Files
 from actors.core.define.rivals import check_name, replaced_by
 from actors.core.define.starters import Writing, put_scheduled_job, put_trigger
 from actors.core.define.stored import Counting, starters_of
+from actors.core.health.usual_nodes import record_saved
 from actors.core.pipeline_spec import ReadPipeline
 from actors.core.spec.trigger_document import TriggerSpec
 from actors.core.store.extension import ViewAfter
@@ -55,8 +56,11 @@ def define(view: View, request: DefineRequest, now_ms: int) -> Defined:
     put = _dated(replace(put, checks=tuple(checks)), request.key, view.revision)
 
     txn = merged(now_ms, seen, removal, put)
-    mark = record_owner(view, ViewAfter(view, txn), request, replaced)
-    return Defined(merged(now_ms, txn, mark), replaced)
+    after = ViewAfter(view, txn)
+    mark = record_owner(view, after, request, replaced)
+    namesakes = _namesakes(request, replaced)
+    usual = record_saved(view, after, request.key, namesakes) if txn.ops else None
+    return Defined(merged(now_ms, txn, mark, usual), replaced)
 
 
 def _put(writing: Writing) -> Txn:
@@ -70,10 +74,13 @@ def _put(writing: Writing) -> Txn:
     return put_hook(writing, spec)
 
 
+def _namesakes(request: DefineRequest, replaced: Iterable[str]) -> list[str]:
+    return [key for key in (request.key, *replaced) if keys.last(key) == request.name]
+
+
 def _inherits_pause(view: View, request: DefineRequest, replaced: Iterable[str]) -> bool:
     """Return whether the name has a pause that outlasts this request."""
-    namesakes = [key for key in (request.key, *replaced) if keys.last(key) == request.name]
-    for key in namesakes:
+    for key in _namesakes(request, replaced):
         for starter in starters_of(view, key).values():
             is_from_file = isinstance(starter, Schedule) and starter.is_paused_by_file
             if is_from_file and isinstance(request.owner, Files):

@@ -116,7 +116,17 @@ def assess(
         health = with_problem(health, delay, now_ms)
     else:
         health = with_problem(health, health.last if health.failures else None, now_ms)
+    health = _with_move(view, subject, health)
     return None if health == blank else health
+
+
+def _with_move(view: View, subject: str, health: HealthRecord) -> HealthRecord:
+    """Take over a new move. It is no problem, because a problem would hide later failures."""
+    usual = view.get(keys.usual_node(subject))
+    move = usual.record.move if usual else None
+    if move is None or move == health.move or move.at_ms < health.created_ms:
+        return health
+    return replace(health, move=move, told_of_move=())
 
 
 def _assess_app(

@@ -8,9 +8,13 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.absence import obstacles
+from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
 from actors.core.job.files import holders_for
-from actors.core.job.work import load_job
+from actors.core.job.permits import first_full
+from actors.core.job.usual_node.choice import usual_wait
+from actors.core.job.usual_node.nodes import sole_node
+from actors.core.job.work import load_job, waits_since_ms
 from actors.core.placement import NodeRoom, feasible
 from actors.core.scheduling.explain import explain
 from actors.core.scheduling.stalls import Stalls
@@ -46,6 +50,8 @@ def delay_of(
             if now_ms >= stuck_ms:
                 detail = f"it has waited {duration_text(away_ms)} for a node that is away"
                 return HealthFinding("stuck", stuck_ms, detail, key)
+    if long_wait := _long_usual_wait(view, key, work, now_ms):
+        return long_wait
     due_ms = max(spec.trigger.at_ms or 0, work.submitted_ms + (spec.trigger.delay_ms or 0))
     return _overdue(key, due_ms, spec.warn_after_ms, now_ms)
 
@@ -80,6 +86,25 @@ def has_slept(view: View, rooms: Sequence[NodeRoom], key: str, since_ms: int) ->
     work = load_job(view, keys.last(key))
     nodes = _nodes_for(view, rooms, work.job_id, work.spec) if work else set()
     return bool(nodes) and all(up_ms > since_ms for up_ms in _sessions_ms(view, nodes, is_up=True))
+
+
+def _long_usual_wait(view: View, key: str, job: Job, now_ms: int) -> HealthFinding | None:
+    """Return a problem if a job has waited long for its usual node, although there are others."""
+    limit_ms = limits.USUAL_NODE_WAIT_S * 1000
+    stuck_ms = waits_since_ms(job, job) + limit_ms
+    if job.state != "pending" or job.is_held or now_ms < stuck_ms or sole_node(view):
+        return None
+    work = load_job(view, keys.last(key))
+    if work is None or first_full(view, work.spec):
+        return None
+    bound = usual_wait(view, work, now_ms)
+    if bound is None:
+        return None
+    detail = (
+        f"it has waited {duration_text(limit_ms)} for its usual node {name_of(view, bound.node)}; "
+        "make room there, or allow any node with `placement: {spread: true}`"
+    )
+    return HealthFinding("stuck", stuck_ms, detail, key)
 
 
 def _overdue(key: str, from_ms: int, limit_ms: int, now_ms: int) -> HealthFinding | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from actors import limits
+from actors.core.job.starter import first_cause
 from actors.core.recurrence.zone_data import zone_of
 from actors.core.store.view import View
 from actors.model import keys
@@ -25,20 +25,6 @@ class Origin(NamedTuple):
 
 REGULAR: Final = Origin(is_separate=False)
 SEPARATE: Final = Origin(is_separate=True)
-
-
-def first_cause(view: View, cause: Cause | None) -> Cause | None:
-    """Follow retries and reruns back to the cause of their original, while that is stored."""
-    for _ in range(limits.CAUSE_DEPTH):
-        if cause is None or cause.kind != "retry":
-            break
-        if job := view.get(keys.job(cause.id)):
-            cause = job.record.cause
-        elif run := view.get(keys.run(cause.id)):
-            cause = run.record.cause
-        else:
-            break
-    return cause
 
 
 def origin_of(view: View, key: str, cause: Cause | None) -> Origin:

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Final
 
 from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
 from actors.core.health.apps import app_of
-from actors.core.health.origin import first_cause
+from actors.core.job.starter import runs_around, starter_of
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.cause import Cause
 from actors.model.job import Job
 from actors.model.run import Run
 from actors.model.spec import JobSpec
@@ -50,28 +48,6 @@ def notifies(view: View, run: Run) -> bool:
     return plan is not None and plan.spec.notify
 
 
-def runs_around(view: View, run: Run) -> Iterator[Run]:
-    """Yield a run, and then the runs of which it is a step."""
-    yield run
-    while run.of_run and (parent := view.get(keys.run(run.of_run))):
-        yield (run := parent.record)
-
-
 def _outermost(view: View, run: Run) -> str:
     *_, outermost = runs_around(view, run)
     return keys.pipeline(outermost.pipeline)
-
-
-def starter_of(view: View, cause: Cause | None) -> str:
-    """Return the schedule, trigger or hook that started a job, or the job that it retries."""
-    match first_cause(view, cause):
-        case Cause("schedule" | "backfill", fire):
-            return keys.schedule(fire.rpartition("@")[0])
-        case Cause("event" | "stream" | "hook", via=(*_, starter)):
-            return starter
-        case Cause("request", trigger) if trigger.startswith(keys.TRIGGERS):
-            return trigger
-        case Cause("webhook", request):
-            owner = view.get(keys.webhook(request.partition("/")[0]))
-            return keys.trigger(owner.record) if owner else ""
-    return ""

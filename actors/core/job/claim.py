@@ -36,7 +36,10 @@ from actors.core.job.due import as_pending
 from actors.core.job.finish import Ending
 from actors.core.job.moves import at_claim
 from actors.core.job.states import move
+from actors.core.job.usual_node.choice import choose, usual_wait
+from actors.core.job.usual_node.moving import move_warning, record_claim
 from actors.core.job.work import Work, is_queued, load, put
+from actors.core.records.content import combined
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.level import level_of
 from actors.core.store.txn import Op, Txn, absent, at
@@ -80,22 +83,11 @@ def claim(
     work = load(view, job_id, task_index)
     if work is None:
         return Wait("gone", "the job is not in this node's view")
-    if wait := _obstacle(view, work, node, gpus):
+    if wait := _obstacle(view, work, node, gpus, now_ms):
         return wait
     n = max(work.record.n, work.job.undone_n) + 1
     attempt = keys.attempt(job_id, work.task_index, n)
-    record = move(
-        as_pending(work, "admit", now_ms) if work.record.state == "waiting" else work.record,
-        "claim",
-        "running",
-        now_ms=now_ms,
-        n=n,
-        reason="",
-        detail="",
-        reservation=None,
-        displaced_by="",
-        started_ms=work.record.started_ms or now_ms,
-    )
+    record = _as_running(work, n, now_ms)
     checks = [*work.checks(), *map(absent, behind), *version_checks(work)]
     if work.spec.fanned_out:
         checks.append(at(keys.job(job_id), work.job_revision))
@@ -109,11 +101,30 @@ def claim(
     held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port, can_set_timeout)
     fresh = fresh_start(view, work, node, n)
     state = at_claim(view, work, node, is_fresh=fresh is not None)
+    if work.job.cause and (choice := choose(view, work.job, work.spec, now_ms)):
+        state = combined(state, record_claim(view, work, choice, node, now_ms))
+        warning = move_warning(view, work, choice, node) or work.job.move_warning
+        record = replace(record, move_warning=warning)
     warned = _with_warning(work, record, fresh or start_after_pool_loss(view, work, node, n))
     ops = [*warned, *state.ops, put(attempt, held), *(put(*each) for each in taken.items())]
     checks += (*state.checks, *map(absent, taken))
     events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)
     return Txn(tuple(checks), tuple(ops), events, now_ms)
+
+
+def _as_running(work: Work, n: int, now_ms: int) -> Job | Task:
+    return move(
+        as_pending(work, "admit", now_ms) if work.record.state == "waiting" else work.record,
+        "claim",
+        "running",
+        now_ms=now_ms,
+        n=n,
+        reason="",
+        detail="",
+        reservation=None,
+        displaced_by="",
+        started_ms=work.record.started_ms or now_ms,
+    )
 
 
 def _with_warning(work: Work, record: Job | Task, fresh: FreshStart | None) -> tuple[Op, ...]:
@@ -125,7 +136,9 @@ def _with_warning(work: Work, record: Job | Task, fresh: FreshStart | None) -> t
     return put(work.key, record), put(keys.job(work.job_id), replace(work.job, fresh_start=fresh))
 
 
-def _obstacle(view: View, work: Work, node: str, gpus: tuple[GpuGrant, ...]) -> Wait | None:
+def _obstacle(
+    view: View, work: Work, node: str, gpus: tuple[GpuGrant, ...], now_ms: int
+) -> Wait | None:
     if not is_queued(work.record):
         return Wait("state", f"it is {work.record.state}")
     if work.stopping:
@@ -138,6 +151,8 @@ def _obstacle(view: View, work: Work, node: str, gpus: tuple[GpuGrant, ...]) -> 
         return Wait("version", held)
     if required_node(view, work) not in ("", node):
         return Wait("checkpoint", "another node has its checkpoint")
+    if work.job.cause and (bound := usual_wait(view, work, now_ms)) and bound.node != node:
+        return Wait("usual_node", "it waits for its usual node")
     if full := permits.first_full(view, work.spec):
         return Wait("concurrency", f"key {full.key}: all {full.max} permits are in use")
     if work.spec.local_gpu is not None and not gpus:

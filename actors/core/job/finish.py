@@ -49,6 +49,7 @@ from actors.core.job.stop_reasons import (
     TOTAL_TIMEOUT,
     cancel_text,
 )
+from actors.core.job.usual_node.learning import record_job_success
 from actors.core.job.work import Work, brief, load, part_of, put
 from actors.core.metrics.series import merged
 from actors.core.python.durable import REPLAY
@@ -334,8 +335,8 @@ def _end(
     if work.spec.cache is not None and record.state == "succeeded" and not work.stopping:
         record, cached = _cached(view, work, record, ending, inputs)
         held, kept = Change(), combined(held, kept, cached)
-    if work.spec.checkpoint is not None and record.state == "succeeded":
-        kept = combined(kept, at_success(view, work, has_artifacts=ending.artifacts is not None))
+    if record.state == "succeeded" and (work.spec.checkpoint or work.job.cause):
+        kept = combined(kept, _of_success(view, work, ending, summary.node))
     is_quiet = work.spec.batch is not None and record.state == "succeeded"
     checks = *extra, at(attempt_key, entry.revision), *work.checks()
     return Txn(
@@ -344,6 +345,14 @@ def _end(
         events=() if is_quiet else (_event(work, record, n, ending),),
         now_ms=now_ms,
     )
+
+
+def _of_success(view: View, work: Work, ending: Ending, node: str) -> Change:
+    """Return the effects of a success on the definition's usual node, and on the checkpoint."""
+    learned = record_job_success(view, work, node)
+    if work.spec.checkpoint is None:
+        return learned
+    return combined(learned, at_success(view, work, has_artifacts=ending.artifacts is not None))
 
 
 def _with_metrics(view: View, record: Job | Task, ending: Ending) -> Job | Task:

@@ -38,6 +38,9 @@ from actors.core.job.finish import loss_due_at
 from actors.core.job.moves import can_send
 from actors.core.job.stop_reasons import cancel_text
 from actors.core.job.task_set import census
+from actors.core.job.usual_node.choice import usual_wait
+from actors.core.job.usual_node.nodes import sole_node
+from actors.core.job.usual_node.signs import sign_of
 from actors.core.job.work import Work, load, load_job
 from actors.core.placement import DISK_FULL, NodeRoom
 from actors.core.recurrence.times import next_ms
@@ -294,6 +297,8 @@ def _eligible(
             reasons.insert(0, _checkpoint_wait(view, work, bound))
         elif not all(any(each.permanent for each in lack) for lack in lacks):
             reasons.append(_checkpoint_wait(view, work, bound))
+    if (usual := usual_wait(view, work, now_ms)) and reasons[0]["code"] != "starting":
+        reasons = _with_usual_node(view, work, usual, reasons)
     record = work.record
     is_requeued = record.state == "pending" and record.reason
     if is_requeued and record.displaced_by in ("", MACHINE_OWNER):  # else its sentence says so
@@ -310,6 +315,21 @@ def _eligible(
         )
         reasons = [*of_planner, *(each for each in reasons if each["code"] not in hidden)]
     return reasons, lacking
+
+
+def _with_usual_node(
+    view: View, work: Work, bound: Bound, reasons: list[dict[str, Any]]
+) -> list[dict[str, Any]]:
+    """Replace the reasons that speak of all nodes, of which only one may run the job."""
+    others = [each for each in reasons if each["code"] not in ("no_room", "no_node", "node_away")]
+    if others == reasons or sole_node(view):
+        return reasons
+    name, sign = name_of(view, bound.node), sign_of(work.spec)
+    text = f"waiting for its usual node {name}, because the job names {sign}"
+    if bound.until_ms is None:
+        return [_reason("usual_node", text, node=bound.node), *others]
+    text += "; if the wait times out, the job runs on another node"
+    return [_reason("usual_node", text, node=bound.node, due_ms=bound.until_ms), *others]
 
 
 def _checkpoint_wait(view: View, work: Work, bound: Bound) -> dict[str, Any]:

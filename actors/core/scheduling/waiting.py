@@ -13,10 +13,11 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from actors.core.job.checkpoint_wait import bound_to, placed_there
+from actors.core.job.checkpoint_wait import bound_to, pinned, placed_there
 from actors.core.job.files import Holders, holders_for
 from actors.core.job.permits import first_full, hash_of, is_full
 from actors.core.job.priority import URGENT, rank_of
+from actors.core.job.usual_node.choice import choose, usual_wait
 from actors.core.job.work import Work, is_queued, load, open_jobs, peek_spec
 from actors.core.placement import (
     Candidate,
@@ -33,6 +34,7 @@ from actors.core.scheduling.dependents import Dependents
 from actors.core.scheduling.lending import is_child
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.unfetchable import Unfetchable
+from actors.core.scheduling.watchers import Watchers
 from actors.core.store.state import State
 from actors.core.store.view import View
 from actors.model import keys
@@ -42,7 +44,6 @@ from actors.model.spec import JobSpec
 
 _WINDOW: Final = 256  # entries looked at in one pass
 _ANYWHERE: Final = Holders()
-_Revisions = tuple[int, ...]
 
 
 class Asker(NamedTuple):
@@ -80,8 +81,8 @@ class WaitingWork:
         self._claiming = claiming
         self._lending = lending
         self._unfetchable = Unfetchable()
-        self._bound: dict[Key[Job | Task], int] = {}  # until when each waits for its checkpoint
-        self._saved_on: dict[Key[Job | Task], tuple[str, _Revisions]] = {}  # as that node was read
+        self._bound: dict[Key[Job | Task], int] = {}  # until when each waits for one node
+        self._watchers = Watchers()
         self._children: dict[str, Pending] = {}  # those that may take a lent slot, the newest last
 
     def __len__(self) -> int:
@@ -121,7 +122,8 @@ class WaitingWork:
         self.blocked.discard(job_id, index)
         self.withdraw(job_id, index)
         self._bound.pop(key, None)
-        self._saved_on.pop(key, None)
+        if key in self._watchers.watched:
+            self._watchers.remove(key)
         self._unfetchable.discard(job_id, index)
         self._children.pop(key, None)
         self.awaited.pop(key, None)
@@ -145,13 +147,8 @@ class WaitingWork:
         if record.state == "waiting":
             place_ms = self._now_ms()
         waits = Pending(*work_of(key), priority, place_ms, tie)
-        bound = bound_to(self._view, waits.job_id, job, waits.task_index, record, spec)
-        if bound is not None:
-            self._saved_on[key] = bound.node, self._revisions_of(bound.node)
-        if bound is not None and bound.holds(now_ms := self._now_ms()):
-            if bound.until_ms is not None:
-                self._bound[key] = bound.until_ms
-            spec = placed_there(spec, bound, now_ms)
+        if spec.checkpoint is not None or job.cause is not None:
+            spec = self._bind(key, record, job, spec)
         if job.is_awaited:
             self.awaited[key], spec = waits, without_slot(spec)
         self._enter(waits, spec, self._line_for(job, spec))
@@ -163,24 +160,35 @@ class WaitingWork:
         if is_child(job) and spec.executor in self._lending:
             self._children[key] = waits
 
+    def _bind(self, key: Key[Job | Task], record: Job | Task, job: Job, spec: JobSpec) -> JobSpec:
+        """Pin work to its checkpoint's node or its usual node, and watch for the end of that."""
+        job_id, index = work_of(key)
+        now_ms = self._now_ms()
+        saved = bound_to(self._view, job_id, job, index, record, spec)
+        if saved is not None:
+            self._watchers.add(key, (keys.session(saved.node), keys.node(saved.node)))
+        choice = choose(self._view, job, spec, now_ms)
+        if choice is not None:
+            self._watchers.add(key, choice.read)
+        for bound in (saved, choice.bound if choice else None):
+            if bound is not None and bound.holds(now_ms):
+                if bound.until_ms is not None:
+                    self._bound[key] = bound.until_ms
+                return pinned(spec, bound.node)
+        return spec
+
+    def watched_changed(self, key: str) -> None:
+        """Update the work whose node depends on a key."""
+        for work in self._watchers.of(key):
+            self.update(work)
+
     def holders_changed(self) -> None:
-        """Update the work whose files can be fetched, or whose checkpoint's node has changed."""
-        stale = {
-            (node, read)
-            for node, read in set(self._saved_on.values())
-            if read != self._revisions_of(node)
-        }
-        for key in [key for key, seen in self._saved_on.items() if seen in stale]:
-            self.update(key)
+        """Update the work whose files can be fetched."""
         for job_id, index in self._unfetchable.fetchable(self._view):
             self.update(record_of(self._view, job_id, index))
 
-    def _revisions_of(self, node: str) -> _Revisions:
-        entries = self._view.get(keys.session(node)), self._view.get(keys.node(node))
-        return tuple(entry.revision for entry in entries if entry is not None)
-
     def unbind(self) -> int | None:
-        """Let work that has waited long enough for the node of its checkpoint start anywhere.
+        """Let work that has waited long enough for one node start anywhere.
 
         Return the milliseconds until the next such wait is over, or None.
         """
@@ -196,7 +204,9 @@ class WaitingWork:
     def wanted(self, job_id: str, index: int) -> JobSpec:
         """Return the spec of a job or task as it is to be placed now."""
         spec = spec_of(self._view, job_id)
-        if spec.checkpoint is None and spec.server is None:
+        watched = self._watchers.watched
+        may_be_bound = spec.checkpoint is not None or (watched and keys.job(job_id) in watched)
+        if not may_be_bound and spec.server is None:
             return spec
         work = load(self._view, job_id, index)
         assert work is not None, "what is placed is in the view"
@@ -397,9 +407,9 @@ def keeps_for_ms(work: Work, now_ms: int) -> int:
 
 
 def as_placed(view: View, work: Work, now_ms: int) -> JobSpec:
-    """Return a spec that is pinned to its checkpoint's node, or needs no slot, if that applies."""
+    """Return a spec that is pinned to its awaited node, or needs no slot, if that applies."""
     bound = bound_to(view, work.job_id, work.job, work.task_index, work.record, work.spec)
-    spec = placed_there(work.spec, bound, now_ms)
+    spec = placed_there(work.spec, usual_wait(view, work, now_ms) or bound, now_ms)
     return without_slot(spec) if work.job.is_awaited else spec
 
 

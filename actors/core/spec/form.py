@@ -148,7 +148,10 @@ _PLACEMENT: Final = {
     "labels": Field("labels", _LABELS, "labels that the node must have", "{}"),
     "node": Field("node", NAME, "run on this node only"),
     "spread": Field(
-        "spread", BOOLEAN, "prefer nodes that are running fewer of the job's tasks", "false"
+        "spread",
+        BOOLEAN,
+        "allow any node instead of a usual node, and prefer the nodes with more free slots",
+        "false",
     ),
     "pool": Field("pool", NAME, "run in this pool, on Ray or Kubernetes, instead of on a node"),
 }

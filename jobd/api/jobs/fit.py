@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from actors.core.alert.announce import destinations
+from actors.core.attention.unpinned import placement_advice
 from actors.core.cluster.absence import recorded_room
 from actors.core.cluster.node_names import is_known
 from actors.core.gpu.admission import lack
@@ -15,6 +16,7 @@ from actors.core.store.view import View
 from actors.errors import Problem
 from actors.model import keys
 from actors.model.spec import JobSpec
+from jobd.api.base.problem import Place
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -34,6 +36,12 @@ def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
         text = "nobody will be notified, unless you run `jobctl alert add` before the job ends"
         found.append(Problem("$.notify", 0, 0, text))
     return found
+
+
+def unpinned_warnings(view: View, key: str, sign: str) -> list[Place]:
+    """Return a warning if a definition with this sign of its machine could run on another."""
+    advice = placement_advice(view, key, sign)
+    return [Place("$", 0, 0, advice)] if advice else []
 
 
 def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:

@@ -7,12 +7,14 @@ from typing import Final
 
 from actors import limits
 from actors.core.health.references import Reference, missing, references_of
+from actors.core.health.usual_nodes import sign_of_definition
 from actors.core.records.names import unknown
 from actors.core.store.view import View
 from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from jobd.api.base.problem import Place
 from jobd.api.gateway.referrers import referrers_of
+from jobd.api.jobs.fit import unpinned_warnings
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
@@ -43,8 +45,9 @@ def reference_warnings(view: View, references: Iterable[Reference]) -> list[Plac
 
 
 def definition_warnings(view: View, key: str) -> list[Place]:
-    """Return the warnings about the references of a stored definition."""
-    return reference_warnings(view, references_of(view, key))
+    """Return the warnings about the references and the placement of a stored definition."""
+    unplaced = unpinned_warnings(view, key, sign_of_definition(view, key))
+    return reference_warnings(view, references_of(view, key)) + unplaced
 
 
 @ROUTES.add(

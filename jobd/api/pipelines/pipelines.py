@@ -16,6 +16,7 @@ from actors.core.dag.limit import sharing_warning
 from actors.core.dag.risky_templates import risky_templates
 from actors.core.define.request import DefineRequest
 from actors.core.health.references import references_of_filter, references_of_steps
+from actors.core.health.usual_nodes import signs_of_steps
 from actors.core.job.run_date import date_of
 from actors.core.pipeline_spec import ReadPipeline, parse_pipeline, pipeline_schema, written_form
 from actors.core.records.names import check_known
@@ -33,6 +34,7 @@ from jobd.api.base.problem import Place
 from jobd.api.base.reading import read_text
 from jobd.api.gateway.definitions import Expected
 from jobd.api.history.past_runs import summary_of
+from jobd.api.jobs.fit import unpinned_warnings
 from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import reference_warnings
 from jobd.api.routing.call import Call, Reply, once
@@ -289,6 +291,8 @@ async def pipeline_warnings(view: View, read: ReadPipeline) -> list[Place]:
     gates = (step.job.get("notify") for step in read.spec.steps if step.needs_approval)
     if (read.spec.notify or any(gates)) and not destinations(view):
         own.append(Place("$", 0, 0, "nobody will be notified until you run `jobctl alert add`"))
+    sign = next(filter(None, signs_of_steps(read.spec)), "")
+    own += unpinned_warnings(view, keys.pipeline(read.spec.name), sign)
     return [*own, *absent, *_risks(view, read), *await _unshared_key(view, read.spec)]
 
 

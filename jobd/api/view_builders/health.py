@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
+from actors.core.job.usual_node.nodes import usual_of
 from actors.core.store.view import View
 from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
+from actors.model.usual_node import UsualNode
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.views.health_views import FailedWork, WorkHealth
 
 
 def health_view(view: View, key: str) -> WorkHealth | None:
     """Return the health of a schedule, trigger, pipeline or hook, or None if it isn't known yet."""
-    entry = view.get(keys.health(subject_of(view, key)))
+    subject = subject_of(view, key)
+    entry = view.get(keys.health(subject))
     if entry is None:
         return None
     health, problem, last = entry.record, entry.record.problem, entry.record.last
+    usual = usual_of(view, subject)
+    if usual is None or usual.is_retired:
+        usual = UsualNode()
+    is_elsewhere = usual.node in usual.absent or usual.unfit
     return WorkHealth(
         state=problem.state if problem else "healthy",
         problem=problem.detail if problem else None,
@@ -33,6 +40,8 @@ def health_view(view: View, key: str) -> WorkHealth | None:
             )
             for each in reversed(health.separate)
         ],
+        usual_node=usual.name or None,
+        moved=usual.move.detail if usual.move and is_elsewhere else None,
     )
 
 

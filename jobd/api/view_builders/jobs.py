@@ -12,7 +12,6 @@ import msgspec
 
 from actors.core.cluster.pool_lease import node_of
 from actors.core.files.references import holders_of
-from actors.core.health.subjects import starter_of
 from actors.core.history.past_job import PastJob
 from actors.core.job import whole
 from actors.core.job.checkpoint import resumed_by, saved
@@ -26,6 +25,7 @@ from actors.core.job.run_changes import changed_files
 from actors.core.job.run_date import date_of
 from actors.core.job.saves import has_saved
 from actors.core.job.sentence import sentence_of
+from actors.core.job.starter import starter_of
 from actors.core.job.unused_gpu import unused_gpu_warning
 from actors.core.job.work import Work, load, load_job
 from actors.core.python.unset_fields import without_marks
@@ -301,6 +301,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
     ended, spec = job.state in TERMINAL, view.get(keys.spec(job_id))
     warnings = (
         unused_gpu_warning(view, job_id, job),
+        job.move_warning,
         checkpoint_warning(job),
         copy_warning(view, job_id, job),
         last.image.warning if last and last.image else "",

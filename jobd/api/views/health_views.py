@@ -24,7 +24,8 @@ class WorkHealth(msgspec.Struct, frozen=True, kw_only=True):
     Unless it is `healthy`, `problem` gives the cause and `work` the job or run, as in `job/ID`.
     `since` is the last break or recovery, and `failures` counts the failed, missed and skipped
     runs in a row. `failed_work` has the last failures of work that had its own input or that a
-    person started, newest first.
+    person started, newest first. Work that names its machine has a `usual_node`, and `moved`
+    says why it runs on another node at present.
     """
 
     state: str
@@ -36,6 +37,8 @@ class WorkHealth(msgspec.Struct, frozen=True, kw_only=True):
     last_success_at: Stamp | None
     failures: int
     failed_work: list[FailedWork] = []
+    usual_node: str | None = None
+    moved: str | None = None
 
 
 class Referrers(msgspec.Struct, frozen=True):

@@ -14,6 +14,8 @@ def health_text(item: dict[str, Any]) -> str:
     if not health:
         return ""
     state, failures = str(health["state"]), health["failures"]
+    if state == "healthy" and health.get("moved"):
+        return f"{state} (on another node)"
     if state == "healthy" and (failed := health.get("failed_work")):
         return f"{state} (last failure {age(failed[0]['at'])} ago)"
     return f"{state} ({failures} in a row)" if failures > 1 else state
@@ -25,6 +27,8 @@ def readable(form: str, item: dict[str, Any]) -> dict[str, Any]:
         return item
     newest = health if health["problem"] else next(iter(health.get("failed_work", ())), {})
     problem = ": ".join(filter(None, (newest.get("work"), newest.get("problem"))))
+    if usual_node := health.get("usual_node"):
+        item = item | {"usual_node": usual_node}
     return item | {
         "health": health_text(item),
         "problem": problem,

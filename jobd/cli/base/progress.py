@@ -35,6 +35,7 @@ _NO_NODE: Final = frozenset(
         "pool_problem",
         "pool_unfit",
         "pool_unknown",
+        "usual_node",
     )
 )
 _NOT_STARTED: Final = ("scheduled", "waiting", "pending")

@@ -162,13 +162,14 @@ def _screen(definition: dict[str, Any], own_facts: Facts, problems: Sequence[str
     health = definition["health"] or {}
     failures = [health, *health.get("failed_work", ())]
     causes = [joined(short(item.get("work")), item.get("problem"), by=": ") for item in failures]
-    distinct = dict.fromkeys([*causes, *problems])
+    distinct = dict.fromkeys([*causes, health.get("moved") or "", *problems])
     next_at = definition["next_at"]
     shared = {
         "Description": " ".join(definition["description"].split()),
         "Runs": definition["runs"],
         "Input": value_text(definition["input"]),
         "Started by": definition["started_by"],
+        "Usual node": health.get("usual_node"),
         "Next run": joined(relative(next_at), when(next_at), by=", on "),
         "Results": " ".join(mark(result["state"]) for result in reversed(definition["results"])),
         "Defined by": _owner(definition),

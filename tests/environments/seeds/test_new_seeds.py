@@ -13,6 +13,7 @@ CAMPAIGNS = [
     f"python -m tests.sim.node.campaign --seed {FIRST} --seeds 200",
     f"python -m tests.sim.cluster.campaign --tempo --seed {FIRST} --seeds 20",
     f"python -m tests.sim.cluster.runs --seed {FIRST} --seeds 20",
+    f"python -m tests.sim.cluster.usual_nodes --seed {FIRST} --seeds 50",
     f"python -m tests.sim.topics.campaign --seed {FIRST} --seeds 30",
     f"python -m tests.sim.jobs.model --first {FIRST} --seeds 1000",
     f"python -m tests.sim.jobs.calling 300 {FIRST}",

@@ -170,9 +170,8 @@ class Site:
         (self.place / "site_app.py").write_text(APP)
         self.at(self.cloud)("app", "deploy", "site_app:app", code=0)
         self.at(self.cloud)("run", "--send", "site_app.py", "--", "true", code=0)  # with its time
-        call(
-            "POST", "/jobs", {"name": "kept", "type": "command", "cmd": "true", "trigger": "manual"}
-        )
+        saved = {"name": "kept", "type": "command", "cmd": "true", "trigger": "manual"}
+        call("POST", "/jobs", saved | {"cwd": "/srv"})  # with the record of its usual node
         brief = {"checkpoint": {}, "artifacts": {"paths": ["out"], "keep": "1s"}}
         job = succeeded(self.cloud, self.cloud.submit(shell="touch out", **brief))
         until(lambda: self.cloud.job(job)["deleted"])

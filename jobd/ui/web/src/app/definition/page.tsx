@@ -48,6 +48,7 @@ function commonFacts(definition: DefinitionDetail) {
   return {
     Runs: starts && startsAnother ? <Subject of={starts} /> : <Value mono text={runs} />,
     "Started by": started_by,
+    "Usual node": definition.health?.usual_node ?? undefined,
     "Next run": schedule && <Time at={next_at} />,
     "Latest results": results.length > 0 && <LatestResults {...definition} />,
   };

@@ -1,0 +1,93 @@
+"""Keep the record of a usual node in step with its definition and with the cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from msgspec.structs import replace
+
+from actors.core.cluster.node_names import name_of
+from actors.core.dag.definition import plan_of
+from actors.core.job.checkpoint_wait import is_member
+from actors.core.job.usual_node.learning import first_record
+from actors.core.job.usual_node.nodes import absence_of, usual_of
+from actors.core.job.usual_node.signs import is_unplaced, is_unplaced_step, sign_in, sign_of
+from actors.core.store.level import level_of
+from actors.core.store.txn import Txn, as_read
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.hook import HookRecord
+from actors.model.pipeline import Pipeline, PipelineSpec
+from actors.model.schedule import Schedule
+from actors.model.trigger import TriggerRecord
+from actors.model.usual_node import USUAL_SCHEMA, UsualNode
+
+
+def sign_of_definition(view: View, subject: str) -> str:
+    """Return the first path or address that ties a stored definition to its machine, or ""."""
+    return next(filter(None, _signs(view, subject)), "")
+
+
+def signs_of_steps(spec: PipelineSpec) -> Iterator[str]:
+    """Yield the sign of each step that has no placement, or "" for a step without a sign."""
+    return (sign_in(step.job) for step in spec.steps if is_unplaced_step(step))
+
+
+def record_saved(before: View, after: View, subject: str, namesakes: Sequence[str]) -> Txn | None:
+    """Return the change for a saved definition, which inherits from the namesake it replaces."""
+    if level_of(before) < USUAL_SCHEMA:
+        return None
+    has_sign = bool(sign_of_definition(after, subject))
+    for key in namesakes:
+        if before.get(key) and (usual := usual_of(before, key)):
+            # If it never had a sign, its paths come from its inputs, and may still do so.
+            had_sign = usual.is_retired or bool(sign_of_definition(before, key))
+            usual = replace(usual, unfit=(), is_retired=had_sign and not has_sign)
+            return put_usual(before, subject, usual)
+    return put_usual(before, subject, first_record(before, subject) if has_sign else None)
+
+
+def refreshed(view: View, subject: str, now_ms: int, *, has_work: bool) -> UsualNode | None:
+    """Return the record that a definition should have now. Unfinished work keeps its node."""
+    if level_of(view) < USUAL_SCHEMA:
+        return None
+    usual = usual_of(view, subject)
+    if usual is None:  # an earlier release may have saved it
+        return first_record(view, subject) if sign_of_definition(view, subject) else None
+    is_placed_or_deleted = next(_signs(view, subject), None) is None
+    if usual.is_retired or is_placed_or_deleted:
+        return replace(usual, is_retired=True) if has_work else None
+    rivals = [node for node in usual.rivals if is_member(view, node)]
+    if usual.rivals and len(rivals) < 2:
+        return first_record(view, subject)
+    if usual.was_alone and not usual.joined_ms and view.count("node") > 1:
+        usual = replace(usual, joined_ms=now_ms)
+    if is_member(view, usual.node):
+        usual = replace(usual, name=name_of(view, usual.node))
+    return replace(usual, absent=tuple(node for node in usual.absent if absence_of(view, node)))
+
+
+def put_usual(view: View, subject: str, usual: UsualNode | None) -> Txn | None:
+    """Return the change that stores or deletes a record, or None if nothing differs."""
+    key = keys.usual_node(subject)
+    stored = view.get(key)
+    if usual == (stored.record if stored else None):
+        return None
+    return Txn((as_read(view, key),), ((key, encode(usual) if usual else None),))
+
+
+def _signs(view: View, subject: str) -> Iterator[str]:
+    entry = view.get(subject)
+    record = entry.record if entry else None
+    if isinstance(record, Pipeline) and (plan := plan_of(view, record.definition)):
+        yield from signs_of_steps(plan.spec)
+    if not isinstance(record, Schedule | TriggerRecord | HookRecord):
+        return
+    is_consumer = isinstance(record, TriggerRecord) and record.stream is not None
+    if is_consumer or record.target is None or record.target.kind != "job":
+        return
+    template = view.get(keys.template(record.target.name))
+    if template is not None and is_unplaced(template.record):
+        is_server = isinstance(record, TriggerRecord) and record.serve is not None
+        yield sign_of(template.record, is_server=is_server)

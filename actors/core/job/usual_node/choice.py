@@ -1,0 +1,86 @@
+"""Choose the node for which a job waits: that of its run's other steps, or its usual node."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from actors import limits
+from actors.core.cluster.absence import obstacles
+from actors.core.job.checkpoint_wait import Bound, bound_to, is_member
+from actors.core.job.starter import runs_around
+from actors.core.job.usual_node.nodes import absence_of, keys_of_node, usual_of
+from actors.core.job.usual_node.ties import tie_of
+from actors.core.job.work import Work, waits_since_ms
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.job import Job
+from actors.model.spec import JobSpec
+from actors.model.usual_node import UsualNode
+
+
+class Choice(NamedTuple):
+    """`nodes` are where a job belongs, best first. Without `bound`, any node may claim it.
+
+    The choice lasts until one of the keys in `read` changes, or until `bound` ends.
+    """
+
+    subject: str
+    usual: UsualNode
+    nodes: tuple[str, ...]
+    bound: Bound | None
+    read: tuple[str, ...]
+
+
+def choose(view: View, job: Job, spec: JobSpec, now_ms: int) -> Choice | None:
+    """Return the choice for a queued job, or None unless it is saved and names its machine."""
+    subject = tie_of(view, job, spec)
+    if not subject:
+        return None
+    usual = usual_of(view, subject) or UsualNode()
+    nodes = _nodes_for(view, job, usual)
+    read: list[str] = [keys.usual_node(subject)]
+    if job.run:
+        read.append(keys.run(job.run))
+    for node in nodes:
+        read += keys_of_node(node)
+    waits = (_wait_for(view, node, usual, job, spec) for node in nodes)
+    bound = next((wait for wait in waits if wait.holds(now_ms)), None)
+    return Choice(subject, usual, nodes, bound, tuple(read))
+
+
+def usual_wait(view: View, work: Work, now_ms: int) -> Bound | None:
+    """Return a job's wait for its usual node. The wait for a checkpoint takes precedence."""
+    choice = choose(view, work.job, work.spec, now_ms)
+    if choice is None:
+        return None
+    saved = bound_to(view, work.job_id, work.job, work.task_index, work.record, work.spec)
+    return None if saved is not None and saved.holds(now_ms) else choice.bound
+
+
+def misfit_of(view: View, node: str, spec: JobSpec) -> str:
+    """Return why a node couldn't run a job even while idle, or ""."""
+    reasons = obstacles(view, node, spec) or ()
+    return next((reason.message for reason in reasons if reason.code != "cordoned"), "")
+
+
+def _nodes_for(view: View, job: Job, usual: UsualNode) -> tuple[str, ...]:
+    nodes = [usual.node]
+    if job.run and (run := view.get(keys.run(job.run))):
+        own, *outer = (around.node for around in runs_around(view, run.record))
+        # A sub-pipeline follows its parent only until it has a usual node itself.
+        nodes = [own, usual.node] if usual.node else [own, *outer]
+    return tuple(dict.fromkeys(filter(None, nodes)))
+
+
+def _wait_for(view: View, node: str, usual: UsualNode, job: Job, spec: JobSpec) -> Bound:
+    if not is_member(view, node) or misfit_of(view, node, spec):
+        return Bound(node, 0)
+    if not absence_of(view, node):
+        return Bound(node, None)
+    if not usual.was_alone or node != usual.node or node in usual.absent:
+        return Bound(node, 0)
+    # Its author had no failover in mind, so a reboot must not move it.
+    since_ms, session = waits_since_ms(job, job) or job.since_ms, view.get(keys.session(node))
+    if session is not None and session.record.state != "up":
+        since_ms = session.record.since_ms
+    return Bound(node, since_ms + limits.USUAL_NODE_WAIT_S * 1000)

@@ -1,0 +1,92 @@
+"""Learn a definition's usual node from its successes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import islice
+from typing import Final
+
+from msgspec.structs import replace
+
+from actors.core.cluster.node_names import name_of
+from actors.core.job.checkpoint_wait import is_member
+from actors.core.job.usual_node.nodes import absence_of, sole_node, usual_of
+from actors.core.job.usual_node.signs import sign_of
+from actors.core.job.usual_node.ties import tie_of
+from actors.core.job.work import Work, load_job, put
+from actors.core.records.content import Change
+from actors.core.store.level import level_of
+from actors.core.store.txn import as_read
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.usual_node import USUAL_SCHEMA, UsualNode
+
+_STEPS_READ: Final = 32  # of each recent run
+
+
+def record_job_success(view: View, work: Work, node: str) -> Change:
+    """Return the change that goes with a job's success. A step counts only with its whole run."""
+    subject = "" if work.job.run else tie_of(view, work.job, work.spec)
+    return record_success(view, subject, node) if subject else Change()
+
+
+def record_success(view: View, subject: str, node: str) -> Change:
+    """Return the change that goes with the success of a job or a run that names its machine."""
+    if level_of(view) < USUAL_SCHEMA or view.get(subject) is None:
+        return Change()
+    stored = usual_of(view, subject)
+    usual = _after_success(view, stored or first_record(view, subject), node)
+    if usual == stored:
+        return Change()
+    key = keys.usual_node(subject)
+    return Change((as_read(view, key),), (put(key, usual),))
+
+
+def first_record(view: View, subject: str) -> UsualNode:
+    """Return the record of a definition that has none, judging by its recent successes."""
+    nodes = sorted({node for node in _recent_nodes(view, subject) if is_member(view, node)})
+    if len(nodes) > 1:
+        return UsualNode(rivals=tuple(nodes))
+    sole = sole_node(view)
+    node = nodes[0] if nodes else sole
+    return UsualNode(
+        node=node, name=name_of(view, node), has_succeeded=bool(nodes), was_alone=bool(sole)
+    )
+
+
+def _after_success(view: View, usual: UsualNode, node: str) -> UsualNode:
+    if usual.rivals or usual.is_retired:
+        return usual
+    if node == usual.node:
+        return replace(usual, has_succeeded=True)
+    is_failover = usual.node in usual.absent or absence_of(view, usual.node)
+    if is_member(view, usual.node) and (usual.has_succeeded or is_failover):
+        return usual
+    return UsualNode(node=node, name=name_of(view, node), has_succeeded=True, move=usual.move)
+
+
+def _recent_nodes(view: View, subject: str) -> Iterator[str]:
+    defined, health = view.get(subject), view.get(keys.health(subject))
+    if defined is None or health is None:
+        return
+    if health.record.created_ms != getattr(defined.record, "created_ms", 0):
+        return  # it is the health of a deleted namesake
+    for result in health.record.recent:
+        if result.state == "succeeded":
+            yield from _nodes_of(view, result.work)
+
+
+def _nodes_of(view: View, key: str) -> Iterator[str]:
+    """Yield the nodes on which a job, or the steps of a run, have used their machine."""
+    job_ids = [keys.last(key)]
+    if key.startswith(keys.RUNS):
+        steps = islice(view.scan(keys.steps_of(keys.last(key))), _STEPS_READ)
+        job_ids = [step.record.job for _, step in steps]
+    for job_id in job_ids:
+        work = load_job(view, job_id)
+        if work is None or work.job.state != "succeeded" or not work.job.last:
+            continue
+        # A job's former pin shows its machine, but a pinned step says nothing about other steps.
+        counts = tie_of(view, work.job, work.spec) if work.job.run else sign_of(work.spec)
+        if counts:
+            yield work.job.last[-1].node

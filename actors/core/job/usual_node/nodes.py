@@ -1,0 +1,62 @@
+"""Read a definition's usual node, and whether a node takes work."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from actors.core.job.checkpoint_wait import is_member
+from actors.core.placement import DISK_FULL, READ_ONLY
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.health import HealthRecord
+from actors.model.keys import Key
+from actors.model.usual_node import UsualNode
+
+_DISK_PROBLEMS: Final = (DISK_FULL, READ_ONLY)
+
+
+def usual_of(view: View, subject: str) -> UsualNode | None:
+    """Return a definition's record. Like a pin, it follows the name of a restored node."""
+    entry = view.get(keys.usual_node(subject))
+    if entry is None:
+        return None
+    usual = entry.record
+    if usual.node and not is_member(view, usual.node):
+        for key, node in view.scan(keys.NODES):
+            if node.record.name == usual.name:
+                return replace(usual, node=keys.last(key))
+    return usual
+
+
+def sole_node(view: View) -> str:
+    """Return the cluster's only node, or ""."""
+    if view.count("node") != 1:
+        return ""
+    key, _ = next(view.scan(keys.NODES))
+    return keys.last(key)
+
+
+def absence_of(view: View, node: str) -> str:
+    """Return why a node takes no work, such as `was away`, or "" if it does."""
+    if not is_member(view, node):
+        return "had been removed"
+    session, entry = view.get(keys.session(node)), view.get(keys.node(node))
+    if session is None or session.record.state != "up":
+        return "was away"
+    if entry is not None and entry.record.cordoned:
+        return "was drained or cordoned"
+    disks = filter(None, (view.get(key) for key in _disk_keys(node)))
+    if any(disk.record.problem for disk in disks):
+        return "couldn't write to its disk"
+    return ""
+
+
+def keys_of_node(node: str) -> tuple[str, ...]:
+    """Return the keys on which `absence_of` depends."""
+    return keys.session(node), keys.node(node), *_disk_keys(node)
+
+
+def _disk_keys(node: str) -> list[Key[HealthRecord]]:
+    return [keys.health(f"{keys.node(node)}/{problem}") for problem in _DISK_PROBLEMS]

@@ -1,0 +1,116 @@
+"""Find the sign that a job depends on its machine: a path there, or a loopback address."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from functools import lru_cache
+from typing import Any, Final
+
+from actors.core.spec.shebang import script_in
+from actors.core.supervisor.volume import volumes_of
+from actors.model.pipeline import StepSpec
+from actors.model.spec import JobSpec, Placement
+
+_SHOWN_CHARS: Final = 60
+_LOOPBACK: Final = re.compile(
+    r"(?:(?<![\w.-])|(?<=-h))(?:localhost|127(?:\.\d{1,3}){3})(?![\w.-])|(?<![\w:])::1(?![\w:])"
+)
+_ENGINE_HOST: Final = re.compile(r"host\.(?:docker|containers)\.internal")
+_COMMENT: Final = re.compile(r"^[ \t]*#.*", re.MULTILINE)
+_FILE_SCHEME: Final = re.compile(r"\b(?:(?:file|unix):(?://)?|sqlite:///)(?=/)")
+_NO_PATH: Final = re.compile(
+    r"""
+    ://[^\s'";|]*                                           # the rest of a URL
+    | \b(?:awk|sed|grep)(?:\ -\S{1,9}){0,9}\ (?:'[^']*'|"[^"]*")  # a pattern, such as '/error/d'
+    | -[dF]\ ?/(?!\w)                                       # a delimiter
+    | </\w+>                                                # a closing tag
+    """,
+    re.VERBOSE,
+)
+_PATH: Final = re.compile(
+    r"""
+    (?:^|[\s=<>|;&(,@`])(?:-[A-Za-z])?['"]?                 # the start of a word or of a value
+    (
+        (?:/[\w.$*]|~[\w-]*/|\$HOME\b|\$\{HOME\})[^\s'"`;|&<>(),]*
+        | [/~](?=$|\ ?[\n;|&>]|\ -|\ [\w@.]+:)              # a whole word, unlike an operator
+    )
+    """,
+    re.VERBOSE,
+)
+_ON_EVERY_MACHINE: Final = re.compile(r"/(?:dev|proc/self|(?:usr/)?s?bin)(?:/|$)")
+
+
+def is_unplaced(spec: JobSpec) -> bool:
+    """Return whether a job may have a usual node. Fan-outs and consumers are meant to spread."""
+    is_consumer = spec.batch is not None or spec.trigger.stream is not None
+    return spec.placement == Placement() and not spec.fanned_out and not is_consumer
+
+
+def is_unplaced_step(step: StepSpec) -> bool:
+    """Like `is_unplaced`, for a step as it was written."""
+    placement = step.job.get("placement")
+    is_placed = any(placement.values()) if isinstance(placement, dict) else bool(placement)
+    is_fan_out = step.map is not None or step.job.get("tasks", 1) != 1
+    return "type" in step.job and not is_placed and not is_fan_out
+
+
+def sign_of(spec: JobSpec, *, is_server: bool = False) -> str:
+    """Return the first path or address of its machine that a job names, or ""."""
+    command = script_in(spec.argv) or spec.argv
+    common = {"type": spec.type, "cwd": spec.cwd, "cmd": command, "environment": spec.environment}
+    return sign_in(spec.backend | common, is_server=is_server or spec.server is not None)
+
+
+def sign_in(job: dict[str, Any], *, is_server: bool = False) -> str:
+    """Like `sign_of`, for a job as it was written."""
+    sign = next(filter(None, _paths(job)), "")
+    if not sign and not is_server:  # a server names the address on which it listens itself
+        sign = next(filter(None, _addresses(job)), "")
+    return sign[:_SHOWN_CHARS]
+
+
+def _paths(job: dict[str, Any]) -> Iterator[str]:
+    folders = [volume.get("source") for volume in volumes_of(job)]
+    sees_host = job["type"] in ("command", "python")
+    if sees_host:
+        folders.append(job.get("cwd"))
+    for folder in map(str, folders):
+        if folder.startswith(("/", "~")) and not _ON_EVERY_MACHINE.match(folder):
+            yield folder
+    if sees_host:
+        yield from map(_path_in, _texts(job))
+
+
+def _addresses(job: dict[str, Any]) -> Iterator[str]:
+    has_own_network = job["type"] == "container" and job.get("network") != "host"
+    pattern = _ENGINE_HOST if has_own_network else _LOOPBACK
+    for text in _texts(job):
+        yield _address_in(text, pattern)
+    if not job.get("function"):  # its module also has the code of other functions
+        yield _address_in(str(job.get("code")), pattern)
+
+
+def _texts(job: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a job's command, and the values of its variables."""
+    for key in ("shell", "cmd", "entrypoint", "command", "args"):
+        words = job.get(key) or ()
+        yield from map(str, words if isinstance(words, list | tuple) else [words])
+    variables = job.get("environment")
+    for name, value in variables.items() if isinstance(variables, dict) else ():
+        is_general = name.upper() in ("PATH", "NO_PROXY") or name.startswith("JOBD_")
+        if isinstance(value, str) and not is_general:
+            yield value
+
+
+@lru_cache(maxsize=256)
+def _path_in(text: str) -> str:
+    text = _FILE_SCHEME.sub(" ", _COMMENT.sub("", text))
+    paths: list[str] = _PATH.findall(_NO_PATH.sub("", text))
+    return next((path for path in paths if not _ON_EVERY_MACHINE.match(path)), "")
+
+
+@lru_cache(maxsize=256)
+def _address_in(text: str, pattern: re.Pattern[str]) -> str:
+    found = pattern.search(_COMMENT.sub("", text))
+    return found[0] if found else ""

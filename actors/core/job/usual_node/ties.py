@@ -1,0 +1,43 @@
+"""Find the definition whose usual node applies to a job."""
+
+from __future__ import annotations
+
+from actors.core.job.starter import runs_around, starter_of
+from actors.core.job.usual_node.signs import is_unplaced, sign_of
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.job import Job
+from actors.model.spec import JobSpec
+
+
+def tie_of(view: View, job: Job, spec: JobSpec) -> str:
+    """Return the key of a job's definition, or "" if the job may run anywhere."""
+    if job.cause is None or not is_unplaced(spec):
+        return ""
+    if job.run:
+        subject = _pipeline_of(view, job)
+    else:
+        subject = starter_of(view, job.cause) or _namesake(view, spec)
+    return subject if subject and sign_of(spec) else ""
+
+
+def _pipeline_of(view: View, job: Job) -> str:
+    """Return a step's own pipeline, or "" inside a map, which is a fan-out."""
+    run = view.get(keys.run(job.run))
+    if run is None:
+        return ""
+    outer_steps = [(outer.of_run, outer.of_step) for outer in runs_around(view, run.record)]
+    for run_id, name in ((job.run, job.step), *outer_steps):
+        step = view.get(keys.step(run_id, name))
+        if step is not None and step.record.members >= 0:
+            return ""
+    return keys.pipeline(run.record.pipeline)
+
+
+def _namesake(view: View, spec: JobSpec) -> str:
+    """Recognize saved work that another job has started, whose cause names only that job."""
+    template = view.get(keys.template(spec.name))
+    if template is None or sign_of(template.record) != sign_of(spec):
+        return ""
+    starters: tuple[str, ...] = keys.schedule(spec.name), keys.trigger(spec.name)
+    return next((key for key in starters if view.get(key)), "")

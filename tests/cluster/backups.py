@@ -1,0 +1,53 @@
+"""A scheduled backup, and a pipeline whose steps share a folder. Both log their nodes."""
+
+import os
+
+from tests.integration.node_process import until
+
+RUNS = int(os.environ.get("JOBD_TEST_BACKUPS", "6"))
+NEVER = {"cron": "0 0 29 2 *"}
+
+
+class Backups:
+    """The nodes share a disk, so `$JOBD_NODE` stands for each machine's own files."""
+
+    def __init__(self, node, folder):
+        self.node, self.folder = node, folder
+
+    def save(self, **more):
+        """Save both definitions, and return their warnings."""
+        shell = f"echo $JOBD_NODE >> {self.folder}/www"
+        www = {"name": "www", "type": "command", "shell": shell, "trigger": NEVER} | more
+        upload = 'test "$(cat $JOBD_NODE.sql)" = $JOBD_RUN_ID && echo $JOBD_NODE >> db'
+        steps = {
+            "dump": {"type": "command", "shell": "echo $JOBD_RUN_ID > $JOBD_NODE.sql"},
+            "upload": {"type": "command", "shell": upload, "needs": ["dump"]},
+        }
+        db = {"name": "db", "defaults": {"cwd": str(self.folder)} | more, "jobs": steps}
+        replies = self.node.call("POST", "/jobs", www), self.node.call("PUT", "/pipelines/db", db)
+        return [warning["message"] for reply in replies for warning in reply.get("warnings", ())]
+
+    def run(self, times=1):
+        """Run both definitions, and return the nodes that they used."""
+        logs = self.folder / "www", self.folder / "db"
+        for log in logs:
+            log.write_text("")
+        for _ in range(times):
+            self.node.call("POST", "/schedules/www/fire", {})
+            self.node.call("POST", "/pipelines/db/trigger", {})
+            until(self._is_idle)
+        nodes = [node for log in logs for node in log.read_text().split()]
+        assert len(nodes) == 2 * times, "a run has failed"
+        return set(nodes)
+
+    def _is_idle(self):
+        lists = (f"/{kind}?state=pending&state=running" for kind in ("jobs", "runs"))
+        return not any(self.node.call("GET", path)["items"] for path in lists)
+
+    def health(self, field):
+        paths = "/schedules/www", "/pipelines/db"
+        return [(self.node.call("GET", path)["health"] or {}).get(field) for path in paths]
+
+    def listed(self, problem):
+        items = self.node.call("GET", "/attention")["items"]
+        return sorted(item["name"] for item in items if item["problem"] == problem)

@@ -1,0 +1,78 @@
+"""With real nodes: backups stay on their machine when another joins, and other work spreads."""
+
+import os
+
+import pytest
+
+from tests.cluster.backups import RUNS, Backups
+from tests.cluster.cluster import running
+from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
+
+BOTH = ["db", "www"]
+
+
+@pytest.fixture(scope="module")
+def backups(tmp_path_factory):
+    """The definitions have succeeded on n1, and then the PC has joined."""
+    folder = tmp_path_factory.mktemp("backups")
+    with running([folder / "n1"], "--slots=2") as cluster:
+        backups = Backups(cluster.nodes[0], folder)
+        assert backups.save() == []
+        backups.run()
+        with cluster.worker("pc", "--slots=2"):
+            yield backups
+
+
+def jobctl(backups, *words):
+    environment = os.environ | {"JOBD_DATA": str(backups.node.data)}
+    return Jobctl(environment, backups.folder)(*words, code=0).text
+
+
+def succeeded(node, name, count):
+    path = f"/jobs?name={name}&state=succeeded&limit=200"
+    until(lambda: len(node.call("GET", path)["items"]) == count, 120)
+    return node.call("GET", path)["items"]
+
+
+def test_backups_stay_on_their_node(backups):
+    assert backups.run(RUNS) == {"n1"}
+    until(lambda: backups.health("usual_node") == ["n1", "n1"])
+    assert "n1" in jobctl(backups, "get", "www").partition("usual")[2].splitlines()[0]
+
+
+def test_status_and_saving_ask_for_a_placement(backups):
+    until(lambda: backups.listed("isn't pinned") == BOTH)
+    of_schedule, of_pipeline = backups.save()
+    for warning in (of_schedule, of_pipeline):
+        assert "`placement: {node: n1}`" in warning
+        assert "`placement: {spread: true}`" in warning
+
+
+def test_event_jobs_without_paths_use_all_nodes(backups):
+    node, shell = backups.node, "/bin/echo https://example.org/a > /dev/null"
+    spec = {"name": "any", "type": "command", "shell": shell, "trigger": {"event": "tick"}}
+    assert not node.call("POST", "/jobs", spec).get("warnings")
+    for _ in range(100):
+        node.call("POST", "/events", {"type": "tick"})
+    assert len({job["node"] for job in succeeded(node, "any", 100)}) == 2
+
+
+def test_the_items_of_a_map_use_all_nodes(backups):
+    step = {"type": "command", "shell": "sleep 0.2", "cwd": "/", "map": {"over": [*range(12)]}}
+    node = backups.node
+    assert not node.call("PUT", "/pipelines/map", {"name": "map", "jobs": {"a": step}})["warnings"]
+    run = node.call("POST", "/pipelines/map/trigger", {})["id"]
+    until(lambda: node.call("GET", f"/runs/{run}")["state"] == "succeeded")
+    assert len({job["node"] for job in node.call("GET", f"/jobs?run={run}")["items"]}) == 2
+
+
+def test_a_backup_waits_for_its_node_until_any_node_is_allowed(backups):
+    jobctl(backups, "node", "cordon", "n1")
+    jobctl(backups, "start", "www")
+    assert "waiting for its usual node n1" in jobctl(backups, "job", "why", "www").lower()
+    jobctl(backups, "job", "cancel", "www")
+    assert backups.save(placement={"spread": True}) == []
+    assert backups.run() == {"pc"}
+    assert backups.listed("isn't pinned") == []
+    jobctl(backups, "node", "uncordon", "n1")

@@ -1,0 +1,52 @@
+"""The backups that 0.6.0 has saved get a usual node, unless they have run on several nodes."""
+
+import pytest
+
+from tests.cluster.backups import RUNS, Backups
+from tests.cluster.cluster import Cluster
+from tests.docs.pages import ROOT
+from tests.environments.upgrade.releases import Installation, checkout_of
+from tests.integration.node_process import until
+
+pytestmark = pytest.mark.timeout(900)  # it may have to install the release first
+
+
+@pytest.fixture
+def old(tmp_path):
+    installation = Installation(tmp_path / "python", checkout_of("0.6.0"))
+    cluster = Cluster([tmp_path / "n1"], "--slots=2")
+    (node,) = cluster.nodes
+    node.use_python(installation.python)
+
+    def upgrade():
+        node.stop()
+        installation.install(ROOT)
+        node.start()
+
+    try:
+        cluster.start()
+        backups = Backups(node, tmp_path)
+        backups.save()
+        backups.run()
+        yield cluster, backups, upgrade
+    finally:
+        cluster.end()
+
+
+def test_backups_stay_when_a_node_joins_after_the_upgrade(old):
+    cluster, backups, upgrade = old
+    upgrade()
+    with cluster.worker("pc", "--slots=2"):
+        assert backups.run(RUNS) == {"n1"}
+        until(lambda: backups.listed("isn't pinned") == ["db", "www"])
+
+
+def test_backups_that_have_run_on_two_nodes_need_attention(old):
+    cluster, backups, upgrade = old
+    with cluster.worker("pc", "--slots=2"):
+        backups.node.call("POST", "/nodes/n1/cordon")
+        assert backups.run() == {"pc"}
+        upgrade()
+        until(lambda: backups.listed("isn't pinned") == ["db", "www"])
+        assert backups.run() == {"pc"}
+        assert backups.health("usual_node") == [None, None]

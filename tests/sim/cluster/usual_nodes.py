@@ -1,0 +1,202 @@
+"""Saved work that names its machine, while nodes join, fill up, drain, fail and return.
+
+python -m tests.sim.cluster.usual_nodes --seeds 100 --seed 0        # exit code 1 on a violation
+
+The oracle reads only claims, sessions and the alert's deliveries, and never the stored usual node.
+"""
+
+from __future__ import annotations
+
+import argparse
+import logging
+import random
+import sys
+from collections import Counter
+from multiprocessing import get_context
+
+from actors import addresses
+from actors.core.define.request import DefineRequest
+from actors.core.spec.job import job_from_mapping
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.hook import Alert, HookRecord
+from actors.model.level import Level
+from actors.model.spec import JobSpec, Placement
+from actors.model.trigger import EventSource
+from actors.store.replica_messages import SubmitTxn
+from jobd.api.view_builders.jobs import job_view
+from tests.sim.cluster.host import at
+from tests.sim.cluster.machine import SLOTS
+from tests.sim.cluster.monitor import Monitor
+from tests.sim.cluster.simulation import LOSSY, Simulation
+from tests.sim.cluster.workload import Clients
+from tests.sim.node.receiver import SimReceiver
+from tests.sim.outcome import Outcome, broken_by, report
+from tests.sim.violation import need
+
+_STEP = {"type": "command", "cmd": "300:0", "cwd": "/srv/backups", "node_lost": "requeue"}
+_BACKUP = _STEP | {"name": "www", "trigger": {"every": "3s"}}
+_PIPELINE = {
+    "name": "db",
+    "schedule": {"every": "4s"},
+    "jobs": {"dump": _STEP, "logs": _STEP, "upload": _STEP | {"needs": ["dump", "logs"]}},
+}
+_SUBJECTS = ("schedule/www", "pipeline/db")
+
+
+class MoveMonitor(Monitor):
+    """Also checks each claim of the two definitions."""
+
+    def __init__(self, order, machines):
+        super().__init__(order, machines)
+        self.usual = {}  # the node of each definition's first success
+        self.absences = Counter()  # by node
+        self.moves = {subject: set() for subject in _SUBJECTS}  # the absences that moved it
+        self.deliveries = {}
+        self._run_nodes = {}
+
+    def takes_jobs(self, node):
+        record = self.truth.get(keys.node(node))
+        return bool(record) and self._is_up(node) and not record.record.cordoned
+
+    def alerts(self, subject):
+        notices = [notice for notices in self.deliveries.values() for notice in notices]
+        return sum((notice["subject"], notice["news"]) == (subject, "moved") for notice in notices)
+
+    def _commit(self, node, txn):
+        present, revision = list(filter(self.takes_jobs, self._machines)), self.truth.revision
+        super()._commit(node, txn)
+        self.absences.update(name for name in present if not self.takes_jobs(name))
+        for key, _ in txn.ops:
+            entry = self.truth.get(key)
+            if entry is not None and entry.revision > revision:
+                self._written(key, entry.record)
+
+    def _written(self, key, record):
+        kind = keys.kind(key)
+        if kind == "attempt":
+            self._check_claim(keys.attempt_parts(key)[0], record.node)
+        elif kind == "delivery":
+            self.deliveries[key] = record.event.data["notices"]
+        elif kind == "run" and record.state == "succeeded":
+            self.usual.setdefault("pipeline/db", self._run_nodes[keys.last(key)])
+        elif kind == "job" and (record.name, record.state) == ("www", "succeeded"):
+            self.usual.setdefault("schedule/www", record.last[-1].node)
+
+    def _check_claim(self, job_id, node):
+        entry = self.truth.get(keys.job(job_id))
+        job = entry.record
+        if job.name == "filler":
+            return
+        subject = "pipeline/db" if job.run else "schedule/www"
+        usual, of_run = self.usual.get(subject), self._run_nodes.get(job.run)
+        if job.run:
+            self._run_nodes[job.run] = node
+        for expected in filter(None, (of_run, usual)):
+            if expected == node:
+                break
+            text = f"{subject} ran on {node}, although {expected} takes jobs"
+            need(not self.takes_jobs(expected), "stays", text)
+        left = of_run or usual
+        if left not in (None, node):
+            self.moves[subject].add((left, self.absences[left]))
+            self.coverage["moved"] += 1
+        is_elsewhere = bool({usual, of_run} - {None, node})
+        warning = job_view(self.truth, job_id, entry).warning
+        if is_elsewhere or job.n == 1:
+            need(bool(warning) == is_elsewhere, "warns", f"{subject} on {node}: {warning}")
+
+
+class Backups(Simulation):
+    """Two nodes with an alert and both definitions. The third node joins later."""
+
+    def __init__(self, seed):
+        super().__init__(seed, faults=random.Random(seed).choice((None, LOSSY)))
+        self.monitor = MoveMonitor(self.order, self.machines)
+        self.clients = Clients(self.host, self.machines, self.monitor, self.rng)
+        receiver = SimReceiver(self.host, self.rng)
+        for machine in self.machines.values():
+            machine.receiver, machine.level, machine.schedules = receiver, SCHEMA, True
+
+    def run(self):
+        self._set_up()
+        troubles = [self._fill, self._drain, self._fail, self._cut_off]
+        for trouble in self.rng.sample(troubles, len(troubles)):
+            trouble(self.rng.choice([*self.monitor.usual.values(), self.rng.choice(self.names)]))
+            self._await(lambda: self.is_ready and all(map(self.monitor.takes_jobs, self.names)))
+            self.run_for(6)
+            for subject, moves in self.monitor.moves.items():
+                alerts = self.monitor.alerts(subject)
+                need(alerts == len(moves), "alerts", f"{alerts} for {subject}, moved by {moves}")
+        unfinished = set(self.monitor.truth.jobs.unfinished())
+        self._await(lambda: unfinished.isdisjoint(self.monitor.truth.jobs.unfinished()))
+
+    def _set_up(self):
+        self.boot("a", "b")
+        self._await(lambda: all(map(self.monitor.takes_jobs, "ab")))
+        alert = HookRecord(
+            principal="me",
+            created_ms=0,
+            updated_ms=0,
+            events=EventSource(()),
+            alert=Alert(to=("url",)),
+        )
+        # The level would wait for the third voter, which a real cluster doesn't know yet.
+        for key, record in ((keys.LEVEL, Level(SCHEMA)), (keys.hook("phone"), alert)):
+            put = SubmitTxn(Txn((), ((key, encode(record)),)))
+            self.host.ask(at("a", addresses.REPLICA), put)
+            self.run_for(1)
+        backup = DefineRequest.of_job(job_from_mapping(_BACKUP, now_ms=self.host.true_ms), "me")
+        self.clients.ask(lambda gateway: gateway.definitions.put(backup))
+        self.clients.put_pipeline(_PIPELINE)
+        self._await(lambda: len(self.monitor.usual) == len(_SUBJECTS))
+        self.boot()
+        self._await(lambda: self.is_ready)
+
+    def _await(self, condition):
+        need(self.run_until(condition, 60), "progress", "the cluster doesn't recover")
+
+    def _fill(self, node):
+        pin = Placement(node=node)
+        filler = JobSpec(name="filler", type="command", argv=("6000:0",), placement=pin)
+        for _ in range(SLOTS):
+            self.clients.submit(filler)
+        self.run_for(4)
+
+    def _drain(self, node):
+        self.clients.drain(node, self.rng.choice(("finish", "requeue")))
+        self._await(lambda: not self.clients.waiting)
+        self.run_for(self.rng.uniform(1, 10))
+        self.clients.uncordon(node)
+
+    def _fail(self, node):
+        self.crash(node, back_s=self.rng.uniform(1, 20), power=self.rng.random() < 0.5)
+
+    def _cut_off(self, node):
+        self.isolate(node)
+        self.run_for(self.rng.uniform(1, 20))
+        self.host.heal()
+
+
+def live(seed: int) -> Outcome:
+    """Run a seed to its end or its first violation."""
+    sim = Backups(seed)
+    letter, text = broken_by(sim.run)
+    jobs, coverage = sim.monitor.truth.count("job"), dict(sim.monitor.coverage)
+    return Outcome(seed, letter, text, sim.host.trace_hash, sim.steps, sim.crashes, jobs, coverage)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description="Simulate work that names its machine.")
+    parser.add_argument("--seeds", type=int, default=100, help="how many runs")
+    parser.add_argument("--seed", type=int, default=0, help="the first seed")
+    options = parser.parse_args()
+    logging.disable(logging.CRITICAL)
+    with get_context("fork").Pool() as pool:
+        outcomes = pool.imap(live, range(options.seed, options.seed + options.seeds))
+        return report(f"{options.seeds} seeds from {options.seed}", outcomes)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

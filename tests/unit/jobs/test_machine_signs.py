@@ -1,0 +1,52 @@
+"""Which jobs name their machine."""
+
+import pytest
+
+from actors.core.job.usual_node.signs import sign_in, sign_of
+from actors.core.spec.job import job_from_mapping
+
+COMMANDS = {
+    "rsync -a --delete /srv/www/ /mnt/nas/www/": "/srv/www/",
+    "pg_dump -h localhost shop": "localhost",
+    "mysqldump -h127.0.0.1 shop": "127.0.0.1",
+    "curl http://127.0.0.1:8000/cron": "127.0.0.1",
+    "curl http://[::1]/": "::1",
+    'restic --repo="/mnt/r" check': "/mnt/r",
+    "/usr/bin/tar -C/etc -c .": "/etc",
+    "date >>~/log": "~/log",
+    'cd "$HOME" && make': "$HOME",
+    "df -h / | mail me": "/",
+    "rsync -ax / nas:root": "/",
+    "restic backup ~ --tag home": "~",
+    "git clone file:///srv/repo": "/srv/repo",
+    "/usr/local/bin/backup.sh": "/usr/local/bin/backup.sh",
+    "grep -c 'x' /var/log/syslog": "/var/log/syslog",
+    "#!/bin/bash\n# see /etc/motd\necho hello": "",
+    "/usr/bin/env true 2>/dev/null": "",
+    "curl 'https://example.org/a?next=/b' https://localhost.example.org": "",
+    "rsync -a ./out/ nas:/backups": "",
+    'cp a/b "$JOBD_CHECKPOINT"/b': "",
+    "sed -n '/error/p' log | awk -F/ '/x/ { print $1 / 2 }' | cut -d/": "",
+    "echo $((6 / 2)) '<b>x</b>'": "",
+}
+BOX = {"type": "container", "image": "alpine"}
+OTHERS = [
+    ({"cmd": "make", "cwd": "/srv"}, "/srv"),
+    ({"cmd": "du", "args": ["/"]}, "/"),
+    ({"cmd": "psql", "environment": {"PGHOST": "localhost"}}, "localhost"),
+    ({"cmd": "make", "environment": {"PATH": "/srv/bin"}}, ""),
+    (BOX | {"volumes": ["~/data:/data"]}, "~/data"),
+    (BOX | {"volumes": ["cache:/data"], "command": ["ping", "localhost", "/data"]}, ""),
+    (BOX | {"network": "host", "command": ["ping", "localhost"]}, "localhost"),
+    ({"type": "python", "code": "pass", "args": ["/srv"]}, "/srv"),
+    ({"type": "js", "code": "await fetch('http://localhost/')"}, "localhost"),
+]
+
+
+@pytest.mark.parametrize(
+    ("job", "sign"), [*(({"shell": shell}, sign) for shell, sign in COMMANDS.items()), *OTHERS]
+)
+def test_a_job_has_the_same_sign_as_written_and_as_stored(job, sign):
+    written = {"name": "a", "type": "command"} | job
+    assert sign_in(written) == sign
+    assert sign_of(job_from_mapping(written, now_ms=0)) == sign
