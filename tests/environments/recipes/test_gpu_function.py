@@ -1,4 +1,4 @@
-"""The README's GPU function serves a service through a game, a power cut and two bad deploys.
+"""The README's GPU function survives a game, a power cut, two bad deploys and a night's backlog.
 
 The model is real, and runs on the CPU. The driver is a stand-in.
 """
@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 from collections import Counter
@@ -20,8 +21,10 @@ from jobd.client import Client
 from jobd.release.build import CHECKOUT
 from jobd.release.client_wheel import build_client_wheel
 from jobd.system.user_folders import cache_folder
+from tests.environments.install.mirror import conda_python
 from tests.environments.recipes.reader import Reader, example
 from tests.integration.access.conftest import public_node
+from tests.integration.calling_apps.home import memory_mib
 from tests.integration.gpu.conftest import machine  # noqa: F401
 from tests.integration.gpu.downloads import REACH
 from tests.integration.node_process import NodeProcess, until
@@ -35,6 +38,17 @@ for _ in sys.stdin:
     print(json.dumps([len(call.result()[0]) for call in calls]), flush=True)
 """
 _LOADED = "loading weights file"
+_TASKS = """
+
+@app.job
+def index(text: str) -> int:
+    return len(embed.submit([text]).result()[0])
+
+
+@app.job
+def mail() -> str:
+    return "sent"
+"""
 
 
 def _blank_pc(folder: Path, invite: str, driver: dict[str, str]) -> NodeProcess:
@@ -56,6 +70,16 @@ def _blank_pc(folder: Path, invite: str, driver: dict[str, str]) -> NodeProcess:
         "JOBD_CFG_EXECUTION__GPU__FOREIGN_AFTER": "1s",
     }
     return pc.patch("from actors.core.gpu import foreign; foreign._ENDS_MS = 2000")
+
+
+def _install_jobd(folder: Path, python_version: str) -> Path:
+    """Return the interpreter of a new environment that contains only JobD."""
+    base = conda_python(python_version) / "bin/python"
+    subprocess.run([base, "-m", "venv", "--without-pip", folder], check=True)
+    install = [find_uv(), "pip", "install", "-q", "--python", folder]
+    subprocess.run([*install, "-r", CHECKOUT / "scripts/requirements.lock"], check=True)
+    subprocess.run([*install, "--no-deps", "--editable", CHECKOUT], check=True)
+    return folder / "bin/python"
 
 
 def _start_service(folder: Path, url: str, token: str) -> subprocess.Popen[str]:
@@ -138,3 +162,48 @@ def test_no_call_is_lost_and_the_model_loads_once_after_each_disturbance(machine
             pass
         assert (len(calls("succeeded")), calls("failed")) == (5 * CALLS + 1, [])
         assert _loads(cloud, calls("succeeded")) <= 5
+
+
+@pytest.mark.timeout(1500)
+def test_mail_passes_a_backlog_for_which_the_model_loads_once(machine, tmp_path):  # noqa: F811
+    machine.set(RTX_4090)
+    with ExitStack() as stack:
+        stack.callback((cloud := public_node(tmp_path / "cloud", "--slots=1")).end)
+        laptop = Reader(cloud.start(), tmp_path / "laptop")
+        admin = stack.enter_context(Client(cloud.url, token=cloud.token))
+        invite = laptop.run("jobctl invite --node 2>/dev/null").strip()
+        pc = _blank_pc(tmp_path, invite, machine.environment)
+        pc.use_python(_install_jobd(tmp_path / "python", "3.14"))
+        stack.callback(shutil.rmtree, pc.data, ignore_errors=True)  # PyTorch with CUDA takes 5 GB
+        stack.callback(pc.end)
+        pc.start()
+        until(lambda: cloud.call("GET", "/gpus")["items"])
+
+        (tasks := laptop.folder / "shop" / "tasks.py").parent.mkdir()
+        tasks.write_text(example("README.md", "# shop/tasks.py") + _TASKS)
+        laptop.run(example("README.md", "jobctl app deploy").splitlines()[0])
+        assert any(pc.data.rglob("python3.14/site-packages/torch"))
+        pc.end()
+        until(lambda: not cloud.call("GET", "/gpus")["items"], 300)
+
+        def submit(function, *args):
+            return cloud.call("POST", f"/apps/shop/functions/{function}", {"args": args})["id"]
+
+        sizes_mib = []
+
+        def result(job_id):
+            job = admin.wait(job_id, timeout_s=600)
+            assert job.state == "succeeded", job.detail
+            sizes_mib.append(memory_mib(cloud))
+            return cloud.call("GET", f"/jobs/{job_id}/output")
+
+        backlog = [submit("index", f"text {number}") for number in range(CALLS)]
+        assert result(submit("mail")) == "sent"
+
+        pc.start()
+        assert [result(job_id) for job_id in backlog] == [384] * CALLS
+        assert max(sizes_mib) < 600
+        assert not any(cloud.data.rglob("torch"))
+        embeddings = list(admin.list_jobs(name="shop-embed", state=["succeeded"]))
+        assert len(embeddings) == CALLS
+        assert _loads(cloud, embeddings) == 1

@@ -5,10 +5,12 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from tests.bench.load import processes_of
+from tests.bench.processes import rss_mib
 from tests.integration.access.conftest import public_node
 from tests.integration.node_process import NodeProcess
 from tests.integration.tunnels.forwards import on_machine
@@ -40,6 +42,15 @@ class Home(NamedTuple):
 
     def jobs(self, state: str) -> list[dict[str, Any]]:
         return self.voter.call("GET", f"/jobs?state={state}&limit=500")["items"]
+
+
+def memory_mib(node: NodeProcess) -> float:
+    """Add up the resident memory of a node, its helpers and its jobs, shared pages included."""
+    total = 0.0
+    for pid in processes_of(node):
+        with suppress(OSError, KeyError):  # the process has exited
+            total += rss_mib(pid)[0]
+    return total
 
 
 @contextmanager

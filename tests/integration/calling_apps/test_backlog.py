@@ -4,8 +4,7 @@ import pytest
 
 from actors import limits
 from tests.bench.load import processes_of
-from tests.bench.processes import rss_mib
-from tests.integration.calling_apps.home import two_nodes
+from tests.integration.calling_apps.home import memory_mib, two_nodes
 from tests.integration.node_process import until
 from tests.support.seeds import chosen_seeds
 
@@ -40,19 +39,13 @@ def home(tmp_path_factory):
         yield home
 
 
-def memory_mib(node):
-    """Add up the resident memory of a node, its helpers and its jobs, shared pages included."""
-    sizes = [rss_mib(pid)[0] for pid in processes_of(node)]
-    assert len(sizes) > limits.WAITING_CALLS
-    return sum(sizes)
-
-
 @pytest.mark.timeout(600)
 def test_mail_passes_a_backlog_that_waits_for_the_pc(home):
     home.pc.stop()
     calls = [home.call("shop", "index", text=str(number)) for number in range(200)]
     assert home.result(home.call("shop", "mail")) == "sent"
     assert len(home.jobs("running")) == limits.WAITING_CALLS
+    assert len(processes_of(home.voter)) > limits.WAITING_CALLS
     assert memory_mib(home.voter) < 600
     assert "WAITING_CALLS" in home.jobctl("job", "why", calls[-1]).text
     assert "embed" in home.jobctl("job", "why", calls[0]).text
