@@ -65,11 +65,9 @@ if __name__ == "__main__":
     try:
         deploy(sys.argv[1], prune="--prune" in sys.argv[2:], now="--now" in sys.argv[2:])
     except JobFailed as failed:
-        sys.exit(
-            "\n".join(
-                [failed.remote_traceback + f"Error: {failed.message}", *failed.__notes__[-1:]]
-            )
-        )
+        adds_nothing = failed.remote_traceback.strip() in failed.message
+        details = "" if adds_nothing else failed.remote_traceback
+        sys.exit("\n".join([f"{details}Error: {failed.message}", *failed.__notes__[-1:]]))
     except InvalidSpec as error:
         places = (f"{each.path.removeprefix('$.')}: {each.message}" for each in error.problems)
         sys.exit("\n".join(["Error: the app is invalid", *places, error.remedy]).strip())

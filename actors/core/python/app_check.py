@@ -31,7 +31,11 @@ _IMPORT_CHECK: Final = "actors.backends.python.import_check"
 _LOOKUP: Final = """
     from {import_check} import check_imports
     functions = [{module} + name if name[0] == "." else name for name in {functions!r}]
-    output.append(check_imports(functions, __file__.removesuffix({path!r})))
+    try:
+        output.append(check_imports(functions, __file__.removesuffix({path!r})))
+    except ImportError:
+        sys.tracebacklimit = 0  # the message names the line, and no frame belongs to the app
+        raise
 """
 
 

@@ -54,6 +54,7 @@ def embed(): return plain()
 """
     said = depot.deploy(source, code=1)
     assert "embed needs forgotten (depot/text.py, line 2)" in said and "--now" in said
+    assert "Traceback" not in said and said.count("needs forgotten") == 1
     assert "is current" in depot.deploy(source, "--now")
 
 
