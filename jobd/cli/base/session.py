@@ -376,11 +376,23 @@ def only_of(
         note(f"{noun}/{item['id']}  {how}  {since}  {folder_of(item)}".rstrip())
     count = f"{LISTED} or more" if len(found) >= LISTED else len(found)
     which = {None: "", False: " that have not finished", True: " that have finished"}[ended]
+    remedy = "Use an id instead of the name."
+    if noun == "job" and ended is False:
+        remedy += _how_to_list_backlog(found)
     raise Failure(
-        f"{count} {noun}s{which} {what}; nothing was changed",
-        remedy="Use an id instead of the name.",
-        exit_code=USAGE,
+        f"{count} {noun}s{which} {what}; nothing was changed", remedy=remedy, exit_code=USAGE
     )
+
+
+def _how_to_list_backlog(jobs: list[dict[str, Any]]) -> str:
+    """Return a sentence if there are more unfinished jobs of one name than you would type."""
+    names = {job["name"] for job in jobs}
+    if len(jobs) < LISTED or len(names) > 1:
+        return ""
+    states = sorted({"pending", "running"} | {job["state"] for job in jobs})
+    filters = " ".join(f"--state {state}" for state in states)
+    command = f"jobctl job list --name {names.pop()} {filters} --limit 500 -o name"
+    return f" `{command}` prints their ids for xargs."
 
 
 def without_short_id(session: Session, reference: str | None) -> str | None:

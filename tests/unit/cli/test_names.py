@@ -43,6 +43,16 @@ def test_of_several_none_is_cancelled(served: Facade, jobctl: InProcess) -> None
     assert _states(served) == {other: "cancelled", ids[0]: "cancelled", ids[1]: "pending"}
 
 
+@pytest.mark.slow
+def test_the_refusal_shows_how_to_name_a_whole_backlog(served: Facade, jobctl: InProcess) -> None:
+    other = jobctl("job", "create", "other", "--", "true").text.strip()
+    backlog = [_make(served, jobctl) for _ in range(12)]
+    suggested = jobctl("cancel", "same", code=64).err.split("`")[1]
+    ids = jobctl(*suggested.split()[1:], code=0).text.split()
+    jobctl("cancel", *ids, code=0)
+    assert _states(served) == {other: "pending"} | dict.fromkeys(backlog, "cancelled")
+
+
 @pytest.mark.parametrize("verb", ["delete", "retry"])
 def test_of_several_none_is_deleted_or_tried_again(
     served: Facade, jobctl: InProcess, verb: str
