@@ -169,6 +169,15 @@ def test_each_reload_is_explained_and_counted(shop):
     assert shop.starts("embed") == (0, None)
 
 
+def test_a_rollback_is_not_explained_by_the_earlier_end_of_its_code(shop):
+    for more in ("", "# the next version"):
+        shop.deploy(module="store.tasks", app="files=['store']", more=more)
+        pid = output(shop.node, shop.call())
+    shop.jobctl("app", "rollback", "shop", code=0)
+    until(lambda: is_gone(pid))
+    assert "version 3 of its app was deployed" in shop.log_of_call()
+
+
 _LOADERS = """
 @app.job(reuse=True, resources={'gpu': 1})
 def download(): os.mkdir("models")
@@ -183,11 +192,13 @@ def test_a_load_that_does_not_outlast_its_call_gets_a_remedy(shop):
     shop.deploy(f"{_WHOLE_GPU}, timeout='1s'", load_s=60, more=_LOADERS)
     assert "choose a `timeout`" in shop.node.ended(shop.submit())["detail"]
     log = shop.log_of_call("download")
-    assert "timed out; a worker's first call also" in log
+    assert "timed out; a function's first call in a worker also" in log
     assert "won't find models; to keep files between calls" in log
     assert "the worker removed models after an earlier call" in shop.log_of_call("read")
     shop.call("spawn")
     assert "because a call left processes running" in shop.log_of_call("download")
+    in_used_worker = shop.node.ended(shop.submit())
+    assert "choose a `timeout`" in in_used_worker["detail"]
 
 
 def test_a_backlog_of_short_calls_does_not_fill_the_gpu_with_workers(shop):

@@ -350,13 +350,20 @@ class ReusingPythons(Pythons):
 
     def _complete(self, process: Process) -> None:
         attempt = process.attempt
-        if attempt.cause == "timeout" and attempt.new_worker is not None:
+        if attempt.cause == "timeout" and self._may_be_loading(attempt):
             attempt.note(SLOW_FIRST_CALL)
         super()._complete(process)
         self._warm_ups.forget(attempt.key)
         if worker := self._busy.pop(attempt.key, None):
             worker.spoil(reason_of_last_call(attempt, is_first=worker.calls == 1))
             self._clear_away(worker)
+
+    def _may_be_loading(self, attempt: Attempt) -> bool:
+        if attempt.new_worker is not None:
+            return True
+        # The functions that share a GPU worker usually have a model each.
+        worker = self._busy.get(attempt.key)
+        return worker is not None and worker.name in self._on_gpus and worker.is_new_function
 
     def _idle_ended(self, worker: Worker) -> None:
         self._idle.forget(worker)

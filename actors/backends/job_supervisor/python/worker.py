@@ -44,6 +44,8 @@ class Worker:
         self.sandbox: Sandbox | None = None
         self.group: Group | None = None
         self.calls = 0
+        self.is_new_function = False  # its latest call is its first of that function
+        self._functions: set[str] = set()
         self.end_reason = ""  # completes "the last worker ended, because"
         self.idle_s: float = REUSED_WORKER_IDLE_S  # after its latest call
         self.stays_until = 0.0
@@ -149,6 +151,8 @@ class Worker:
         self._sources.setdefault(python.module, python.code)
         self._version = python.reuse.version or self._version
         self.idle_s = python.reuse.idle_ms / 1000 or REUSED_WORKER_IDLE_S
+        self.is_new_function = python.reuse.function not in self._functions
+        self._functions.add(python.reuse.function)
         self.call, self.calls = (attempt, plan), self.calls + 1
 
     def guard(self, work: Callable[..., None], *arguments: object) -> None:

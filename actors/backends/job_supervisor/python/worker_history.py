@@ -20,8 +20,8 @@ DIED: Final = "its process exited or was killed between two calls"
 NODE_STOPPED: Final = "its node was stopped or restarted"
 MISFIT: Final = "the next call had other code, settings or secrets, or another submitter"
 SLOW_FIRST_CALL: Final = (
-    "a worker's first call also imports the code and loads any model, so choose a `timeout` "
-    "that leaves time for that"
+    "a function's first call in a worker also loads its code and any model, so choose a "
+    "`timeout` that leaves time for that"
 )
 _FILE: Final = "worker-ends.json"
 _SUBJECTS: Final = 128
@@ -43,7 +43,8 @@ class WorkerHistory:
         subjects = _subjects_of(reuse)
         relatives = [other for other, its in self._living.items() if not its.isdisjoint(subjects)]
         reasons = [other.end_reason for other in relatives]
-        reasons += [self._reasons.get(subject, "") for subject in subjects]
+        # The newest comes first, because a rollback returns to the key of a much older worker.
+        reasons += [why for subject, why in reversed(self._reasons.items()) if subject in subjects]
         if reason := next(filter(None, reasons), ""):
             return f"the last worker ended, because {reason}"
         if not relatives:
