@@ -101,11 +101,9 @@ class JobDownload:
             sets = self._checkpoints(job or {})
         else:
             sets = self._kept() if self.is_kept else self._artifacts(is_cut_off)
-        kind = "checkpoint" if self.checkpoint else "folder" if self.is_kept else "artifacts"
-        for gone in job.get("deleted", ()) if job and job["tasks"] > 1 else ():
-            if gone["kind"] == kind and self.task is None:
-                self.warn(f"the files of some tasks were {gone['detail']}")
-        is_fan_out = job["tasks"] > 1 if job else any(each.task for each in sets)
+        is_fan_out = job["tasks"] > 1 if job else any(files.task for files in sets)
+        if job and is_fan_out and self.task is None:
+            self._warn_of_deleted_files(job)
         sent, received = self._sent(job, folder), Received(folder)
 
         def plan(files: TaskFiles) -> Download:
@@ -137,6 +135,17 @@ class JobDownload:
             sum(each.received_bytes for each in done),
             tuple(path for path in self.paths if all(path in each.unmatched for each in done)),
         )
+
+    def _warn_of_deleted_files(self, job: dict[str, Any]) -> None:
+        if self.checkpoint:
+            kind = "checkpoint"
+        elif self.is_kept:
+            kind = "folder"
+        else:
+            kind = "artifacts"
+        for deletion in job.get("deleted", ()):
+            if deletion["kind"] == kind:
+                self.warn(f"the files of some tasks were {deletion['detail']}")
 
     def _job(self) -> tuple[dict[str, Any] | None, bool]:
         """Return the job, and whether the node has lost contact with a majority of the voters."""

@@ -73,20 +73,17 @@ def _project_of_job(job_id: str) -> dict[str, Any]:
             f"this job can't pass its project on to another job, because {error.message}; "
             "submit it with a token that has the scopes `read` and `run`"
         ) from None
-    sent = [each for each in spec.get("files", ()) if each.get("set") and each.get("source")]
+    files = []
+    for entry in spec.get("files", ()):
+        was_sent = entry.get("set") and entry.get("source")
+        if was_sent and entry.get("target", "").partition("/")[0] in ("", OWN_PACKAGE):
+            files.append({key: entry[key] for key in ("set", "source", "target") if entry.get(key)})
+    names = [name for name in spec.get("environment", ()) if name in os.environ]
     return {
         "dependencies": spec["backend"].get("dependencies"),
         "python": spec["backend"].get("python"),
-        "files": [
-            {key: each[key] for key in ("set", "source", "target") if each.get(key)}
-            for each in sent
-            if each.get("target", "").partition("/")[0] in ("", OWN_PACKAGE)
-        ],
-        "environment": {
-            name: os.environ[name]
-            for name in spec.get("environment", ())
-            if name in os.environ and _shapes_packages(name)
-        },
+        "files": files,
+        "environment": {name: os.environ[name] for name in names if _shapes_packages(name)},
     }
 
 

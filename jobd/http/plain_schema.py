@@ -23,15 +23,10 @@ def plain(schema: Any, *, is_component: bool = False) -> Any:
         return [plain(item) for item in schema]
     if not isinstance(schema, dict):
         return schema
-    made: dict[str, Any] = {
-        key: {name: plain(value) for name, value in item.items()}
-        if key == "properties"
-        else item
-        if key in _VALUES
-        else plain(item)
-        for key, item in schema.items()
-        if key != "$schema" and (key != "title" or is_component)
-    }
+    made = _with_plain_parts(schema)
+    made.pop("$schema", None)
+    if not is_component:
+        made.pop("title", None)
     if "const" in made:
         made["enum"] = [made.pop("const")]
     if "enum" in made and all(isinstance(word, str) for word in made["enum"]):
@@ -46,6 +41,18 @@ def plain(schema: Any, *, is_component: bool = False) -> Any:
         made["anyOf"] = [{"type": type_} for type_ in made.pop("type")]
     if "anyOf" in made:
         made |= _alternatives(made.pop("anyOf"))
+    return made
+
+
+def _with_plain_parts(schema: dict[str, Any]) -> dict[str, Any]:
+    made = {}
+    for key, item in schema.items():
+        if key == "properties":  # its keys are the names of fields, not keywords
+            made[key] = {name: plain(value) for name, value in item.items()}
+        elif key in _VALUES:
+            made[key] = item
+        else:
+            made[key] = plain(item)
     return made
 
 

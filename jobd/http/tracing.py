@@ -77,7 +77,11 @@ def _span(
         "http.response.status_code": status,
         "url.path": request.path,
     }
-    failed = status >= _SERVER_ERROR or status == 0
+    error = ""
+    if status == 0:
+        error = "broken off"
+    elif status >= _SERVER_ERROR:
+        error = str(status)
     return Span(
         f"{request.method} {route}".strip(),
         context,
@@ -86,5 +90,5 @@ def _span(
         time.time_ns(),
         {key: value for key, value in attributes.items() if value},
         kind="server",
-        error=(str(status) if status else "broken off") if failed else "",
+        error=error,
     )

@@ -75,9 +75,15 @@ def _group(name: str, groups: list[Found]) -> DescribedGroup:
             else:
                 is_stable &= Seated(found, member, member.seat).is_settled
                 protocol = member.seat.protocol
+    if not members:
+        state = "Empty"
+    elif is_stable:
+        state = "Stable"
+    else:
+        state = "PreparingRebalance"
     return DescribedGroup(
         name=name,
-        state="Empty" if not members else "Stable" if is_stable else "PreparingRebalance",
+        state=state,
         protocol_type="consumer",
         protocol=protocol,
         members=[_member(id_, topics) for id_, topics in members.items()],

@@ -55,7 +55,14 @@ def _rows(item: Item) -> Iterator[_Row]:
 
 def _job(item: EndedJob) -> tuple[Any, ...]:
     job, totals = item.job, item.tasks
-    last = job.last[-1] if job.last and totals is None else None
+    if totals is None:
+        last = job.last[-1] if job.last else None
+        attempts = job.n
+        cpu_ms = sum(attempt.cpu_ms for attempt in job.last)
+        max_rss_bytes = max((attempt.max_rss_bytes for attempt in job.last), default=0)
+    else:
+        last = None  # no single attempt stands for a fan-out
+        attempts, cpu_ms, max_rss_bytes = totals.attempts, totals.cpu_ms, totals.max_rss_bytes
     ended_ms = job.since_ms
     return (
         item.id,
@@ -71,14 +78,14 @@ def _job(item: EndedJob) -> tuple[Any, ...]:
         last.node if last else None,
         job.priority,
         job.tasks,
-        totals.attempts if totals else job.n,
+        attempts,
         job.submitted_ms,
         job.started_ms or None,
         ended_ms,
         (job.started_ms or ended_ms) - job.submitted_ms,
         ended_ms - job.started_ms if job.started_ms else None,
-        totals.cpu_ms if totals else sum(s.cpu_ms for s in job.last),
-        totals.max_rss_bytes if totals else max((s.max_rss_bytes for s in job.last), default=0),
+        cpu_ms,
+        max_rss_bytes,
         job.retry_of,
         job.principal,
         job.run or None,

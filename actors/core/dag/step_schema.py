@@ -35,7 +35,12 @@ def schema_of_pipeline(spec: PipelineSpec) -> int:
     )
     sources = {name for step in spec.steps for _, name in entries_of(step.job, "step")}
     needs_8 = spec.notify or any(step.pipeline and step.name in sources for step in spec.steps)
-    own = 8 if needs_8 else 7 if any(needs_7) else 1
+    if needs_8:
+        own = 8
+    elif any(needs_7):
+        own = 7
+    else:
+        own = 1
     return max([own, *map(schema_of_step, spec.steps)])
 
 

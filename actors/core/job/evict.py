@@ -40,15 +40,13 @@ def evict(view: View, job_ids: Iterable[str], *, now_ms: int) -> Txn | None:
 
     Jobs that are unfinished, missing, held (E4), or in a current bucket are skipped.
     """
-    going = [
-        (keys.job(job_id), entry.revision)
-        for job_id in job_ids
-        for entry in [view.get(keys.job(job_id))]
-        if entry is not None
-        and entry.record.state in TERMINAL
-        and not held_by(view, entry.record)
-        and buckets.is_over(job_id, now_ms)
-    ]
+    going = []
+    for job_id in job_ids:
+        entry = view.get(keys.job(job_id))
+        if entry is None or entry.record.state not in TERMINAL:
+            continue
+        if not held_by(view, entry.record) and buckets.is_over(job_id, now_ms):
+            going.append((keys.job(job_id), entry.revision))
     return delete(view, going, _parts_of, now_ms)
 
 

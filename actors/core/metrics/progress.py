@@ -64,7 +64,9 @@ class Bars(msgspec.Struct):
             self._count_epochs()
         if outer is None and not (bar or has_scores or self._total()):
             return False  # other programs have epochs too
-        return bool(bar or drops) or (not self._is_whole and (has_scores or bool(reading.epoch)))
+        if bar or drops:
+            return True
+        return not self._is_whole and (has_scores or bool(reading.epoch))
 
     @property
     def needs_pace(self) -> bool:

@@ -157,10 +157,7 @@ def _days(text: str, name: str) -> _Days:
         range(most) if field[0] == "*" else sorted(set(field))
         for field, most in ((hours, 24), (minutes, 60), (seconds, 60))
     ]
-    months_, days_, weekdays_ = (
-        None if field[0] == "*" else frozenset([each for each in field if isinstance(each, int)])
-        for field in (months, days, weekdays)
-    )
+    months_, days_, weekdays_ = map(_numbers_in, (months, days, weekdays))
     date = plain.split()[-3:]
     return _Days(
         " ".join(["0", "0", *date]),
@@ -171,6 +168,13 @@ def _days(text: str, name: str) -> _Days:
         either=days_ is not None and weekdays_ is not None,
         is_marked=bool(marks) or "W" in date[0].upper() or "L" in date[0].upper(),
     )
+
+
+def _numbers_in(field: list[int | str]) -> frozenset[int] | None:
+    """Return the numbers that an expanded field allows, or None if it allows all."""
+    if field[0] == "*":
+        return None
+    return frozenset([value for value in field if isinstance(value, int)])
 
 
 @lru_cache(1024)

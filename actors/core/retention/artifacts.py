@@ -121,9 +121,8 @@ def trimming(view: View, reuses: Reuses, now_ms: int) -> Iterator[Txn | None]:
         parts = []
         for result in going[start : start + _DELETED_PER_TXN]:
             key = keys.artifacts(*keys.task_parts(result.key))
-            if (now := view.get(key)) and result_of(
-                view, key, now.record, reuses, now_ms
-            ) == result:
+            current = view.get(key)
+            if current and result_of(view, key, current.record, reuses, now_ms) == result:
                 parts.append(deletion(view, key, now_ms, "limit"))
         yield merged(now_ms, *parts) if parts else None
 

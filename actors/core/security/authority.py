@@ -117,7 +117,10 @@ def upkeep(
         return None
     if authority.recovery is not None:
         wanted.add(authority.recovery.seal_key)
-    kept = [wrap for wrap in authority.wraps if wrap.recipient in wanted or not all(known.values())]
+    kept = list(authority.wraps)
+    # Former voters lose their wraps only when every voter gets one, so the key is never lost.
+    if all(known.values()):
+        kept = [wrap for wrap in kept if wrap.recipient in wanted]
     added = [signer.wrap(authority, key) for key in sorted(wanted) if not can_sign(authority, key)]
     changed = Authority(authority.certificate, (*kept, *added), authority.recovery)
     if changed == authority:

@@ -133,6 +133,9 @@ async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
     if record is None:
         raise no_such_set(digest)
     times = times_of(call.gateway.view, digest) if call.principal.scopes else None
+    times_digest = None
+    if times is not None:
+        times_digest = digest_of(times) if times else ""
     return Reply(
         FileSetView(
             set=digest,
@@ -140,7 +143,7 @@ async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
             files=record.files,
             size_bytes=record.size_bytes,
             copied_bytes=record.size_bytes if copy.task.done() else copy.done_bytes,
-            times=None if times is None else digest_of(times) if times else "",
+            times=times_digest,
         )
     )
 

@@ -40,6 +40,7 @@ class AppBody(Functions, frozen=True, forbid_unknown_fields=True):
 def _view(call: Call[Any, Any], name: str, entry: Entry[App]) -> AppView:
     view, app, now_ms = call.gateway.view, entry.record, call.clock()
     functions = code_of(view, app).functions
+    is_orphaned = has_ended(view, app.principal, now_ms) and app.principal != LOCAL.token_id
     return AppView(
         name=name,
         version=app.version,
@@ -48,9 +49,7 @@ def _view(call: Call[Any, Any], name: str, entry: Entry[App]) -> AppView:
         principal=app.principal,
         checked=app.is_checked,
         functions=sorted(name for name, each in functions.items() if not each.private),
-        warning=_ORPHANED
-        if has_ended(view, app.principal, now_ms) and app.principal != LOCAL.token_id
-        else None,
+        warning=_ORPHANED if is_orphaned else None,
         health=health_view(view, keys.app(name)),
         versions=[version_view(each, app.undone) for each in app.versions],
         deploy=deploy_view(view, name, call.gateway.rooms()),

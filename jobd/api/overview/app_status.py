@@ -119,18 +119,21 @@ async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
         if counted := functions.get(starts.function):
             counted.worker_starts, counted.worker_reason = starts.count, starts.reason or None
     names = list(owned(view, app))
-    deployers = {each.principal for each in find_app(view, app).record.versions}
+    classes = [server_view(view, server) for name in names if (server := find_server(view, name))]
+    stored = {name: view.get(keys.schedule(name)) for name in names}
+    schedules = [view_of(view, name, schedule) for name, schedule in stored.items() if schedule]
+    deployers = {}
+    for version in find_app(view, app).record.versions:
+        if token := view.get(keys.token(version.principal)):
+            deployers[version.principal] = token.record.name
+    newest = [shown(job_id) for _, job_id, _ in calls[::-1][:_SHOWN_CALLS]]
     return Reply(
         AppStatus(
             functions=[functions[name] for name in sorted(functions)],
-            calls=[job for _, id_, _ in calls[::-1][:_SHOWN_CALLS] if (job := shown(id_))],
-            classes=[server_view(view, found) for n in names if (found := find_server(view, n))],
-            schedules=[
-                view_of(view, n, stored) for n in names if (stored := view.get(keys.schedule(n)))
-            ],
-            deployers={
-                id_: token.record.name for id_ in deployers if (token := view.get(keys.token(id_)))
-            },
+            calls=list(filter(None, newest)),
+            classes=classes,
+            schedules=schedules,
+            deployers=deployers,
         )
     )
 

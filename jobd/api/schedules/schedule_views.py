@@ -49,15 +49,20 @@ def detail_of(view: View, name: str, entry: Entry[Schedule], now_ms: int) -> Sch
     )
 
 
+def _state(schedule: Schedule) -> str:
+    if schedule.paused:
+        return "paused"
+    return "active" if schedule.next_ms else "finished"
+
+
 def _fields(view: View, name: str, entry: Entry[Schedule]) -> dict[str, Any]:
     schedule = entry.record
     recurrence, next_ms = schedule.recurrence, 0 if schedule.paused else schedule.next_ms
-    state = "paused" if schedule.paused else "active" if next_ms else "finished"
     misses_ms = [fire.at_ms for fire in schedule.recent if fire.outcome != "fired"]
     return {
         "name": name,
         "starts": schedule.target.kind,
-        "state": state,
+        "state": _state(schedule),
         "cron": list(recurrence.cron),
         "every_ms": recurrence.every_ms,
         "at": stamp_or_none(recurrence.at_ms),

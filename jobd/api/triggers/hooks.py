@@ -195,20 +195,28 @@ def _hook(view: View, name: str) -> Entry[HookRecord]:
     return entry
 
 
+def _format_of(hook: HookRecord) -> str | None:
+    if hook.sends is not None:
+        return hook.sends.format
+    return "alert" if hook.alert else None
+
+
 def _fields(view: View, name: str, entry: Entry[HookRecord]) -> dict[str, Any]:
     record = entry.record
     sends, target = record.sends, record.target
     deliveries = [each.record for _, each in view.scan(keys.deliveries_of(name))]
+    failed = last_failure(record, deliveries)
+    waits = shortage(view, target) if target is not None else backlog(view, name)
     return {
         "name": name,
         "event": shown(record.events),
         "url": sends.url if sends is not None and sends.url else None,
-        "format": sends.format if sends is not None else "alert" if record.alert else None,
+        "format": _format_of(record),
         "starts": f"{target.kind}/{target.name}" if target is not None else None,
         "disabled": record.disabled or None,
         "pending": sum(delivery.state == "pending" for delivery in deliveries),
-        "failure": failed.detail if (failed := last_failure(record, deliveries)) else None,
-        "waits": (shortage(view, target) if target is not None else backlog(view, name)) or None,
+        "failure": failed.detail if failed else None,
+        "waits": waits or None,
         "health": health_view(view, keys.hook(name)),
         "fires": record.fires,
         "refused": record.refused,

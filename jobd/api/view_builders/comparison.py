@@ -112,14 +112,7 @@ def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Co
     if max(len(differing), len(results)) > most:
         warnings = [*warnings, f"only {most} parameters and {most} results fit (COMPARED_COLUMNS)"]
     differing, results = differing[:most], results[:most]
-    items = [
-        replace(
-            row,
-            parameters={n: _short(row.parameters[n]) for n in differing if n in row.parameters},
-            results={n: row.results[n] for n in results if n in row.results},
-        )
-        for row in rows
-    ]
+    items = [_with_columns(row, differing, results) for row in rows]
     winner = next((row for row in rows if row.mark == "best"), None)
     # The tasks of a fan-out share their id, which therefore stands for the first of them.
     is_clear = winner and winner is next(row for row in rows if row.id == winner.id)
@@ -173,16 +166,28 @@ def _swept(parameters: dict[str, str]) -> dict[str, str]:
     return {n.removeprefix(_SWEPT): v for n, v in parameters.items() if n.startswith(_SWEPT)}
 
 
+def _with_columns(row: ComparedJob, parameters: list[str], results: list[str]) -> ComparedJob:
+    """Return a row with only these parameters and results, in their order."""
+    texts = {name: _short(row.parameters[name]) for name in parameters if name in row.parameters}
+    numbers = {name: row.results[name] for name in results if name in row.results}
+    return replace(row, parameters=texts, results=numbers)
+
+
 def _differing(rows: list[dict[str, str]]) -> list[str]:
     """Return the names whose values differ, except those that only repeat a sweep's value."""
-    names = [n for n in _names(rows) if not all(n in r and r[n] == rows[0][n] for r in rows)]
-    swept = [name for name in names if name.startswith(_SWEPT)]
+
+    def is_in_all(name: str) -> bool:
+        return all(name in row for row in rows)
+
+    def is_constant(name: str) -> bool:
+        return is_in_all(name) and all(row[name] == rows[0][name] for row in rows)
 
     def repeats(name: str, sources: list[str]) -> bool:
-        is_in_all = all(name in row for row in rows)
-        return is_in_all and len({_template(row, name, sources) for row in rows}) == 1
+        return is_in_all(name) and len({_template(row, name, sources) for row in rows}) == 1
 
-    shared = [name for name in swept[: limits.COMPARED_COLUMNS] if all(name in r for r in rows)]
+    names = [name for name in _names(rows) if not is_constant(name)]
+    swept = [name for name in names if name.startswith(_SWEPT)]
+    shared = [name for name in swept[: limits.COMPARED_COLUMNS] if is_in_all(name)]
     choices = [*([name] for name in shared), shared]
     others = [name for name in names if not any(repeats(name, each) for each in choices)]
     return _names([[name.removeprefix(_SWEPT) for name in (*swept, *others)]])

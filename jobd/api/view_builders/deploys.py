@@ -43,16 +43,19 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
     if deploy.state not in ("storing", "done"):
         version = replace(version, checked=False)
     is_waiting = _is_waiting(view, deploy)
+    problem = why_unfit(view, deploy, list(rooms)) if is_waiting else deploy.problem
+    unchecked = [
+        check.function or stored_spec(view, deploy.version, "", check.index).name
+        for check in deploy.checks
+    ]
+    job = next((check.job for check in deploy.checks if check.job), deploy.failed_job)
     return DeployView(
         version=version,
         state="waiting" if is_waiting else deploy.state,
         since=stamp(deploy.since_ms),
-        unchecked=[
-            each.function or stored_spec(view, deploy.version, "", each.index).name
-            for each in deploy.checks
-        ],
-        job=next((each.job for each in deploy.checks if each.job), deploy.failed_job) or None,
-        problem=(why_unfit(view, deploy, list(rooms)) if is_waiting else deploy.problem) or None,
+        unchecked=unchecked,
+        job=job or None,
+        problem=problem or None,
         warnings=[*deploy.warnings, *_expiry_warnings(view, deploy.version)],
         discarded=deploy.discarded or None,
     )

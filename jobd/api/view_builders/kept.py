@@ -67,14 +67,16 @@ def _artifacts(view: View, job_id: str, now_ms: int) -> Iterator[_Kept]:
 
 def _on_nodes(view: View, work: Work, job: JobDetail, now_ms: int) -> Iterator[_Kept]:
     tasks = (load(view, job.id, index) for index in {each.task for each in job.left_files})
-    files = [(e, until_ms) for task in tasks if task for e, until_ms in left_files(view, task)]
+    expiring = []
+    for task in filter(None, tasks):
+        expiring += [files for files, until_ms in left_files(view, task) if until_ms]
     if awaits_resume(view, job.id):
         nodes = [each.node for each in job.checkpoints]
         is_costly = not has_only_sent_files(view, work)
         kind: KeptKind = "checkpoint" if job.has_saved else "folder"
         yield kind, nodes, *_aged(view, work, "finished_ms", now_ms, is_costly=is_costly)
     for place in ("checkpoint", "folder"):
-        if dated := [e for e, until_ms in files if e.place == place and until_ms]:
+        if dated := [files for files in expiring if files.place == place]:
             first = min(dated, key=lambda each: each.until_ms)
             yield place, [each.node for each in dated], first.until_ms, first.stays_longer
 

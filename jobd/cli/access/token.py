@@ -253,14 +253,16 @@ def _note_valid(offspring: list[str], token_id: str, *, recursive: bool) -> None
 
 def _offspring(client: Client, token_id: str) -> list[str]:
     """Describe each unexpired credential that comes from a token."""
-    return [
-        f"{kind}/{item['id']}" + (f" ({item['name']}: {allowed(item)})" if "name" in item else "")
-        for kind, list_ in _CREDENTIALS.items()
-        for item in (client.find(list_()) or {"items": ()})["items"]  # older nodes have no invites
-        if comes_from(item.get("created_by", ()), token_id)
-        and item["id"] != token_id
-        and not _has_expired(item)
-    ]
+    described = []
+    for kind, list_ in _CREDENTIALS.items():
+        listed = client.find(list_()) or {"items": ()}  # older nodes have no invites
+        for item in listed["items"]:
+            if item["id"] == token_id or not comes_from(item.get("created_by", ()), token_id):
+                continue
+            if not _has_expired(item):
+                details = f" ({item['name']}: {allowed(item)})" if "name" in item else ""
+                described.append(f"{kind}/{item['id']}{details}")
+    return described
 
 
 def _has_expired(item: dict[str, Any]) -> bool:

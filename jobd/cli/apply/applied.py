@@ -153,11 +153,12 @@ class Applied:
 
     def dropped_jobs(self, name: str = "") -> dict[str, list[str]]:
         """Return the jobs of each marked spec that the files no longer contain."""
-        return {
-            id_: [job for job in self.mark(id_).made.split() if job not in self.jobs.values()]
-            for id_ in self.dropped_ids(name)
-            if id_.startswith("job/") and not self._unseen[name_of(id_)]
-        }
+        dropped = {}
+        for id_ in self.dropped_ids(name):
+            if id_.startswith("job/") and not self._unseen[name_of(id_)]:
+                made = self.mark(id_).made.split()
+                dropped[id_] = [job for job in made if job not in self.jobs.values()]
+        return dropped
 
     def dropped(self, name: str = "") -> dict[str, dict[str, Any]]:
         """Return the definitions that these files created and no longer contain."""

@@ -274,7 +274,8 @@ def _task(made: Imported, name: str, job: Values, group: Values, task: Values) -
     }
     found = [each for text in _texts([config, environment]) for each in _REFERENCE.finditer(text)]
     read = {each[2] for each in found if each[2]}
-    if unknown := ({each[1] or "" for each in found if not each[2]} | read) - known.keys():
+    interpolated = {reference[1] or "" for reference in found if not reference[2]}
+    if unknown := (interpolated | read) - known.keys():
         made.leave_out(name, f"only Nomad fills in ${{{sorted(unknown)[0]}}}")
         known |= {key: f"${{{key}}}" for key in unknown}
     if driver == "docker":

@@ -133,8 +133,12 @@ def _job(argv: Sequence[str] | None, options: dict[str, Any]) -> dict[str, Any]:
             remedy="Give a command, --code, --module, --image or -f.",
             exit_code=USAGE,
         )
-    type_ = "js" if code or module else "container" if image else "command"
-    words = (image, *words) if image else words
+    if code or module:
+        type_ = "js"
+    elif image:
+        type_, words = "container", (image, *words)
+    else:
+        type_ = "command"
     runs = {"code": code} if code else what_runs(type_, words, argv, module)
     return {
         "name": options["name"] or name_of(words or argv or [module or "script"]),

@@ -43,13 +43,14 @@ def with_module_files(spec: Any, start: Path) -> Any:
 
 def map_steps(pipeline: dict[str, Any], change: Callable[[dict[str, Any]], Any]) -> dict[str, Any]:
     """Return a pipeline with each step changed; what is malformed stays for the node to refuse."""
-    return pipeline | {
-        key: {
+    changed = dict(pipeline)
+    for key in ("jobs", "finally"):
+        if not isinstance(steps := pipeline.get(key), dict):
+            continue
+        changed[key] = {
             name: change(step) if isinstance(step, dict) else step for name, step in steps.items()
         }
-        for key in ("jobs", "finally")
-        if isinstance(steps := pipeline.get(key), dict)
-    }
+    return changed
 
 
 def _with_files(spec: dict[str, Any], start: Path, shared: Any = None) -> dict[str, Any]:

@@ -195,14 +195,16 @@ def _with_steps_program(
 
 
 def _note_pinned_steps(document: Document, placed: dict[str, Any]) -> None:
-    nodes = {
-        name: step["placement"]["node"]
-        for key in ("jobs", "finally")
-        if isinstance(steps := placed.get(key), dict)
-        for name, step in steps.items()
-        if isinstance(step, dict)
-        and step.get("placement") != values_of(document)[key][name].get("placement")
-    }
+    nodes = {}
+    for key in ("jobs", "finally"):
+        if not isinstance(steps := placed.get(key), dict):
+            continue
+        for name, step in steps.items():
+            if not isinstance(step, dict):
+                continue
+            as_written = values_of(document)[key][name]
+            if step.get("placement") != as_written.get("placement"):
+                nodes[name] = step["placement"]["node"]
     for name, node in nodes.items():
         note_files(
             f"{document.place}: step {name} is pinned to node {node}, because it uses a folder of "
