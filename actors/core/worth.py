@@ -2,17 +2,8 @@
 
 Every age, every limit on a count or a size, and the disk cleaner delete in this one order.
 
-Rules:
-W1  A result is *promised* until its date if costly work wrote it, or if its spec has a `keep`.
-W2  After its date, a costly result is *overdue* and stays while there is room. Any other result
-    expires then, and so does a result whose date a spec or an admin has set.
-W3  `jobctl job keep` puts a result beyond every age and limit, for as long as it says.
-W4  Under a limit, the least worth goes first. Within a worth, the name that takes the most loses
-    its oldest result, so a fan-out or a schedule can't displace the result of another job.
-    Overdue results are counted, not weighed, so that one model outlasts a schedule's many results.
-W5  A short disk takes cheap results. It takes overdue results, and then superseded ones, only if
-    together they end a shortage. So it does with cheap file sets. It breaks no other promise.
-W6  No result goes if the others of its worth that have to go make enough room without it.
+Under a limit, the least worth goes first. Within a worth, the name that takes the most loses its
+oldest result, so a fan-out or a schedule can't displace the result of another job.
 """
 
 from __future__ import annotations
@@ -69,13 +60,17 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 def worth_of(result: Result, now_ms: int) -> Worth:
-    """Return the worth of a result (W1 to W3)."""
+    """Return the worth of a result."""
     if result.is_needed:
         return Worth.NEEDED
+    # `jobctl job keep` puts a result beyond every age and limit, for as long as it says.
     if now_ms < result.kept_until_ms:
         return Worth.KEPT
     if now_ms >= result.until_ms:
+        # A costly result is now *overdue*, and stays while there is room. Any other result expires,
+        # and so does a result whose date a spec or an admin has set.
         return Worth.OVERDUE if result.stays_longer else Worth.EXPIRED
+    # Until its date, a result is *promised* if costly work wrote it, or if its spec has a `keep`.
     if result.is_costly:
         return Worth.PROMISED
     return Worth.PROMISED_CHEAP if result.is_promised else Worth.CHEAP
@@ -111,7 +106,8 @@ def tier_of(result: Result, now_ms: int) -> Tier:
 
 
 def rank_of(tier: Tier, oldest: tuple[int, str], count: int, size_bytes: int | None) -> Rank:
-    """Rank a name by the end and key of its oldest result, and by its size or else count (W4)."""
+    """Rank a name by the end and key of its oldest result, and by its size or else count."""
+    # Overdue results are counted, not weighed, so one model outlasts a schedule's many results.
     is_counted = size_bytes is None or tier.worth == Worth.OVERDUE
     return Rank(tier, -(count if is_counted else size_bytes or 0), *oldest)
 
@@ -154,7 +150,7 @@ def beyond(
 
 
 def for_room(results: Iterable[Result], now_ms: int, *shortages: int) -> list[Result]:
-    """Return the results that a short disk takes (W5).
+    """Return the results that a short disk takes. It breaks only promises of superseded results.
 
     Each of the `shortages` is the number of bytes that would end it, such as one for refused files
     and a smaller one for refused work.
@@ -164,6 +160,8 @@ def for_room(results: Iterable[Result], now_ms: int, *shortages: int) -> list[Re
     ordered = list(in_order(dispensable, now_ms, by_size=True))
     cheap = [each for each in ordered if worths[each] <= Worth.CHEAP and not each.is_file_set]
     cheap_bytes, all_bytes = (sum(e.size_bytes for e in some) for some in (cheap, ordered))
+    # Cheap results go in any case. Cheap file sets, overdue results and then superseded results go
+    # only if together they end a shortage.
     ended_bytes = max((each for each in shortages if each <= all_bytes), default=0)
     if ended_bytes > cheap_bytes:
         return _freeing(ordered, ended_bytes, now_ms)
@@ -171,13 +169,14 @@ def for_room(results: Iterable[Result], now_ms: int, *shortages: int) -> list[Re
 
 
 def _freeing(ordered: Iterable[Result], wanted_bytes: float, now_ms: int) -> list[Result]:
-    """Return the first results that free some bytes, or else all of them (W6)."""
+    """Return the first results that free some bytes, or else all of them."""
     going = []
     for result in ordered:
         if wanted_bytes <= 0:
             break
         going.append(result)
         wanted_bytes -= result.size_bytes
+    # No result goes if the others of its worth that have to go make enough room without it.
     spared = set()
     for result in reversed(going):
         is_peer = worth_of(result, now_ms) == worth_of(going[-1], now_ms)

@@ -134,13 +134,14 @@ class Holdings:
     async def hold(
         self, digest: str, copies: Literal["none", "one"] = "none", guard: Guard | None = None
     ) -> Summary | None:
-        """Become a holder of a pinned set (H1). Return None if chunks are missing."""
+        """Become a holder of a pinned set. Return None if chunks are missing."""
 
         def decide(summary: Summary, now_ms: int) -> Txn | None:
             txn = holders.hold(self._view, summary, self._peers.node, now_ms, copies)
             return guard(txn) if guard is not None and txn is not None else txn
 
         async def change() -> Summary | None:
+            # The mark comes first, so the record never names a holder that may delete the chunks.
             summary = await self._threads.run(self._store.mark, digest)
             if summary is not None:
                 self.marked.add(digest)
@@ -150,7 +151,7 @@ class Holdings:
         return await self._in_turn(digest, change)
 
     async def promise(self, digest: str) -> None:
-        """Record that a set is on a majority of the voters, if it is (H3). Raises NotFound."""
+        """Record that a set is on a majority of the voters, if it is. Raises NotFound."""
         voters = self._peers.voters
         await self._in_turn(
             digest,
@@ -158,7 +159,7 @@ class Holdings:
         )
 
     async def release(self, digest: str, why: Literal["room", "expired", "damaged"]) -> bool:
-        """Stop holding a set if the rules allow it (H2, H4), and return whether they did."""
+        """Stop holding a set if `holders.release` allows it, and return whether it did."""
 
         def decide(now_ms: int) -> Txn | None:
             view, peers = self._view, self._peers
@@ -195,7 +196,10 @@ class Holdings:
         await self._in_turn(digest, lambda: self.commit(decide))
 
     async def _in_turn(self, digest: str, change: Callable[[], Coroutine[Any, Any, T]]) -> T:
-        """Run a change after the earlier changes of its set, even if the caller leaves (H2)."""
+        """Run a change after the earlier changes of its set, even if the caller leaves.
+
+        A set thus has at most one undecided transaction, and no late `hold` follows a release.
+        """
         earlier = self._changing.get(digest)
 
         async def run() -> T:

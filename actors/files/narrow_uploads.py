@@ -1,13 +1,7 @@
 """The uploads of narrow tokens, which may pass to a call only the files that they have sent.
 
-Rules:
-U1  A token must send every chunk of a set, even those that this node has. A digest thus gives no
-    access to the files of others, and the list of missing chunks says nothing about them.
-U2  An upload counts against its token's quota until the calls that it was passed to have finished.
-    It counts with its declared size, or with the bytes that have arrived if those are more.
-U3  An upload without unfinished calls is forgotten `NARROW_UPLOAD_S` after its last use.
-U4  All of this is in one node's memory. If a call reaches a node that doesn't know its upload, the
-    client sends the files again.
+The uploads are known only in one node's memory. If a call reaches a node that doesn't know its
+upload, the client sends the files again.
 """
 
 from __future__ import annotations
@@ -45,6 +39,7 @@ class _Upload:
 
     @property
     def counts(self) -> bool:
+        """Whether it uses its token's quota, as it does until all its calls have finished."""
         return self.calls is None or bool(self.calls)
 
 
@@ -68,7 +63,11 @@ class NarrowUploads:
         self._pruned_ms = 0
 
     async def missing(self, owner: str, digest: str) -> Missing:
-        """Return the chunks that a token has yet to send (U1). Raises Busy, TooLarge."""
+        """Return the chunks that a token has yet to send. Raises Busy, TooLarge.
+
+        A token must send every chunk of a set, even those that this node has. A digest thus gives
+        no access to the files of others, and the list of missing chunks says nothing about them.
+        """
         upload = self._find(owner, digest) or self._begin(owner, digest)
         if upload.is_complete:
             return Missing([], 0, None)
@@ -110,6 +109,7 @@ class NarrowUploads:
                 remedy=f"Send PUT /filesets/{digest} to learn which chunks are missing.",
             )
         sizes = {chunk: len(data) for chunk, data in chunks}
+        # An upload counts with the bytes that have arrived, if those exceed its declared size.
         self._charge(owner, upload, sum((upload.asked | sizes).values()), 0)
         upload.asked |= sizes
         await self._holdings.add(digest, len(bundle), chunks.copy)
@@ -138,7 +138,7 @@ class NarrowUploads:
             raise no_such_set(digest)
 
     def note_call(self, owner: str, digest: str, job_id: str) -> None:
-        """Count an upload until this call has finished (U2)."""
+        """Count an upload until this call has finished."""
         if (upload := self._find(owner, digest)) and upload.is_complete:
             upload.calls = upload.calls or set()
             upload.calls.add(job_id)
@@ -183,7 +183,7 @@ class NarrowUploads:
         upload.size_bytes, upload.files = size_bytes, files
 
     def _prune(self) -> None:
-        """Drop the finished calls (U2), and forget old uploads (U3)."""
+        """Drop the finished calls, and forget uploads without calls that have long been unused."""
         self._pruned_ms = self._now_ms()
         oldest_ms = self._pruned_ms - limits.NARROW_UPLOAD_S * 1000
         for owner, uploads in list(self._uploads.items()):

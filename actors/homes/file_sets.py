@@ -16,7 +16,7 @@ from actors.runtime import Effect, Effects
 
 
 class FileSetHome(Home):
-    """One per node. When sets grow too many, it chooses those that expire early (R4)."""
+    """One per node. When sets grow too many, it chooses those that expire early."""
 
     kinds: ClassVar = (keys.FILE_SETS,)
     follows: ClassVar = ("fileset", "fileref", "session")

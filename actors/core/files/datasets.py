@@ -72,7 +72,10 @@ def check_count(view: View, name: str) -> None:
 
 
 def check_unchanged(view: View, name: str, expected: Iterable[str]) -> None:
-    """Raise Conflict unless a dataset has one of the expected contents (D2)."""
+    """Raise Conflict unless a dataset has one of the expected contents.
+
+    A push thus never overwrites a change that was made after it began.
+    """
     if (now := contents_of(view, name)) not in expected:
         raise Conflict(
             f"the dataset {name} was {'replaced' if now else 'deleted'} during this transfer",

@@ -12,7 +12,6 @@ H3  A set is promised to be on a majority of the voters only when the record sho
 H4  A node releases only a *spare* copy: that of an idle set, a cache (`originals.py`), or a copy
     of other files than artifacts that neither the voters nor a dataset need.
 H5  Every transaction checks the revision of the set's record.
-H6  If a set in use has too few copies, the voters that lack it copy it, in the order of their rank.
 
 `retention/future_work.py` has the rules for the copies on the worker that serves as the backup.
 """
@@ -60,9 +59,10 @@ def lacking(copies: Copies, holders: Iterable[str], voters: Sequence[str]) -> in
 def hold(
     view: View, summary: Summary, node: str, now_ms: int, copies: Literal["none", "one"] = "none"
 ) -> Txn | None:
-    """Return the transaction that makes a node a holder, or None if it is one (H1).
+    """Return the transaction that makes a node a holder, or None if it is one.
 
-    A new set is idle until it gets a reference. Raises Busy.
+    The node must have synced and marked the set. A new set is idle until it gets a reference.
+    Raises Busy.
     """
     record = record_of(view, summary.digest)
     if record is None:
@@ -87,7 +87,7 @@ def is_durable(view: View, digest: str, voters: Sequence[str]) -> bool:
 
 
 def promise(view: View, digest: str, voters: Sequence[str], now_ms: int) -> Txn | None:
-    """Return the transaction that lets jobs name a set that a user has sent (H3).
+    """Return the transaction that lets jobs name a set that a user has sent.
 
     Returns None if that is already recorded, or if the set isn't durable. Raises NotFound.
     """
@@ -114,14 +114,15 @@ def release(
     *,
     is_damaged: bool = False,
 ) -> Txn | None:
-    """Return the transaction after which a node may remove its mark, or None if it must not (H4).
+    """Return the transaction after which a node may remove its mark, or None if it must not.
 
     A damaged copy is released even if the voters need it, so that it is made again. The last copy
     of a set in use stays even then, because its other files can still be read.
     """
     record = record_of(view, digest)
     if record is None:
-        return _write(view, digest, None, now_ms)  # H2
+        # The view may be old, so only a commit proves that the node is no holder.
+        return _write(view, digest, None, now_ms)
     others = tuple(holder for holder in record.holders if holder != node)
     if not is_in_use(view, digest, record):
         return leave(view, digest, node, voters, now_ms)
@@ -162,7 +163,7 @@ def leave(view: View, digest: str, node: str, voters: Sequence[str], now_ms: int
 
 
 def has_other_holder(view: View, digest: str, node: str) -> bool:
-    """Return whether a set would stay on another node without this node's copy (H4)."""
+    """Return whether a set would stay on another node without this node's copy."""
     return any(e != node and not is_draining(view, e) for e in holders_of(view, digest))
 
 
@@ -207,7 +208,7 @@ def candidates(view: View, digest: str, voters: Sequence[str], alive: Set[str]) 
 
 
 def awaits_copy(view: View, digest: str, node: str, voters: Sequence[str]) -> bool:
-    """Return whether a node holds a set in use that a voter has yet to copy (H6)."""
+    """Return whether a node holds a set in use that a voter has yet to copy."""
     record = record_of(view, digest)
     if record is None or record.idle_since_ms or node not in record.holders:
         return False
@@ -217,9 +218,10 @@ def awaits_copy(view: View, digest: str, node: str, voters: Sequence[str]) -> bo
 def repair_delay_ms(
     view: View, digest: str, node: str, voters: Sequence[str], alive: Set[str]
 ) -> int | None:
-    """Return how long a node waits before it copies a set that has too few copies (H6).
+    """Return how long a node waits before it copies a set that has too few copies.
 
-    Returns None if the node needn't copy it. Lower ranks step in when a disk is full, for example.
+    The voters that lack a set in use copy it in the order of their rank. Lower ranks step in when a
+    disk is full, for example. Returns None if the node needn't copy it.
     """
     record = record_of(view, digest)
     if record is None or record.idle_since_ms or not record.holders:
@@ -234,5 +236,6 @@ def repair_delay_ms(
 def _write(view: View, digest: str, record: FileSet | None, now_ms: int) -> Txn:
     key = keys.file_set(digest)
     entry = view.get(key)
-    check = absent(key) if entry is None else at(key, entry.revision)  # H5
+    # The check keeps two nodes from each releasing a copy because the other still has one.
+    check = absent(key) if entry is None else at(key, entry.revision)
     return Txn((check,), ((key, None if record is None else encode(record)),), now_ms=now_ms)

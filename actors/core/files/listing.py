@@ -10,8 +10,6 @@ L2  No entry lies below a file or a link.
 L3  A link's target is relative, and has `..` only at its start, at most once for each folder above
     the link. With L2, no chain of links can then lead out of the set.
 L4  Every chunk of a file but the last has `FILE_CHUNK_BYTES` bytes.
-L5  No name is longer than `FILE_NAME_BYTES`, and the folders that paths imply count as entries.
-    Only new sets are held to this rule, because stored sets that break it must stay readable.
 """
 
 from __future__ import annotations
@@ -55,7 +53,7 @@ class FileEntry(msgspec.Struct, frozen=True, gc=False):
     modified_ns: int | msgspec.UnsetType = msgspec.UNSET  # no part of a listing; see `times.py`
 
     def pieces(self) -> Iterator[tuple[str, int]]:
-        """Yield the digest and the size of each chunk (L4)."""
+        """Yield the digest and the size of each chunk. Only the last chunk may be short."""
         left = self.size_bytes
         for digest in self.chunks:
             yield digest, min(left, limits.FILE_CHUNK_BYTES)
@@ -105,7 +103,7 @@ def is_digest(text: str) -> bool:
 
 
 def check_path(path: str) -> None:
-    """Raise InvalidInput unless a new set may contain this path (L1, L5)."""
+    """Raise InvalidInput unless a new set may contain this path."""
     _check_segments(path)
     _check_names(path)
 
@@ -131,10 +129,11 @@ def _check_segments(path: str) -> None:
 
 
 def check_link(path: str, target: str) -> None:
-    """Raise InvalidInput unless the link at `path` stays inside its set (L3)."""
+    """Raise InvalidInput unless the link at `path` stays inside its set."""
     _check_text(target, path)
     segments = [each for each in target.split("/") if each not in ("", ".")]
     up = segments.count("..")
+    # A `..` is safe only at the start, because any segment before it may itself be a link.
     if not target or target[0] == "/" or up > path.count("/") or ".." in segments[up:]:
         raise InvalidInput(
             f"the link {path!r} points to {target!r}, which may be outside of the files",
@@ -173,7 +172,7 @@ def check_size(entries: int, size_bytes: int) -> None:
 
 
 def check_entries(entries: Sequence[FileEntry]) -> None:
-    """Raise InvalidInput or TooLarge unless these entries make a valid set (L1 to L4)."""
+    """Raise InvalidInput or TooLarge unless these entries make a valid set by all rules above."""
     check_size(len(entries), sum(entry.size_bytes for entry in entries))
     leaves: list[str] = []  # the files and links whose paths are prefixes of the last path
     last = ""
@@ -194,7 +193,11 @@ def check_entries(entries: Sequence[FileEntry]) -> None:
 
 
 def check_new(entries: Iterable[FileEntry]) -> None:
-    """Raise InvalidInput or TooLarge unless a new set may have these valid entries (L5)."""
+    """Raise InvalidInput or TooLarge unless a new set may have these valid entries.
+
+    No name is longer than `FILE_NAME_BYTES`, and the folders that paths imply count as entries.
+    Only new sets are held to this rule, because stored sets that break it must stay readable.
+    """
     count, last = 0, ""
     paths = (f"{entry.path}/" if entry.kind == "directory" else entry.path for entry in entries)
     for path in sorted(paths):

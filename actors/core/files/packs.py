@@ -8,9 +8,6 @@ Rules:
 K1  Members come depth first: a folder, and then its contents in the order of their names. So no
     path appears twice, and nothing lies below a file or a link.
 K2  Paths and links follow the rules of a new file set (`listing.py`).
-K3  Whether a pack ends after a member depends on that member, so a change rarely affects the
-    next pack. Later packs are larger, so that the largest dataset fits into one set.
-K4  A large file has a pack to itself, so its chunks survive renaming and changes to its neighbors.
 """
 
 from __future__ import annotations
@@ -59,16 +56,20 @@ def check_dataset_size(members: int, size_bytes: int) -> None:
 
 
 def cut(members: Iterable[tuple[Member, T]]) -> Iterator[list[tuple[Member, T]]]:
-    """Divide members, each with a value of the caller's, into packs (K3, K4)."""
+    """Divide members, each with a value of the caller's, into packs."""
     pack: list[tuple[Member, T]] = []
     count = chars = 0
     for pair in members:
+        # Later packs are larger, so that the largest dataset fits into one set.
         member, mean_bytes = pair[0], _MEAN_BYTES << count // _DOUBLE_EVERY
+        # A large file has a pack to itself, so its chunks survive renaming and changes to its
+        # neighbors.
         if pack and member.size_bytes >= 2 * mean_bytes:
             yield pack
             pack, count, chars = [], count + 1, 0
         pack.append(pair)
         chars += len(member.path) + len(member.target) + 8
+        # The member itself decides whether the pack ends, so a change rarely affects the next pack.
         draw = zlib.crc32(member.path.encode()) * mean_bytes >> 32
         if draw < member.size_bytes + BLOCK_BYTES or chars >= _INDEX_CHARS:
             yield pack
@@ -114,7 +115,10 @@ def read_packs(
 
 
 def _check(member: Member, folders: list[list[str]]) -> None:
-    """Check K1 and K2. `folders` has the path of each open folder, and the last name in it."""
+    """Check a member's path, its link, and its place in the depth-first order.
+
+    `folders` has the path of each open folder, and the last name in it.
+    """
     check_path(member.path)
     parent, _, name = member.path.rpartition("/")
     while folders and folders[-1][0] != parent:

@@ -7,10 +7,8 @@ R1  A set without references is marked idle, and is deleted `FILE_SET_KEEP_S` la
 R2  A new reference checks the revision of the set's record, and clears the mark if there is one.
 R3  A deletion is decided from a view that shows the mark and no reference, and checks the same
     revision. Every reference that this view lacks came after the mark and so has changed the
-    revision (R2). Dropping a reference therefore needs no check, and jobs that share a set in use
+    revision. Dropping a reference therefore needs no check, and jobs that share a set in use
     never conflict.
-R4  If the cluster has a `surplus` of sets, that many of the longest idle sets are deleted early,
-    but none within `FILE_PIN_S` of its mark. R3 rests on revisions, so it holds at any time.
 """
 
 from __future__ import annotations
@@ -49,7 +47,7 @@ def lost_set(view: View, digest: str) -> NotFound:
 
 
 def gain(view: View, owner: str, digests: Iterable[str], *, sent: bool = False) -> Change:
-    """Return the part of a transaction that makes the key `owner` refer to these sets (R2).
+    """Return the part of a transaction that makes the key `owner` refer to these sets.
 
     A set that a user has `sent` must have reached a majority of the voters. Raises NotFound.
     """
@@ -62,6 +60,7 @@ def gain(view: View, owner: str, digests: Iterable[str], *, sent: bool = False) 
             raise no_such_set(digest)
         if sent and not is_sent(view, digest):
             raise no_such_set(digest)
+        # Clearing the mark changes the revision, so a concurrent deletion conflicts.
         checks.append(at(key, entry.revision))
         if entry.record.idle_since_ms:
             ops.append((key, encode(replace(entry.record, idle_since_ms=0))))
@@ -78,7 +77,10 @@ def is_sent(view: View, digest: str) -> bool:
 
 
 def drop(owner: str, digests: Iterable[str]) -> tuple[Op, ...]:
-    """Return the operations that end the references of the key `owner` to these sets (R3)."""
+    """Return the operations that end the references of the key `owner` to these sets.
+
+    They need no check, because a deletion is decided only from a view without references.
+    """
     return tuple((keys.file_reference(digest, owner), None) for digest in dict.fromkeys(digests))
 
 
@@ -104,7 +106,10 @@ def is_referenced(view: View, digest: str) -> bool:
 
 
 def is_in_use(view: View, digest: str, record: FileSet) -> bool:
-    """Return whether a set has references, or may have some that this view doesn't show (R3)."""
+    """Return whether a set has references, or may have some that this view doesn't show.
+
+    Only a set that is marked idle changes its revision when it gains a reference.
+    """
     return not record.idle_since_ms or is_referenced(view, digest)
 
 
@@ -139,13 +144,17 @@ def put_times(view: View, digest: str, data: bytes, now_ms: int) -> Txn | None:
 
 
 def surplus(view: View) -> int:
-    """Return how many sets should expire early, to leave room for new ones (R4)."""
+    """Return how many sets should expire early, to leave room for new ones.
+
+    The longest idle sets go, but none within `FILE_PIN_S` of its mark. A deletion is safe at any
+    time, because it rests on revisions.
+    """
     wanted = limits.FILE_SETS * limits.FILE_SETS_CROWDED_PERCENT // 100
     return max(0, view.count("fileset") - wanted)
 
 
 def earliest_expiry(view: View, digest: str) -> int | None:
-    """Return from when an idle set may expire early (R4), or None if the set isn't idle."""
+    """Return from when an idle set may expire early, or None if the set isn't idle."""
     entry = view.get(keys.file_set(digest))
     if entry is None or not entry.record.idle_since_ms:
         return None
@@ -165,7 +174,7 @@ def expiry_due_at(view: View, digest: str, *, is_early: bool = False) -> int | N
 
 
 def expire(view: View, digest: str, now_ms: int, *, is_early: bool = False) -> Txn | None:
-    """Return the transaction that marks, unmarks or deletes a set, if that is due (R1, R3)."""
+    """Return the transaction that marks, unmarks or deletes a set, if that is due."""
     key, due_ms = keys.file_set(digest), expiry_due_at(view, digest, is_early=is_early)
     entry = view.get(key)
     if entry is None or due_ms is None or due_ms > now_ms:

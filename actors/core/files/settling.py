@@ -1,23 +1,8 @@
 """Choose the files of a running job that a copy takes, from the times at which they were written.
 
-Rules:
-Q1  A file is *at rest* after some seconds without a write, and otherwise *busy*. A file that is
-    rewritten more often than that needs half of its longest pause. A copy is *quiet* if no file is
-    busy. Otherwise it is *partial*, and has the previous version of each busy file.
-Q2  A partial copy replaces or deletes files only if no busy file may belong to the same save. If
-    one may, the copy only adds files. A file that was busy well before those files were written, or
-    for longer than a save takes, is independent of them.
-Q3  A new file waits for a busy file with the same serial number, as in `step-200/`.
-Q4  A log is taken while it grows. A slow save grows just like a log, so a log needs a log's name. A
-    table, and a log that starts again from the top, must also have outlasted a save.
-    A job may skip the items that its log lists. So a partial copy has each log as it was before
-    the files that it lacks were written: cut short, or else in its previous version.
-Q5  A batch may delete each input after its use, which spoils every draft. So if several files of
-    one folder and type have gone since the first draft, and several remain unchanged, those count
-    as busy. They belong to no save.
-Q6  A database survives a crash. So if only databases are busy, a partial copy takes all files as
-    they are at one moment. Times in whole seconds can't prove that no write fell into that draft.
-    Otherwise a database and its journal keep their previous versions together, or both are taken.
+A file is *at rest* after some seconds without a write, and otherwise *busy*. A copy is *quiet* if
+no file is busy. Otherwise it is *partial*, and has the previous version of each busy file. A
+partial copy replaces or deletes files only if no busy file may belong to the same save.
 """
 
 from __future__ import annotations
@@ -133,6 +118,7 @@ class Settling:
                 _size(stamps, path) < _size(e, path) for e in (before, self._copied)
             )
             if now_s - its.busy_since_s > LONGEST_SAVE_S:
+                # It has been busy for longer than a save takes, so it belongs to no save.
                 self._independent.add(path)
                 if is_log(path):
                     self._logs.add(_series_of(path))
@@ -150,9 +136,15 @@ class Settling:
         if its.has_grown:  # it may be a single slow save
             often_s *= 3
         is_often = its.pause_s > 0 and its.last_s - its.first_s >= often_s
+        # A file that is rewritten too often for a full rest needs half of its longest pause.
         return rested_s >= (its.pause_s / 2 if is_often else self._rest_s)
 
     def _is_log(self, path: str) -> bool:
+        """Return whether a file is a log, which a copy takes while it grows.
+
+        A slow save grows just like a log, so a log needs a log's name. A table, and a log that
+        starts again from the top, must also have outlasted a save.
+        """
         if self._logs and _series_of(path) in self._logs:
             return True
         has_shrunk = path in self._busy and self._writes[path].has_shrunk
@@ -179,7 +171,12 @@ class Settling:
         return any(path not in self._busy and not self._is_log(path) for path in recent)
 
     def inputs(self, drafted: Stamps) -> set[str]:
-        """Return the present and past inputs of a batch, given the first draft's files (Q5)."""
+        """Return the present and past inputs of a batch, given the first draft's files.
+
+        A batch may delete each input after its use, which spoils every draft. So if several files
+        of one folder and type have gone since the first draft, and several remain unchanged, those
+        count as busy. They belong to no save.
+        """
         unchanged = {path for path, its in drafted.items() if self._stamps.get(path) == its}
         gone = Counter(map(_kind_of, drafted.keys() - self._stamps.keys()))
         common = gone & Counter(map(_kind_of, unchanged))
@@ -187,10 +184,14 @@ class Settling:
         return {path for path in unchanged | past if common[_kind_of(path)] >= _SEVERAL}
 
     def between_writes(self) -> Cut | None:
-        """Return a copy of all files, if only databases that don't rest are busy (Q6)."""
+        """Return a copy of all files, if only databases that don't rest are busy.
+
+        A database survives a crash, so this partial copy takes all files as they are at one moment.
+        """
         busy = self._busy_beside_logs()
         if not all(_DATABASE.search(path.lower()) for path in busy):
             return None
+        # Times in whole seconds can't prove that no write fell into the draft.
         is_precise = all(self._stamps[path][1] % 1 for path in busy & self._stamps.keys())
         spans_s = (self._writes[path].last_s - self._writes[path].busy_since_s for path in busy)
         is_restless = max(spans_s, default=0) >= self._rest_s / 2
@@ -211,7 +212,7 @@ class Settling:
             saving |= self._written_slowly()
             saving |= replaced & self._writes.keys()
         held = busy | saving | self._of_unfinished_saves(saving)
-        # A database and its journal keep their previous versions together.
+        # A database and its journal keep their previous versions together, or both are taken.
         staying = held | replaced if only_adds else held
         held |= self._of_same_databases(staying)
         return self._without(held, busy)._replace(only_adds=only_adds)
@@ -227,7 +228,11 @@ class Settling:
         return set(filterfalse(self._is_log, slow))
 
     def _without(self, held: Set[str], busy: Set[str] = frozenset()) -> Cut:
-        """Return a copy that lacks these files, and has the logs as they were before those (Q4)."""
+        """Return a copy that lacks these files, and has the logs as they were before those.
+
+        A job may skip the items that its log lists. So each log is cut short, or else keeps its
+        previous version.
+        """
         since_s = min((self._writes[e].last_s for e in held & self._writes.keys()), default=inf)
         sizes: dict[str, int] = {}
         for at_s, before in self._appends:
@@ -244,14 +249,18 @@ class Settling:
         return Cut(taken, frozenset(held), busy=names(lacked), lengths=lengths)
 
     def _may_belong(self, path: str, writes: Collection[_Writes]) -> bool:
-        """Return whether a busy file may be part of the save that made these writes (Q2)."""
+        """Return whether a busy file may be part of the save that made these writes."""
         since_s = self._writes[path].busy_since_s if path in self._busy else self._now_s
+        # A file that was busy well before these writes is independent of them.
         if writes and all(since_s + self._rest_s < its.busy_since_s for its in writes):
             return False
         return path in self._copied or any(since_s <= its.last_s + self._rest_s for its in writes)
 
     def _of_unfinished_saves(self, saving: Collection[str]) -> set[str]:
-        """Return the recent files that share a serial number with one of these files (Q3)."""
+        """Return the recent files that share a serial number with one of these files.
+
+        Such files belong to one save, as in `step-200/`, so the new files wait for the busy files.
+        """
         numbers: dict[str, set[str]] = defaultdict(set)
         for path in self._stamps:
             if serial := _SERIAL.search(path):
@@ -266,7 +275,7 @@ class Settling:
         return {e for e in recent if e not in self._copied and number_of(e) in open_numbers}
 
     def _of_same_databases(self, paths: Set[str]) -> set[str]:
-        """Return the present and copied parts of the databases that these files belong to (Q6)."""
+        """Return the present and copied parts of the databases that these files belong to."""
         journals = filter(_JOURNAL.search, self._stamps.keys() | self._copied.keys())
         parts: dict[str, set[str]] = {}
         for journal in journals:

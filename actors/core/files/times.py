@@ -4,8 +4,6 @@ Rules:
 T1  Times are stored beside their set, so no digest and no spec depends on them. A set has the times
     with which its contents were last sent.
 T2  Times keep their order. They may only become equal, and only to fit `FILE_TIMES_BYTES`.
-T3  A job finds no time in its node's future. Files without a time, such as those from Git, count
-    as the newest.
 """
 
 from __future__ import annotations
@@ -60,8 +58,9 @@ def with_times(entries: Sequence[FileEntry], data: bytes) -> list[FileEntry]:
 def as_arriving(
     entries: Sequence[FileEntry], now_ns: int, *, in_seconds: bool = False, are_new: bool = False
 ) -> Sequence[FileEntry]:
-    """Return a job's files with the times that it finds (T2, T3).
+    """Return a job's files with the times that it finds, which keep their order.
 
+    No time is in the node's future. Files without a time, such as those from Git, are the newest.
     Archives carry only whole seconds, so `in_seconds` spreads times that are closer. Files that
     `are_new` to a resumed job all get the present time, as nearly as their order allows.
     """

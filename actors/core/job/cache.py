@@ -1,19 +1,9 @@
 """The cache of job results: look a job up when it is accepted, and store its result at its finish.
 
-Rules:
-K1  The transaction that finishes a successful attempt writes `cache/<digest>`. That record has its
-    own references to the output's blob and the artifacts' file set, so it outlives its job.
-K2  A hit checks the revisions of the record and of the job's secrets. So a node with an old view
-    never serves a result that has been replaced, or one from before a secret changed (I-x).
-K3  A result is stored only if the job's key is still the one that it was accepted with.
-K4  Of identical jobs that overlap, the first to finish writes the record. A job replaces a record
-    only if that is older than the job, or if the job has `refresh`.
-K5  Once there are `CACHED_RESULTS` records, each new one deletes the oldest of a sample.
-K6  `cachename/<name>` points to the newest record of a job name, and is deleted with that record.
-    It serves only to explain a miss.
-K7  A hit also checks the inputs of the original job's descendants (`child_inputs.py`).
-K8  The key has the commit of each Git ref. If that is undecided when the job is accepted, its
-    attempt looks it up before the start (`late_lookup.py`). Without a key, no result is stored.
+The transaction that finishes a successful attempt writes `cache/<digest>`. That record has its own
+references to the output's blob and the artifacts' file set, so it outlives its job.
+`cachename/<name>` points to the newest record of a job name, and is deleted with that record. It
+serves only to explain a miss.
 """
 
 from __future__ import annotations
@@ -76,7 +66,7 @@ def look_up(view: View, spec: JobSpec, job: Job) -> CacheLookup:
 
 
 def look_up_again(view: View, work: Work, now_ms: int) -> CacheLookup:
-    """Like `look_up`, for a job whose attempt has resolved its Git refs (K8)."""
+    """Like `look_up`, for a job whose attempt has resolved its Git refs."""
     return look_up(view, work.spec, replace(work.job, submitted_ms=now_ms))
 
 
@@ -86,7 +76,11 @@ def lookup_of(spec: JobSpec, job: Job) -> CacheLookup | None:
 
 
 def awaits_commits(spec: JobSpec, job: Job) -> bool:
-    """Return whether a job with `cache` has no key yet (K8)."""
+    """Return whether a job with `cache` has no key yet.
+
+    The key has the commit of each Git ref. If that is undecided when the job is accepted, its
+    attempt looks it up before the start (`late_lookup.py`).
+    """
     return (lookup := lookup_of(spec, job)) is not None and not lookup.parts
 
 
@@ -112,17 +106,20 @@ def _why_unusable(view: View, record: CachedResult, spec: JobSpec, job: Job) -> 
     for digest in _sets(record):
         if not any(is_up(view, node) for node in holders_of(view, digest)):
             return f"no node that was up had the artifacts of job {record.job}"
-    if spec.durable:  # K7
+    # The result also depends on the inputs of the original job's descendants.
+    if spec.durable:
         return child_inputs.why_outdated(view, record.child_inputs, kept_datasets(view, job, spec))
     return child_inputs.why_outdated(view, record.child_inputs or ChildInputs(), {})
 
 
 def reuse(view: View, work: Work, lookup: CacheLookup, now_ms: int) -> tuple[Job, Change]:
-    """Return a job after a hit, and the change that gives it the output and artifacts (K2)."""
+    """Return a job after a hit, and the change that gives it the output and artifacts."""
     key, own = key_of(lookup.parts), keys.output(work.job_id, 0)
     entry = view.get(key)
     assert entry is not None, "the lookup used the same view"
     record = entry.record
+    # With these checks, a node with an old view never serves a result that has been replaced, or a
+    # result from before a secret changed (I-x).
     seen = {key: entry.revision, **secret_revisions(view, work.spec)}
     changes = [Change(checks=tuple(at(*each) for each in seen.items()))]
     if record.child_inputs is not None:
@@ -157,13 +154,15 @@ def store(
     lookup = lookup_of(spec, work.job)
     assert accepted and spec.cache and lookup, "the job was looked up"
     if not (parts := lookup.parts):
-        return Change(), "its Git commit wasn't known before it started"  # K8
+        return Change(), "its Git commit wasn't known before it started"
+    # A result is stored only if the job still has the key that it was accepted with.
     if spec.secret_names and parts_of(view, with_commits(view, spec, work.job)) != parts:
-        return Change(), "a secret changed after the job was submitted"  # K3
+        return Change(), "a secret changed after the job was submitted"
     key, blob = key_of(parts), _blob(output)
     old = view.get(key)
+    # Of identical jobs that overlap, the first to finish writes the record.
     if old is not None and old.revision > accepted.revision and not spec.cache.refresh:
-        return Change(), ""  # K4
+        return Change(), ""
     if inputs and (obstacle := child_inputs.why_uncacheable(view, inputs, spec.cache)):
         return Change() if old is None else _deletion(view, key, old), obstacle
     held = keep_output(view, key, data)
@@ -196,7 +195,10 @@ def _lack_of_room(view: View, output: Output | None, *, is_held: bool) -> str:
 
 
 def _make_room(view: View, key: Key[CachedResult], spared: str) -> Change:
-    """Return the change that lets a new record take this key (K5)."""
+    """Return the change that lets a new record take this key.
+
+    Once there are `CACHED_RESULTS` records, each new record deletes the oldest of a sample.
+    """
     is_free = Change(checks=(absent(key),))
     if view.count(keys.CACHED) < limits.CACHED_RESULTS:
         return is_free

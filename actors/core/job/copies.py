@@ -1,18 +1,7 @@
 """Keep copies of a running job's saved state on other nodes (`checkpoint.copy_every`).
 
-Rules:
-P1  A copy is recorded only while its attempt is open, so a late copy never replaces a newer one.
-P2  The last two saves are kept. A copy in which only logs have changed replaces its predecessor,
-    unless that is the only other copy: the job's saves may all be named like logs. Such a save
-    may be copied half-written, and is then shorter. So of two copies that differ only in logs, the
-    earlier stays if the later is clearly shorter.
-    The last quiet copy stays beside a partial copy (`settling.py`).
-P3  An attempt that would otherwise start from scratch awaits the last copy, like a move.
-P4  The copies go when the job's checkpoint is given up, or once it has succeeded and its artifacts
-    are on another machine or have expired. Those artifacts are copied whatever their size.
-P5  A job in a pool has copies by default. They stay on the pool's holder, which isn't the machine
-    that runs the job.
-P6  A job gets a warning once its partial copies have gained only logs for longer than a save takes.
+The copies go when the job's checkpoint is given up, or once it has succeeded and its artifacts are
+on another machine or have expired. Those artifacts are copied whatever their size.
 """
 
 from __future__ import annotations
@@ -42,7 +31,11 @@ _WHOLE: Final = 0.99  # of the size of the save before, because numbers as text 
 
 
 def copy_every_ms(spec: JobSpec) -> int:
-    """Return how often the state of a running job is copied off its machine, or 0 (P5)."""
+    """Return how often the state of a running job is copied off its machine, or 0.
+
+    A job in a pool has copies by default. They stay on the pool's holder, which isn't the machine
+    that runs the job.
+    """
     if spec.checkpoint is None:
         return 0
     return spec.checkpoint.copy_every_ms or (_POOL_COPY_MS if spec.placement.pool else 0)
@@ -55,7 +48,10 @@ def copies_of(view: View, job_id: str, job: Job) -> Copies:
 
 
 def fallback(view: View, job_id: str, job: Job, lost: str) -> str:
-    """Return the set from which a job can continue without a node, or "" (P3)."""
+    """Return the set from which a job can continue without a node, or "".
+
+    An attempt that would otherwise start from scratch awaits this copy, like a move.
+    """
     sets = (each.set for each in reversed(copies_of(view, job_id, job).kept))
     return next((each for each in sets if set(holders_of(view, each)) - {lost}), "")
 
@@ -84,7 +80,10 @@ def copy_of(digest: str, taken_ms: int, stamps: Stamps, busy: str = "") -> State
 
 
 def record_copy(view: View, attempt: str, outcome: StateCopy | str, now_ms: int) -> Txn | None:
-    """Record a copy, or why there is none. Return None if it is too late (P1). Raises NotFound."""
+    """Record a copy, or why there is none. Return None if it is too late. Raises NotFound.
+
+    The attempt must still be open, so a late copy never replaces a newer copy.
+    """
     work = load(view, *keys.attempt_parts(attempt)[:2])
     if work is None or view.get(attempt) is None:
         return None
@@ -107,23 +106,27 @@ def _stalled_ms(kept: Sequence[StateCopy], new: StateCopy) -> int:
 
 
 def _stall_problem(copy: StateCopy) -> str:
-    """Return the warning if partial copies have gained only logs for too long (P6), or ""."""
+    """Return a warning if partial copies have gained only logs for longer than a save, or ""."""
     text = f"the job keeps changing {copy.busy}, so its copies lack those changes"
     is_stalled = copy.stalled_ms >= LONGEST_SAVE_S * 1000
     return brief(f"{text}; let it pause between its saves") if is_stalled else ""
 
 
 def _older(kept: Sequence[StateCopy], new: StateCopy) -> list[StateCopy]:
-    """Return the copy that stays beside a new copy, if any (P2)."""
+    """Return the copy that stays beside a new copy, if any, to keep the last two saves."""
+    # The last quiet copy stays beside a partial copy (`settling.py`).
     complete = [copy for copy in kept if not copy.busy]
     candidates = complete or list(kept)
     earlier = candidates
     if not new.busy:  # a partial copy replaces nothing, even with the same saves
+        # A copy in which only logs have changed replaces its predecessor.
         earlier = [copy for copy in candidates if copy.saves != new.saves]
     if not earlier:
+        # The only other copy stays even so, because the job's saves may all be named like logs.
         earlier = [copy for copy in candidates if copy.set != new.set]
     if len(earlier) == 2:
         first, last = earlier
+        # A save that is named like a log may be copied half-written, and is then clearly shorter.
         has_lost_logs = last.log_bytes < first.log_bytes * _WHOLE
         if first.saves == last.saves and has_lost_logs:
             return [first]
@@ -136,13 +139,14 @@ def restored(copies: Copies) -> Copies:
 
 
 def at_success(view: View, work: Work, *, has_artifacts: bool) -> Change:
-    """Return the part of a job's success that deletes its copies, unless they must stay (P4)."""
+    """Return the part of a job's success that deletes its copies, unless they must stay."""
+    # Outside a pool, the artifacts are still only on the machine that ran the job.
     is_at_risk = has_artifacts and not work.spec.placement.pool
     return Change() if is_at_risk else _with_copies(view, work, Copies())
 
 
 def drop_superseded(view: View, job_id: str, now_ms: int) -> Txn | None:
-    """Return the transaction that deletes the copies of a job whose artifacts are safe (P4)."""
+    """Return the transaction that deletes the copies of a job whose artifacts are safe."""
     job = view.get(keys.job(job_id))
     if (
         job is None

@@ -1,4 +1,4 @@
-"""Evict finished jobs (R10, R11). `actors/core/retention` decides when.
+"""Evict finished jobs (R10, R11 in `job-lifecycle.md`). `actors/core/retention` decides when.
 
 Rules:
 E1  A bucket of ids is closed before any of its jobs is deleted. The current bucket is never closed
@@ -6,10 +6,6 @@ E1  A bucket of ids is closed before any of its jobs is deleted. The current buc
 E2  An eviction checks `at(job)` for every job that loses a record. A fan-out too large for one
     transaction loses its tasks first and its job last, so the remainder can always be found.
 E3  An input or output blob is deleted with the record that refers to it, unless others refer to it.
-E4  A step's job is kept as long as its run's record, which refers to it. A transaction that makes
-    an open run refer to a finished run rewrites the latter (R10). A broadcast keeps its jobs in the
-    same way, and a durable function keeps its children until it finishes (U6 in `calls.py`).
-    Nothing else refers to a job by its key: `retry_of` is only a name.
 """
 
 from __future__ import annotations
@@ -38,7 +34,7 @@ from actors.model.spec import JobSpec
 def evict(view: View, job_ids: Iterable[str], *, now_ms: int) -> Txn | None:
     """Return the next transaction that evicts these jobs, or None if none can be evicted.
 
-    Jobs that are unfinished, missing, held (E4), or in a current bucket are skipped.
+    Jobs that are unfinished, missing, held by another record, or in a current bucket are skipped.
     """
     going = []
     for job_id in job_ids:
@@ -57,7 +53,13 @@ def is_partly_evicted(view: View, job_id: str, job: Job) -> bool:
 
 
 def held_by(view: View, job: Job) -> str:
-    """Return the key of the run, broadcast or parent that keeps a job, "" for none (E4)."""
+    """Return the key of the run, broadcast or parent that keeps a job, "" for none.
+
+    A step's job is kept as long as its run's record, which refers to it. A transaction that makes
+    an open run refer to a finished run rewrites the latter. A broadcast keeps its jobs in the same
+    way, and a durable function keeps its children until it finishes (`calls.py`). Nothing else
+    refers to a job by its key: `retry_of` is only a name.
+    """
     if is_needed(view, job):
         return keys.job(job.parent)
     key = part_of(job)

@@ -1,14 +1,11 @@
 """Decide until when a node keeps a folder. `actors/core/files/kept.py` describes the two kinds.
 
-Rules (`actors/core/retention/folders.py` has the limits, and the time after a folder's date):
-D1  An attempt's folder stays after a failure or a loss, or if a pattern matched no artifact.
-D2  A folder with uncollected artifacts may be their only copy, so it stays for at least a day.
-D3  If the job has a checkpoint, the time of D1 and D2 starts only when the job has finished.
-D4  A job folder stays while its task may continue (K2 in `checkpoint.py`).
-D5  Any other folder in which costly work has written files is *left* for the time of D1.
-D6  Nobody can read a folder while its machine sleeps or its node is stopped, so that time postpones
-    the deadline. Each sweep records that the node is running, so daily restarts still reach it.
-D7  A folder that a restored cluster doesn't know is protected: only a user can delete it.
+An attempt's folder stays after a failure or a loss, or if a pattern matched no artifact. Any other
+folder in which costly work has written files is *left* for the same time. A folder with uncollected
+artifacts may be their only copy, so it stays for at least a day.
+
+Nobody can read a folder while its machine sleeps or its node is stopped, so that time postpones the
+deadline. `actors/core/retention/folders.py` has the limits, and the time after a folder's date.
 """
 
 from __future__ import annotations
@@ -48,8 +45,10 @@ def user_of(view: View, node: str, name: str) -> str:
 
 
 def kept_until(view: View, node: str, folder: KeptFolder, keep_ms: int) -> int | None:
-    """Return when a folder expires, or None if its time hasn't started (D3, D4, D7)."""
+    """Return when a folder expires, or None if its time hasn't started."""
     creator, index, n = keys.attempt_parts(folder.attempt)
+    # A folder that a restored cluster doesn't know is protected: only a user can delete it. A job
+    # folder, which has no attempt number, stays while its task may continue (`checkpoint.py`).
     if folder.is_protected or (not n and is_kept(view, node, creator, index)):
         return None
     if not n and node in custody_of(view, creator).freed:
@@ -57,6 +56,7 @@ def kept_until(view: View, node: str, folder: KeptFolder, keep_ms: int) -> int |
     work = load(view, owner_of(view, folder), index)
     if work is None or work.spec.checkpoint is None or (n and folder.is_left):
         return folder.until_ms
+    # The job has a checkpoint, so the folder's time starts only when the job has finished.
     if work.record.state not in TERMINAL:
         return None
     return max(folder.until_ms, max(work.record.since_ms, work.job.since_ms) + keep_ms)

@@ -1,9 +1,6 @@
 """Read the promises of `jobctl job keep`, and record the deletion of costly results.
 
-Rules:
-G1  Until its date, a `Keep` protects the job's record and its files from every age and limit.
-G2  The deletion of a costly result checks the job's `Keep`, so one of the two conflicts.
-G3  It also emits an event, and leaves a `Deletion` from which later requests explain the loss.
+Until its date, a `Keep` protects the job's record and its files from every age and limit.
 """
 
 from __future__ import annotations
@@ -38,14 +35,15 @@ _REASONS: Final[dict[Reason, str]] = {
 
 
 def kept_until_ms(view: View, job_id: str) -> int:
-    """Return until when a user keeps a job (G1): a time, `FOREVER_MS`, or 0."""
+    """Return until when a user keeps a job: a time, `FOREVER_MS`, or 0."""
     entry = view.get(keys.keep(job_id))
     return entry.record.until_ms if entry is not None else 0
 
 
 def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
-    """Return the transaction to commit before a costly result is deleted (G2, G3).
+    """Return the transaction to commit before a costly result is deleted.
 
+    It emits an event, and leaves a `Deletion` from which later requests explain the loss.
     The job's record may be gone. While the cluster has older nodes, there is only the event.
     """
     if level_of(view) < PROMISES_SCHEMA:
@@ -63,6 +61,7 @@ def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
     else:
         event = EventDraft("jobd:job:result_deleted", keys.job(job_id), {"job": job_id, **data})
     stored = tuple(ops) if level_of(view) >= KEEPING_SCHEMA else ()
+    # If a user keeps the job at the same time, this check makes one of the two conflict.
     return Txn((as_read(view, keys.keep(job_id)),), stored, (event,), deletion.at_ms)
 
 

@@ -1,4 +1,4 @@
-"""Look a job up in the cache once its attempt has resolved its Git refs (K8 in `cache.py`)."""
+"""Look a job up in the cache once its attempt has resolved its Git refs."""
 
 from __future__ import annotations
 

@@ -1,17 +1,4 @@
-"""Give the artifacts of jobs their worth (`actors/core/worth.py`), and delete their records.
-
-Rules:
-X1  A record is needed while its job's parent, its run or a rerun that reuses it is unfinished.
-    The runs that enclose a sub-run count as its runs too.
-X2  While such a run is in the store as a failure, the record doesn't expire unless its spec set
-    `keep`, and it is promised for as long as finished runs are.
-X3  The deletion checks the revision of the record's run, which the start of a rerun changes. So
-    either the deletion conflicts, or the rerun sees that the record is gone and repeats the step.
-X4  The default age of costly artifacts passes only while a node that has them is up. Afterwards,
-    they stay until such a node wants the room (`room.py`).
-X5  Beyond `RESULTS` records, those of the least worth go. Unless they are costly, a hundredth of
-    the limit goes at once, because choosing them means reading all records.
-"""
+"""Give the artifacts of jobs their worth (`actors/core/worth.py`), and delete their records."""
 
 from __future__ import annotations
 
@@ -48,17 +35,23 @@ _DELETED_PER_TXN: Final = 32
 def result_of(
     view: View, key: Key[ArtifactRecord], record: ArtifactRecord, reuses: Reuses, now_ms: int
 ) -> Result:
-    """Return the facts on which the worth of a record depends."""
+    """Return the facts on which the worth of a record depends.
+
+    A record is needed while its job's parent, or any run that uses it, is unfinished.
+    """
     policy, runs = policy_of(view), _users(view, key, reuses)
     name, is_costly = name_and_cost(view, key, record)
     until_ms = expires_ms(view, record)
     is_promised = record.has_own_keep
     expires_on_time = record.has_own_keep or not is_default_age(policy, "artifacts_ms")
     failures_ms = [run.since_ms for run in runs if run.state not in RUN_SUCCEEDED]
-    if failures_ms and not record.has_own_keep:  # a rerun will want the artifacts
+    if failures_ms and not record.has_own_keep:
+        # A rerun will want the artifacts, so they are promised for as long as finished runs are.
         until_ms = max(until_ms, max(failures_ms) + policy.finished_ms)
         is_promised = True
     if is_costly and not expires_on_time:
+        # The default age passes only while a node that has the artifacts is up. Afterwards, they
+        # stay until such a node wants the room (`room.py`).
         holders = holders_of(view, record.set)
         until_ms = postponed_ms(view, holders, record.created_ms, until_ms, now_ms)
     return Result(
@@ -76,6 +69,7 @@ def result_of(
 
 
 def _users(view: View, key: Key[ArtifactRecord], reuses: Reuses) -> list[Run]:
+    """Return a record's run, the runs that enclose it, and the reruns that reuse any of them."""
     own = runs_of(view, keys.task_parts(key)[0])
     ids = (each for run_id in own for each in (run_id, *reuses.reruns_of(run_id)))
     return [entry.record for each in ids if (entry := view.get(keys.run(each))) is not None]
@@ -86,7 +80,8 @@ def expiry_of(view: View, key: Key[ArtifactRecord], reuses: Reuses) -> int | Non
     if (entry := view.get(key)) is None:
         return None
     record, states = entry.record, {run.state for run in _users(view, key, reuses)}
-    if not (record.has_own_keep or states <= RUN_SUCCEEDED):  # X2
+    # While a failed run is in the store, a rerun may want the artifacts. Only a `keep` ends them.
+    if not (record.has_own_keep or states <= RUN_SUCCEEDED):
         return None
     result = result_of(view, key, record, reuses, 0)
     due_ms = max(result.until_ms, result.kept_until_ms)
@@ -105,7 +100,10 @@ def expire(
 
 
 def trimming(view: View, reuses: Reuses, now_ms: int) -> Iterator[Txn | None]:
-    """Yield the transactions of X5, and None between pages. The state may change at each yield."""
+    """Yield the transactions that delete the records of the least worth beyond `RESULTS`.
+
+    Yields None between pages. The state may change at each yield.
+    """
     results: list[Result] = []
     for key, entry in walk(view, keys.ARTIFACTS):
         results.append(result_of(view, key, entry.record, reuses, now_ms))
@@ -115,6 +113,7 @@ def trimming(view: View, reuses: Reuses, now_ms: int) -> Iterator[Txn | None]:
     ordered = chain(in_order(results, now_ms), needed)
     going = list(islice(ordered, max(0, len(results) - limits.RESULTS)))
     if going and not going[-1].is_costly and (worth := worth_of(going[-1], now_ms)) < Worth.KEPT:
+        # Choosing means reading all records, so a hundredth of the limit goes at once.
         peers = takewhile(lambda each: worth_of(each, now_ms) == worth, ordered)
         going += islice(peers, limits.RESULTS // 100)
     for start in range(0, len(going), _DELETED_PER_TXN):
@@ -137,7 +136,9 @@ def deletion(
     if (entry := view.get(key)) is None:
         return None
     job_id, record = keys.task_parts(key)[0], entry.record
-    runs = (at(keys.run(id_), run.revision) for id_, run in runs_of(view, job_id).items())  # X3
+    # The start of a rerun changes the run's revision. So either this deletion conflicts, or the
+    # rerun sees that the record is gone and repeats the step.
+    runs = (at(keys.run(id_), run.revision) for id_, run in runs_of(view, job_id).items())
     parts = [delete_artifacts(view, [key], now_ms), Txn((same_policy(view), *runs), ())]
     result = result_of(view, key, record, Reuses(), now_ms)
     if result.is_costly or (record.has_own_keep and reason != "age"):

@@ -1,14 +1,7 @@
 """The file sets that future work needs, and the worker that keeps copies of them for a recovery.
 
-Rules:
-F1  Future work is a schedule, trigger, hook, pipeline, app or module, or an unfinished job or run.
-    It needs the sets that it names, except datasets. A run also needs its steps' artifacts.
-F2  In a cluster with a recovery key, one worker is the *backup*: the oldest that is up and isn't
-    being drained. Workers with a local listener come first, because `--from` can reach them.
-F3  The backup copies each needed set that a user has sent, or that no worker holds. It never
-    makes room for these copies at the cost of a job, and gives them up before a job lacks room.
-F4  A backup without files still has the needed sets that users have sent. The other sets are
-    artifacts, which a worker brings along when it is adopted.
+Future work is a schedule, trigger, hook, pipeline, app or module, or an unfinished job or run. It
+needs the sets that it names, except datasets. A run also needs its steps' artifacts.
 """
 
 from __future__ import annotations
@@ -35,7 +28,7 @@ class FutureWork(NamedTuple):
 
 
 def work_needing(view: View, digest: str) -> Iterator[FutureWork]:
-    """Yield the future work that needs a set (F1)."""
+    """Yield the future work that needs a set."""
     for key, _ in view.scan(keys.file_references_of(digest)):
         if work := _work_of(view, key.split("/", 2)[2], digest):
             yield work
@@ -84,7 +77,11 @@ def _unfinished_job(view: View, job_id: str, digest: str) -> FutureWork | None:
 
 
 def backup_worker(view: View, voters: Collection[str]) -> str:
-    """Return the worker that keeps the copies, or "" if there is none (F2)."""
+    """Return the worker that keeps the copies, or "" if there is none.
+
+    In a cluster with a recovery key, this *backup* is the oldest worker that is up and isn't being
+    drained.
+    """
     authority = view.get(keys.AUTHORITY)
     if authority is None or authority.record.recovery is None:
         return ""
@@ -95,11 +92,16 @@ def backup_worker(view: View, voters: Collection[str]) -> str:
 
     staying = (keys.last(key) for key, entry in view.scan(keys.NODES) if not entry.record.drain)
     workers = (node for node in staying if node not in voters and is_up(view, node))
+    # Workers with a local listener come first, because `--from` can reach them.
     return min(workers, key=is_remote, default="")
 
 
 def is_backed_up_by(view: View, digest: str, node: str, voters: Collection[str]) -> bool:
-    """Return whether a node should keep a copy of a set for a recovery (F3)."""
+    """Return whether a node should keep a copy of a set for a recovery.
+
+    The backup copies each needed set that a user has sent, or that no other worker holds. It never
+    makes room for these copies at the cost of a job, and gives them up before a job lacks room.
+    """
     is_backup = node not in voters and node == backup_worker(view, voters)
     return is_backup and _depends_on(view, digest, node, voters) and _is_needed(view, digest)
 
@@ -138,7 +140,11 @@ def missed_work(view: View, worker: str) -> Iterator[str]:
 
 
 def essential_sets(view: View, node: str) -> set[str]:
-    """Return the sets that belong into a node's backup without files (F4)."""
+    """Return the sets that belong into a node's backup without files.
+
+    These are the needed sets that users have sent. The other sets are artifacts, which a worker
+    brings along when it is adopted.
+    """
     return {
         keys.last(key)
         for key, entry in view.scan(keys.FILE_SETS)

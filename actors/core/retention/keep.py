@@ -1,4 +1,4 @@
-"""Give, change and end the promise of `jobctl job keep` (G1 in `actors/core/job/keeping.py`).
+"""Give, change and end the promise of `jobctl job keep` (`actors/core/job/keeping.py`).
 
 Each change also rewrites the retention policy. Every eviction and every expiry checks that record,
 so none can overtake the promise, and the indexes behind them start over.

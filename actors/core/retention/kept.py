@@ -1,14 +1,6 @@
 """An index of the units that are kept beyond their first hour.
 
 The units change with each job, so the index keeps their ranks (`actors/core/worth.py`) up to date.
-
-Rules:
-K1  Cheap failures get at most three quarters of a full budget.
-K2  A unit that alone exceeds that part of the budget isn't kept, and displaces nothing.
-K3  A run counts as at least 1/`KEPT_RUNS` of the budget, which bounds the number of runs.
-K4  A blob or a definition counts once for each name that uses it.
-K5  A unit with a costly result has the worth of costly work. After its age, it is measured again
-    each day, and leaves when the result has gone. At most `OVERDUE_RECORDS` units are overdue.
 """
 
 from __future__ import annotations
@@ -69,7 +61,10 @@ class Kept:
         return self._own_bytes(unit) + sum(unit.shared.values())
 
     def add(self, unit: Unit, now_ms: int) -> bool:
-        """Keep a unit, or return False if it has expired or is too large (K2)."""
+        """Keep a unit, or return False if it has expired or is too large.
+
+        A unit with a costly result has the worth of costly work.
+        """
         aged_ms = unit.ended_ms + self._keep_ms
         result = Result(
             key=unit.key,
@@ -81,8 +76,10 @@ class Kept:
             is_failure=unit.is_failure,
         )
         unit.tier = tier_of(result, now_ms)
+        # A unit that alone exceeds the failures' part of the budget must not displace the others.
         if unit.tier.worth == Worth.EXPIRED or self.cost(unit) > self._failures_bytes:
             return False
+        # After its age, a unit is measured again each day, and leaves when its result has gone.
         unit.due_ms = aged_ms if now_ms < aged_ms else now_ms + _MEASURE_AGAIN_MS
         self.units[unit.key] = unit
         self._by_age.add((unit.due_ms, unit.key))
@@ -120,7 +117,8 @@ class Kept:
             return self._first(_OVERDUE)
         if not self.units or self.size_bytes + held_bytes <= self._budget_bytes:
             return ""
-        if self._sizes[_FAILURES] > max(0, self._failures_bytes - held_bytes):  # K1
+        # Cheap failures get at most three quarters of a full budget.
+        if self._sizes[_FAILURES] > max(0, self._failures_bytes - held_bytes):
             return self._first(_FAILURES)
         return self._first(Tier(Worth.EXPIRED))
 
@@ -142,7 +140,8 @@ class Kept:
             before = share.users.pop(blob, 0)
             if after := before + sign:
                 share.users[blob] = after
-            if not (before and after):  # K4
+            # A blob or a definition counts once for each name, from its first user to its last.
+            if not (before and after):
                 size_bytes += blob_bytes
         share.size_bytes += sign * size_bytes
         self._sizes[unit.tier] += sign * size_bytes
@@ -153,4 +152,5 @@ class Kept:
             del self._shares[unit.tier, unit.name]
 
     def _own_bytes(self, unit: Unit) -> int:
-        return max(unit.size_bytes, unit.runs * self._run_bytes)  # K3
+        # A run counts as at least 1/`KEPT_RUNS` of the budget, which bounds the number of runs.
+        return max(unit.size_bytes, unit.runs * self._run_bytes)

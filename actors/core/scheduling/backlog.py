@@ -31,7 +31,7 @@ from actors.model.spec import JobSpec
 
 
 class _Alike(NamedTuple):
-    """The entries of one shape, with a spec of that shape. `for_gpus` has them in B4's order."""
+    """The entries of one shape, with a spec of that shape. `for_gpus` ages them at `GPU_PACE`."""
 
     spec: JobSpec
     queue: PendingQueue
@@ -39,7 +39,7 @@ class _Alike(NamedTuple):
 
 
 class _Family(NamedTuple):
-    """The entries of a family (B5), and the GPU memory that each of them requests."""
+    """The entries of GPU shapes that differ only in size, and the GPU memory that each requests."""
 
     spec: JobSpec
     queue: PendingQueue
@@ -155,7 +155,7 @@ class Backlog:
     def _with_gpu_order(
         self, turns: Iterator[Pending], gpu_lines: list[Iterator[Pending]]
     ) -> Iterator[Pending]:
-        """Yield the entries in their turns, each GPU job after the GPU jobs ahead of it (B4)."""
+        """Yield the entries in their turns, each GPU job after the GPU jobs ahead of it."""
         order = partial(order_at, now_ms=self._now_ms, pace=GPU_PACE)
         line = heapq.merge(*gpu_lines, key=order)
         first = next(line, None)

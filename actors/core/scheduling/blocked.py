@@ -24,7 +24,10 @@ _Work = tuple[str, int]  # a job's id and a task's index
 
 
 class Line(NamedTuple):
-    """Entries share a line only if they need the same permits and the same `room` (L3)."""
+    """Entries share a line only if they need the same permits and the same `room`.
+
+    Only the first entry of a line competes, so it must fit wherever those behind it would.
+    """
 
     hashed: str
     max: int
@@ -85,7 +88,7 @@ class Blocked:
 
 
 class Contenders:
-    """The entries that compete for free permits, and must step back when these are gone (L1)."""
+    """The entries that compete for free permits, and must step back when these are gone."""
 
     def __init__(self) -> None:
         self._by_hash: dict[str, dict[Concurrency, dict[_Work, Pending]]] = {}

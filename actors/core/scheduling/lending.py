@@ -1,11 +1,8 @@
 """Slot loans: an attempt that waits for other jobs frees its slot, and nothing else.
 
-A script lends a slot of its executor:
-L1  Each waiting attempt adds a slot to its executor, up to `SCRIPT_LOANS` per slot of the executor.
-L2  A lent slot goes first to the newest job started by another job or a broadcast. Children thus
-    run before further parents, so a queue of parents can't use up the loans.
-L3  If the loans are used up and every attempt is waiting, one more child starts, up to
-    `SCRIPT_NESTING` beyond the loans.
+A script lends a slot of its executor. That slot goes first to the newest job started by another job
+or a broadcast. Children thus run before further parents, so a queue of parents can't use up the
+loans.
 
 A Python function lends a slot of the node, which all work needs. So it always lends, and the node
 bounds the waiting processes by holding back the calls that would add to them.
@@ -40,12 +37,14 @@ class OwnSlots(msgspec.Struct, frozen=True):
 
     @property
     def total(self) -> int:
-        """The slots that any of its jobs may take (L1)."""
+        """The slots that any of its jobs may take. Each waiting attempt adds one, up to a limit."""
         return self.own + min(self.waiting, self.own * limits.SCRIPT_LOANS)
 
     @property
     def has_loan(self) -> bool:
-        """Whether a child may start in a lent slot (L2, L3)."""
+        """Whether a child may start in a lent slot."""
+        # If the loans are used up and every attempt is waiting, one more child starts, up to
+        # `SCRIPT_NESTING` beyond the loans.
         is_stuck = self.waiting == self.held < most_attempts(self.own)
         return self.own <= self.held and (self.held < self.total or is_stuck)
 

@@ -5,20 +5,10 @@ report the same answers.
 
 Rules:
 E1  Tenants give way only if the job fits no node now, and fits this node without them.
-E2  Idle servers go first, then jobs, and then busy servers. No victim could be spared. Among
-    equals, the longest idle time goes first, or the lowest priority and then the latest start.
+E2  No victim could be spared.
 E3  Each plan builds on the plans before it, so two jobs never count on the same room or permit.
 E4  A job reserves the room that is being freed for it. It is planned again until it starts, and
     loses a reservation that it can no longer use, for example during a game.
-E5  A warm server keeps its room from the job that it interrupted, and from the jobs behind that
-    job. And an interrupted job never stops a server that keeps its room from the interrupter.
-E6  A server that refuses a job which a user has moved to the front also refuses the jobs behind it,
-    unless they can displace other work.
-E7  An idle GPU worker is an idle server, but for its first `GPU_WORKER_YIELD_S`: then it gives way
-    only to jobs that are ahead of it.
-E8  While a job keeps GPUs (P5 in `placement`) and waits only for calls to finish, no tenant of
-    those GPUs gives way to a call behind it. Otherwise functions that evict each other would
-    reserve them in turns. So steady calls never keep a GPU from a job that is ahead of them.
 """
 
 from __future__ import annotations
@@ -46,7 +36,7 @@ from actors.core.scheduling.waiting import Asker, keeps_for_ms
 from actors.model import keys
 
 _TRIED_SETS: Final = 128  # of tenants, in the search for a smaller set
-_IDLE, _JOB, _BUSY = range(3)  # the order in which tenants give way (E2)
+_IDLE, _JOB, _BUSY = range(3)  # the order in which tenants give way
 
 Step = Literal["start", "reserve", "pass", "queue"]
 Refusal = Literal["job", "urgent", "busy", "warm", "front", "interrupter"]
@@ -100,15 +90,15 @@ def fewest(tenants: Sequence[str], suffice: Callable[[Sequence[str]], bool]) -> 
 
 
 class _Round:
-    """A node as the plans so far would leave it (E3)."""
+    """A node as the plans so far would leave it."""
 
     def __init__(self, node: Tenancy, others: Sequence[NodeRoom]) -> None:
         self._node = node
         self._others = others
         self._gone = set(node.leaving)
         self._booked: list[Booking] = []
-        self._kept: set[str] = set()  # E6
-        self._after_calls: list[Booking] = []  # E8
+        self._kept: set[str] = set()  # the servers that have refused a job at the front
+        self._after_calls: list[Booking] = []  # of the jobs that wait only for calls to finish
         claims = (e.work for e in node.tenants.values() if keys.kind(e.key) in ("job", "task"))
         self._permits = Counter(hash_of(key) for work in claims for key in work.spec.concurrency)
 
@@ -128,7 +118,12 @@ class _Round:
                 self._kept.update(urgent)
 
     def _book_after_calls(self, answer: NoPlan) -> None:
-        """Note the room that a job would get if no call were running or about to start (E8)."""
+        """Note the room that a job would get if no call were running or about to start.
+
+        While the job keeps those GPUs (P5 in `placement`), none of their tenants gives way to a
+        call behind it. Otherwise functions that evict each other would reserve them in turns. So
+        steady calls never keep a GPU from a job that is ahead of them.
+        """
         asker, node = answer.asker, self._node
         gone = [k for k, each in node.tenants.items() if each.is_call or k not in answer.refusals]
         booked = [each for each in self._booked if not is_call(each.work)]
@@ -193,17 +188,22 @@ class _Round:
             return "urgent"
         if outranks(asker, tenant.work):
             return None
+        # An idle worker is an idle server, but at first gives way only to jobs that are ahead of
+        # it.
         is_recent = tenant.is_worker and tenant.use.idle_ms < limits.GPU_WORKER_YIELD_S * 1000
         if not tenant.is_idle or (is_recent and not goes_first):
             return "busy"
+        # It has refused a job that a user has moved to the front, so it also refuses the jobs
+        # behind that job, unless they can displace other work.
         if tenant.key in self._kept and not self._could_displace(asker):
             return "front"
+        # A warm server keeps its room from the jobs behind the job that it interrupted.
         if tenant.use.state == "warm" and self._is_behind_lender(tenant, asker):
             return "warm"
         return self._refusal_to_interrupted(tenant, asker) if asker.record.displaced_by else None
 
     def _is_behind_lender(self, server: Tenant, asker: Work) -> bool:
-        """Return whether a job is no more important than a job whose room the server has (E5)."""
+        """Return whether a job is no more important than a job whose room the server has."""
         if asker.spec.server is not None or asker.job.front_ms:
             return False
         return any(
@@ -214,12 +214,14 @@ class _Round:
         )
 
     def _refusal_to_interrupted(self, server: Tenant, asker: Work) -> Refusal | None:
-        """E5."""
+        """Return why a server doesn't give way to an interrupted job, or None if it does."""
         node, interrupter = self._node, asker.record.displaced_by
         loans = (loan for loan in node.loans if loan.lender.key == asker.key)
         if server.work.job_id == interrupter or any(server.key in e.borrowers for e in loans):
+            # A warm server keeps its room from the job that it interrupted.
             is_warm = server.use is not None and server.use.state == "warm"
             return "warm" if is_warm and may_interrupt(server.work, asker) else None
+        # An interrupted job never stops a server that keeps its room from the interrupter.
         present = [each.work for each in node.tenants.values()] + [e.work for e in self._booked]
         keeps = any(e.job_id == interrupter and keeps_room(server.work, e) for e in present)
         return "interrupter" if keeps else None
@@ -232,7 +234,11 @@ def _tier(tenant: Tenant) -> int:
 
 
 def _cost(tenant: Tenant) -> tuple[int, int, int, str]:
-    """Return the sort key of E2. A drain that has begun goes before a new drain."""
+    """Return the sort key of victims: idle servers go first, then jobs, and then busy servers.
+
+    Among jobs, the lowest priority goes first, and then the latest start. Among servers, a drain
+    that has begun goes before a new drain, and then the longest idle time.
+    """
     key, work, use = tenant
     if use is None:
         return _JOB, work.job.priority, -work.record.since_ms, key

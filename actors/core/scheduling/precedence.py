@@ -1,16 +1,4 @@
-"""Which work may take the room of which other work.
-
-Rules:
-X1  A job with `preempt` may interrupt a job with a checkpoint and a lower declared priority.
-    Waiting changes neither priority, so two jobs never interrupt each other.
-X2  An urgent server keeps its room from work that isn't urgent, unless it could interrupt that
-    work.
-X3  A busy server makes room only for work with `preempt` and a higher priority.
-X4  An interrupted job only lends its room: to work that could have interrupted it, and to the jobs
-    and servers that such work awaits. A hold ends the loan.
-X5  An idle worker counts as the next call that may come: a job is ahead of it if that call would
-    queue behind the job.
-"""
+"""Which work may take the room of which other work."""
 
 from __future__ import annotations
 
@@ -29,13 +17,17 @@ _WAITERS: Final = 64  # jobs, in the search for an interrupter that awaits some 
 
 
 def outranks(asker: Work, holder: Work) -> bool:
-    """Return whether a waiting job has `preempt`, and a higher priority than other work (X3)."""
+    """Return whether a waiting job has `preempt`, and a higher priority than other work.
+
+    A busy server makes room only for such a job.
+    """
     return asker.spec.preempt and holder.job.priority < asker.job.priority
 
 
 def may_interrupt(asker: Work, holder: Work) -> bool:
-    """Return whether a waiting job may interrupt a running job (X1).
+    """Return whether a waiting job may interrupt a running job.
 
+    The declared priorities count. Waiting changes neither, so two jobs never interrupt each other.
     A job spares the job that submitted it, which would only submit it again.
     """
     cause = asker.job.cause
@@ -53,7 +45,10 @@ def may_displace(asker: Work, holder: Work) -> bool:
 
 
 def keeps_room(server: Work, asker: Work) -> bool:
-    """Return whether a server keeps its room from a job even while it is idle (X2)."""
+    """Return whether a server keeps its room from a job even while it is idle.
+
+    An urgent server keeps it from work that isn't urgent, unless it could interrupt that work.
+    """
     return server.job.priority >= URGENT > asker.job.priority and not may_interrupt(server, asker)
 
 
@@ -63,7 +58,10 @@ def is_call(work: Work) -> bool:
 
 
 def is_ahead(asker: Work, last_call: Work, now_ms: int) -> bool:
-    """Return whether a waiting job would start before the next call of a worker (X5)."""
+    """Return whether a waiting job would start before the next call of a worker.
+
+    An idle worker counts as a call that is queued now, with the priority of its last call.
+    """
     record, (priority, _) = asker.record, rank_of(asker.record, asker.job)
     waiting = Pending("", 0, priority, min(record.place_ms or record.eligible_ms, now_ms), 0)
     call = Pending("", 0, last_call.job.priority, now_ms, 1)
@@ -71,7 +69,10 @@ def is_ahead(asker: Work, last_call: Work, now_ms: int) -> bool:
 
 
 def lends_on(view: View, work: Work) -> str:
-    """Return the node on which a job has lent its room, or "". It may still be exiting (X4)."""
+    """Return the node on which a job has lent its room, or "". It may still be exiting.
+
+    An interrupted job only lends its room. A hold ends the loan.
+    """
     record = work.record
     if not record.displaced_by or work.stopping or work.job.is_held:
         return ""
@@ -84,8 +85,9 @@ def lends_on(view: View, work: Work) -> str:
 
 
 def may_borrow(view: View, work: Work, lender: Work, *, has_started: bool = False) -> bool:
-    """Return whether work may use the room of an interrupted job (X4).
+    """Return whether work may use the room of an interrupted job.
 
+    Work may if it could have interrupted the job, and so may the jobs and servers that it awaits.
     Work that `has_started` remains a borrower when the job that awaited it finishes.
     """
     chain = [work]

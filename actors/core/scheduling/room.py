@@ -1,19 +1,11 @@
 """Estimate the other nodes' free capacity, and decide when this node may claim a job.
 
-Rules (times are monotonic, in milliseconds):
-M1  A heartbeat gives a node's total capacity and other programs' use of its GPUs. The capacity in
-    use comes from the attempts in the view. So nodes at the same revision place a job on the same
-    node, however old the heartbeats are.
-M2  If a job ranks other nodes first, this node waits `CLAIM_RANK_MS` for each of them. A node that
-    misses its turn is ignored until it claims again, for at most `SILENT_MS`. So a frozen node
-    delays only one job.
-M3  Only its holder claims for a pool, so other nodes take a pool's state from the heartbeats, and
-    only to explain it.
+Times are monotonic, in milliseconds.
 
 The table shows conflicts per 100 claims in the simulation, with three nodes of two slots each,
 150 jobs submitted at once, no faults, and without the order of `vacancies.py`:
 
-    job duration    M1 and M2    capacity from heartbeats only    without delays by rank
+    job duration    this code    capacity from heartbeats only    without delays by rank
     5 ms            7            25                               27
     50 ms           6            12                               17
     300 ms          2            10                               10
@@ -128,7 +120,12 @@ def _card_overlap(room: CardRoom, other: CardRoom) -> CardRoom:
 
 
 class Room:
-    """The attempts of other nodes, kept from the feed, and what is free beside them (M1)."""
+    """The attempts of other nodes, kept from the feed, and what is free beside them.
+
+    A heartbeat gives a node's total capacity and other programs' use of its GPUs. The capacity in
+    use comes from the attempts in the view. So nodes at the same revision place a job on the same
+    node, however old the heartbeats are.
+    """
 
     def __init__(self, view: View, peers: Peers) -> None:
         self._view = view
@@ -162,7 +159,11 @@ class Room:
         ]
 
     def takers(self) -> list[NodeRoom]:
-        """Return those of them that could start something now, without their pools (M3)."""
+        """Return those of them that could start something now, without their pools.
+
+        Only its holder claims for a pool. Other nodes take a pool's state from the heartbeats, and
+        only to explain it.
+        """
         others = [room._replace(pools={}) if room.pools else room for room in self.others()]
         rooms = [(room.capacity, room) for room in others if room.open_slots]
         return [room for e, room in rooms if e.ready and not e.cordoned]
@@ -203,7 +204,10 @@ class Room:
 
 
 class ClaimTurns:
-    """Since when jobs that rank another node first could have started there (M2)."""
+    """Since when jobs that rank another node first could have started there.
+
+    This node waits `CLAIM_RANK_MS` for each node that a job ranks before it.
+    """
 
     def __init__(self, node: str) -> None:
         self._node = node
@@ -234,6 +238,8 @@ class ClaimTurns:
                 if turn_ms > now_ms:
                     next_ms = turn_ms if next_ms is None else min(next_ms, turn_ms)
                     continue
+                # These nodes have missed their turns. Each is ignored until it claims again, for at
+                # most `SILENT_MS`, so a frozen node delays only one job.
                 self._silent |= dict.fromkeys(found.nodes[:rank], now_ms + SILENT_MS)
             mine.append(work)
         self._since_ms = since_ms

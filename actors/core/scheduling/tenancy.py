@@ -4,7 +4,7 @@ Rules:
 T1  Room that is about to be free counts as free, so nobody gives way twice for one job.
 T2  A reservation keeps out all work, except work that would displace the reserving job anyway.
 T3  Work that may not borrow from a lender must also fit once the lender has replaced its borrowers.
-    The job that was interrupted last returns first, because it ran beside the earlier loans.
+    The job that was interrupted last returns first.
 T4  A loan is suspended while the lender couldn't start even without its borrowers, as in a game.
 """
 
@@ -125,6 +125,7 @@ class Tenancy:
                 self.leaving.add(key)
 
     def _add_loan(self, lender: Asker) -> None:
+        """Add a loan, unless the lender couldn't start even without its borrowers, as in a game."""
         borrowers = frozenset(self._borrowers(lender.work))
         for earlier in (*(each.returning for each in self.loans[-1:]), ()):
             if fits(lender.spec, room := _less(self.soon(borrowers), earlier)):
@@ -141,19 +142,20 @@ class Tenancy:
                 yield key
 
     def soon(self, gone: Iterable[str] = ()) -> NodeRoom:
-        """Return the room without some tenants and those that are leaving (T1)."""
+        """Return the room without some tenants and those that are leaving."""
         without = frozenset((*self.leaving, *gone))
         if without not in self._rooms:
             self._rooms[without] = settled(self._room_without(without))
         return self._rooms[without]
 
     def loans_against(self, work: Work) -> list[Loan]:
-        """Return the loans whose room a job must leave alone (T3)."""
+        """Return the loans whose room a job must leave alone, because it may not borrow it."""
         earlier = takewhile(lambda loan: loan.lender.key != work.key, self.loans)
         return [loan for loan in earlier if not may_borrow(self.view, work, loan.lender)]
 
     def room_for(self, work: Work, gone: Collection[str], booked: Iterable[Booking]) -> NodeRoom:
         """Return the room that a job could have once some tenants are gone."""
+        # A booking doesn't keep out a job that would displace the booked job anyway.
         booked = [each for each in booked if not may_displace(work, each.work)]
         return self.beside(self.soon(gone), self.loans_against(work), gone, booked)
 
@@ -178,11 +180,12 @@ class Tenancy:
         gone: Collection[str],
         booked: Collection[Booking],
     ) -> NodeRoom:
-        """Return the part of a room that bookings and loans leave (T2, T3)."""
+        """Return the part of a room that bookings and loans leave."""
         room = _less(room, booked)
         for (lender, borrowers, returning), later in zip_longest(loans, loans[1:]):
             if later and later.borrowers == borrowers and later.returning[:-1] == returning:
                 continue  # the later loan covers this loan
+            # The room must still be free once the lender has replaced its borrowers.
             lasting = [each for each in booked if not may_borrow(self.view, each.work, lender)]
             by_job = {each.work.key: each for each in (*lasting, *returning)}
             room = overlap(room, _less(self.soon((*gone, *borrowers)), by_job.values()))
@@ -190,7 +193,7 @@ class Tenancy:
 
 
 def return_order(lender: Asker) -> tuple[bool, int, str]:
-    """Return the sort key of T3."""
+    """Sort the job that was interrupted last first, because it ran beside the earlier loans."""
     return lender.work.record.state != "running", -_left_ms(lender.work), lender.work.key
 
 

@@ -1,14 +1,4 @@
-"""Announce that work waits for a node that is away, so that a hook can wake its machine.
-
-Rules:
-W1  A node is wanted for pending work that it could run and no node that is up could, for pending
-    work whose files it holds, and for its own unfinished attempts.
-W2  A server that was running when its node left may be idle, so only a request wants that node.
-W3  A cordoned node is never wanted. Nor is a node in its first `NODE_WANTED_AFTER_S` away, when it
-    may be restarting or still shutting down.
-W4  The event and its time in the node's record are one transaction, which checks `at(node)`. So the
-    whole cluster emits at most one event for a node in each `NODE_WANTED_EVERY_S`.
-"""
+"""Announce that work waits for a node that is away, so that a hook can wake its machine."""
 
 from __future__ import annotations
 
@@ -30,7 +20,11 @@ from actors.model.spec import JobSpec
 
 
 def wakeable(view: View) -> dict[str, int]:
-    """Return the nodes that are away, each with the time from which it may be wanted (W3, W4)."""
+    """Return the nodes that are away, each with the time from which it may be wanted.
+
+    A cordoned node is never wanted. Nor is a node in its first `NODE_WANTED_AFTER_S` away, when it
+    may be restarting or still shutting down.
+    """
     found = {}
     for key, session in view.scan(keys.SESSIONS):
         entry = view.get(keys.node(keys.last(key)))
@@ -43,7 +37,11 @@ def wakeable(view: View) -> dict[str, int]:
 
 
 def awaited(view: View, pending: Iterable[tuple[str, JobSpec]], now_ms: int) -> dict[str, str]:
-    """Return the absent nodes for which work waits, each with the id of one such job (W1, W2)."""
+    """Return the absent nodes for which work waits, each with the id of one such job.
+
+    A node is wanted for pending work that it could run and no node that is up could, for pending
+    work whose files it holds, and for its own unfinished attempts.
+    """
     away, found = wakeable(view), dict[str, str]()
     up = {keys.last(key) for key, entry in view.scan(keys.SESSIONS) if entry.record.state == "up"}
     rooms = {node: room for node in (*away, *up) if (room := recorded_room(view, node))}
@@ -58,6 +56,7 @@ def awaited(view: View, pending: Iterable[tuple[str, JobSpec]], now_ms: int) -> 
     for key, entry in view.scan(keys.ATTEMPTS):
         if (node := entry.record.node) in away and node not in found and not entry.record.pool:
             work = load_job(view, keys.attempt_parts(key)[0])
+            # A server may be idle, so only a request wants its node.
             if work is not None and work.spec.server is None and not work.stopping:
                 found[node] = work.job_id
     return found
@@ -76,7 +75,11 @@ def _able(view: View, rooms: Mapping[str, NodeRoom], spec: JobSpec) -> Iterator[
 
 
 def want(view: View, node: str, job_id: str, now_ms: int) -> Txn | None:
-    """Return the transaction that emits `jobd:node:wanted`, or None if the node isn't due."""
+    """Return the transaction that emits `jobd:node:wanted`, or None if the node isn't due.
+
+    It also writes the time into the node's record, and checks that record's revision. So the whole
+    cluster emits at most one event for a node in each `NODE_WANTED_EVERY_S`.
+    """
     key, from_ms = keys.node(node), wakeable(view).get(node)
     entry, session = view.get(key), view.get(keys.session(node))
     if entry is None or session is None or from_ms is None or now_ms < from_ms:

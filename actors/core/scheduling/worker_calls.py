@@ -1,11 +1,6 @@
 """Match a node's GPU workers with their calls, and attribute the driver's readings to them.
 
-Rules:
-K1  A worker's grants count once: as those of its call, or as its own while it is idle.
-K2  A claim takes over an idle worker of its kind on the same GPUs. The job supervisor gives the
-    call to that worker, or replaces the worker after it has exited.
-K3  A worker and its child processes count under one mark for as long as the worker lives. Their
-    own marks are those of calls, which are often over before the next reading.
+A worker's grants count once: as those of its call, or as its own while it is idle.
 """
 
 from __future__ import annotations
@@ -35,7 +30,7 @@ class Call(Protocol):
 
 
 def calls_of(workers: Sequence[GpuWorker], holders: Mapping[str, Call]) -> dict[GpuWorker, str]:
-    """Return the holder that uses each worker, or "" if the worker is idle (K1, K2).
+    """Return the holder that uses each worker, or "" if the worker is idle.
 
     The most recently used of the `workers` is the last.
     """
@@ -45,6 +40,8 @@ def calls_of(workers: Sequence[GpuWorker], holders: Mapping[str, Call]) -> dict[
         if (call := unmatched.get(worker.call)) and worker.is_for(call.worker_kind, call.gpus):
             calls[worker] = worker.call
             del unmatched[worker.call]
+    # A claim takes over an idle worker of its kind on the same GPUs. The job supervisor gives the
+    # call to that worker, or replaces the worker after it has exited.
     for key, call in unmatched.items():
         free = (each for each in reversed(workers) if not (calls[each] or each.is_leaving))
         if taken := next((e for e in free if e.is_for(call.worker_kind, call.gpus)), None):
@@ -60,7 +57,7 @@ def idle_among(workers: Sequence[GpuWorker], holders: Mapping[str, Call]) -> lis
 def with_workers(
     running: Mapping[int, Running], calls: Mapping[GpuWorker, str]
 ) -> dict[int, Running]:
-    """Return a node's attempts by their marks, with each worker in the place of its call (K3)."""
+    """Return a node's attempts by their marks, with each worker in the place of its call."""
     found = dict(running)
     for worker, call in calls.items():
         idle = Running(keys.attempt_parts(worker.call)[0], worker.gpus, last_call=worker.call)
@@ -69,7 +66,11 @@ def with_workers(
 
 
 def marked(readings: Iterable[Reading], owners: Mapping[int, str]) -> tuple[Reading, ...]:
-    """Give the processes of workers the marks of `owners`, which are by the workers' pids (K3)."""
+    """Give the processes of workers the marks of `owners`, which are by the workers' pids.
+
+    A worker and its child processes count under one mark for as long as the worker lives. Their own
+    marks are those of calls, which are often over before the next reading.
+    """
 
     def owned(process: Process) -> Process:
         owner = next(filter(None, map(owners.get, process.lineage)), "")

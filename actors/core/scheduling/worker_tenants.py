@@ -1,12 +1,4 @@
-"""A node's GPU workers as tenants of the planner, and the other reasons for which they end.
-
-Rules:
-Y1  An idle worker has the rank of its last call, and has been idle since that call finished. It
-    is warm for `REUSED_WORKER_IDLE_S`.
-Y2  An idle worker ends when one of its GPUs takes no jobs, as during a game or a pause, when its
-    node is cordoned, and when its app has another version. It outlasts a mere check of a GPU.
-Y3  A worker that was dismissed holds its GPUs until its job supervisor reports its exit.
-"""
+"""A node's GPU workers as tenants of the planner, and the other reasons for which they end."""
 
 from __future__ import annotations
 
@@ -46,7 +38,10 @@ class WorkerTenants:
         self._calls_by_name = {key: self._last_call_by_name(key) for key in self._calls}
 
     def dismiss(self, workers: Container[str]) -> list[str]:
-        """Give some workers no further calls (Y3). Return those for which that is news."""
+        """Give some workers no further calls. Return those for which that is news.
+
+        They hold their GPUs until their job supervisor reports their exit.
+        """
         news = [each.key for each in self.listed if each.key in workers and not each.is_leaving]
         self.listed = tuple(
             [replace(each, is_leaving=True) if each.key in news else each for each in self.listed]
@@ -63,14 +58,18 @@ class WorkerTenants:
         return self._calls_by_name.get(worker)
 
     def tenants(self, idle: Iterable[GpuWorker], now_ms: int) -> Iterable[Tenant]:
-        """Yield the tenants for some idle workers of any node (Y1)."""
+        """Yield the tenants for some idle workers of any node.
+
+        An idle worker has the rank of its last call, and has been idle since that call finished. It
+        is warm for `REUSED_WORKER_IDLE_S`.
+        """
         for worker in idle:
             if (call := self._last_call(worker)) is not None:
                 use = ServerUse("warm", idle_ms=max(now_ms - call.record.since_ms, 0))
                 yield Tenant(worker.key, call, ServerUse("stopping") if worker.is_leaving else use)
 
     def unwanted(self, idle: Iterable[GpuWorker], cards: Iterable[Card]) -> dict[str, str]:
-        """Return the idle workers that must end although no job needs their room, and why (Y2)."""
+        """Return the idle workers that must end although no job needs their room, and why."""
         by_uuid = {card.uuid: card for card in cards}
         reasons = {worker.key: self._reason_to_end(worker, by_uuid) for worker in idle}
         return {key: reason for key, reason in reasons.items() if reason}
@@ -81,6 +80,7 @@ class WorkerTenants:
         for grant in worker.gpus:
             if (card := cards.get(grant.uuid)) is None:
                 return "its node didn't see its GPU"
+            # The GPU takes no jobs, as during a game or a pause. A worker outlasts a mere check.
             if card.state != "ok" and not is_only_checked(card):
                 return f"GPU {card.index} was {card.state}: {card.reason}"
         if self._last_call(worker) is None:

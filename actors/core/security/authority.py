@@ -1,16 +1,10 @@
 """Keep the cluster's certificate authority (CA), and sign the TLS certificates of nodes.
 
-Rules:
-A1  A node that serves TLS writes a request to `certificate/<node>`. Its private key stays on its
-    own disk. A voter answers by adding the certificate, so signing needs no message of its own.
-A2  The first request makes a voter create the CA. A cluster without TLS has none.
-A3  The CA's private key is stored only as wraps for the X25519 keys of the voters. A node that can
-    unwrap it adds the wraps of new voters. It drops those of former voters only when every voter
-    has a wrap, so a change of voters never loses the key. The recovery key gets a wrap too.
-A4  A certificate is signed again when a third of its time is left, when the clock is outside its
-    time, and when the CA has been replaced.
-A5  Replacing the CA deletes the invites of people, because each contains the old fingerprint. It
-    also deletes the join tokens, which the thief of a node may have created.
+A node that serves TLS writes a request to `certificate/<node>`. Its private key stays on its own
+disk. A voter answers by adding the certificate, so signing needs no message of its own.
+
+The CA's private key is stored only as wraps for the X25519 keys of the voters, and for the recovery
+key. A node that can unwrap it adds the wraps of new voters.
 """
 
 from __future__ import annotations
@@ -73,7 +67,7 @@ def find_authority(view: View) -> Entry[Authority]:
 
 
 def ask(view: View, node: str, request: CertificateRequest | None, now_ms: int) -> Txn | None:
-    """Return the transaction that stores a node's request, or withdraws it for None (A1)."""
+    """Return the transaction that stores a node's request, or withdraws it for None."""
     key = keys.certificate(node)
     entry = view.get(key)
     if (entry.record.request if entry is not None else None) == request:
@@ -103,11 +97,12 @@ def is_lost(view: View, authority: Authority, node: str, own_key: bytes) -> bool
 def upkeep(
     view: View, node: str, voters: Collection[str], signer: Signer, now_ms: int
 ) -> Txn | None:
-    """Return the transaction that creates the CA (A2), or adapts its wraps to the voters (A3)."""
+    """Return the transaction that creates the CA, or adapts its wraps to the voters."""
     known = voter_keys(view, voters) | ({node: signer.own_key} if node in voters else {})
     wanted = set(filter(None, known.values()))
     entry = view.get(keys.AUTHORITY)
     if entry is None:
+        # The first request makes a voter create the CA, so a cluster without TLS has none.
         if node not in voters or not view.count("certificate"):
             return None
         made = signer.new_authority(sorted(wanted))
@@ -130,7 +125,11 @@ def upkeep(
 
 
 def due(view: View, now_ms: int) -> Iterator[str]:
-    """Yield the nodes whose certificates a voter has to sign (A4), or to delete."""
+    """Yield the nodes whose certificates a voter has to sign, or to delete.
+
+    A certificate is signed again when the CA has been replaced, when the clock is outside its time,
+    and when a third of its time is left.
+    """
     authority = view.get(keys.AUTHORITY)
     if authority is None:
         return
@@ -172,7 +171,11 @@ def sign(view: View, node: str, signer: Signer, now_ms: int) -> Txn:
 
 
 def replace(view: View, new: Authority, now_ms: int) -> Txn:
-    """Return the transaction that replaces the CA (A5). Raises NotFound."""
+    """Return the transaction that replaces the CA. Raises NotFound.
+
+    It deletes the invites of people, because each contains the old fingerprint. It also deletes the
+    join tokens, which the thief of a node may have created.
+    """
     old = find_authority(view)
     new = Authority(new.certificate, new.wraps, old.record.recovery)
     data = {"fingerprint": new.fingerprint.hex(), "before": old.record.fingerprint.hex()}

@@ -1,11 +1,4 @@
-"""Create the invites of people, and exchange them for tokens.
-
-Rules:
-I1  The client draws the token's secret and its own key, and sends only the hash and the public key.
-    The response therefore holds no secret, and a client whose response was lost can ask again.
-I2  The token and the client key get the invite's id, in the transaction that deletes the invite. So
-    an invite works once, and revoking that id removes whichever of the three exist.
-"""
+"""Create the invites of people, and exchange them for tokens."""
 
 from __future__ import annotations
 
@@ -52,7 +45,10 @@ def withdrawals(view: View) -> tuple[Op, ...]:
 def accept(
     view: View, invite_id: str, secret: str, *, token_hash: bytes, client_key: bytes, now_ms: int
 ) -> Txn | None:
-    """Return the transaction that exchanges an invite, or None if this client has done so (I1).
+    """Return the transaction that exchanges an invite, or None if this client has done so.
+
+    The client draws the token's secret and its own key, and sends only the hash and the public key.
+    The response therefore holds no secret, and a client whose response was lost can ask again.
 
     Raises Unauthenticated, and Busy or Conflict for the key.
     """
@@ -71,6 +67,8 @@ def accept(
     invite = entry.record
     if invite.expires_ms <= now_ms:
         raise _rejected("this invite has expired")
+    # The token and the client key get the invite's id, in the transaction that deletes the invite.
+    # So an invite works once, and revoking that id removes whichever of the three exist.
     with_key = client_keys.put(view, invite_id, client_key, now_ms=now_ms) or Txn((), ())
     made = Token(
         invite.name, token_hash, invite.scopes, now_ms, only=invite.only, creators=invite.creators

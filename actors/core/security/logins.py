@@ -1,12 +1,4 @@
-"""Login links and browser sessions.
-
-Rules of this file:
-L1  A link works once: the transaction that turns it into a session replaces its secret.
-L2  A link or a session works only while its parent token does.
-L3  A session expires `SESSION_IDLE_S` after its last renewal. Use renews it, at most once an hour.
-L4  Creating a link deletes logins that no longer work, and keeps the token within
-    `LOGINS_PER_TOKEN`.
-"""
+"""Login links and browser sessions."""
 
 from __future__ import annotations
 
@@ -29,7 +21,7 @@ _DELETED_AT_ONCE: Final = 100
 
 
 def is_live(view: View, login: Login, now_ms: int) -> bool:
-    """Return whether a link or a session still works (L2)."""
+    """Return whether a link or a session still works, which its parent token must too."""
     parent = view.get(keys.token(login.parent))
     return (
         now_ms < login.expires_ms and parent is not None and not parent.record.has_expired(now_ms)
@@ -45,7 +37,10 @@ def find_login(view: View, login_id: str, secret: str, now_ms: int) -> Entry[Log
 
 
 def add_link(view: View, login_id: str, link: Login, now_ms: int) -> Txn:
-    """Return the transaction that adds a link (L4)."""
+    """Return the transaction that adds a link.
+
+    It deletes logins that no longer work, and keeps the token within `LOGINS_PER_TOKEN`.
+    """
     dead, siblings = [], []
     for key, entry in view.scan(keys.login("")):
         if not is_live(view, entry.record, now_ms):
@@ -63,19 +58,23 @@ def add_link(view: View, login_id: str, link: Login, now_ms: int) -> Txn:
 
 
 def start_session(view: View, login_id: str, code: str, secret: str, now_ms: int) -> Txn:
-    """Return the transaction that turns a link into a session (L1). Raises Unauthenticated."""
+    """Return the transaction that turns a link into a session. Raises Unauthenticated."""
     entry = find_login(view, login_id, code, now_ms)
     if entry is None or not entry.record.is_link:
         raise Unauthenticated(
             "this login link is unknown, used or expired",
             remedy="Run `jobctl ui` to get a new link.",
         )
+    # The session's secret replaces that of the link, so a link works once.
     session = replace(entry.record, secret_hash=hash_secret(secret), is_link=False)
     return _extended(login_id, entry.revision, session, now_ms)
 
 
 def renew_session(view: View, login_id: str, now_ms: int) -> Txn | None:
-    """Return the transaction that renews a session in use, None if that is not due (L3)."""
+    """Return the transaction that renews a session in use, None if that is not due.
+
+    A session expires `SESSION_IDLE_S` after its last renewal. Use renews it, at most once an hour.
+    """
     entry = view.get(keys.login(login_id))
     if entry is None or _idle_end_ms(now_ms) - entry.record.expires_ms < _RENEW_MS:
         return None

@@ -2,14 +2,9 @@
 
 A login trusts two keys that only voters have: the CA's, and that of the voter's cluster port.
 
-Rules:
-K1  The cluster stores only the public parts of the recovery key.
-K2  The CA's private key is wrapped for the recovery key as for a voter (A3). A new CA is wrapped
-    for it in the transaction that replaces the old CA.
-K3  Each voter wraps the secret key of its cluster port for the recovery key too. The wraps of
-    former voters are dropped.
-K4  A node that is restored from a worker's backup takes over these two keys, and keeps none of the
-    worker's keys, because the worker lives on.
+Both are wrapped for the recovery key, of which the cluster stores only the public parts.
+`authority.py` wraps the CA's key as for a voter. A new CA is wrapped for the recovery key in the
+transaction that replaces the old CA.
 """
 
 from __future__ import annotations
@@ -40,7 +35,7 @@ def recovery_of(view: View) -> Recovery | None:
 
 
 def set_recovery_key(view: View, new: Recovery, *, replaces: bool, now_ms: int) -> Txn | None:
-    """Return the transaction that stores the key, or None for a repeat (K1).
+    """Return the transaction that stores the key, or None for a repeat.
 
     Raises NotFound, Conflict.
     """
@@ -62,7 +57,10 @@ def set_recovery_key(view: View, new: Recovery, *, replaces: bool, now_ms: int) 
 
 
 def seal_link_key(view: View, voters: Collection[str], signer: Signer, now_ms: int) -> Txn | None:
-    """Return the transaction that adapts the wrapped keys of cluster ports to the voters (K3)."""
+    """Return the transaction that adapts the wrapped keys of cluster ports to the voters.
+
+    Each voter wraps its own secret key, and drops the wraps of former voters.
+    """
     recovery = recovery_of(view)
     wanted = {record.key for node, record in _records(view).items() if node in voters}
     if recovery is None or not signer.link_key or signer.link_key not in wanted:
@@ -78,7 +76,11 @@ def seal_link_key(view: View, voters: Collection[str], signer: Signer, now_ms: i
 
 
 def lost_voter(view: View, recovery: Recovery, host: str) -> tuple[str, SealKey | None]:
-    """Return the voter with this host name, or else any voter, and its wrapped key (K4)."""
+    """Return the voter with this host name, or else any voter, and its wrapped key.
+
+    A node that is restored from a worker's backup takes over this key and the CA's. It keeps none
+    of the worker's keys, because the worker lives on.
+    """
     authority, records = find_authority(view).record, _records(view)
 
     def rank(node: str) -> tuple[bool, ...]:
@@ -91,7 +93,7 @@ def lost_voter(view: View, recovery: Recovery, host: str) -> tuple[str, SealKey 
 
 
 def is_sealed(view: View, voters: Collection[str]) -> bool:
-    """Return whether the recovery key opens the CA's key and those of all voters (K2, K3)."""
+    """Return whether the recovery key opens the CA's key and those of all voters."""
     if (recovery := recovery_of(view)) is None:
         return False
     link_keys = {each.key for node, each in _records(view).items() if node in voters and each.key}

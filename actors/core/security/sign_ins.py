@@ -1,11 +1,6 @@
 """Store the tokens of sign-ins, and end those that have lost their rule.
 
-Rules:
-S1  A sign-in commits only if its provider is unchanged, so `end_unruled` misses no token.
-S2  A token that loses its rule expires, but isn't deleted. It thus still names the person behind
-    its jobs, and behind the credentials that it has created.
-S3  Each sign-in frees the client keys of expired sign-ins. At a limit, it also deletes the oldest
-    expired tokens that nothing needs, so only valid tokens can exhaust a limit.
+A sign-in commits only if its provider is unchanged, so `end_unruled` misses no token.
 """
 
 from __future__ import annotations
@@ -58,6 +53,7 @@ def _make_room(state: State, name: str, now_ms: int) -> list[Op]:
     excess = max(0, len(everyone) + 1 - limits.SSO_TOKENS)
     if not own_excess and not excess:
         return expired_tokens.deletions(state, now_ms)
+    # The oldest expired tokens that nothing needs go, so only valid tokens can exhaust a limit.
     spare = [key for key in expired_tokens.deletable(state, now_ms) if key in everyone]
     own = [key for key in spare if key in same]
     return expired_tokens.delete(state, dict.fromkeys(own[:own_excess] + spare[:excess]))
@@ -78,7 +74,7 @@ def continues(view: View, token_id: str, other_id: str) -> bool:
 
 
 def free_keys(view: View, now_ms: int) -> Txn | None:
-    """Return the deletion of the client keys of some expired sign-ins, if there are any (S3)."""
+    """Return the transaction with which each sign-in frees the client keys of expired sign-ins."""
     expired = (key for key, entry, _ in _signed_in(view) if entry.record.has_expired(now_ms))
     places = (keys.client_key(keys.last(key)) for key in expired)
     ops = [(place, None) for place in places if view.get(place) is not None]
@@ -86,7 +82,11 @@ def free_keys(view: View, now_ms: int) -> Txn | None:
 
 
 def end_unruled(view: View, now_ms: int) -> Txn | None:
-    """Return the transaction that ends some tokens that no rule admits, if there are any (S2)."""
+    """Return the transaction that ends some tokens that no rule admits, if there are any.
+
+    Such a token expires, but isn't deleted. It thus still names the person behind its jobs, and
+    behind the credentials that it has created.
+    """
     checks, ops = [], []
     for key, entry, identity in _signed_in(view):
         token, provider = entry.record, view.get(keys.provider(identity.provider))

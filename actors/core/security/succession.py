@@ -1,15 +1,7 @@
 """Find the token as which work acts, and hand the work of a revoked token over to a successor.
 
-Rules:
-H1  No record of work is ever rewritten. It keeps the id of its first token, and so does the work
-    that it submits. Every lookup of that id goes through `standing`, which follows the successors.
-H2  Work keeps the scopes of its first token, and ends with the last successor. A successor must
-    have those scopes or grants itself, so a handover gives neither side more than it had.
-H3  An attempt that began before the handover keeps its token. Later attempts get theirs from a new
-    key, which the holder of the old token doesn't know.
-H4  A plain revocation leaves a record without a successor and without keys. It thus also undoes a
-    handover, and the attempts that are running then lose their tokens for good.
-H5  A narrow token takes over the idempotency keys of the tokens that it has replaced.
+No record of work is ever rewritten. It keeps the id of its first token, and so does the work that
+it submits. Every lookup of that id goes through `standing`, which follows the successors.
 """
 
 from __future__ import annotations
@@ -31,7 +23,7 @@ from actors.model.token import JOB_SCOPES, REVOKED_SCHEMA, RevokedToken, Token
 
 
 class Standing(NamedTuple):
-    """The stored token that answers for some work, and the scopes of that work (H2)."""
+    """The stored token that answers for some work, and the scopes of that work."""
 
     token_id: str
     token: Token
@@ -39,7 +31,10 @@ class Standing(NamedTuple):
 
 
 def standing(view: View, principal: str) -> Standing | None:
-    """Return the token that answers for a principal's work, even if it has expired (H1)."""
+    """Return the token that answers for a principal's work, even if it has expired.
+
+    Work keeps the scopes of its first token, and ends with the last successor.
+    """
     token_id = lineage(view, principal)[-1]
     entry, first = view.get(keys.token(token_id)), known(view, principal)
     return Standing(token_id, entry.record, first.scopes) if entry and first else None
@@ -59,12 +54,13 @@ def lineage(view: View, principal: str) -> list[str]:
 def key_owner(
     view: View, token_id: str, record_of: Callable[[str], Key[IdempotencyKey]], now_ms: int
 ) -> str:
-    """Return the token under which a request's idempotency key is stored (H5).
+    """Return the token under which a request's idempotency key is stored.
 
     `record_of` gives the place of that key for a token.
     """
     token = view.get(keys.token(token_id))
     if token is not None and token.record.only:
+        # A narrow token takes over the idempotency keys of the tokens that it has replaced.
         revoked = view.scan(keys.REVOKED_TOKENS)
         replaced = (
             key.removeprefix(keys.REVOKED_TOKENS)
@@ -87,17 +83,23 @@ def known(view: View, token_id: str) -> Token | RevokedToken | None:
 
 
 def attempt_key(view: View, principal: str, began: int) -> bytes:
-    """Return the key for the token of an attempt that began at a revision (H3)."""
+    """Return the key for the token of an attempt that began at a revision."""
     if (token := view.get(keys.token(principal))) is not None:
         return token.record.secret_hash
     entry = view.get(keys.revoked_token(principal))
     assert entry is not None, "the principal has a standing"
+    # An attempt that began before the handover keeps its token. Later attempts get theirs from a
+    # new key, which the holder of the old token doesn't know.
     is_earlier = began < (entry.record.since or entry.revision)
     return (is_earlier and entry.record.earlier_key) or entry.record.key
 
 
 def remains(view: View, token_id: str, now_ms: int) -> list[Op]:
-    """Return the write that records a plain revocation, if the cluster can store it yet (H4)."""
+    """Return the write that records a plain revocation, if the cluster can store it yet.
+
+    The record has no successor and no keys. It thus also undoes a handover, and the attempts that
+    are running then lose their tokens for good.
+    """
     token = known(view, token_id)
     if token is None or level_of(view) < REVOKED_SCHEMA:
         return []
@@ -135,6 +137,7 @@ def _check_fit(view: View, token_id: str, old: RevokedToken, successor: str, now
             f"the successor {successor[:80]} must be another token that is still valid",
             remedy="`jobctl token list` shows the tokens.",
         )
+    # The work keeps its scopes or grants, and a handover must give neither side more than it had.
     if lacking := sorted(_powers(old) - _powers(entry.record)):
         raise Conflict(
             f"the token {successor} lacks {', '.join(lacking)}, so it can't take over the work of "

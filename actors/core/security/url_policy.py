@@ -2,8 +2,7 @@
 
 Rules of this file:
 U1  A URL must be http or https and have a host, but no user or fragment. A numeric host must have
-    four decimal parts. Other forms (one number, octal, hex, short) are rejected, because parsers
-    disagree about them.
+    four decimal parts.
 U2  A name is resolved first, and is rejected if *any* of its addresses is. The caller connects to a
     checked address and never resolves the name again, which prevents DNS rebinding.
 U3  Only public unicast addresses are allowed. That excludes loopback, private, link-local
@@ -105,6 +104,7 @@ def _host(text: str, parts: SplitResult) -> tuple[str, bool]:
             raise InvalidInput(f"{text}: {host} is not an address") from None
     if _NUMBER.fullmatch(host):
         try:
+            # Parsers disagree about the other forms: one number, octal, hex and short.
             if not _DOTTED.fullmatch(host):
                 raise ValueError
             return str(ipaddress.IPv4Address(host)), True
@@ -120,9 +120,10 @@ def _host(text: str, parts: SplitResult) -> tuple[str, bool]:
 def check_addresses(
     host: str, addresses: Sequence[str], allowed: Networks, key: str = "hooks.allowed_networks"
 ) -> None:
-    """Judge all addresses of a host (U2). Raises InvalidInput for the first that is refused.
+    """Judge all addresses of a host. Raises InvalidInput for the first that is refused.
 
-    `key` is the one of the configuration that allows networks.
+    The caller must connect to one of these addresses, because a second lookup may give others.
+    `key` is the setting that allows networks.
     """
     if not addresses:
         raise InvalidInput(f"{host} has no address")
@@ -140,7 +141,7 @@ def check_addresses(
 
 
 def redirected(url: Url, status: int, location: str | None) -> Url | None:
-    """Return where an answer sends on with the same body, None when it does not (U5).
+    """Return where an answer sends on with the same body, None when it does not.
 
     Raises InvalidInput for a place that nothing may be sent to.
     """
@@ -156,6 +157,7 @@ def _why_refused(text: str, allowed: Networks) -> str:
         return "no address"
     if any(address.version == net.version and address in net for net in allowed):
         return ""
+    # An IPv6 address that embeds an IPv4 address leads there, so both must be public.
     for each in (address, *_within(address)):
         why = _not_public(each)
         if why:

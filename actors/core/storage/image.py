@@ -35,7 +35,7 @@ Stored = tuple[int, bytes, int]  # a row's revision, value and checksum
 
 
 class Mark(NamedTuple):
-    """Where an image stands: what it holds of log, history and consensus, and what adds up (M2)."""
+    """Where an image stands: what it holds of log, history and consensus, and what adds up."""
 
     applied_index: int
     revision: int
@@ -46,7 +46,7 @@ class Mark(NamedTuple):
 
     @property
     def digest(self) -> str:
-        """Revision, number of keys and the sum of the row digests (M3)."""
+        """Revision, number of keys and the sum of the row digests, equal in every engine."""
         return f"{self.revision}-{self.keys}-{self.total:032x}"
 
 
@@ -54,7 +54,7 @@ EMPTY: Final = Mark(0, 0, b"", 0, 0)
 
 
 def row_check(key: bytes, revision: int, value: bytes) -> int:
-    """Return a row's CRC-32C (M1)."""
+    """Return the CRC-32C of a row's key, revision and value."""
     return int(google_crc32c.value(b"".join((revision.to_bytes(8, "big"), key, b"\0", value))))
 
 

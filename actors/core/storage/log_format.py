@@ -62,7 +62,10 @@ class SegmentHeader(NamedTuple):
 
     @property
     def seed(self) -> int:
-        """The checksum that every record and slot of this segment begins from (F1)."""
+        """The checksum that every record and slot of this segment begins from.
+
+        It makes a record invalid that comes from another segment, or from an earlier file.
+        """
         return int(google_crc32c.value(_IDENTITY.pack(self.first, self.salt)))
 
     @property

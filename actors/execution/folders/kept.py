@@ -437,7 +437,11 @@ class KeptFolders:
             await self._update(name)
 
     async def _update(self, name: str, **changes: int) -> None:
-        """Change the marker of an idle folder, and record that the node is running (D6)."""
+        """Change the marker of an idle folder, and record that the node is running.
+
+        A node's downtime postpones a folder's deadline. Each sweep records that the node is
+        running, so a node that restarts daily still reaches the deadline.
+        """
         async with self._lock(name):
             folder = self._completed(name, await self._marker(name))
             folder = replace(folder, seen_ms=max(folder.seen_ms, self._ageing.now_ms()), **changes)
@@ -487,7 +491,7 @@ class KeptFolders:
                     _log.info("deleted %s (reason: %s)", what, reason)
 
     async def _free(self, group: FolderGroup, reason: Reason) -> None:
-        """Delete a group's folders, unless a resume or a `job keep` comes first (K5)."""
+        """Delete a group's folders, unless a resume or a `job keep` comes first."""
         async with AsyncExitStack() as locks:
             for folder in group.folders:
                 await locks.enter_async_context(self._lock(folder.attempt))
@@ -496,6 +500,7 @@ class KeptFolders:
                     raise Conflict("it has just been used or replaced")
             if not await self._threads.run(self._store.exists, group.result.key):
                 return  # another deletion had the lock
+            # The commit precedes the deletion, so a resume either wins or sees the loss.
             txn = before_deletion(self._view, self.node, group, reason, self._clock.now_ms())
             needs_no_commit = reason == "pruned" and group.kind == "folder"  # only for its event
             with suppress(JobdError) if needs_no_commit else nullcontext():
