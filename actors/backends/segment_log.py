@@ -315,7 +315,8 @@ class SegmentLog:
         try:
             file.write_at(0, header.encode())
             file.sync()
-            self._disk.rename(path, _path(self._directory, first))  # L1
+            # The name comes after the sync, so a named file has a complete header.
+            self._disk.rename(path, _path(self._directory, first))
         except OSError:
             file.close()
             path.unlink(missing_ok=True)

@@ -1,9 +1,7 @@
 """Pause and resume a trigger.
 
-Rules of this file:
-P1  A pause skips the events that happen during it, however late a node examines them.
-P2  A paused webhook or server rejects requests, and a stream's records wait.
-P3  A person can still run a paused trigger's job, unless the trigger is manual.
+A paused webhook or server rejects requests, and a stream's records wait. A person can still run a
+paused trigger's job, unless the trigger is manual.
 """
 
 from __future__ import annotations
@@ -29,7 +27,8 @@ def set_paused(view: View, name: str, now_ms: int, *, paused: bool) -> Txn | Non
     stopped = [each for each in consumers if each.cursor.paused]
     if record.paused == paused and not stopped:
         return None
-    if record.events is not None:  # P1
+    if record.events is not None:
+        # These revisions make a node skip the events of the pause, however late it examines them.
         record = replace(record, **{"paused_after" if paused else "resumed_after": view.revision})
     checks = [at(key, entry.revision), *[at(each.key, each.revision) for each in stopped]]
     ops: list[Op] = [(key, encode(replace(record, paused=paused)))]

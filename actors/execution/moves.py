@@ -122,7 +122,7 @@ class Moves:
         work = load(self._view, move.job_id, move.task)
         is_resumed = work is not None and resumed_on(self._view, work.job, move.task)
         if is_resumed and not (move.copy or is_member(self._view, move.source)):
-            return ""  # it fails for the lack of its checkpoint (K4)
+            return ""  # it fails, because a resumed job never starts without its checkpoint
         try:
             await self.fetch(move)
         except JobdError as error:

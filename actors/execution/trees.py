@@ -5,8 +5,6 @@ T1  A container's mount is read-only. Any other attempt could write, so it is *u
     scan that began after its end has found the tree intact.
 T2  An attempt's end waits for a scan if the tree has unchecked attempts. If the tree has changed or
     was replaced meanwhile, the attempt fails, because it may have read changed data.
-T3  A start waits for a scan only if an unchecked attempt has left the store, as after a crash.
-T4  A tree is in use while the store has an attempt on this node that needs it.
 """
 
 from __future__ import annotations
@@ -99,7 +97,8 @@ class Trees:
         if (tree := await self._find(digest)) is not None:
             ended = {each for each in tree.attempts if self._view.get(each) is None}
             unchecked = ended & tree.unchecked
-            if not unchecked or await self._long(self.store.is_intact, digest):  # T3
+            # A start needs a scan only if an unchecked attempt has left the store, as in a crash.
+            if not unchecked or await self._long(self.store.is_intact, digest):
                 await threads.run(self.store.clear, digest, unchecked)
                 await threads.run(self.store.forget, digest, ended)
                 return
@@ -149,7 +148,7 @@ class Trees:
     # -- after an attempt
 
     async def leave_unused(self, attempt: str, digest: str) -> None:
-        """Note that an attempt never had a process, so that the next start needs no scan (T3)."""
+        """Note that an attempt never had a process, so that the next start needs no scan."""
         if (tree := await self._find(digest)) is not None and attempt in tree.unchecked:
             async with self._lock(digest):
                 if (tree := await self._find(digest)) is not None:
@@ -157,7 +156,7 @@ class Trees:
                     await self._files.threads.run(self.store.clear, digest, unused)
 
     async def was_changed(self, attempt: str, digest: str) -> bool:
-        """Return whether a tree has changed since an attempt got it, and if so delete it (T2)."""
+        """Return whether a tree has changed since an attempt got it, and if so delete it."""
         tree = await self._find(digest)
         if tree is None or attempt not in tree.attempts:
             return True
@@ -175,7 +174,10 @@ class Trees:
     # -- disk space
 
     def _users(self) -> dict[str, str]:
-        """Return a job that needs each tree in use (T4)."""
+        """Return a job that needs each tree in use.
+
+        A tree is in use while the store has an attempt on this node that needs it.
+        """
         users = {}
         for key, attempt in self._view.scan(keys.ATTEMPTS):
             job_id = keys.attempt_parts(key)[0]

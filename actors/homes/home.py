@@ -8,8 +8,6 @@ B2  After every response, including a `Conflict` or a rejection, the record's du
     again, so work that is still due is decided again.
 B3  A reconcile pass checks the records every 30 s, and at once when ownership changes. `repairs`
     counts work that only this pass found, and stays 0 if the change feed is handled correctly.
-B4  A decision that raises is reported and retried later, without delaying other records. It isn't
-    treated as a crash, because every node would crash on the same record after every restart.
 """
 
 from __future__ import annotations
@@ -154,7 +152,9 @@ class Home(StoreActor):
         for key in mine:
             try:
                 yield from self.act(key, now_ms) or ()
-            except Exception as error:  # B4
+            except Exception as error:
+                # This is no crash, because every node would crash on the same record after every
+                # restart. The decision is retried later, without delaying other records.
                 self.report_failure(key, error)
                 self._turns.set(key, now_ms + RETRY_FAILED_MS)
         next_ms = self.next_ms()

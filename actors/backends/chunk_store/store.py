@@ -304,7 +304,7 @@ class DiskChunks:
                 self._add_waiting_edges(db)
 
     def _add_waiting_edges(self, db: sqlite3.Connection) -> None:
-        """Add the edges of temporary names to the current transaction (S7)."""
+        """Add the edges of temporary names to the current transaction."""
         waiting, self._waiting_edges = self._waiting_edges, []
         for name, edge in waiting:
             _add_edges(db, name, [edge])
@@ -367,7 +367,7 @@ class DiskChunks:
             partial.unlink(missing_ok=True)
 
     def _sync(self) -> None:
-        """Make the large chunks durable, and list them (S1). After a failure they are missing."""
+        """Make the large chunks durable, and then list them. After a failure they are missing."""
         with self._syncing:
             with self._lock:
                 group = dict(self._unsynced)
@@ -466,7 +466,7 @@ class DiskChunks:
         while True:
             with self._locked() as db:
                 with db:
-                    self._add_waiting_edges(db)  # S2
+                    self._add_waiting_edges(db)  # a sender may have been told to skip their chunks
                 rows = db.execute(index.LOOSE_CHUNKS, (after, _SWEPT_AT_ONCE)).fetchall()
                 if not rows:
                     return

@@ -63,10 +63,10 @@ class Recovered(NamedTuple):
 def recover(directory: Path, disk: Disk, journal: Journal) -> Recovered:
     """Replay the journal, if there is one. Raises DataDirectory (a newer format), OSError."""
     if not (directory / HEAD).exists() and not _partitions(directory):
-        return Recovered({}, 1, [], set(), [])  # R1
+        return Recovered({}, 1, [], set(), [])
     try:
         before, present = journal.replay()
-    except Corrupt as error:  # R8
+    except Corrupt as error:  # the extent of the loss is unknown, so no replica can be trusted
         journal.close()
         journal_files = sorted(path.name for path in directory.glob("journal.*"))
         _set_aside(directory, disk, [*_partitions(directory), *journal_files], error.message)
@@ -86,7 +86,7 @@ def recover(directory: Path, disk: Disk, journal: Journal) -> Recovered:
             why = f"has {found[name]} of {size} bytes" if name in found else "is missing"
             damage.setdefault(name, why)
     lost = {name.partition("/")[0]: f"{name} {why}" for name, why in damage.items()}
-    for partition, why in lost.items():  # R6
+    for partition, why in lost.items():  # a truncated replica must not pass as complete
         _set_aside(directory, disk, [partition], why)
     garbage = [name for name in found if name not in wanted]
     return Recovered(copies, present[-1].commit.next_number, list(lost), unsynced, garbage)
@@ -132,7 +132,7 @@ def _extents(entries: list[Replayed], wanted: dict[str, int]) -> Iterator[tuple[
 
 
 def _redo(files: OpenFiles, extent: Extent, data: bytes) -> str:
-    """Write an extent again (R4, R5), or return why that can't be done."""
+    """Write an extent again, or return why that can't be done."""
     try:
         file = files.get(extent.name, is_new=extent.at == 0)
     except FileNotFoundError:
@@ -140,6 +140,7 @@ def _redo(files: OpenFiles, extent: Extent, data: bytes) -> str:
     if file.size() < extent.at:
         return f"has {file.size()} of at least {extent.at} bytes"
     if google_crc32c.value(data) != extent.crc:
+        # The journal's bytes are bad, but the segment may already have the right bytes.
         data = file.read_at(extent.at, extent.size)
         if google_crc32c.value(data) != extent.crc:
             return f"and the journal both have bad bytes from {extent.at} on"

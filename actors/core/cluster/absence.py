@@ -2,11 +2,11 @@
 
 A node that sleeps sends no heartbeats, so its record has a profile of what it offers. Rules:
 A1  An attempt waits for its lost node for the node's `wait_ms` if the job could run on no node that
-    is up. Giving the attempt up would only throw its progress away.
+    is up.
 A2  A1 applies only to jobs with the default `node_lost`. It never shortens a wait.
 A3  A drain in mode `requeue` ends the wait. So does a restore, except for a worker.
 A4  An attempt in a pool is not given up while another node is about to adopt it. Nor is it requeued
-    while no node could start it again: it is still running, and the holder may return.
+    while no node could start it again.
 A5  A job with a checkpoint waits at least `checkpoint.wait`, even if another node could run it,
     unless it is idempotent. A2 and A3 apply.
 
@@ -106,20 +106,20 @@ def obstacles(view: View, node: str, spec: JobSpec) -> list[Reason] | None:
 
 
 def _awaited(view: View, node: str) -> NodeRecord | None:
-    """Return a node's record, unless the wait for that node was ended (A3)."""
+    """Return a node's record, unless a drain or a restore has ended the wait for that node."""
     entry = view.get(keys.node(node))
     record = entry.record if entry is not None else awaited_worker(view, node)
     return None if record is None or record.drain == "requeue" else record
 
 
 def patience_ms(view: View, node: str) -> int:
-    """Return how long a node has asked the cluster to wait for it, unless that was ended (A3)."""
+    """Return how long a node has asked the cluster to wait for it, unless that was ended."""
     record = _awaited(view, node)
     return 0 if record is None or record.profile is None else record.profile.wait_ms
 
 
 def checkpoint_patience_ms(view: View, node: str, spec: JobSpec) -> int:
-    """Return how long a job waits for a lost node because its checkpoint is there (A5)."""
+    """Return how long a job waits for a lost node because its checkpoint is there."""
     if spec.checkpoint is None or spec.server is not None or spec.idempotent:
         return 0
     return spec.checkpoint.wait_ms if has_default_policy(spec) and _awaited(view, node) else 0
@@ -131,7 +131,7 @@ def has_default_policy(spec: JobSpec) -> bool:
 
 
 def is_waited_for(view: View, node: str) -> bool:
-    """Return whether any of a node's attempts may wait beyond its `node_lost.wait` (A1, A5)."""
+    """Return whether any of a node's attempts may wait beyond its `node_lost.wait`."""
     attempts = (key for key, entry in view.scan(keys.ATTEMPTS) if entry.record.node == node)
     specs = (view.get(keys.spec(keys.attempt_parts(key)[0])) for key in attempts)
     return patience_ms(view, node) > 0 or any(
@@ -140,17 +140,18 @@ def is_waited_for(view: View, node: str) -> bool:
 
 
 def loss_wait_ms(view: View, node: str, spec: JobSpec) -> int:
-    """Return how long an attempt of a job waits for its lost node (A1, A2, A5)."""
+    """Return how long an attempt of a job waits for its lost node."""
     own_ms = max(spec.node_lost.wait_ms, checkpoint_patience_ms(view, node, spec))
     away_ms = patience_ms(view, node)
     if away_ms <= own_ms or not has_default_policy(spec):
         return own_ms
     up = (keys.last(key) for key, entry in view.scan(keys.SESSIONS) if entry.record.state == "up")
+    # If no node that is up could run the job, giving up would only throw its progress away.
     return own_ms if any(obstacles(view, other, spec) == [] for other in up) else away_ms
 
 
 def pool_wait_ms(view: View, attempt: Attempt, spec: JobSpec, *, is_stopping: bool) -> int | None:
-    """Return how long an attempt waits once its pool's holder is gone; None: without end (A4)."""
+    """Return how long an attempt waits once its pool's holder is gone; None: without end."""
     lease = lease_of(view, attempt).record
     if will_be_taken(view, attempt.pool, lease):
         return None
@@ -160,4 +161,5 @@ def pool_wait_ms(view: View, attempt: Attempt, spec: JobSpec, *, is_stopping: bo
     may_return = holder is not None and holder.record.drain != "requeue"
     if not may_return or standbys(view, attempt.pool):
         return spec.node_lost.wait_ms
+    # No node could start the attempt again. It is still running, and the holder may return.
     return None if spec.node_lost.then == "requeue" else loss_wait_ms(view, lease.node, spec)

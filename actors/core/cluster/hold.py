@@ -4,11 +4,6 @@ Rules:
 H1  While it holds, the cluster claims no job, takes no pool, fires no schedule or trigger, sends no
     hook or alert, and feeds no consumer. It accepts all requests, so work may queue up.
 H2  It gives up no attempt of a worker that it waits for, unless the attempt was asked to stop.
-H3  The hold ends when each other node of the backup has opened a session here, or was removed. A
-    worker reports its newer work before that (`actors/core/job/carryover.py`). The state doesn't
-    say which nodes were voters, so all count as workers.
-H4  An admin can release it at any time. Only that ends the hold of a cluster without other nodes,
-    so a rehearsal never starts anything.
 """
 
 from __future__ import annotations
@@ -24,15 +19,21 @@ from actors.model.restore import Restore
 
 
 def is_on_hold(view: View) -> bool:
-    """Return whether the cluster must start nothing (H1)."""
+    """Return whether the cluster must start nothing."""
     entry = view.get(keys.RESTORE)
     if entry is None or entry.record.awaited is None:
         return False
+    # Without other nodes, only a release ends the hold, so a rehearsal never starts anything.
     return not entry.record.awaited or bool(awaited_workers(view))
 
 
 def awaited_workers(view: View) -> list[str]:
-    """Return the workers that the hold still waits for (H3)."""
+    """Return the workers that the hold still waits for.
+
+    The hold ends when each other node of the backup has opened a session here, or was removed. A
+    worker reports its newer work before that (`actors/core/job/carryover.py`). The state doesn't
+    say which nodes were voters, so all count as workers.
+    """
     entry = view.get(keys.RESTORE)
     nodes = (entry.record.awaited or ()) if entry is not None else ()
     sessions = ((node, view.get(keys.session(node))) for node in nodes)
@@ -53,13 +54,13 @@ def hold_text(view: View) -> str:
 
 
 def release(view: View, now_ms: int) -> Txn | None:
-    """Return the transaction that ends the hold, or None if there is none (H4)."""
+    """Return the transaction by which an admin ends the hold at any time, or None without one."""
     entry = view.get(keys.RESTORE)
     return rewritten(entry, now_ms, awaited=None) if entry and is_on_hold(view) else None
 
 
 def give_up(view: View, node: str, now_ms: int) -> Txn | None:
-    """Return the transaction after which the hold doesn't wait for a node, or None (H3)."""
+    """Return the transaction after which the hold doesn't wait for a node, or None."""
     entry, awaited = view.get(keys.RESTORE), awaited_workers(view)
     if entry is None or node not in awaited:
         return None

@@ -7,10 +7,7 @@ P2  The lease's revision is the epoch. A transaction that starts or ends an atte
     checks it, so a former holder can do neither, and a new holder's view has all earlier attempts.
 P3  A lease outlasts its holder's sessions. Another node takes it only while the holder's session is
     not up, and checks that this is still true.
-P4  While a pool has attempts, it passes only to a node whose settings name the same place. Any
-    other node would not find the attempts, and they would run on unnoticed.
-P5  A holder that is up passes the pool on by itself: when it is cordoned, when its settings no
-    longer name the place, and when it can't use the pool.
+P4  While a pool has attempts, it passes only to a node whose settings name the same place.
 """
 
 from __future__ import annotations
@@ -56,7 +53,7 @@ class Move(NamedTuple):
 
 
 def node_of(view: View, attempt: Attempt) -> str:
-    """Return the node of an attempt: the holder of its pool (P1), or else its claimant."""
+    """Return the node of an attempt: the holder of its pool, or else its claimant."""
     return (attempt.pool and lease_of(view, attempt).record.node) or attempt.node
 
 
@@ -102,7 +99,7 @@ def will_be_taken(view: View, pool: str, lease: PoolLease) -> bool:
 
 
 def _line(view: View, pool: str, lease: PoolLease) -> list[str]:
-    """Return the other nodes that can adopt a pool's attempts (P4), cordoned nodes last.
+    """Return the other nodes that can adopt a pool's attempts, cordoned nodes last.
 
     The line starts behind the holder and wraps around, so that every node gets its turn.
     """
@@ -148,10 +145,11 @@ def next_move(view: View, pool: str, me: Standing, now_ms: int) -> Move | None:
 def _take(
     view: View, pool: str, lease: Entry[PoolLease] | None, node: str, place: str, now_ms: int
 ) -> Move | None:
-    """Take a pool that has no holder, or whose holder is lost or has left (P3)."""
+    """Take a pool that has no holder, or whose holder is lost or has left."""
     if lease is None:
         return Move(_write(view, pool, None, PoolLease(node, place, now_ms)), "new")
     old, line = lease.record, _line(view, pool, lease.record)
+    # A node that names another place would not find the attempts, which would run on unnoticed.
     if place != old.place and (old.node or line) and attempts_in(view, pool):
         return None
     reason = old.reason
@@ -166,7 +164,11 @@ def _take(
 def _pass_on(
     view: View, pool: str, lease: Entry[PoolLease], me: Standing, now_ms: int
 ) -> Move | None:
-    """Give up a pool that this node holds (P5)."""
+    """Give up a pool that this node holds.
+
+    It does so when its settings no longer name the place, when it is cordoned, and when it can't
+    use the pool.
+    """
     successor = heir(view, pool)
     reason: LeaseReason
     if me.place != lease.record.place:

@@ -5,9 +5,8 @@ G1  A version becomes current only once no check is left. A check is skipped onl
     is awake, and the deploy may not wait. The version is unchecked then.
 G2  The transaction that accepts a check's job records its id, so a check has one job at a time. The
     checks run in turn, so that an installation takes only one slot.
-G3  A check whose nodes have gone away loses its job, and gets a new one when a fitting node is up.
-G4  A failed or cancelled check ends the deploy, and changes nothing else.
-G5  The classes and schedules follow the version, one in each transaction. One that can't be stored
+G3  A failed or cancelled check ends the deploy, and changes nothing else.
+G4  The classes and schedules follow the version, one in each transaction. One that can't be stored
     becomes the deploy's problem, and doesn't stop the others.
 """
 
@@ -105,7 +104,9 @@ def _observed(view: View, deploy: Deploy, rooms: Sequence[NodeRoom]) -> Deploy:
         else:
             nodes = fitting_nodes(view, deploy.version, check, rooms)
             is_pinned = _is_pinned(view, deploy, check)
-            can_run = work and (work.spec.placement.node in nodes if is_pinned else nodes)  # G3
+            # A check whose nodes have gone away loses its job, and gets a new job when a fitting
+            # node is up.
+            can_run = work and (work.spec.placement.node in nodes if is_pinned else nodes)
             job = check.job if can_run else ""
             left.append(replace(check, is_late=check.is_late or not nodes, job=job))
     deploy = replace(deploy, checks=tuple(left))

@@ -5,10 +5,7 @@ G1  A GPU's free memory is its total minus all grants, other programs' use, memo
     jobs haven't returned, and running jobs' use beyond their grants. So a grant counts in full from
     the claim on, long before any measurement shows the job.
 G2  A GPU that is held exclusively is granted to no other job. An exclusive request waits until no
-    job holds the GPU. A request for a whole GPU also waits for memory that other jobs still use,
-    but not for a desktop: the machine's owner may use up to half of the GPU.
-G3  A request gets all its GPUs or none. The fullest GPUs that fit are chosen, to leave room for
-    large requests.
+    job holds the GPU.
 """
 
 from __future__ import annotations
@@ -33,7 +30,7 @@ _PERMANENT: Final = frozenset(("uuid", "model", "mig", "instance", "compute", "d
 class CardRoom(NamedTuple):
     """A card with what attempts hold of it.
 
-    `free_bytes` may be granted (G1); it is below zero when others came after the grants.
+    `free_bytes` may be granted; it is below zero when others came after the grants.
     """
 
     card: Card
@@ -92,10 +89,11 @@ def beside(rooms: Iterable[CardRoom], grants: Iterable[GpuGrant]) -> tuple[CardR
 
 
 def choose(request: GpuRequest, rooms: Iterable[CardRoom]) -> tuple[GpuGrant, ...] | None:
-    """Return what to grant of which cards (G3), None when they don't do now."""
+    """Return the grants for all GPUs of a request, or None unless all of them fit now."""
     able = [room for room in rooms if not _obstacle(request, room)]
     if len(able) < request.count:
         return None
+    # The fullest GPUs that fit are chosen, to leave room for large requests.
     able.sort(key=lambda room: (room.free_bytes, room.card.index, room.card.uuid))
     return tuple([_grant(request, room) for room in able[: request.count]])
 
@@ -193,8 +191,10 @@ def _no_room(request: GpuRequest, room: CardRoom) -> str:
 
 
 def _is_whole(card: Card) -> bool:
-    """Whether a job that asks for a whole card has one in this, if no job holds it (G2)."""
+    """Whether a job that asks for a whole card has one in this, if no job holds it."""
     left_bytes = card.unreturned_bytes + card.over_bytes
+    # The job waits for memory that other jobs still use, but not for a desktop: the machine's owner
+    # may use up to half of the GPU.
     return 2 * card.foreign_bytes <= card.memory_bytes and left_bytes <= _LEFT_BYTES
 
 

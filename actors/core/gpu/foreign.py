@@ -5,14 +5,13 @@ The decision depends on what other programs do, and not on their names.
 Rules:
 F1  Programs outside JobD are active while their load reaches `Thresholds.load_percent`, and their
     memory exceeds the idle level by `Thresholds.memory_percent` of the GPU. If jobs leave less than
-    twice that amount, half of the remainder is enough: a game can't take memory that isn't there.
+    twice that amount, half of the remainder is enough.
 F2  The GPU yields once the programs have been active for `Thresholds.after_ms`. Each quiet second
     cancels an active second, so a game may stutter, but a browser's bursts don't add up.
 F3  The GPU stops yielding `_ENDS_MS` after the memory was released, or `_QUIET_MS` after the load
     ended. So jobs don't start while a game restarts or is paused for a moment.
 F4  The idle level is the least memory that the programs held during a quiet period of `_QUIET_MS`.
-    It falls at once, and never exceeds `_MOST_IDLE_BYTES`, so a paused game can't become the idle
-    level.
+    It falls at once, and never exceeds `_MOST_IDLE_BYTES`.
 F5  Doubt stops new jobs but evicts none. The node is in doubt if the driver reports no load, and
     from an active first reading until F2 is met.
 
@@ -131,7 +130,8 @@ class Foreign:
         return Verdict(self._reason, self._is_certain, self._text(use, needed))
 
     def _learn(self, used_bytes: int, now_ms: int, *, is_quiet: bool, is_first: bool) -> None:
-        """Follow the idle level (F4)."""
+        """Follow the idle level."""
+        # The bound keeps a paused game from becoming the idle level.
         used_bytes = min(used_bytes, _MOST_IDLE_BYTES)
         self.idle_bytes = used_bytes if is_first and is_quiet else min(self.idle_bytes, used_bytes)
         if not is_quiet:
@@ -143,7 +143,7 @@ class Foreign:
             self.idle_bytes, self._quiet = self._quiet[1], None
 
     def _needed_bytes(self, reading: Reading, use: Use) -> int:
-        """Return the memory above the idle level that makes programs large (F1)."""
+        """Return the memory above the idle level that makes programs large."""
         share = reading.memory_bytes * self._thresholds.memory_percent // 100
         free = reading.memory_bytes - reading.reserved_bytes - reading.used_bytes
         left_by_jobs = free + use.memory_bytes
@@ -151,6 +151,7 @@ class Foreign:
         may_be_own = use.is_estimate and not use.is_at_rest
         if may_be_own or not jobs_fill_it:
             return share
+        # A game can't take memory that isn't there, so half of the remainder is enough.
         return min(share, max((left_by_jobs - self.idle_bytes) // 2, _LEAST_BYTES))
 
     def _text(self, use: Use, needed_bytes: int) -> str:

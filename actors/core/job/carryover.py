@@ -12,8 +12,7 @@ O2  A job's attempt numbers continue after those that the worker has used. The w
 O3  A dataset that was pushed after the backup gets its name back. If the restored cluster has used
     that name since, or if the files are unknown artifacts, the name begins with `RECOVERED`.
 O4  A checkpoint that no job of the restored cluster owns stays until a user deletes it.
-O5  So does the folder of an attempt whose end the restored cluster has missed. It may have the only
-    copy of a result that the worker could no longer record.
+O5  So does the folder of an attempt whose end the restored cluster has missed.
 O6  The logs and large outputs of such attempts are copied into a dataset, which never expires.
     Those that still grow during their grace period are copied once they have ended.
 """
@@ -86,7 +85,7 @@ def report(
     folders: Sequence[str] = (),
     logs: Sequence[str] = (),
 ) -> list[Carryover]:
-    """Return a worker's report. Its checkpoints come last, because O2 gives some an owner."""
+    """Return a worker's report. Checkpoints come last, as the used attempts give some an owner."""
     running = frozenset(key for key, entry in old.scan(keys.ATTEMPTS) if entry.record.node == node)
     used, files = [*sorted(running), *_ended(old, node)], list(_held(old, node))
     kept = [each for each in checkpoints if is_kept(old, node, *each)]
@@ -101,7 +100,7 @@ def report(
 
 
 def held_logs(node: str, copy: SetSummary, now_ms: int) -> HeldFiles:
-    """Describe a copy of unknown logs, which is kept like unknown artifacts (O6)."""
+    """Describe a copy of unknown logs, which is kept like unknown artifacts."""
     return HeldFiles("logs", 0, Dataset(copy.digest, copy.files, copy.size_bytes, node, now_ms))
 
 
@@ -140,12 +139,15 @@ def next_txn(view: View, node: str, page: Carryover, now_ms: int) -> Txn | None:
 
 
 def unknown_checkpoints(view: View, node: str, page: Carryover) -> tuple[tuple[str, int], ...]:
-    """Return the checkpoints that the worker has to protect from its own cleaning (O4)."""
+    """Return the checkpoints that the worker has to protect from its own cleaning."""
     return tuple(each for each in page.checkpoints if not is_kept(view, node, *each))
 
 
 def unknown_attempts(view: View, node: str, attempts: Sequence[str]) -> tuple[str, ...]:
-    """Return the attempts whose folders or logs the worker has to protect (O5, O6)."""
+    """Return the attempts whose folders or logs the worker has to protect.
+
+    They may have the only copy of a result that the worker could no longer record.
+    """
     return tuple(attempt for attempt in attempts if not _is_known(view, node, attempt))
 
 
@@ -161,14 +163,20 @@ def _is_known(view: View, node: str, attempt: str) -> bool:
 
 
 def _losses(view: View, node: str, running: frozenset[str], now_ms: int) -> Iterator[Txn | None]:
-    """O1. An attempt in a pool belongs to the pool's current holder."""
+    """Record as lost the attempts that only the backup shows, or the worker would repeat them.
+
+    An attempt in a pool belongs to the pool's current holder.
+    """
     for key, entry in view.scan(keys.ATTEMPTS):
         if entry.record.node == node and not entry.record.pool and key not in running:
             yield finish(view, key, with_cause(LOST, "restore"), now_ms=now_ms, rand=0)
 
 
 def _skip_to(view: View, node: str, attempt: str, now_ms: int) -> Txn | None:
-    """O2. The summary also tells the job's next attempt where its checkpoint is."""
+    """Let a task's attempt numbers continue after an attempt that the worker has used.
+
+    The summary also tells the job's next attempt where its checkpoint is.
+    """
     job_id, index, n = keys.attempt_parts(attempt)
     work = load(view, job_id, index)
     if work is not None and (work.record.n >= n or work.record.state in TERMINAL):
@@ -189,7 +197,10 @@ def _skip_in_all_tasks(view: View, job_id: str, n: int, now_ms: int) -> Txn | No
 
 
 def keep_files(view: View, node: str, held: HeldFiles, now_ms: int) -> Txn | None:
-    """O3. This may exceed `DATASETS`, because the alternative is to lose the files."""
+    """Return the next transaction that keeps a worker's newer files as a dataset.
+
+    This may exceed `DATASETS`, because the alternative is to lose the files.
+    """
     contents, name = held.contents, held.name
     known = view.get(keys.dataset(name))
     if not held.revision or (known is not None and known.revision >= held.revision):

@@ -28,11 +28,14 @@ from actors.model import keys
 from actors.model.checkpoint import CUSTODY_SCHEMA, Copies, Custody, TasksByNode
 from actors.model.job import TERMINAL, Job, Task
 
-CHECKPOINT_GONE: Final = "checkpoint"  # the reason of a failure under K4
+CHECKPOINT_GONE: Final = "checkpoint"  # why a resumed job fails if its checkpoint is lost
 
 
 def directory_of(job_id: str, job: Job) -> str:
-    """Return the name of the directory that has the checkpoints of a job's tasks (K3)."""
+    """Return the name of the directory that has the checkpoints of a job's tasks.
+
+    It is named after the job that created it, which a resume doesn't change.
+    """
     return job.resumes or job_id
 
 
@@ -95,7 +98,7 @@ def lineage_of(view: View, job_id: str) -> list[str]:
 
 
 def is_kept(view: View, node: str, directory: str, index: int) -> bool:
-    """Return whether a node keeps the directory of a job or a task without a deadline (K2)."""
+    """Return whether a node keeps the directory of a job or a task without a deadline."""
     custody = custody_of(view, directory)
     owner = load_job(view, custody.owner)
     if owner is None or node in custody.freed or not _may_continue(owner):
@@ -104,7 +107,7 @@ def is_kept(view: View, node: str, directory: str, index: int) -> bool:
 
 
 def is_promised(view: View, node: str, directory: str, index: int) -> bool:
-    """Return whether a node has to `give_up` a directory before it deletes it (K5)."""
+    """Return whether a node has to `give_up` a directory before it deletes it."""
     tasks = saved(view, custody_of(view, directory).owner).get(node, ())
     return index in tasks or is_kept(view, node, directory, index)
 
@@ -155,7 +158,7 @@ def node_of_task(view: View, owner: Work, index: int) -> str:
 
 
 def give_up(view: View, job_id: str, node: str, size_bytes: int | None, now_ms: int) -> Txn:
-    """Return the transaction after which a node may delete a job's checkpoints (K5).
+    """Return the transaction after which a node may delete a job's checkpoints.
 
     An expiry has no `size_bytes`, and emits no event. A cluster that can't store a custody can't
     resume either. Raises Conflict.
@@ -169,6 +172,7 @@ def give_up(view: View, job_id: str, node: str, size_bytes: int | None, now_ms: 
         raise Conflict(f"job {custody.owner} is using it")
     copies = Copies() if node_of_task(view, work, 0) == node else custody.copies
     new = replace(custody, freed=(*custody.freed, node), copies=copies)
+    # A resume changes the custody too, so only one of the two commits.
     freed = change_custody(view, directory, new)
     event = work.event("checkpoint_deleted", node=node, size_bytes=size_bytes)
     return Txn(
@@ -180,12 +184,13 @@ def give_up(view: View, job_id: str, node: str, size_bytes: int | None, now_ms: 
 
 
 def release_custody(view: View, job_id: str, going: Container[str]) -> Change:
-    """Return the change that goes with a job's eviction (K3). `going` are the keys that go too."""
+    """Return the change that goes with a job's eviction. `going` are the keys that go too."""
     work = load_job(view, job_id)
     if work is None or work.spec.checkpoint is None:
         return Change()
     directory = directory_of(job_id, work.job)
     unchanged, key = same_custody(view, directory), keys.custody(directory)
+    # The custody stays as long as its creator or its owner, so the creator can't own it again.
     for other in (directory, custody_of(view, directory).owner):
         if other != job_id and keys.job(other) not in going and view.get(keys.job(other)):
             return Change((unchanged, exists(keys.job(other))))

@@ -5,8 +5,8 @@ P1  A call chooses its arguments, start time, name, labels, priority, idempotenc
     Everything else is the deployed function's, and the job acts as the deployer.
 P2  A call is outdated once its app's record has changed. It can't be claimed then, and a claim
     checks that record, so no call starts on an outdated version. `redeploy.py` updates the call.
-P3  A durable function and a job with a checkpoint keep the version of their first attempt, because
-    other code may misread their recorded calls or saved state. So does a resume.
+P3  A durable function and a job with a checkpoint keep the version of their first attempt. So
+    does a resume.
 P4  A call that fits only the version that is being checked gets that version, and can't be claimed.
     A node for which a check has waited claims none of the app's calls until that check has ended.
     A deploy rewrites its app's record whenever either wait may be over, so P2 queues them again.
@@ -154,7 +154,7 @@ def candidates_for(view: View, call: AppCall) -> list[Deployed]:
 
 
 def first_fitting(candidates: list[Deployed], fill: Callable[[Deployed], _T]) -> _T:
-    """Return `fill` of the first version for which it raises no InvalidInput (P4)."""
+    """Return `fill` of the first version for which it raises no InvalidInput."""
     *older, newest = candidates
     for each in older:
         with suppress(InvalidInput):
@@ -169,7 +169,7 @@ def is_current(view: View, call: AppCall) -> bool:
 
 
 def as_deployed(view: View, spec: JobSpec) -> JobSpec:
-    """Return a spec with the current version, if it is a call by name (P1).
+    """Return a spec with the current version, if it is a call by name.
 
     Raises NotFound if its function is gone, and InvalidInput if its arguments don't fit.
     """
@@ -245,19 +245,20 @@ def as_named(spec: JobSpec) -> JobSpec:
 
 
 def followed_call(job: Job, spec: JobSpec) -> AppCall | None:
-    """Return a job's call by name, unless the job keeps its version (P3)."""
+    """Return a job's call by name, unless the job keeps its version."""
+    # Other code may misread the job's recorded calls or its saved state.
     keeps = job.resumes or (job.n and (spec.durable or spec.checkpoint is not None))
     return None if keeps else spec.app_call
 
 
 def is_outdated(view: View, work: Work) -> bool:
-    """Return whether a queued job has to get another version before it starts (P2)."""
+    """Return whether a queued job has to get another version before it starts."""
     call = work.spec.app_call and followed_call(work.job, work.spec)
     return call is not None and is_queued(work.record) and not is_current(view, call)
 
 
 def why_held(view: View, work: Work, node: str) -> str:
-    """Return why a node must not claim a call before a check has ended, or "" (P4)."""
+    """Return why a node must not claim a call before a check has ended, or ""."""
     call = work.spec.app_call and followed_call(work.job, work.spec)
     if call is None or (deploy := unchecked_deploy(view, call.app)) is None:
         return ""
@@ -287,6 +288,9 @@ def fitting_nodes(
 
 
 def version_checks(work: Work) -> tuple[Check, ...]:
-    """Return the checks for the claim of a job that isn't outdated (P2)."""
+    """Return the checks for the claim of a job that isn't outdated.
+
+    They make the claim conflict with a deploy, so no call starts on an outdated version.
+    """
     call = work.spec.app_call and followed_call(work.job, work.spec)
     return () if call is None else (at(keys.app(call.app), call.revision),)

@@ -2,13 +2,7 @@
 
 `actors/core/scheduling/planner.py` chooses them.
 
-Rules:
-N1  One transaction marks the jobs to interrupt, and gives the asking job a reservation on their
-    node. It checks all of these records, so only one node makes room for a job, and the choice
-    rests on current priorities.
-N2  The slots interrupt the marked attempts. A mark is never withdrawn from a running attempt.
-N3  A job that has given way to a job, a game, a pause, a hold or a shutdown is displaced whenever
-    its node takes jobs, however busy the node is. `checkpoint.wait` runs only at other times.
+The slots interrupt the marked attempts. A mark is never withdrawn from a running attempt.
 """
 
 from __future__ import annotations
@@ -32,7 +26,11 @@ MACHINE_OWNER: Final = "owner"  # a `displaced_by` that names no job
 def reserve(
     asker: Work, reservation: Reservation | None, holders: Sequence[Work], now_ms: int
 ) -> Txn:
-    """Return the transaction that sets a job's reservation, and displaces the `holders` (N1)."""
+    """Return the transaction that sets a job's reservation, and displaces the `holders`.
+
+    It checks all of these records, so only one node makes room for a job, and the choice rests on
+    current priorities.
+    """
     ops = [put(asker.key, replace(asker.record, reservation=reservation))]
     ops += [put(each.key, replace(each.record, displaced_by=asker.job_id)) for each in holders]
     revisions: dict[str, int] = {}
@@ -43,7 +41,7 @@ def reserve(
 
 
 def has_given_way(record: Job | Task) -> bool:
-    """Return whether a pending record was evicted from room that it can expect back (N3)."""
+    """Return whether a pending record was evicted from room that it can expect back."""
     if record.state != "pending" or not (record.place_ms and record.last):
         return False
     last = record.last[-1]
@@ -51,7 +49,11 @@ def has_given_way(record: Job | Task) -> bool:
 
 
 def displacer(view: View, record: Job | Task, spec: JobSpec) -> str:
-    """Return the `displaced_by` that a pending record must have now (N3)."""
+    """Return the `displaced_by` that a pending record must have now.
+
+    A job that has given way to a job, a game, a pause, a hold or a shutdown is displaced whenever
+    its node takes jobs, however busy the node is. `checkpoint.wait` runs only at other times.
+    """
     if spec.checkpoint is None or not has_given_way(record):
         return ""
     return (record.displaced_by or MACHINE_OWNER) if takes_jobs(view, record.last[-1].node) else ""

@@ -1,13 +1,11 @@
 """The file sets that a spec names: refer to them, and find the nodes that hold them.
 
 Rules:
-S1  A stored spec names only sets and URLs. Another job's artifacts are resolved to their set when
-    the spec is stored, so they stay available after that job's artifacts have expired.
+S1  A stored spec names only sets and URLs.
 S2  The transaction that stores a spec also refers to its sets, and the transaction that deletes the
     spec drops those references. A set that a user has sent must be durable by then.
 S3  A job waits while every holder of one of its sets is away. If a set has no holder left, the job
     is claimed, and its attempt fails with the reason `files`.
-S4  A job's spec also has the set of each dataset, but a template doesn't (`files/datasets.py`).
 """
 
 from __future__ import annotations
@@ -36,14 +34,16 @@ _WORTH_BYTES: Final = 1024 * 1024  # jobs with less are spread over the nodes li
 
 
 def keep_files(view: View, owner: str, spec: JobSpec) -> tuple[JobSpec, Change]:
-    """Return a spec as it is stored at the key `owner`, and the references to its sets (S1, S2).
+    """Return a spec as it is stored at the key `owner`, and the references to its sets.
 
     Raises InvalidSpec, and NotFound for an unknown set.
     """
     if not spec.needs_files:
         return spec, Change()
     _check_context(spec)
+    # Another job's artifacts are resolved to their set, so they stay available after they expire.
     spec = replace(spec, files=_resolved(view, spec.files))
+    # A job's spec has the set of each dataset, but a template only its name (`files/datasets.py`).
     if spec.datasets and keys.kind(owner) == "spec":
         spec = replace(spec, files=tuple(_with_contents(view, each) for each in spec.files))
     return spec, gain(view, owner, spec.file_sets)
@@ -57,7 +57,7 @@ def _with_contents(view: View, source: FileSource) -> FileSource:
 
 
 def check_sent(view: View, spec: JobSpec) -> tuple[Check, ...]:
-    """Return the checks that a user's spec names only files that the cluster has stored (S2).
+    """Return the checks that a user's spec names only files that the cluster has stored.
 
     Raises InvalidSpec, NotFound.
     """

@@ -8,7 +8,6 @@ C3  It can't push other work aside: it is urgent, preempts or cancels only if it
 C4  A call by name goes to an isolated function of the parent's own app, and gets that function's
     settings, since the deployer has chosen them.
 C5  Its idempotency key is never taken for that of a job without isolation.
-C6  It may also call the isolated classes of its app, and no other servers.
 """
 
 from __future__ import annotations
@@ -58,7 +57,10 @@ def as_isolated_child(view: View, spec: JobSpec, parent_id: str) -> JobSpec:
 
 
 def may_call_server(view: View, job_id: str, server: JobSpec) -> bool:
-    """Return whether an isolated job may call the server that has this template (C6)."""
+    """Return whether an isolated job may call the server that has this template.
+
+    It may call only the isolated classes of its own app.
+    """
     app = server.labels.get(APP)
     return bool(is_warm_class(server) and server.isolated and app and app == _app_of(view, job_id))
 
@@ -95,7 +97,7 @@ def _check_function(view: View, spec: JobSpec, parent: Work) -> None:
 
 
 def _beyond(view: View, spec: JobSpec, parent: Work) -> Iterator[str]:
-    """Yield the settings of a child that its parent lacks (C2, C3)."""
+    """Yield the settings of a child that its parent lacks."""
     own = parent.spec
     yield from (f"the secret {name}" for name in spec.secret_names if name not in own.secret_names)
     for source in spec.files:
@@ -107,6 +109,7 @@ def _beyond(view: View, spec: JobSpec, parent: Work) -> Iterator[str]:
             yield f"an upload to {upload.to}"
     if spec.cwd not in (None, own.cwd):
         yield f"the cwd {spec.cwd}"
+    # A child can push other work aside only as far as its parent can.
     if spec.preempt and not (own.preempt and spec.priority <= own.priority):
         yield f"`preempt` at priority {spec.priority}"
     for limit in spec.concurrency:

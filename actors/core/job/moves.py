@@ -9,8 +9,6 @@ M3  A `Move` names the state by its owner and its attempt. If either has changed
     outdated, and is neither installed nor recorded.
 M4  A start without the newest state *abandons* that state. It may hold more work than any later
     state, so a move to its node sets it aside instead of replacing it.
-M5  An evacuation also moves such *earlier* states, even while their task is running. The new node
-    sets them aside, and they don't become the newest state.
 """
 
 from __future__ import annotations
@@ -51,7 +49,7 @@ class Move(NamedTuple):
     source: str
     is_awaited: bool
     copy: str = ""  # the set that the attempt gets instead of the source's state
-    earlier: Literal["", "abandoned", "aside"] = ""  # which of the source's earlier states (M5)
+    earlier: Literal["", "abandoned", "aside"] = ""  # which of the source's earlier states
 
 
 def why_immovable(view: View, spec: JobSpec) -> str:
@@ -75,7 +73,7 @@ def can_send(view: View, node: str, spec: JobSpec) -> bool:
 
 
 def at_claim(view: View, work: Work, node: str, *, is_fresh: bool) -> Change:
-    """Return the part of a claim that says where the attempt gets its state (M1, M4)."""
+    """Return the part of a claim that says where the attempt gets its state."""
     if work.spec.checkpoint is None or level_of(view) < MOVES_SCHEMA:
         return Change()
     directory, index = directory_of(work.job_id, work.job), work.task_index
@@ -106,7 +104,11 @@ def move_of(view: View, job_id: str, index: int) -> Move | None:
 
 
 def earlier_move(view: View, job_id: str, index: int, source: str) -> Move | None:
-    """Return the next move that takes earlier states of a task off a node, or None (M5)."""
+    """Return the next move that takes earlier states of a task off a node, or None.
+
+    An evacuation also moves these abandoned states, even while their task is running. The new node
+    sets them aside, and they don't become the newest state.
+    """
     if (work := load(view, job_id, index)) is None:
         return None
     custody = custody_of(view, directory := directory_of(job_id, work.job))
@@ -136,26 +138,32 @@ def where_earlier(view: View, job_id: str, job: Job) -> str:
 
 
 def awaited_by(view: View, attempt: str) -> Move | None:
-    """Return the move without which an open attempt must not start (M1)."""
+    """Return the move without which an open attempt must not start."""
     job_id, index, n = keys.attempt_parts(attempt)
     move = move_of(view, job_id, index)
     return move if move is not None and move.is_awaited and move.n == n else None
 
 
 def is_current(view: View, move: Move) -> bool:
-    """Return whether a move still brings the state that it names (M3)."""
+    """Return whether a move still brings the state that it names.
+
+    It doesn't once the state has another owner, or the task another attempt.
+    """
     if move.earlier:
         return earlier_move(view, move.job_id, move.task, move.source) == move
     return move_of(view, move.job_id, move.task) == move
 
 
 def is_abandoned(view: View, node: str, directory: str, index: int) -> bool:
-    """Return whether a move must set aside the state that a node has (M4)."""
+    """Return whether a move must set aside the state that a node has.
+
+    An abandoned state may hold more work than any later state.
+    """
     return index in custody_of(view, directory).abandoned.get(node, ())
 
 
 def arrive(view: View, move: Move, node: str, now_ms: int) -> Txn | None:
-    """Return the transaction by which a node has a move's state, or None if it hasn't (M3)."""
+    """Return the transaction by which a node has a move's state, or None if it hasn't."""
     work = load(view, move.job_id, move.task)
     if work is None or not is_current(view, move):
         return None

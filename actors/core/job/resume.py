@@ -3,8 +3,7 @@
 Rules:
 S1  One transaction accepts the new job and makes it the owner. It checks the `Custody`, so only one
     of two resumes commits. It checks the old job's records, so an earlier eviction wins.
-S2  The new spec may differ, as long as each task can still get its directory.
-S3  A task that has never started has no checkpoint to take over, nor has one that has succeeded in
+S2  A task that has never started has no checkpoint to take over, nor has one that has succeeded in
     an unsuccessful fan-out.
 """
 
@@ -138,7 +137,10 @@ def has_begun(work: Work) -> bool:
 
 
 def _check_fit(view: View, old: Work, spec: JobSpec, node: str) -> None:
-    """Raise Conflict unless a new spec can use the old job's checkpoint on a node (S2)."""
+    """Raise Conflict unless a new spec can use the old job's checkpoint on a node.
+
+    The new spec may differ, as long as each task can still get its directory.
+    """
     name = name_of(view, node)
     where = f"the checkpoint of job {old.job_id} is on node {name}"
     if not (is_member(view, node) or fallback(view, old.job_id, old.job, node)):

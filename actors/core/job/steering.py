@@ -3,15 +3,9 @@
 Each function returns None if there is nothing to change, and raises Conflict if the change can't
 take effect.
 
-Rules:
-H1  A change is written to the job's record under `at(job)`, so it is decided again after a
-    concurrent claim or finish. Of the spec, only the placement changes (H4).
-H2  A held job keeps its state and its place, but is never claimed. Its slots interrupt its
-    attempts, so a job that has attempts can only be held if it has a checkpoint.
-H3  A new timeout also applies to running attempts, so their job supervisors must be able to hear
-    of it and to apply it.
-H4  A job gets another place only while it has no attempt. A task's claim doesn't write the job, so
-    a fan-out must be on hold.
+A change is written to the job's record under `at(job)`, so it is decided again after a concurrent
+claim or finish. Of the spec, only the placement changes. A new timeout also applies to running
+attempts.
 """
 
 from __future__ import annotations
@@ -54,7 +48,11 @@ def move_to_front(view: View, work: Work, now_ms: int) -> Txn | None:
 
 
 def hold(view: View, work: Work, now_ms: int) -> Txn | None:
-    """Return the transaction that keeps a job from running until it is released (H2)."""
+    """Return the transaction that keeps a job from running until it is released.
+
+    A held job keeps its state and its place, but is never claimed. Its slots interrupt its
+    attempts, so a job that has attempts can only be held if it has a checkpoint.
+    """
     _check_open(work)
     if work.job.is_held:
         return None
@@ -119,13 +117,14 @@ def update(
 
 
 def _check_movable(view: View, work: Work, spec: JobSpec) -> None:
-    """Raise Conflict until a job has stopped (H4), or InvalidInput if that wouldn't help."""
+    """Raise Conflict until a job has stopped, or InvalidInput if that wouldn't help."""
     if work.spec.server is not None:
         remedy = "change the server's spec, and apply it"
         raise Conflict(f"job {work.job_id} belongs to a server", remedy=remedy)
     if has_begun(work) and (why := why_immovable(view, work.spec)):
         remedy = "cancel it, and submit it anew to start from scratch"
         raise InvalidInput(f"job {work.job_id} can't move, because {why}", remedy=remedy)
+    # A task's claim doesn't write the job, so only a hold keeps a fan-out from gaining attempts.
     if view.count(keys.attempts_of(work.job_id)) or (spec.fanned_out and not work.job.is_held):
         raise Conflict(
             f"job {work.job_id} can't move while it may be running",
@@ -154,7 +153,7 @@ def _check_timeout(view: View, work: Work, timeout_ms: int, now_ms: int) -> None
 
 
 def _check_attempt(view: View, work: Work, attempt: Attempt) -> None:
-    """H3."""
+    """Raise Conflict unless an attempt's job supervisor can hear of a new timeout and apply it."""
     session = view.get(keys.session(attempt.node))
     if session is None or session.record.state != "up":
         raise Conflict(

@@ -111,7 +111,7 @@ def hold_again(view: View, owner: str, digest: str) -> Change:
 
 
 def release(view: View, owner: str, digest: str, going: Container[str]) -> Change:
-    """Return what ends a reference, and deletes the content if it was the last (B3).
+    """Return what ends a reference, and deletes the content if it was the last.
 
     `going` are keys that the same transaction deletes.
     """
@@ -120,6 +120,7 @@ def release(view: View, owner: str, digest: str, going: Container[str]) -> Chang
     references = chain(view.scan(prefix, after=own), view.scan(prefix))
     stays = next((key for key, _ in references if key != own and key not in going), None)
     if stays is not None:
+        # If the last two references are deleted concurrently, this check makes one conflict.
         return Change((exists(stays),), ((own, None),))
     key = keys.content(digest)
     head = view.get(key)
@@ -165,6 +166,9 @@ def joined(view: View, key: str) -> bytes:
 
 
 def refer(view: View, key: str) -> tuple[Check, Op] | None:
-    """Return what makes a new reference to a head safe (B2), None when it is not there."""
+    """Return what makes a new reference to a head safe, None when it is not there.
+
+    It rewrites the head, so a deletion that has missed the reference conflicts.
+    """
     entry = view.get(key)
     return (exists(key), (key, encode(entry.record))) if entry is not None else None

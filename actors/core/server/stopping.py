@@ -9,10 +9,6 @@ W2  A server that is ready stops after `idle`. It stops after `yield_after` with
 W3  A server whose trigger was changed or paused stops as soon as it has neither a connection nor
     load, or after `yield_after` without work. After a deletion, only connections delay the stop.
 W4  A server that isn't ready after `start_timeout` fails.
-W5  Readiness is written once, to the trigger, where the requests that wait at other nodes see it.
-W6  A busy server that has to make room drains: it admits nothing new, and stops once its work has
-    ended, or after `SERVER_DRAIN_S`. It opens again if its room is no longer needed. A warm class
-    stops at once, because it drains its own calls when it is asked to exit.
 """
 
 from __future__ import annotations
@@ -108,7 +104,7 @@ class Served:
         )
 
     def admit(self, hang_up: Callable[[], object], now_ms: int, *, is_request: bool) -> Connection:
-        """Add a connection. Raises Unavailable if it has to wait for the next job (W1)."""
+        """Add a connection. Raises Unavailable if it has to wait for the next job."""
         self._stop_if_outdated(now_ms)
         if self.is_stopping or self.traffic is None or self.traffic.is_draining:
             doing = "stopping" if self.is_stopping or self.traffic else "starting"
@@ -116,7 +112,7 @@ class Served:
         return self.traffic.open(hang_up, now_ms, is_request=is_request)
 
     def _stop(self, reason: str, now_ms: int) -> None:
-        """Close the server to new connections, and hang up on its idle connections (W1)."""
+        """Close the server to new connections, and hang up on its idle connections."""
         if self.is_stopping:
             return
         self.stop_reason = reason
@@ -125,7 +121,12 @@ class Served:
                 connection.hang_up()
 
     def make_room(self, now_ms: int) -> None:
-        """Stop the server for a waiting job, or continue to drain it (W6)."""
+        """Stop the server for a waiting job, or continue to drain it.
+
+        A busy server drains: it admits nothing new, and stops once its work has ended, or after
+        `SERVER_DRAIN_S`. A warm class stops at once, because it drains its own calls when it is
+        asked to exit.
+        """
         traffic = self.traffic
         if (
             traffic is None
@@ -148,12 +149,12 @@ class Served:
             self._stop(f"{EVICTED}{_MADE_ROOM} {waited}, while it was still busy", now_ms)
 
     def keep_room(self) -> None:
-        """End a drain whose cause has gone (W6)."""
+        """Open a draining server again, because its room is no longer needed."""
         if self.traffic is not None and not self.is_stopping:
             self.drains_since_ms, self.traffic.is_draining = None, False
 
     def look(self, cards: Iterable[Card], gpu_load: GpuLoad, now_ms: int) -> None:
-        """Stop the server if that is due for a reason of its own (W2 to W4)."""
+        """Stop the server if that is due for a reason of its own."""
         card = next(self._yielding(cards), None)
         if self.traffic is not None:
             is_of_a_game = card is not None and gpu_load == "unattributed"
@@ -173,7 +174,10 @@ class Served:
             self._stop(f"{SERVER_IDLE}GPU {card.index} is yielding: {card.reason}", now_ms)
 
     def decision(self, now_ms: int) -> Txn | None:
-        """Return the transaction that records the stop (W1) or the readiness (W5), or None."""
+        """Return the transaction that records the stop or the readiness, or None.
+
+        Readiness is written once, to the trigger, where requests that wait at other nodes see it.
+        """
         if self.stop_reason:
             return request_stop(self._view, self.job_id, self.stop_reason, now_ms)
         server = find_server(self._view, self.spec.name)

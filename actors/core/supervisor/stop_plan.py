@@ -3,24 +3,10 @@
 A *handler* is a process that catches the signal, and may therefore save. Runners only list a job's
 processes and carry out the plan. Without a handler there is no plan, and the job stops as usual.
 
-Rules:
-P1  Handlers get the signal first. A handler below another one is paused for a moment. If its parent
-    forwards the signal meanwhile, the kernel merges the two, so it gets one signal either way.
-P2  A wrapper above a handler, such as a shell or `make`, is paused until the handler has exited. It
-    can then neither run its next line nor end its container. If the handler might need the wrapper
-    in order to exit, the pause ends after half of the grace period.
-P3  A launcher waits too, because it would signal its program again, or that program's workers. It
-    isn't paused, because the ranks of `torchrun` use its store while they save.
-P4  Data loaders and filters such as `tee` wait for their program, which would fail without them.
-P5  A handler may need its other children, or wait for them to die, and programs rely on the custom
-    of the place where they run. So a command's process group gets the signal at once, as do the
-    programs of a container's shell line. Other children are left to their handler, for half of the
-    grace period if there is a sign that it won't stop them.
-P6  After Ctrl-C, a program that catches INT but not TERM is *interrupted*: it is a handler, and its
-    signal is INT. That spares shells, which catch INT only to wait, and the workers of a program
-    that handles TERM. As in a terminal, the children in its process group are interrupted with it.
-P7  Every Python program catches INT, and `subprocess.run` then kills its child. So an interrupted
-    program is a wrapper (P2) if it waits for a child, or has started a program that handles TERM.
+Handlers get the signal first. Their wrappers, launchers, data loaders and filters wait for them. A
+handler may need its other children, or wait for them to die, and programs rely on the custom of the
+place where they run. So a command's process group gets the signal at once, as do the programs of a
+container's shell line. Other children are left to their handler.
 """
 
 from __future__ import annotations
@@ -79,7 +65,7 @@ class StopPlan(NamedTuple):
 
     paused: tuple[int, ...]
     turns: tuple[Turn, ...]
-    interrupted: frozenset[int]  # they get INT instead of the stop signal (P6)
+    interrupted: frozenset[int]  # they get INT instead of the stop signal
 
 
 class StopRequest(NamedTuple):
@@ -90,7 +76,7 @@ class StopRequest(NamedTuple):
     first: int  # the job's first process
     is_container: bool = False  # it ends with that process
     has_trap: bool = False  # JobD has made the container's shell wait for all other processes
-    is_pod: bool = False  # it has no such trap, but the custom for a shell line is the same (P5)
+    is_pod: bool = False  # it has no such trap, but the custom for a shell line is the same
     is_ctrl_c: bool = False
 
 
@@ -111,7 +97,7 @@ class _Wait(NamedTuple):
 class _Above(NamedTuple):
     """The effect of a process's ancestors."""
 
-    owner: ProcessRow | None = None  # the handler to which it is left (P5)
+    owner: ProcessRow | None = None  # the handler to which it is left
     handlers: int = 0
     shared: _Wait | None = None  # the wait of a data loader or filter
 
@@ -140,7 +126,11 @@ class _Planner:
         return StopPlan(paused, in_order, self._interrupted)
 
     def _find_interrupted(self) -> Iterator[int]:
-        """Apply P6."""
+        """Yield the programs that are *interrupted* after Ctrl-C, because they catch INT, not TERM.
+
+        Such a program is a handler, and its signal is INT. That spares shells, which catch INT only
+        to wait, and the workers of a program that handles TERM.
+        """
         for row in (todo := self._children[_JOB.pid].copy()):  # the list grows meanwhile
             is_program = not row.is_shell and row.name not in NO_HANDLERS
             if is_program and row.catches(_SIGINT) and not row.catches(_SIGTERM):
@@ -170,10 +160,17 @@ class _Planner:
             return _Wait()
         gets_int = self._request.number == _SIGINT or row.pid in self._interrupted
         step_s = _FORWARDING_INT_S if gets_int else _FORWARDING_S
-        return _Wait(handlers_above * min(step_s, self._request.grace_s / 20), is_paused=True)  # P1
+        # A handler below another handler is paused for a moment. If its parent forwards the signal
+        # meanwhile, the kernel merges the two, so it gets one signal either way.
+        return _Wait(handlers_above * min(step_s, self._request.grace_s / 20), is_paused=True)
 
     def _wrapper(self, row: ProcessRow) -> _Wait:
-        """Apply P2 and P3."""
+        """Return the wait of a wrapper above a handler, such as a shell or `make`.
+
+        It is paused until the handler has exited. It can then neither run its next line nor end its
+        container. A launcher waits too, because it would signal its program again, or that
+        program's workers.
+        """
         request = self._request
         ends_job = request.is_container and row.pid == request.first
         awaited = [*filter(self._saves, self._children[row.pid]), *self._handlers_below(row)]
@@ -182,11 +179,14 @@ class _Planner:
             if not awaited:
                 return _Wait()
         is_passive = row.name in LAUNCHERS + _MAKE or (row.is_shell and not self._catches(row))
+        # If the handler might need the wrapper in order to exit, the pause ends after half of the
+        # grace period.
         at_s = request.grace_s if ends_job or is_passive else self._half_s
+        # A launcher isn't paused, because the ranks of `torchrun` use its store while they save.
         return _Wait(at_s, _pids(awaited), is_paused=row.name not in LAUNCHERS)
 
     def _helper(self, row: ProcessRow, owner: ProcessRow | None) -> _Wait | None:
-        """Apply P4."""
+        """Let a data loader or a filter such as `tee` wait for its program, which needs it."""
         if owner is not None and row.name in _LOADERS:
             return _Wait(self._request.grace_s, (owner.pid,))
         if not row.writers or self._has_handler(row) or any(self._handlers_below(row)):
@@ -203,7 +203,10 @@ class _Planner:
         return _Wait(self._request.grace_s, programs) if programs else None
 
     def _left_to(self, owner: ProcessRow, row: ProcessRow) -> _Wait:
-        """Apply P5 to a child that its handler may need."""
+        """Return the wait of a child that is left to its handler, which may need it.
+
+        It lasts half of the grace period if there is a sign that the handler won't stop the child.
+        """
         may_be_overlooked = (
             not self._request.is_container
             or _is_waiting(owner)
@@ -215,9 +218,10 @@ class _Planner:
         return _Wait(self._half_s if is_early else self._request.grace_s, (owner.pid,))
 
     def _expects_signal(self, row: ProcessRow) -> bool:
-        """Return whether a process would get the signal in a job without a checkpoint (P5)."""
+        """Return whether a process would get the signal in a job without a checkpoint."""
         parent = self._rows.get(self._parent(row), _JOB)
-        if row.pid in self._interrupted and row.group == parent.group:  # P6
+        # As in a terminal, the children in a program's process group are interrupted with it.
+        if row.pid in self._interrupted and row.group == parent.group:
             return True
         if self._request.is_container:
             return parent.is_shell and (self._request.has_trap or self._request.is_pod)
@@ -237,7 +241,10 @@ class _Planner:
         return self._catches(row) or any(self._handlers_below(row))
 
     def _wraps(self, row: ProcessRow) -> bool:
-        if row.pid in self._interrupted:  # P7
+        # Every Python program catches INT, and `subprocess.run` then kills its child. So an
+        # interrupted program is a wrapper if it waits for a child, or has started a program that
+        # handles TERM.
+        if row.pid in self._interrupted:
             return any(
                 row.awaits_child
                 or (self._has_handler(each) and not each.is_fork and each.group == row.group)

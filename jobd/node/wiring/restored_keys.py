@@ -63,7 +63,7 @@ def restore_keys(view: View, data: Path, old: str, new: str, public: str) -> Res
 def _become_voter(
     view: View, data: Path, recovery: Recovery, key: RecoveryKey, link_key: SealKey | None
 ) -> tuple[bytes, Op]:
-    """Replace the worker's key files (K4). Return the new X25519 key, and the CA wrapped for it."""
+    """Replace the worker's key files. Return the new X25519 key, and the CA wrapped for it."""
     opener = KeyFileBox(data / "keys", key.private_key)
     if opener.public_key() != recovery.seal_key:
         raise ConfigError(
