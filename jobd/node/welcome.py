@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import shlex
 import sys
 from contextlib import suppress
@@ -14,6 +15,8 @@ def welcome(data: Path) -> None:
     """Print the first commands to try. A service's log doesn't get them."""
     if sys.stderr is None or not sys.stderr.isatty():
         return
+    if not logging.getLogger(__name__).isEnabledFor(logging.INFO):
+        return  # you have asked for problems only
     # With the directory, the lines work from any folder, and whichever context is in use.
     jobctl = shlex.join(["jobctl", "--data", str(data.absolute())])
     with suppress(OSError):  # the terminal may have been closed
