@@ -53,7 +53,9 @@ def _step_state(step: _Item) -> str:
 
 def _step_detail(step: _Item) -> str:
     notes = [gate_note(step) or step["detail"] or step.get("waits_for")]
-    if items := step["items"]:
+    items = step["items"]
+    has_own_count = step["detail"] and step["state"] in ("succeeded", "failed")
+    if items and not has_own_count:
         notes.insert(0, f"{items.get('succeeded', 0)} of {items['total']} items")
     if step["continued"]:
         notes.append("failure ignored")
