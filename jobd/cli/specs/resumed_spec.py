@@ -14,6 +14,7 @@ from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note
 from jobd.cli.specs.job_spec import container_command, keys_of, what_runs
 from jobd.cli.specs.module_files import python_file, python_spec
+from jobd.cli.specs.program import local_program
 from jobd.cli.specs.settings import with_settings
 from jobd.client.resuming import inherited_spec, resent_project, with_changes
 from jobd.client.sent_again import is_sent_by, sent_paths
@@ -32,6 +33,7 @@ def resumed_spec(
     """Return the spec that resumes a job. `type_` is None without -t. Raises Failure."""
     keys = keys_of(options | {"inputs": ()})
     old = client.run(inherited_spec(job_id, keys))
+    sends_files = bool(options["send"] or options["project"])
     keys |= input_key(options["inputs"], old)
     image, command = options["image"], (*words, *(argv or ()))
     type_ = "container" if image or options["build"] else options["type_"] or old["type"]
@@ -51,18 +53,32 @@ def resumed_spec(
         keys["image"] = image
     elif script := _sent_script(old, keys, options["send"]):
         keys |= python_file(old["module"], script)
+    if typed_program := _unsent_program(old, keys, options["send"]):
+        keys["files"] = [typed_program, *keys.get("files", ())]
+        sends_files = True
     if "command" in keys and _has_shell_line(old):
         keys.setdefault("entrypoint", None)
     spec = {k: v for k, v in with_changes(old, keys).items() if v is not None or k == "input"}
     spec = with_settings(spec, options["settings"])
     if "build" in spec and not local_build(spec):
         note("jobctl: the job keeps the image that was built earlier; --build brings your changes")
-    if sent_paths(old) and not (options["send"] or options["project"]):
+    if sent_paths(old) and not sends_files:
         flag = "--project" if resent_project(old, {"files": ["."]}) else "--send"
         note(f"jobctl: the job keeps the files that were sent earlier; {flag} brings your changes")
     elif kept := [path for path in sent_paths(spec) if os.path.exists(path)]:  # noqa: PTH110
         note(f"jobctl: the job keeps its earlier copy of {some_of(kept)}; --send replaces it")
     return python_spec(spec, script) if script else spec
+
+
+def _unsent_program(old: dict[str, Any], keys: dict[str, Any], sent: Sequence[str]) -> str:
+    """Return a new command's local program, such as ./train.sh, unless it has another source."""
+    has_commit = any("git" in entry for entry in old.get("files", ()))
+    if "cwd" in old or has_commit:
+        return ""
+    program = local_program(keys, Path())
+    if not program or ".." in Path(program).parts:
+        return ""
+    return "" if any(is_sent_by(program, path) for path in sent) else program
 
 
 def _has_shell_line(old: dict[str, Any]) -> bool:

@@ -196,3 +196,14 @@ def test_old_files_never_run_in_silence(run):
     run("--resumable --send . ls")
     assert "runs the old files" in run("ls --resume", "job retry")[1]
     assert "--send brings your changes" in run("--resume ls")[1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("script", ["./old.sh", "./new.sh"])
+def test_a_resume_sends_the_script_that_it_names(run, script):
+    Path("old.sh").write_text("false")
+    run("--name j --resumable ./old.sh")
+    Path(script).write_text("true")
+    resumed, said = run(f"--resume j {script}")
+    assert resumed["files"][-1]["set"] == run(script)[0]["files"][0]["set"]
+    assert "sent earlier" not in said
