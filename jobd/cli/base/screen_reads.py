@@ -12,6 +12,7 @@ from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import dim, short
 from jobd.cli.base.job_text import display_name
+from jobd.cli.base.remarks import is_watched
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 from jobd.client.retry import without_waiting
@@ -31,6 +32,11 @@ def if_available(client: Client, read: Operation[Any]) -> dict[str, Any]:
 def usable_id(client: Client, id_: str) -> str:
     """Return the id for a suggested command. A narrow token can't search for a short id."""
     return id_ if if_available(client, Ops.get_session()).get("only") else short(id_)
+
+
+def hinted_id(client: Client, id_: str) -> str:
+    """Return the id for a command on stderr. A log file gets the full id."""
+    return usable_id(client, id_) if is_watched() else id_
 
 
 def last_lines(client: Client, job: dict[str, Any]) -> list[str]:

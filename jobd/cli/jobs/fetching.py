@@ -14,9 +14,10 @@ from actors.core.text.sizes import size_text
 from actors.core.text.tensorboard_names import is_event_file
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
-from jobd.cli.base.ending import Advice, shown_id
+from jobd.cli.base.ending import Advice
 from jobd.cli.base.failure import NOT_FOUND, of_error
 from jobd.cli.base.output import note
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.jobs.job_ending import Arrival
 from jobd.cli.jobs.leaving import staying_for_artifacts
 from jobd.files.sizes import some_of
@@ -37,7 +38,8 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
     except JobdError as error:
         if job["state"] != "succeeded" and of_error(error) == NOT_FOUND:
             return Arrival(unmatched=before.paths)
-        again = f"Run `jobctl job download {shown_id(job['id'])}` to try the download again."
+        job_id = hinted_id(client, job["id"])
+        again = f"Run `jobctl job download {job_id}` to try the download again."
         error.remedy = f"{error.remedy} {again}".strip()
         return Arrival(error=error)
     return Arrival(_arrived(done, before.paths), done.unmatched, step)

@@ -281,7 +281,7 @@ def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:
         body["home"] = session.client.call(Ops.explain_job(job_id))["home"]
     if form in ("table", "wide"):
         print_lines(lines(body))
-        note_left_files(body)
+        note_left_files(session.client, body)
     else:
         print_one(form, body, name=f"job/{job_id}")
 

@@ -14,7 +14,7 @@ from jobd.cli.base.drawing.words import joined, took
 from jobd.cli.base.ending import Advice, Ending, capitalized, jobctl_line, write_ending
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.remarks import is_watched
-from jobd.cli.base.screen_reads import last_lines, usable_id
+from jobd.cli.base.screen_reads import hinted_id, last_lines
 from jobd.cli.jobs.follow import end_open_line
 from jobd.cli.jobs.left_files import folder_advice, left_files_advice, left_files_fact
 from jobd.cli.jobs.narrator import place_of, title_of
@@ -103,7 +103,7 @@ def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice 
         yield old_path_advice(client, job)
     if job["reason"] == "install":
         yield Advice("To see the whole installation:", line_for(client, "logs", job["id"]))
-    yield left_files_advice(job)
+    yield left_files_advice(client, job)
     if job["state"] == "failed" and job["reason"] not in _UNSTARTED and not stay.has_shown_log:
         yield Advice("To see its log:", line_for(client, "logs", job["id"]))
     if has_succeeded and arrival.unmatched:
@@ -177,4 +177,4 @@ def log_excerpt(client: Client, job: dict[str, Any]) -> list[str]:
 
 def line_for(client: Client, verb: str, id_: str) -> str:
     """Return a command whose id even a narrow token can resolve."""
-    return jobctl_line(verb, usable_id(client, id_) if is_watched() else id_)
+    return jobctl_line(verb, hinted_id(client, id_))

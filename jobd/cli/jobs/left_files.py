@@ -11,11 +11,12 @@ from actors.core.text.tensorboard_names import EVENT_FILES, is_event_file
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import when
-from jobd.cli.base.ending import Advice, jobctl_line, shown_id
+from jobd.cli.base.ending import Advice, jobctl_line
 from jobd.cli.base.job_text import filters_for
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.resumed_job import has_checkpoint
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import Session
 from jobd.client.endpoints import Ops
 from jobd.files.sizes import files_text
@@ -31,11 +32,11 @@ def left_files_fact(job: dict[str, Any]) -> str:
     return f"The job's node keeps {kept}." if kept else ""
 
 
-def left_files_advice(job: dict[str, Any]) -> Advice | None:
+def left_files_advice(client: Client, job: dict[str, Any]) -> Advice | None:
     """Return the command that fetches those files."""
-    places, job_id = job.get("left_files", ()), shown_id(job["id"])
-    if not places:
+    if not (places := job.get("left_files")):
         return None
+    job_id = hinted_id(client, job["id"])
     if len(places) > 1:
         return Advice("To see how to download them:", jobctl_line("get", job_id))
     return Advice("To download:", f"jobctl job download {job_id} {_flags(job, places[0])}")
@@ -67,7 +68,7 @@ def _time(stamp: str) -> str:
     return when(stamp) if is_watched() else minute(stamp)
 
 
-def note_left_files(job: dict[str, Any]) -> None:
+def note_left_files(client: Client, job: dict[str, Any]) -> None:
     """Print a job's warnings about files, and name the files that only its nodes have."""
     for warning in job.get("file_warnings", ()):
         warn(warning)
@@ -75,7 +76,7 @@ def note_left_files(job: dict[str, Any]) -> None:
         flags = _flags(job, left)
         note(
             f"jobctl: the job's node keeps {_description(left)}",
-            f"  jobctl job download {shown_id(job['id'])} {flags}",
+            f"  jobctl job download {hinted_id(client, job['id'])} {flags}",
         )
         mention_tensorboard(job["id"], f" {flags}", left["paths"])
 
@@ -110,7 +111,7 @@ def folder_advice(client: Client, job_id: str) -> Advice | None:
     task = f" --task {folders[0]['task']}" if folders[0]["task"] else ""
     return Advice(
         f"The job's folder is kept until {until}. To see its files:",
-        f"jobctl job files {shown_id(job_id)} --folder{task}",
+        f"jobctl job files {hinted_id(client, job_id)} --folder{task}",
     )
 
 
@@ -118,7 +119,7 @@ def mention_folder(client: Client, job_id: str) -> None:
     """Print the commands that read a job's folder, if a node keeps it."""
     with suppress(JobdError):
         if advice := folder_advice(client, job_id):
-            download = f"  jobctl job download {shown_id(job_id)} --folder"
+            download = f"  jobctl job download {hinted_id(client, job_id)} --folder"
             note(f"jobctl: {advice.text}", *advice.command_lines, download)
 
 

@@ -7,8 +7,9 @@ from typing import Any, Final
 
 from actors.core.text.artifact_paths import relative_only
 from jobd.cli.base.client import Client
-from jobd.cli.base.ending import Advice, jobctl_line, shown_id
+from jobd.cli.base.ending import Advice, jobctl_line
 from jobd.cli.base.resumed_job import has_checkpoint
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.jobs.missing_files import missing_files_advice
 from jobd.cli.jobs.missing_packages import missing_packages_advice
 from jobd.cli.jobs.missing_program import missing_program_advice
@@ -33,7 +34,7 @@ def remedies(
     if job["state"] == "failed":
         yield old_path_advice(client, job)
     if has_checkpoint(job):
-        yield _resume_advice(job, typed)
+        yield _resume_advice(client, job, typed)
 
 
 def _empty_start_advice(spec: dict[str, Any]) -> Advice | None:
@@ -52,7 +53,7 @@ def _empty_start_advice(spec: dict[str, Any]) -> Advice | None:
     )
 
 
-def _resume_advice(job: dict[str, Any], typed: TypedLine | None) -> Advice:
+def _resume_advice(client: Client, job: dict[str, Any], typed: TypedLine | None) -> Advice:
     flags = typed.sending_flags if typed else ()
-    command = jobctl_line("run", "--resume", shown_id(job["id"]), *flags)
+    command = jobctl_line("run", "--resume", hinted_id(client, job["id"]), *flags)
     return Advice("To continue from the checkpoint:", command)

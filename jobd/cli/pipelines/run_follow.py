@@ -25,7 +25,7 @@ def see_run_end(client: Client, run_id: str, begun: ApiReply, *, follows: bool) 
     """Return a run once it has ended; `follows` tells of its steps since `begun`, the answer."""
     with staying_with(run_id, "run"):
         if is_watched():
-            narrator = RunNarrator(lists_steps=follows)
+            narrator = RunNarrator(client, lists_steps=follows)
             with closing(narrator.line):
                 return _poll_run(client, run_id, narrator.show)
         try:

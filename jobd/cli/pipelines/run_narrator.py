@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.display import legible
 from jobd.cli.base.drawing.words import dim, joined, mark, short, took, words
 from jobd.cli.base.ending import jobctl_line
 from jobd.cli.base.output import note
 from jobd.cli.base.remarks import remark
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.status_line import StatusLine
 from jobd.cli.pipelines.run_graph import gate_note
 
@@ -18,7 +20,8 @@ _ACTIVE: Final = ("running", "waiting")
 class RunNarrator:
     """Receives a run again and again. Without `lists_steps`, only an approval leaves a line."""
 
-    def __init__(self, *, lists_steps: bool) -> None:
+    def __init__(self, client: Client, *, lists_steps: bool) -> None:
+        self._client = client
         self.line = StatusLine()
         self._lists_steps = lists_steps
         self._has_shown_start = False
@@ -32,7 +35,8 @@ class RunNarrator:
         for step in changed:
             name = step["name"].ljust(width)
             if step["state"] == "waiting" and not step.get("waits_for"):
-                approve = jobctl_line("runs", "approve", short(run["id"]), step["name"])
+                run_id = hinted_id(self._client, run["id"])
+                approve = jobctl_line("runs", "approve", run_id, step["name"])
                 sign = mark("needs_approval", err=True)
                 note(f"  {sign} {name}  needs approval:", f"    {approve}")
             elif self._lists_steps and step["state"] not in ("pending", *_ACTIVE):
