@@ -26,6 +26,7 @@ from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
 from jobd.cli.base.job_text import display_name, filters_for, short_sentence
 from jobd.cli.base.namesakes import missing_job_remedy, other_kind_remedy, peek
 from jobd.cli.base.output import age, items_of, note, warn
+from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.resumed_job import folder_of, jobs_to_resume
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.job_names import without_namesake_steps
@@ -153,7 +154,8 @@ class Session:
             found = self._only("job", f"{reference}.py", ended, resume_in)
         job_id = found or self.job_id(reference)
         if resume_in:
-            note(f"jobctl: resuming job {job_id}")
+            if not is_watched():  # a terminal gets this in the new job's first line
+                note(f"jobctl: resuming job {job_id}")
             self._warn_of_unfinished(job_id, resume_in)
         return job_id
 

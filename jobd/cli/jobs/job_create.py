@@ -37,7 +37,7 @@ from jobd.cli.jobs.run_spec import (
     spec_to_run,
     without_manual_trigger,
 )
-from jobd.cli.jobs.starting import print_started, see_job_end
+from jobd.cli.jobs.starting import print_started, resuming, see_job_end
 from jobd.cli.jobs.submission import Spec, submit_spec
 from jobd.cli.jobs.typed_line import TypedLine
 from jobd.cli.specs.docker_flags import RunCommand
@@ -189,7 +189,7 @@ def _start(
         )
         note_warnings(None, made.get("warnings", ()))
         if made.get("defined") or not request.stays:
-            _report_made(session.client, request.form, made, typed)
+            _report_made(session.client, request, made, typed)
             return
         client, job_id = session.client, made["id"]
         stack.enter_context(staying_with(job_id, has_artifacts=before is not None))
@@ -241,7 +241,7 @@ def _see_end(client: Client, job_id: str, request: Request) -> tuple[dict[str, A
         note("jobctl: -o has no effect on the job's output; use it with --detach or --wait alone")
     if request.interactive:
         return interact(client, job_id), Stay(has_shown_log=True)
-    return see_job_end(client, job_id, follow=request.streams)
+    return see_job_end(client, job_id, follow=request.streams, purpose=resuming(request.resume))
 
 
 def _name_given(ctx: click.Context, name: str | None) -> str:
@@ -259,17 +259,17 @@ def _name_given(ctx: click.Context, name: str | None) -> str:
     return name
 
 
-def _report_made(client: Client, form: str, made: dict[str, Any], typed: TypedLine) -> None:
+def _report_made(client: Client, request: Request, made: dict[str, Any], typed: TypedLine) -> None:
     """Print a definition that was saved, or a job with which jobctl doesn't stay."""
     if not (defined := made.get("defined")):
-        print_started(form, made, "job", made["id"])
+        print_started(request.form, made, "job", made["id"], resuming(request.resume))
         if is_watched():  # the job may well succeed, and then cron must get no mail
             _warn_of_missing_files(typed)
         return
-    if form == "table":
+    if request.form == "table":
         click.echo(defined)
     else:
-        print_one(form, made, name=defined)
+        print_one(request.form, made, name=defined)
     noun, _, name = defined.partition("/")
     say_done(f"Saved the {noun} {name}.")
     if noun == "schedule":

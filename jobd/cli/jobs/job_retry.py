@@ -11,7 +11,7 @@ from jobd.cli.base.output import note, note_warnings
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.job_exec import is_interactive
-from jobd.cli.jobs.starting import after_job_start
+from jobd.cli.jobs.starting import after_job_start, resuming
 from jobd.cli.jobs.submission import submit_spec
 from jobd.cli.specs.documents import Document, as_single_job, with_input
 from jobd.cli.specs.job_spec import read_spec
@@ -71,7 +71,8 @@ def retry(
     with suppress(JobdError):  # the job has been accepted, so its id must be printed
         if is_interactive(session.client, made["id"]):
             note(f"jobctl: the job is interactive; connect with `jobctl job exec {made['id']}`")
-    after_job_start(session.client, made, wait=wait, follow=follow, form=form)
+    purpose = resuming(job_id) if resume else ""
+    after_job_start(session.client, made, wait=wait, follow=follow, form=form, purpose=purpose)
 
 
 def _changed_spec(

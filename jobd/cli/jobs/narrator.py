@@ -6,6 +6,7 @@ import threading
 from collections import deque
 from contextlib import suppress
 from datetime import datetime
+from itertools import takewhile
 from typing import Any, Final
 
 from actors.errors import JobdError
@@ -16,7 +17,7 @@ from jobd.cli.base.job_text import display_name
 from jobd.cli.base.progress import lines_of
 from jobd.cli.base.remarks import is_watched, remark
 from jobd.cli.base.status_line import StatusLine
-from jobd.cli.jobs.follow import end_open_line, write_record
+from jobd.cli.jobs.follow import PAGE_LINES, end_open_line, write_record
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
@@ -29,10 +30,13 @@ _UV_WARNING: Final = "warning:"
 class Narrator:
     """Receives the news of one job. The job's log keeps everything that this class leaves out."""
 
-    def __init__(self, client: Client, job_id: str) -> None:
+    def __init__(self, client: Client, job_id: str, purpose: str) -> None:
         self.has_shown_start = False
         self.line = StatusLine()
         self._client, self._job_id = client, job_id
+        self._purpose = purpose
+        self._may_be_preparing = is_watched()
+        self._next_record = 0
         self._starting = threading.Lock()  # the status line's thread may notice the start first
         self._is_start_due = is_watched()
         self._held: deque[dict[str, Any]] = deque(maxlen=_HELD_RECORDS)
@@ -53,8 +57,25 @@ class Narrator:
             if (waited_s := (start - submission).total_seconds()) >= _NOTABLE_WAIT_S:
                 remark(f"Waited {span(waited_s)} for the job to start")
         running = joined("Running", title_of(job), place_of(self._client, job), by=" ")
-        remark(joined(running, _gpu_of(self._client, job)))
+        remark(joined(running, _gpu_of(self._client, job), self._purpose))
         self.has_shown_start = True
+
+    def show_preparation(self) -> None:
+        """Show the start, and JobD's notes up to the job's own output, if the log isn't shown."""
+        self.started()
+        with self._starting, suppress(JobdError), without_waiting():
+            while self._may_be_preparing and (records := self._new_records()):
+                preparation = list(takewhile(_is_from_jobd, records))
+                self._may_be_preparing = len(preparation) == len(records)
+                for record in preparation:
+                    if not record.get("progress"):
+                        self._draw(record)
+
+    def _new_records(self) -> list[dict[str, Any]]:
+        query = {"attempt": 1, "from": self._next_record, "limit": PAGE_LINES}
+        page = self._client.call(Ops.read_logs(self._job_id, **query))
+        self._next_record = page["next_from"]
+        return list(page["items"])
 
     def logged(self, record: dict[str, Any]) -> None:
         """Show a record of the job's log."""
@@ -107,6 +128,10 @@ class Narrator:
     def _release(self) -> None:
         while self._held:
             write_record(self._held.popleft())
+
+
+def _is_from_jobd(record: dict[str, Any]) -> bool:
+    return bool(record["stream"] == "jobd" or record.get("progress"))
 
 
 def _has_error(record: dict[str, Any]) -> bool:

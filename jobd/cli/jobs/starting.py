@@ -1,4 +1,7 @@
-"""Finish a command that has started a job: print its id, or stay until it ends."""
+"""Finish a command that has started a job: print its id, or stay until it ends.
+
+A `purpose`, such as `for 2027-01-09`, completes the first line on a terminal.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +11,7 @@ from typing import Any
 import click
 
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.words import joined, short
 from jobd.cli.base.output import print_one
 from jobd.cli.base.remarks import say_done
 from jobd.cli.jobs.follow import end_open_line, follow_log, wait_for
@@ -17,46 +21,71 @@ from jobd.cli.jobs.narrator import Narrator
 
 
 def after_job_start(
-    client: Client, made: dict[str, Any], *, wait: bool, follow: bool, form: str, caveat: str = ""
+    client: Client,
+    made: dict[str, Any],
+    *,
+    wait: bool,
+    follow: bool,
+    form: str,
+    caveat: str = "",
+    purpose: str = "",
 ) -> None:
     """Print the id of a new job, or stay with the job and exit as it does."""
     if wait or follow:
-        raise SystemExit(stay_with_job(client, made["id"], follow=follow, form=form, caveat=caveat))
-    print_started(form, made, "job", made["id"])
+        code = stay_with_job(
+            client, made["id"], follow=follow, form=form, caveat=caveat, purpose=purpose
+        )
+        raise SystemExit(code)
+    print_started(form, made, "job", made["id"], purpose)
 
 
 def stay_with_job(
-    client: Client, job_id: str, *, follow: bool, form: str = "table", caveat: str = ""
+    client: Client,
+    job_id: str,
+    *,
+    follow: bool,
+    form: str = "table",
+    caveat: str = "",
+    purpose: str = "",
 ) -> int:
     """Wait for a job or stream its output, and return its exit code."""
     with staying_with(job_id):
-        ended, stay = see_job_end(client, job_id, follow=follow)
+        ended, stay = see_job_end(client, job_id, follow=follow, purpose=purpose)
     if form != "table" and not follow:
         print_one(form, ended, name=f"job/{job_id}")
     return end_job(client, ended, stay._replace(caveat=caveat))
 
 
-def see_job_end(client: Client, job_id: str, *, follow: bool) -> tuple[dict[str, Any], Stay]:
+def see_job_end(
+    client: Client, job_id: str, *, follow: bool, purpose: str
+) -> tuple[dict[str, Any], Stay]:
     """Show a new job's start, and with `follow` its output. Return the finished job."""
-    narrator = Narrator(client, job_id)
+    narrator = Narrator(client, job_id, purpose)
     with closing(narrator.line):
         if follow:
             ended = follow_log(
                 client, job_id, attempt=1, on_start=narrator.started, on_record=narrator.logged
             )
         else:
-            ended = wait_for(client, job_id, on_start=narrator.started)
+            ended = wait_for(client, job_id, on_start=narrator.show_preparation)
+            if ended.get("started_at"):
+                narrator.show_preparation()
     narrator.ended(ended)
     end_open_line()  # or the progress of a download would overwrite it
     return ended, Stay(has_shown_log=follow, has_shown_start=narrator.has_shown_start)
 
 
-def print_started(form: str, made: dict[str, Any], kind: str, id_: str) -> None:
+def print_started(form: str, made: dict[str, Any], kind: str, id_: str, purpose: str = "") -> None:
     """Print the id of what has been started, or the whole response."""
     if form == "table":
         click.echo(id_)
         # A narrow token can't resolve a short id, and the full id is on the screen anyway.
         how = "" if kind == "backfill" else f" To follow it: `jobctl logs -f {id_}`"
-        say_done(f"Submitted the {kind}.{how}")
+        say_done(f"Submitted the {joined(kind, purpose)}.{how}")
     else:
         print_one(form, made, name=f"{kind}/{id_}")
+
+
+def resuming(job_id: str | None) -> str:
+    """Return the purpose of a job that resumes this job, or "" without a job."""
+    return f"resuming {short(job_id)}" if job_id else ""

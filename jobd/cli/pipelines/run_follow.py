@@ -21,11 +21,13 @@ _TYPES: Final = "jobd:pipeline:*,jobd:step:*"
 _STATES: Final = {"completed": "succeeded", "started": "running"}
 
 
-def see_run_end(client: Client, run_id: str, begun: ApiReply, *, follows: bool) -> dict[str, Any]:
+def see_run_end(
+    client: Client, run_id: str, begun: ApiReply, *, follows: bool, purpose: str
+) -> dict[str, Any]:
     """Return a run once it has ended; `follows` tells of its steps since `begun`, the answer."""
     with staying_with(run_id, "run"):
         if is_watched():
-            narrator = RunNarrator(client, lists_steps=follows)
+            narrator = RunNarrator(client, lists_steps=follows, purpose=purpose)
             with closing(narrator.line):
                 return _poll_run(client, run_id, narrator.show)
         try:

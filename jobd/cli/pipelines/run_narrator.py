@@ -20,7 +20,8 @@ _ACTIVE: Final = ("running", "waiting")
 class RunNarrator:
     """Receives a run again and again. Without `lists_steps`, only an approval leaves a line."""
 
-    def __init__(self, client: Client, *, lists_steps: bool) -> None:
+    def __init__(self, client: Client, *, lists_steps: bool, purpose: str) -> None:
+        self._purpose = purpose
         self._client = client
         self.line = StatusLine()
         self._lists_steps = lists_steps
@@ -30,7 +31,7 @@ class RunNarrator:
         """Print the steps that have changed, and redraw the status line."""
         if not self._has_shown_start:
             self._has_shown_start = True
-            remark(f"Running {run['pipeline']} ({short(run['id'])})")
+            remark(joined(f"Running {run['pipeline']} ({short(run['id'])})", self._purpose))
         width = max((len(step["name"]) for step in run["graph"]), default=0)
         for step in changed:
             name = step["name"].ljust(width)

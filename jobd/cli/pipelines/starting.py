@@ -7,7 +7,7 @@ from typing import Any
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import note, print_one
-from jobd.cli.base.remarks import is_watched, remark
+from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.starting import after_job_start, print_started
 from jobd.cli.pipelines.run_ending import end_run
@@ -37,27 +37,35 @@ def after_start(
 ) -> None:
     """Like `start`, once the node has responded. A failed job's ending gets the `caveat`."""
     made = json_body(reply)
+    purpose = ""
     if date := made.get("date"):  # older nodes don't send it
         inputs = f", with {made['inputs_summary']}" if made.get("inputs_summary") else ""
+        purpose = f"for {date}{inputs}"
         may_be_silent = kind == "job" and (wait or follow)  # and then cron must get no mail
-        if is_watched():
-            remark(f"Starting for {date}{inputs}")
-        elif not may_be_silent:
-            note(f"jobctl: running for {date}{inputs}")
+        if not (is_watched() or may_be_silent):
+            note(f"jobctl: running {purpose}")
     id_ = str(made.get("run_id") or made["id"])
     if kind == "job":
-        after_job_start(client, made, wait=wait, follow=follow, form=form, caveat=caveat)
+        after_job_start(
+            client, made, wait=wait, follow=follow, form=form, caveat=caveat, purpose=purpose
+        )
     elif wait or follow:
-        stay_with_run(client, id_, reply, follow=follow, form=form)
+        stay_with_run(client, id_, reply, follow=follow, form=form, purpose=purpose)
     else:
-        print_started(form, made, kind, id_)
+        print_started(form, made, kind, id_, purpose)
 
 
 def stay_with_run(
-    client: Client, run_id: str, begun: ApiReply, *, follow: bool, form: str = "table"
+    client: Client,
+    run_id: str,
+    begun: ApiReply,
+    *,
+    follow: bool,
+    form: str = "table",
+    purpose: str = "",
 ) -> None:
     """Wait for a new run or report its steps, and exit as it does."""
-    ended = see_run_end(client, run_id, begun, follows=follow)
+    ended = see_run_end(client, run_id, begun, follows=follow, purpose=purpose)
     if form != "table":
         print_one(form, ended, name=f"run/{run_id}")
     elif not (follow or is_watched()):

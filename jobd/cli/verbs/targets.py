@@ -14,7 +14,7 @@ from contextlib import suppress
 from typing import Final
 
 from actors.errors import Forbidden, JobdError
-from actors.model.ids import is_id
+from actors.model.ids import is_id, short_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, UnknownName, of_error
 from jobd.cli.base.namesakes import mention_definition, peek
 from jobd.cli.base.output import note
@@ -125,7 +125,7 @@ class _Finder:
         return self._chosen("run", self._session.run_id(text, ended=self._ended), text)
 
     def _chosen(self, kind: str, id_: str, text: str) -> str:
-        if self._ended and text != id_:
+        if self._ended and text not in (id_, short_id(id_)):
             note(f"jobctl: {text} means {kind}/{id_}")
         return id_
 

@@ -66,9 +66,9 @@ def test_a_failed_training_has_one_next_step(terminal, folder):
         "  jobctl run --resume ?????? --send .",
     )
     (folder / "train.sh").write_text("mkdir model; mv last.pt model")
-    code, lines = terminal.run(line)
-    assert fnmatchcase(lines[-1], "✓ Succeeded in *s. Downloaded model/ (2 B)."), lines
-    assert (code, (folder / "model/last.pt").read_text()) == (0, "1\n")
+    start = f"Running train.sh (??????) on vm, resuming {line.split()[3]}"
+    check(terminal, line, 0, "Sent 1 file *", start, "✓ Succeeded in *s. Downloaded model/ (2 B).")
+    assert (folder / "model/last.pt").read_text() == "1\n"
 
 
 def test_all_commands_that_stay_with_a_job_end_alike(terminal):
@@ -89,6 +89,10 @@ def test_an_installation_leaves_one_line_or_one_error(terminal, node, folder, tm
     installed = "Installed 1 package for Python 3.* in *s"
     check(terminal, f"jobctl {run} a.py", 0, "Running a.py *", installed, "ran", "✓ Succeeded *")
 
+    write_wheel(tmp_path, "small", "")
+    (folder / "b.py").write_text(script.replace("tiny", "small") % "1.0")
+    check(terminal, f"jobctl {run} --wait b.py", 0, "Running b.py *", installed, "✓ Succeeded *")
+
     (folder / "a.py").write_text(script % "1.5000")
     _, lines = terminal.run(f"jobctl {run} --get model/ a.py")
     piped = Jobctl(node.data, folder)(*shlex.split(run), "--get", "model/", "a.py", code=1)
@@ -108,16 +112,15 @@ def test_a_followed_pipeline_ends_with_the_log_of_its_failed_step(terminal, node
     jobctl(*approval[1].split(), code=0)
     lines = terminal.until(lambda screen: screen.rstrip().endswith("\n$")).rstrip().splitlines()
     patterns = [
-        "Starting for ????-??-??",
-        *("Running etl (??????)", "  ! check   needs approval:", "    jobctl runs approve *"),
+        "Running etl (??????), for ????-??-??",
+        *("  ! check   needs approval:", "    jobctl runs approve *"),
         *("  ✓ check   approved by *", "  ✗ load    failed after *s", "  · notify  didn't run"),
         *("The last lines of etl/load (??????):", "  loading", "  no table"),
         "✗ etl (??????) failed after *exit code 3*",
     ]
     assert all(map(fnmatchcase, lines, patterns)), "\n".join(lines)
     (folder / "table").touch()
-    code, lines = terminal.run(f"{lines[-2]} --wait")
-    assert code == 0 and fnmatchcase(lines[-1], "✓ etl (??????) succeeded in *s."), lines
+    check(terminal, f"{lines[-2]} --wait", 0, "Running etl *", "✓ etl (??????) succeeded in *s.")
 
 
 def test_a_new_node_prints_commands_that_work(terminal, folder):
@@ -154,3 +157,24 @@ def test_the_log_of_a_failed_item_in_a_sub_pipeline_reaches_a_pipe_too(node, tmp
     jobctl("apply", "-f", "nested.yaml", code=0)
     said = jobctl("start", "outer", "--wait", code=1).err
     assert re.search("The last lines of outer/call/part/0 .*\n  broken\n", said), said
+
+
+def test_a_narrow_token_can_use_the_id_in_a_hint(terminal, node, folder):
+    (folder / "saver.yaml").write_text(
+        "{name: saver, type: command, trigger: manual, files: [saver.yaml], shell: echo 1 > a.pt}"
+    )
+    jobctl = Jobctl(node.data, folder)
+    jobctl("apply", "-f", "saver.yaml", code=0)
+    token = jobctl("token", "create", "saver", "--only", "trigger/saver", code=0).text.strip()
+    terminal.run(f"export JOBD_TOKEN={token}")
+    _, lines = terminal.run("jobctl start saver --follow")
+    assert fnmatchcase(lines[0], "Running saver (??????), for ????-??-??"), lines
+    assert re.fullmatch(r"  jobctl job download \w{26} --folder", lines[-1]), lines
+
+
+def test_a_run_counts_the_items_of_a_step_once(terminal, node, folder):
+    (folder / "map.yaml").write_text(
+        "{name: map, jobs: {part: {type: command, shell: echo, map: {over: [1]}}}}"
+    )
+    _, lines = terminal.run("jobctl apply map.yaml; jobctl start map --wait; jobctl runs get map")
+    assert "".join(lines).count("1 of 1 items") == 1, lines
