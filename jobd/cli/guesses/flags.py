@@ -31,6 +31,11 @@ def with_own_flags(reading: Reading) -> Reading:
                 return reading  # the value is missing
         elif word in NEEDLESS_FLAGS.get(reading.ctx.command.name or "", "").split():
             continue
+        elif flag == "--filter" and flag not in options and not reading.takes_command:
+            condition = value if equals else next(remaining, "")
+            if not (own_filter := _own_filter(reading, condition)):
+                return reading
+            words.append(own_filter)
         elif own := _own_spelling(reading, flag):
             words += [*own[:-1], own[-1] + equals + value]
             has_value = equals or len(own) > 1
@@ -56,6 +61,14 @@ def _own_spelling(reading: Reading, flag: str) -> list[str]:
         if words[0] in reading.options:
             return words
     return []
+
+
+def _own_filter(reading: Reading, condition: str) -> str:
+    """Return a list's flag for a condition such as `status=failed`, or ""."""
+    field, _, value = condition.partition("=")
+    own = _own_spelling(reading, f"--{field}")
+    is_list = reading.ctx.command.name == "list"
+    return f"{own[0]}={value}" if is_list and value and len(own) == 1 else ""
 
 
 def _takes_only_files(reading: Reading) -> bool:

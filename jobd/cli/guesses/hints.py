@@ -19,6 +19,7 @@ from jobd.cli.guesses.rules import find_noun, first_fitting, is_spec_file, readi
 _MOST_COMMANDS: Final = 3
 _TYPO_SIMILARITY: Final = 0.75
 _FLAG_SIMILARITY: Final = 0.65
+_FILE_OF_JOB: Final = re.compile(r"([^:]+):([^/].*)")  # a download takes only relative paths
 _EDIT: Final = ("get --spec NAME", "apply -f FILE")
 _SUBMIT: Final = ("run COMMAND", "run -f FILE", "start NAME")
 _SCHEDULE: Final = ("job create NAME --cron CRON -- COMMAND", "apply -f FILE")
@@ -31,7 +32,7 @@ CHOICES: Final[dict[str, tuple[str, ...]]] = {
     "auth": ("login", "token create NAME", "context delete NAME"),
     "build": ("run --build .",),
     "config": ("context show", "node config NODE"),
-    "cp": ("job download JOB", "run --send PATH COMMAND"),
+    "cp": ("job download JOB --folder", "run --send PATH COMMAND"),
     "create": ("apply -f FILE", "run COMMAND"),
     "daemon-reload": ("apply -f FILE",),
     "deploy": ("apply -f FILE", "app deploy FILE"),
@@ -81,7 +82,7 @@ USAGES: Final = {
     "start": "start NAME --input KEY=VALUE",
 }
 # The verbs at the top also take these kinds.
-_WORK_GROUPS: Final = ("job", "pipeline", "schedule", "trigger", "hook")
+_WORK_GROUPS: Final = ("job", "pipeline", "schedule", "server", "trigger", "hook")
 _READING_VERBS: Final = ("definitions", "get", "list", "logs", "ls", "queue", "status", "top")
 _FLAGS: Final = {
     ("list", "-q"): "-q searches for jobs. To print only their ids, use `jobctl ps -o name`.",
@@ -177,6 +178,8 @@ def _commands_for(root: click.Context, words: Sequence[str]) -> list[str]:
         return [_suggestion(Reading.of(typed.ctx, [name, *rest])) for name in similar]
     if group is None:
         return []
+    if group.info_name in _WORK_GROUPS and (top := first_fitting([Reading.of(root, typed.words)])):
+        return [_suggestion(top)]
     # The unknown word may be a name, as in `node pc`.
     shown = first_fitting([Reading.of(group, ["get", *typed.words]), Reading.of(group, ["list"])])
     return [_suggestion(shown), _synopsis(typed)] if shown else [_synopsis(typed)]
@@ -193,6 +196,8 @@ def _choices(typed: Reading) -> list[str]:
         choices = CHOICES.get(verb.removesuffix("s"), ())
     if choices == _SUBMIT and rest and is_spec_file(rest[-1]):
         return [shlex.join([command, "-f", rest[-1]]) for command in ("run", "apply")]
+    if verb == "cp" and len(rest) == 2 and (source := _FILE_OF_JOB.fullmatch(rest[0])):
+        return [shlex.join(["job", "download", *source.groups(), "--folder", "--to", rest[1]])]
     names = [word for word in rest if not word.startswith("-")]
     is_name = len(names) == 1 and verb != "auth"  # another verb follows `auth`
     name = shlex.quote(names[0]) if is_name else "NAME"

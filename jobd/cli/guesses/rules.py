@@ -137,6 +137,8 @@ def _noun_first(root: click.Context, noun: str, words: Sequence[str]) -> Iterato
 
 def _with_verb(group: click.Context, verb: str, words: Sequence[str]) -> Iterator[Reading]:
     """Yield a group's commands for a verb and for its synonyms."""
+    if verb == "view" and "--log" in words:
+        verb, words = "logs", [word for word in words if word != "--log"]
     for spelling in (verb, *VERBS.get(verb, ())):
         reading = Reading.of(group, [*spelling.split(" "), *words])
         if reading.ctx is not group and not _is_in_doubt(group, verb, spelling):

@@ -15,6 +15,7 @@ NOUNS: Final = {
     "machine": "node",
     "pod": "job",
     "profile": "context",
+    "service": "server",
     "timer": "schedule",
     "topic": "stream",
     "unit": "definitions",
@@ -149,6 +150,7 @@ FLAGS: Final[dict[str, tuple[str, ...]]] = {
 # The flags that ask a command for its usual behavior.
 NEEDLESS_FLAGS: Final = {
     "cancel": "-y --yes",
+    "completion": "-s --shell",
     "definitions": "-a --all",
     "delete": "-y --yes",
     "exec": "-i -t -it -ti --interactive --stdin --tty",

@@ -26,6 +26,7 @@ from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.job_exec import interact
 from jobd.cli.jobs.job_forward import forwarding_to, listening
 from jobd.cli.jobs.leaving import cancelling_on_interrupt, staying_with
+from jobd.cli.jobs.mistaken_verb import mistaken_verb_advice
 from jobd.cli.jobs.run_flags import SECTIONS, Request, run_options, take_request
 from jobd.cli.jobs.run_spec import (
     created_noun,
@@ -196,6 +197,9 @@ def _start(
         if is_run or request.interactive:
             stack.enter_context(cancelling_on_interrupt(client, job_id))
         stack.enter_context(forwarding_to(client, job_id, listeners))
+        # The ending would be too late: `view` and `watch` exist, and may never exit.
+        if advice := mistaken_verb_advice(client, typed.command):
+            note(f"jobctl: warning: {advice.text}", *advice.command_lines)
         ended, stay = _see_end(client, job_id, request)
     arrival = get_artifacts(client, ended, before)
     stay = stay._replace(typed=typed, arrival=arrival)

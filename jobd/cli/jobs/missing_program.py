@@ -9,6 +9,7 @@ from typing import Any, Final
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, jobctl_line
 from jobd.cli.commands import ENTRY_POINTS
+from jobd.cli.jobs.mistaken_verb import mistaken_verb_advice
 from jobd.cli.jobs.typed_line import TypedLine
 from jobd.cli.verbs.definitions import split_kind
 from jobd.client.definition_names import visible_definitions
@@ -25,6 +26,8 @@ def missing_program_advice(client: Client, job: dict[str, Any], typed: TypedLine
     problems = (f"{program!r} was not found", f"{program!r} can't be executed")
     if not any(problem in job["detail"] for problem in problems):
         return None
+    if mistaken_verb_advice(client, typed.command):
+        return None  # that advice was printed at the start
     return _instead_of(client, typed)
 
 

@@ -69,3 +69,26 @@ def test_a_missing_program_gets_a_hint(
 
 def test_docker_is_not_taken_for_an_image(jobctl: InProcess) -> None:
     assert "with --node" in jobctl("run", "docker", "build", ".", code=1).err
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("line", "meant"),
+    [
+        ("view {}", "get {}"),
+        ("view {} --log", "logs {}"),
+        ("watch {}", "get --watch {}"),
+        ("rerun {}", "retry {}"),
+        ("cancel {}", "cancel {}"),
+        ("download {}", "job download {}"),
+    ],
+)
+def test_a_verb_before_an_id_gets_one_hint(jobctl: InProcess, line: str, meant: str) -> None:
+    short = jobctl("run", "-d", "true", code=0).text.strip()[-6:]
+    err = jobctl("run", *line.format(short).split()).err
+    hints = [text for text in err.splitlines() if text.startswith("  jobctl")]
+    assert hints == [f"  jobctl {meant.format(short)}"]
+
+
+def test_a_word_that_only_looks_like_an_id_gets_no_warning(jobctl: InProcess) -> None:
+    assert "warning" not in jobctl("run", "watch", "sensor").err
