@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import click
 
+from actors.errors import NotFound
 from jobd.cli.apply.apply import each_of, print_applied
 from jobd.cli.apply.definition import note_node_warnings, row_of
 from jobd.cli.base.complete import PIPELINE
@@ -45,6 +46,7 @@ from jobd.cli.specs.working_directory import settle_document
 from jobd.cli.verbs.definition_screens import print_definition
 from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
+from jobd.client.definition_names import visible_definitions
 from jobd.client.endpoints import Ops
 
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -169,8 +171,15 @@ def trigger(
 ) -> None:
     """Start a run of a pipeline."""
     texts = inputs if whole is None else (whole, *inputs)
-    request = run_request(session.client, name, texts, no_cache=no_cache).with_key(idempotency_key)
-    start(session.client, "run", request, wait=wait, follow=follow, form=form)
+    try:
+        request = run_request(session.client, name, texts, no_cache=no_cache)
+        request = request.with_key(idempotency_key)
+        start(session.client, "run", request, wait=wait, follow=follow, form=form)
+    except NotFound as error:
+        kinds = {definition.kind for definition in session.client.run(visible_definitions(name))}
+        if kinds and "pipeline" not in kinds:
+            error.remedy = f"Use `jobctl start {name}`."
+        raise
 
 
 @pipeline.command()

@@ -54,6 +54,7 @@ def test_a_word_is_a_kind_only_if_nothing_has_that_name(served: Facade, jobctl: 
 def test_a_schedule_is_created_and_deleted_as_in_other_tools(jobctl: InProcess) -> None:
     jobctl("schedule", "create", "a", "--cron", "0 3 * * *", "--", "date", code=0)
     jobctl("rm", "a", code=64)
+    assert "`jobctl start a`" in jobctl("workflow", "run", "a", code=66).err
     assert jobctl("schedules", "-q").out == b"schedule/a\n"
     jobctl("delete", "schedule", "a", "-y", code=0)
     assert jobctl("schedules", "-q").out == b""
