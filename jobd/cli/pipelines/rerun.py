@@ -10,11 +10,13 @@ import click
 from actors.errors import Forbidden
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import (
     Column,
     is_attended,
     note,
+    print_lines,
     table_lines,
 )
 from jobd.cli.base.session import Session
@@ -82,8 +84,12 @@ def rerun(
         note(f"step {step} runs again, because its artifacts have expired or been lost")
     for step in begun.get("unused_checkpoints", ()):
         note(f"step {step} has a checkpoint, which only a rerun with --resume uses")
-    print_started(form, begun, "run", run_id)
-    if wait or follow:
+    stays = wait or follow
+    if not stays or form != "table":
+        print_started(form, begun, "run", run_id)
+    elif not is_screen(form):
+        print_lines([run_id])  # for a script; a terminal gets the run's start line
+    if stays:
         stay_with_run(session.client, run_id, answer, follow=follow)
 
 
