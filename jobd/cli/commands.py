@@ -18,7 +18,7 @@ from jobd.system.loading import permanent_imports
 _TOPICS: Final = {
     "Jobs": {
         "run": "jobd.cli.jobs.job_create:run",
-        "ps": "jobd.cli.jobs.job:list_",
+        "ps": "jobd.cli.jobs.job_list:list_",
         "queue": "jobd.cli.jobs.queue:queue",
         "get": "jobd.cli.verbs.verbs:get",
         "logs": "jobd.cli.verbs.verbs:logs",

@@ -2,40 +2,31 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterator
 from contextlib import suppress
-from datetime import datetime
-from typing import Any, Final
+from typing import Any
 
 import click
 
 from actors.core.text.commits import commit_text
 from actors.errors import JobdError
-from jobd.cli.base.complete import JOB, RUN
+from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.gpu_text import use_text
-from jobd.cli.base.job_text import beyond_state, display_name
+from jobd.cli.base.job_text import display_name
 from jobd.cli.base.namesakes import mention_starter
-from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
-    Column,
     age,
-    duration,
     field_lines,
-    item_lines,
     note,
     output_option,
-    print_items,
     print_lines,
     print_one,
-    state,
 )
 from jobd.cli.base.progress import why_lines
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.session import Session, Target, pass_session
-from jobd.cli.base.since import SINCE
-from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.base.watch import watch
 from jobd.cli.jobs.follow import ENDED, wait_for
 from jobd.cli.jobs.job_batch import batch
 from jobd.cli.jobs.job_compare import compare
@@ -53,51 +44,13 @@ from jobd.cli.jobs.job_exec import exec_
 from jobd.cli.jobs.job_files import download, files
 from jobd.cli.jobs.job_forward import forward
 from jobd.cli.jobs.job_keep import keep, kept_rows
+from jobd.cli.jobs.job_list import list_
 from jobd.cli.jobs.job_metrics import last_values, metrics, progress_text
 from jobd.cli.jobs.job_screen import job_screen, why_screen
 from jobd.cli.jobs.left_files import note_left_files
-from jobd.cli.jobs.list_screen import jobs_layout
 from jobd.cli.jobs.queue import hold, next_, release, update
-from jobd.cli.specs.job_spec import TYPES
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
-
-STATES: Final = click.Choice(
-    ["scheduled", "waiting", "pending", "running", "succeeded", "failed", "cancelled", "expired"]
-)
-_COLUMNS: Final[tuple[Column, ...]] = (
-    ("ID", lambda job: job["id"]),
-    ("NAME", display_name),
-    ("TYPE", lambda job: job["type"]),
-    ("STATE", state),
-    ("AGE", lambda job: age(job["submitted_at"])),
-)
-_WIDE: Final[tuple[Column, ...]] = (
-    ("REASON", lambda job: job["reason"]),
-    ("ATTEMPT", lambda job: str(job["attempt"])),
-    ("EXIT", lambda job: "" if job["exit_code"] is None else str(job["exit_code"])),
-    ("PRIORITY", lambda job: str(job["priority"])),
-    ("LABELS", lambda job: ",".join(f"{k}={v}" for k, v in job["labels"].items())),
-    ("COMMAND", lambda job: job.get("command", "")),
-)
-
-
-def _optional(page: dict[str, Any]) -> list[Column]:
-    """Return the columns that appear only if a job on the page has a value for them."""
-    columns: list[Column] = [("PROGRESS", progress_text), ("STATUS", beyond_state)]
-    return [(title, cell) for title, cell in columns if any(map(cell, page["items"]))]
-
-
-def _columns(session: Session) -> tuple[Column, ...]:
-    return (*_COLUMNS, ("NODE", session.place_of), ("DURATION", _duration))
-
-
-def _duration(job: dict[str, Any]) -> str:
-    start, end = job["started_at"], job["finished_at"]
-    if not start or not (end or job["state"] == "running"):
-        return ""
-    end_s = datetime.fromisoformat(end).timestamp() if end else time.time()
-    return duration(end_s - datetime.fromisoformat(start).timestamp())
 
 
 def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
@@ -168,88 +121,12 @@ for _command in (
     output_files,
     hold,
     keep,
+    list_,
     next_,
     release,
     update,
 ):
     job.add_command(_command)
-
-
-@job.command("list")
-@click.option(
-    "--state", "states", type=STATES, multiple=True, help="Only jobs in this state. Repeatable."
-)
-@click.option(
-    "-t", "--type", "types", type=TYPES, multiple=True, help="Only jobs of this type. Repeatable."
-)
-@click.option(
-    "--label", "labels", multiple=True, metavar="K=V", help="Only jobs with this label. Repeatable."
-)
-@click.option("--name", help="Only jobs with this name.")
-@click.option("-q", "--query", help="Search by part of a name or the start of an id.")
-@click.option("--run", type=RUN, help="Only jobs that belong to this pipeline run.")
-@click.option(
-    "--since",
-    type=SINCE,
-    metavar="TIME",
-    help="Only jobs submitted since this time, or within this period, such as 12h.",
-)
-@limit_option
-@cursor_option
-@watch_option
-@output_option
-@pass_session
-def list_(
-    session: Session,
-    states: tuple[str, ...],
-    types: tuple[str, ...],
-    labels: tuple[str, ...],
-    name: str | None,
-    query: str | None,
-    run: str | None,
-    since: str | None,
-    limit: int,
-    cursor: str | None,
-    watching: bool,
-    form: str,
-) -> None:
-    """List jobs, newest first."""
-    run_id = session.run_id(run) if run is not None else None
-    listed = Ops.list_jobs(
-        state=states,
-        type=types,
-        label=labels,
-        name=name,
-        q=query,
-        run=run_id,
-        since=since,
-        limit=limit,
-        cursor=cursor,
-    )
-    is_filtered = any((states, types, labels, name, query, run, since, cursor))
-    layout = jobs_layout(session, is_filtered=is_filtered)
-    if watching:
-        columns = [*_columns(session), *_WIDE] if form == "wide" else _columns(session)
-        watch(
-            session.client,
-            form,
-            listed,
-            lines=lambda body: item_lines(
-                form, [*columns, *_optional(body)], body["items"], layout
-            ),
-        )
-        return
-    body = session.client.call(listed)
-    print_items(
-        form,
-        body,
-        kind="job",
-        columns=[*_columns(session), *_optional(body)],
-        wide=_WIDE,
-        layout=layout,
-    )
-    if body["next_cursor"] and form in ("table", "wide"):
-        note(f"jobctl: there are more jobs; continue with --cursor {body['next_cursor']}")
 
 
 def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:

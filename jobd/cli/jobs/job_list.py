@@ -1,0 +1,144 @@
+"""`jobctl ps`: list jobs, without loading the other commands of `jobctl job`."""
+
+from __future__ import annotations
+
+import time
+from datetime import datetime
+from typing import Any, Final
+
+import click
+
+from jobd.cli.base.complete import RUN
+from jobd.cli.base.job_text import beyond_state, display_name
+from jobd.cli.base.options import cursor_option, limit_option
+from jobd.cli.base.output import (
+    Column,
+    age,
+    duration,
+    item_lines,
+    note,
+    output_option,
+    print_items,
+    state,
+)
+from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.since import SINCE
+from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.jobs.job_metrics import progress_text
+from jobd.cli.jobs.list_screen import jobs_layout
+from jobd.cli.specs.job_spec import TYPES
+from jobd.client.endpoints import Ops
+
+STATES: Final = click.Choice(
+    ["scheduled", "waiting", "pending", "running", "succeeded", "failed", "cancelled", "expired"]
+)
+_COLUMNS: Final[tuple[Column, ...]] = (
+    ("ID", lambda job: job["id"]),
+    ("NAME", display_name),
+    ("TYPE", lambda job: job["type"]),
+    ("STATE", state),
+    ("AGE", lambda job: age(job["submitted_at"])),
+)
+_WIDE: Final[tuple[Column, ...]] = (
+    ("REASON", lambda job: job["reason"]),
+    ("ATTEMPT", lambda job: str(job["attempt"])),
+    ("EXIT", lambda job: "" if job["exit_code"] is None else str(job["exit_code"])),
+    ("PRIORITY", lambda job: str(job["priority"])),
+    ("LABELS", lambda job: ",".join(f"{k}={v}" for k, v in job["labels"].items())),
+    ("COMMAND", lambda job: job.get("command", "")),
+)
+
+
+def _optional(page: dict[str, Any]) -> list[Column]:
+    """Return the columns that appear only if a job on the page has a value for them."""
+    columns: list[Column] = [("PROGRESS", progress_text), ("STATUS", beyond_state)]
+    return [(title, cell) for title, cell in columns if any(map(cell, page["items"]))]
+
+
+def _columns(session: Session) -> tuple[Column, ...]:
+    return (*_COLUMNS, ("NODE", session.place_of), ("DURATION", _duration))
+
+
+def _duration(job: dict[str, Any]) -> str:
+    start, end = job["started_at"], job["finished_at"]
+    if not start or not (end or job["state"] == "running"):
+        return ""
+    end_s = datetime.fromisoformat(end).timestamp() if end else time.time()
+    return duration(end_s - datetime.fromisoformat(start).timestamp())
+
+
+@click.command("list")
+@click.option(
+    "--state", "states", type=STATES, multiple=True, help="Only jobs in this state. Repeatable."
+)
+@click.option(
+    "-t", "--type", "types", type=TYPES, multiple=True, help="Only jobs of this type. Repeatable."
+)
+@click.option(
+    "--label", "labels", multiple=True, metavar="K=V", help="Only jobs with this label. Repeatable."
+)
+@click.option("--name", help="Only jobs with this name.")
+@click.option("-q", "--query", help="Search by part of a name or the start of an id.")
+@click.option("--run", type=RUN, help="Only jobs that belong to this pipeline run.")
+@click.option(
+    "--since",
+    type=SINCE,
+    metavar="TIME",
+    help="Only jobs submitted since this time, or within this period, such as 12h.",
+)
+@limit_option
+@cursor_option
+@watch_option
+@output_option
+@pass_session
+def list_(
+    session: Session,
+    states: tuple[str, ...],
+    types: tuple[str, ...],
+    labels: tuple[str, ...],
+    name: str | None,
+    query: str | None,
+    run: str | None,
+    since: str | None,
+    limit: int,
+    cursor: str | None,
+    watching: bool,
+    form: str,
+) -> None:
+    """List jobs, newest first."""
+    run_id = session.run_id(run) if run is not None else None
+    listed = Ops.list_jobs(
+        state=states,
+        type=types,
+        label=labels,
+        name=name,
+        q=query,
+        run=run_id,
+        since=since,
+        limit=limit,
+        cursor=cursor,
+    )
+    is_filtered = any((states, types, labels, name, query, run, since, cursor))
+    layout = jobs_layout(session, is_filtered=is_filtered)
+    if watching:
+        columns = [*_columns(session), *_WIDE] if form == "wide" else _columns(session)
+        watch(
+            session.client,
+            form,
+            listed,
+            lines=lambda body: item_lines(
+                form, [*columns, *_optional(body)], body["items"], layout
+            ),
+        )
+        return
+    body = session.client.call(listed)
+    print_items(
+        form,
+        body,
+        kind="job",
+        columns=[*_columns(session), *_optional(body)],
+        wide=_WIDE,
+        layout=layout,
+    )
+    if body["next_cursor"] and form in ("table", "wide"):
+        note(f"jobctl: there are more jobs; continue with --cursor {body['next_cursor']}")
