@@ -65,7 +65,7 @@ def test_run_prints_either_the_job_or_its_output(jobctl: Jobctl) -> None:
 
 
 def test_run_list_suggests_runs_list(jobctl: Jobctl) -> None:
-    assert "Did you mean `jobctl runs list`" in jobctl("run", "list").err.splitlines()[-1]
+    assert jobctl("run", "list").err.splitlines()[-1] == "  jobctl runs list"
     assert "Did you mean" not in jobctl("run", "no-such-program").err
 
 
