@@ -30,7 +30,7 @@ _UV_WARNING: Final = "warning:"
 class Narrator:
     """Receives the news of one job. The job's log keeps everything that this class leaves out."""
 
-    def __init__(self, client: Client, job_id: str, purpose: str) -> None:
+    def __init__(self, client: Client, job_id: str, purpose: str = "") -> None:
         self.has_shown_start = False
         self.line = StatusLine()
         self._client, self._job_id = client, job_id
