@@ -29,9 +29,18 @@ def if_available(client: Client, read: Operation[Any]) -> dict[str, Any]:
     return {}
 
 
+def _is_narrow(client: Client) -> bool:
+    return bool(if_available(client, Ops.get_session()).get("only"))
+
+
+def needing_run_scope(client: Client, lead: str) -> str:
+    """Return the words before a suggested command that a narrow token may not use."""
+    return f"{lead}, with a token that has the scope run:" if _is_narrow(client) else f"{lead}:"
+
+
 def usable_id(client: Client, id_: str) -> str:
     """Return the id for a suggested command. A narrow token can't search for a short id."""
-    return id_ if if_available(client, Ops.get_session()).get("only") else short(id_)
+    return id_ if _is_narrow(client) else short(id_)
 
 
 def hinted_id(client: Client, id_: str) -> str:

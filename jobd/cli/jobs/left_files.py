@@ -16,7 +16,7 @@ from jobd.cli.base.job_text import filters_for
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.resumed_job import has_checkpoint
-from jobd.cli.base.screen_reads import hinted_id
+from jobd.cli.base.screen_reads import hinted_id, needing_run_scope
 from jobd.cli.base.session import Session
 from jobd.client.endpoints import Ops
 from jobd.files.sizes import files_text
@@ -39,7 +39,8 @@ def left_files_advice(client: Client, job: dict[str, Any]) -> Advice | None:
     job_id = hinted_id(client, job["id"])
     if len(places) > 1:
         return Advice("To see how to download them:", jobctl_line("get", job_id))
-    return Advice("To download:", f"jobctl job download {job_id} {_flags(job, places[0])}")
+    lead = needing_run_scope(client, "To download")
+    return Advice(lead, f"jobctl job download {job_id} {_flags(job, places[0])}")
 
 
 def _flags(job: dict[str, Any], left: dict[str, Any]) -> str:

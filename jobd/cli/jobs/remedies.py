@@ -9,7 +9,7 @@ from actors.core.text.artifact_paths import relative_only
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, jobctl_line
 from jobd.cli.base.resumed_job import has_checkpoint
-from jobd.cli.base.screen_reads import hinted_id
+from jobd.cli.base.screen_reads import hinted_id, needing_run_scope
 from jobd.cli.jobs.missing_files import missing_files_advice
 from jobd.cli.jobs.missing_packages import missing_packages_advice
 from jobd.cli.jobs.missing_program import missing_program_advice
@@ -56,4 +56,4 @@ def _empty_start_advice(spec: dict[str, Any]) -> Advice | None:
 def _resume_advice(client: Client, job: dict[str, Any], typed: TypedLine | None) -> Advice:
     flags = typed.sending_flags if typed else ()
     command = jobctl_line("run", "--resume", hinted_id(client, job["id"]), *flags)
-    return Advice("To continue from the checkpoint:", command)
+    return Advice(needing_run_scope(client, "To continue from the checkpoint"), command)

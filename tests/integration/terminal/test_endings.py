@@ -159,16 +159,17 @@ def test_the_log_of_a_failed_item_in_a_sub_pipeline_reaches_a_pipe_too(node, tmp
     assert re.search("The last lines of outer/call/part/0 .*\n  broken\n", said), said
 
 
-def test_a_narrow_token_can_use_the_id_in_a_hint(terminal, node, folder):
+def test_a_narrow_token_gets_the_full_id_and_the_missing_scope(terminal, node, folder):
     (folder / "saver.yaml").write_text(
-        "{name: saver, type: command, trigger: manual, files: [saver.yaml], shell: echo 1 > a.pt}"
+        "{name: saver, type: command, trigger: manual, checkpoint: {folder: true}, shell: date >a}"
     )
     jobctl = Jobctl(node.data, folder)
     jobctl("apply", "-f", "saver.yaml", code=0)
-    token = jobctl("token", "create", "saver", "--only", "trigger/saver", code=0).text.strip()
+    token = jobctl("token", "create", "saver", "--only", "job/saver", code=0).text.strip()
     terminal.run(f"export JOBD_TOKEN={token}")
     _, lines = terminal.run("jobctl start saver --follow")
     assert fnmatchcase(lines[0], "Running saver (??????), for ????-??-??"), lines
+    assert lines[-2].endswith("with a token that has the scope run:"), lines
     assert re.fullmatch(r"  jobctl job download \w{26} --folder", lines[-1]), lines
 
 
