@@ -38,7 +38,7 @@ def succeeded(node, name, count):
 def test_backups_stay_on_their_node(backups):
     assert backups.run(RUNS) == {"n1"}
     until(lambda: backups.health("usual_node") == ["n1", "n1"])
-    assert "n1" in jobctl(backups, "get", "www").partition("usual")[2].splitlines()[0]
+    assert "n1" in jobctl(backups, "get", "schedule/www").partition("usual_node")[2].splitlines()[0]
 
 
 def test_status_and_saving_ask_for_a_placement(backups):
@@ -62,7 +62,7 @@ def test_the_items_of_a_map_use_all_nodes(backups):
     step = {"type": "command", "shell": "sleep 0.2", "cwd": "/", "map": {"over": [*range(12)]}}
     node = backups.node
     assert not node.call("PUT", "/pipelines/map", {"name": "map", "jobs": {"a": step}})["warnings"]
-    run = node.call("POST", "/pipelines/map/trigger", {})["id"]
+    run = node.call("POST", "/pipelines/map/trigger", {})["run_id"]
     until(lambda: node.call("GET", f"/runs/{run}")["state"] == "succeeded")
     assert len({job["node"] for job in node.call("GET", f"/jobs?run={run}")["items"]}) == 2
 

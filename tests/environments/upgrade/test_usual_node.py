@@ -44,7 +44,8 @@ def test_backups_stay_when_a_node_joins_after_the_upgrade(old):
 def test_backups_that_have_run_on_two_nodes_need_attention(old):
     cluster, backups, upgrade = old
     with cluster.worker("pc", "--slots=2"):
-        backups.node.call("POST", "/nodes/n1/cordon")
+        ids = {node["name"]: node["id"] for node in backups.node.call("GET", "/nodes")["items"]}
+        backups.node.call("POST", f"/nodes/{ids['n1']}/cordon")
         assert backups.run() == {"pc"}
         upgrade()
         until(lambda: backups.listed("isn't pinned") == ["db", "www"])

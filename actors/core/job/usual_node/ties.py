@@ -26,8 +26,9 @@ def _pipeline_of(view: View, job: Job) -> str:
     run = view.get(keys.run(job.run))
     if run is None:
         return ""
+    own_step = job.step.partition("/")[0]  # without the index of an item
     outer_steps = [(outer.of_run, outer.of_step) for outer in runs_around(view, run.record)]
-    for run_id, name in ((job.run, job.step), *outer_steps):
+    for run_id, name in ((job.run, own_step), *outer_steps):
         step = view.get(keys.step(run_id, name))
         if step is not None and step.record.members >= 0:
             return ""
