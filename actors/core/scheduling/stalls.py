@@ -58,8 +58,11 @@ def why_endless(view: View, rooms: Sequence[NodeRoom], job_id: str, now_ms: int)
         if all(kept):
             return f"{because} {kept[0]}; {_DIRECT_CALL}, or {_DURABLE}"
         return ""
-    if now_ms < child.record.since_ms + limits.HEALTH_UNPLACED_S * 1000:
-        return ""  # a suitable node may be starting
+    patience_s = limits.HEALTH_UNPLACED_S  # a suitable node may be starting
+    if child.spec.gpu and not any(room.cards for room in idle_rooms):
+        patience_s = limits.HEALTH_AWAY_S  # a broken driver must not fail a whole backlog
+    if now_ms < child.record.since_ms + patience_s * 1000:
+        return ""
     lacks = sorted({feasible(child.spec, room)[0].message for room in idle_rooms})
     return f"{never} on any node ({'; '.join(lacks)}); change its requirements, or add a node"
 

@@ -26,13 +26,13 @@ class CallingNode(GpuNode):
         super().__init__(card(0, 24))
         self.record_node(NODE)
 
-    def record_node(self, node: str, **fields: Any) -> None:
+    def record_node(self, node: str, *, has_card: bool = True, **fields: Any) -> None:
         """Record a node of this size. Any other node than this one is asleep."""
         profile = NodeProfile(
             slots=self._total.slots_total,
             resources=TOTAL.total,
             job_types=("command", "python"),
-            cards=(card(0, 24),),
+            cards=(card(0, 24),) if has_card else (),
         )
         record = NodeRecord(name=node, profile=profile, **fields)
         self.given.commit(Txn((), (put(keys.node(node), record),)))

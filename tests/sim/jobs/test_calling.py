@@ -14,6 +14,7 @@ from tests.sim.jobs.calling import Calling
 from tests.sim.jobs.calling_node import CallingNode
 from tests.sim.marks import slow_except
 from tests.sim.outcome import broken_by
+from tests.unit.jobs.given import NODE
 
 GPU = {"gpu": GpuRequest()}
 LONG_S = limits.HEALTH_UNPLACED_S + 1
@@ -82,6 +83,16 @@ def test_a_wait_for_a_call_that_suits_no_node_fails_after_a_while(node):
     child = call_and_wait(node, node.call("outer"), "inner", gpu=GpuRequest(2))
     assert not node.why_endless(child)
     node.settle(LONG_S)
+    assert "add a node" in node.why_endless(child)
+
+
+def test_a_backlog_outlasts_a_broken_driver_for_a_day(node):
+    node.measure("GPU-0", state="yielding")
+    child = call_and_wait(node, node.call("index"), "embed", **GPU)
+    node.record_node(NODE, has_card=False)
+    node.settle(LONG_S)
+    assert not node.why_endless(child)
+    node.given.now += limits.HEALTH_AWAY_S * 1000
     assert "add a node" in node.why_endless(child)
 
 
