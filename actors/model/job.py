@@ -23,6 +23,7 @@ Standing = Literal["running", "queued", "waiting", "held"]  # of an unfinished j
 
 TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 OWNER: Final = "jobd.owner"  # the label that ties a job to its submitter
+IGNORED_JSON_SCHEMA: Final = 10
 UNUSED_GPU_SCHEMA: Final = 9
 QUEUE_SCHEMA: Final = 7  # of the fields that change how a job waits
 FRESH_START_SCHEMA: Final = 8
@@ -197,3 +198,4 @@ class Output(msgspec.Struct, frozen=True, array_like=True):
     json: bytes | None
     size_bytes: int
     digest: str | None = None  # sha256 in hex
+    ignores_json: bool = False  # it is the last line of a file whose earlier lines are JSON too

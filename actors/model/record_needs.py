@@ -19,7 +19,7 @@ from actors.model.file_set import TIMES_SCHEMA, FileSet, FileTimes
 from actors.model.health import HEALTH_SCHEMA, SEEN_SCHEMA, SEPARATE_SCHEMA, HealthRecord, SeenJobs
 from actors.model.hook import Delivery, HookRecord
 from actors.model.invite import Invite
-from actors.model.job import Attempt, FreshStart, Job, Permit, Task
+from actors.model.job import IGNORED_JSON_SCHEMA, Attempt, FreshStart, Job, Output, Permit, Task
 from actors.model.job_files import ArtifactRecord
 from actors.model.keeping import KEEPING_SCHEMA, PROMISES_SCHEMA, Deletion, Keep, Uptime
 from actors.model.leftovers import UNSAVED_SCHEMA
@@ -34,7 +34,7 @@ from actors.model.receipt import Receipt
 from actors.model.registration import Registration
 from actors.model.restore import RESTORE_SCHEMA, Restore
 from actors.model.retention import RetentionPolicy
-from actors.model.run import WAIT_SCHEMA, WARNINGS_SCHEMA, Run, Step
+from actors.model.run import RUN_WARNINGS_SCHEMA, WAIT_SCHEMA, WARNINGS_SCHEMA, Run, Step
 from actors.model.schedule import Schedule
 from actors.model.session import FORMER_SCHEMA, Session
 from actors.model.spec import JobSpec
@@ -105,6 +105,8 @@ def _of_attempt(attempt: Attempt) -> int:
 
 
 def _of_cached_result(result: CachedResult) -> int:
+    if result.output and result.output.ignores_json:
+        return IGNORED_JSON_SCHEMA
     if result.child_inputs or (result.artifacts and result.artifacts.has_result):
         return 7
     return 6
@@ -208,6 +210,10 @@ def _of_node(node: NodeRecord) -> int:
     return 1
 
 
+def _of_output(output: Output) -> int:
+    return IGNORED_JSON_SCHEMA if output.ignores_json else 1
+
+
 def _of_pipeline(pipeline: Pipeline) -> int:
     if pipeline.description:
         return 7
@@ -219,6 +225,8 @@ def _of_pipeline(pipeline: Pipeline) -> int:
 def _of_run(run: Run) -> int:
     if run.node:
         return USUAL_SCHEMA
+    if run.warnings:
+        return RUN_WARNINGS_SCHEMA
     if run.after:
         return WAIT_SCHEMA
     if run.stop_cause or run.timeout_ms:
@@ -324,6 +332,7 @@ NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Receipt: lambda _: 3,
     Registration: lambda _: 3,
     Permit: lambda permit: 6 if permit.per_ms else 1,
+    Output: _of_output,
     Pipeline: _of_pipeline,
     PoolLease: lambda _: 5,
     Provider: lambda provider: provider.schema,

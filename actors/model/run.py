@@ -18,6 +18,7 @@ StepState = Literal["running", "waiting", "succeeded", "failed", "cancelled", "s
 StepKind = Literal["job", "pipeline", "gate"]
 
 WARNINGS_SCHEMA: Final = 9
+RUN_WARNINGS_SCHEMA: Final = 10
 WAIT_SCHEMA: Final = 9
 RUN_SUCCEEDED: Final = frozenset(("succeeded", "succeeded_with_warnings"))
 RUN_TERMINAL: Final = RUN_SUCCEEDED | {"failed", "cancelled"}
@@ -66,6 +67,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     timeout_ms: int = 0  # of the step that began it; its pipeline may have a shorter one
     after: Place | None = None  # its steps take the events that follow this position
     node: str = ""  # of the steps that name their machine
+    warnings: tuple[str, ...] = ()  # about its inputs and outputs; its steps have their own
 
     @property
     def repeats(self) -> str:
@@ -105,7 +107,7 @@ class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     reused: str = ""  # the run that did it; its members are there
     by: str = ""  # whose token approved or rejected it
     retries: int = 0  # how many sub-runs failed before `run`
-    warnings: tuple[str, ...] = ()  # about missing values; they change no state
+    warnings: tuple[str, ...] = ()  # about doubtful values; they change no state
     wait: Wait | None = None
 
     @property

@@ -69,7 +69,7 @@ def why_run(session: Session, reference: str, form: str) -> None:
     body = session.client.call(Ops.why_run(run_id))
     _print(form, body, f"run/{run_id}", [_step(item, form) for item in body["steps"]])
     if form in ("table", "wide"):
-        print_prose(form, warning_lines(body["steps"]))
+        print_prose(form, warning_lines({"graph": body["steps"]}))
 
 
 class _Branch(NamedTuple):

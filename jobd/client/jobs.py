@@ -162,7 +162,10 @@ class JobVerbs(Verbs[C]):
         self, job: JobLike, *, until: Until = "terminal", timeout_s: float | None = None
     ) -> Flow[JobDetail]:
         """Wait until a job has finished, or is `running`. Raises AskTimeout on timeout."""
-        return wait_for(job, until, timeout_s)
+        found = yield from wait_for(job, until, timeout_s)
+        if found.warning:
+            _log.warning("%s (job %s): %s", found.name, found.id, found.warning)
+        return found
 
     @verb
     def cancel(self, job: JobLike, reason: str = "") -> Operation[JobDetail]:

@@ -25,7 +25,7 @@ from jobd.api.views.run_views import (
 from jobd.api.views.story_views import RunStory
 from jobd.client.endpoints import Ops
 from jobd.client.event_pages import event_pages
-from jobd.client.flow import Flow, Items, pages, until
+from jobd.client.flow import Flow, Items, log_warning, pages, until
 from jobd.client.follow import Gap
 from jobd.client.jobs import JobLike, id_of
 from jobd.client.json_value import json_of
@@ -104,8 +104,13 @@ class Runs(Section[C]):
 
     @verb
     def wait(self, run: JobLike | RunBegun, *, timeout_s: float | None = None) -> Flow[RunDetail]:
-        """Wait until a run has finished. Raises AskTimeout on timeout."""
-        return until(RUN_TERMINAL, Ops.get_run(_id(run)).into(RunDetail), "run", timeout_s)
+        """Wait until a run has finished, and log its warnings. Raises AskTimeout on timeout."""
+        read = Ops.get_run(_id(run)).into(RunDetail)
+        ended = yield from until(RUN_TERMINAL, read, "run", timeout_s)
+        of_steps = [f"step {step.name}: {text}" for step in ended.graph for text in step.warnings]
+        for warning in (*ended.warnings, *of_steps):
+            log_warning(f"{ended.pipeline} (run {ended.id}): {warning}")
+        return ended
 
     @verb
     def why(self, run: JobLike | RunBegun) -> Operation[RunStory]:

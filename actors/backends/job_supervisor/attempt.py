@@ -391,7 +391,7 @@ class Attempt:
 
     def _with_output(self, exit_record: ExitRecord) -> ExitRecord:
         try:
-            text, size, path = find_output(
+            text, size, path, ignores_json = find_output(
                 f"{self.directory}/output", self._output_bytes, is_text=self.launch.has_text_output
             )
         except OSError as error:
@@ -404,7 +404,13 @@ class Attempt:
                 "$JOBD_OUTPUT contains the value of a secret, which would be stored unencrypted"
             )
             return msgspec.structs.replace(exit_record, output_error=problem)
-        return msgspec.structs.replace(exit_record, output=text, output_size=size, output_path=path)
+        return msgspec.structs.replace(
+            exit_record,
+            output=text,
+            output_size=size,
+            output_path=path,
+            output_ignores_json=ignores_json,
+        )
 
     # -- time
 

@@ -10,7 +10,7 @@ import os
 import stat
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -18,23 +18,29 @@ from actors.core.text.json_text import BYTE_ORDER_MARK, problem_of
 from actors.limits import INLINE_OUTPUT_BYTES
 
 _BLOCK: Final = 64 * 1024
+_EXAMINED_LINES: Final = 100  # before the output, so that a long log doesn't delay other attempts
 
 
-def find_output(
-    source: str, limit: int, *, is_text: bool = False
-) -> tuple[bytes | None, int, str | None]:
-    """Return what a job wrote as its output, as (bytes, size, path).
+class FoundOutput(NamedTuple):
+    """A job's output. It has a `path` instead of a `text` above `INLINE_OUTPUT_BYTES`."""
 
-    It is the last line if that is JSON by itself, else everything. One of bytes and path is given:
-    the path, of a file with that alone, when it is larger than `INLINE_OUTPUT_BYTES`; neither when
-    there is nothing. Raises OSError, also above `limit` bytes.
+    text: bytes | None = None
+    size: int = 0
+    path: str | None = None
+    ignores_json: bool = False  # it is the file's last line, and earlier lines are JSON too
+
+
+def find_output(source: str, limit: int, *, is_text: bool = False) -> FoundOutput:
+    """Return a job's output. Raises OSError, also above `limit` bytes.
+
+    The output is the last line if that is JSON by itself, and otherwise the whole file.
 
     With `is_text`, the output is the whole file as a JSON string.
     """
     try:
         fd = os.open(source, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
     except FileNotFoundError:
-        return None, 0, None
+        return FoundOutput()
     try:
         status = os.fstat(fd)
         if not stat.S_ISREG(status.st_mode):
@@ -49,9 +55,23 @@ def find_output(
         if start <= first or problem_of(os.pread(fd, end - start, start)):
             start = min(first, end)
         blocks = (os.pread(fd, min(_BLOCK, end - at), at) for at in range(start, end, _BLOCK))
-        return _inline_or_file(blocks, end - start, source)
+        found = _inline_or_file(blocks, end - start, source)
+        return found._replace(ignores_json=_has_json_before(fd, start))
     finally:
         os.close(fd)
+
+
+def _has_json_before(fd: int, start: int) -> bool:
+    """Return whether a JSON document ends on one of the lines before an offset."""
+    for _ in range(_EXAMINED_LINES):
+        start, end = _last_line_bounds(fd, start)
+        if start == end:
+            return False
+        line = os.pread(fd, end - start, start).removeprefix(BYTE_ORDER_MARK)
+        ends_indented_document = line in (b"]", b"}")
+        if ends_indented_document or problem_of(line) is None:
+            return True
+    return False
 
 
 def _check_size(size: int, limit: int) -> None:
@@ -73,15 +93,13 @@ def _json_string(data: bytes, limit: int) -> bytes:
     return bytes(string)
 
 
-def _inline_or_file(
-    blocks: Iterable[bytes], size: int, source: str
-) -> tuple[bytes | None, int, str | None]:
+def _inline_or_file(blocks: Iterable[bytes], size: int, source: str) -> FoundOutput:
     if size <= INLINE_OUTPUT_BYTES:
-        return b"".join(blocks) or None, size, None
+        return FoundOutput(b"".join(blocks) or None, size)
     alone = Path(source).with_name("output.json")
     with alone.open("wb") as target:
         target.writelines(blocks)
-    return None, size, str(alone)
+    return FoundOutput(None, size, str(alone))
 
 
 def _last_line_bounds(fd: int, size: int) -> tuple[int, int]:

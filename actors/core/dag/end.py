@@ -8,8 +8,10 @@ import msgspec
 
 from actors.core.dag.carried import keep_outputs, not_carried
 from actors.core.dag.draft import Draft
+from actors.core.dag.missing_values import gaps_in_text, with_warnings
 from actors.core.dag.states import move_run
-from actors.core.dag.template import TemplateError, fill
+from actors.core.dag.template import TemplateError
+from actors.core.dag.values import Values
 from actors.core.dag.verdict import verdict
 from actors.core.job.usual_node.learning import record_success
 from actors.core.job.work import brief
@@ -32,8 +34,10 @@ def end_run(draft: Draft) -> None:
     state, reason, detail = verdict(draft, draft.plan.graph.nodes)
     run, held = draft.run, Change()
     if state in ("succeeded", "succeeded_with_warnings") and draft.plan.spec.outputs:
+        values = draft.values(state)
         try:
-            outputs = _outputs(draft, state)
+            outputs = _outputs(draft, values)
+            run = with_warnings(draft.view, run, gaps_in_text(values))
             run, held = keep_outputs(
                 draft.view, draft.run_id, msgspec.structs.replace(run, outputs=outputs)
             )
@@ -50,9 +54,9 @@ def end_run(draft: Draft) -> None:
     draft.put_run(ended, _WORDS[state])
 
 
-def _outputs(draft: Draft, state: RunState) -> dict[str, Any]:
+def _outputs(draft: Draft, values: Values) -> dict[str, Any]:
     """Fill the pipeline's outputs in. Raises TemplateError."""
-    outputs: dict[str, Any] = fill(draft.plan.spec.outputs, draft.values(state).resolve)
+    outputs: dict[str, Any] = values.fill(draft.plan.spec.outputs)
     if wrong := not_carried(outputs):
         raise TemplateError(wrong)
     return outputs

@@ -53,9 +53,8 @@ class Census:
         if after.state == "succeeded" and (notes := unmatched_in(after.detail)):
             found = index, notes[0]
             self.unmatched = min(found, self.unmatched or found)
-        if after.warnings:
-            own = index, after.warnings
-            self.warnings = min(own, self.warnings or own)
+        if after.warnings and (self.warnings is None or index <= self.warnings[0]):
+            self.warnings = index, after.warnings
         if after.state in STEP_TERMINAL:
             self.open.pop(index, None)
         else:

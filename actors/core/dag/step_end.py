@@ -15,6 +15,7 @@ from actors.core.dag.step_start import needed_of
 from actors.core.dag.verdict import why_it_ended
 from actors.core.dag.wait import awaited
 from actors.core.job.failure_text import failure_text
+from actors.core.job.output import output_warning
 from actors.core.job.work import brief
 from actors.core.store.view import View
 from actors.core.text.unmatched import unmatched_note
@@ -45,6 +46,8 @@ def _by_job(view: View, step: Step, now_ms: int) -> Step | None:
     detail = failure_text(job) if state == "failed" else job.detail
     if state == "succeeded" and (job.tasks > 1 or job.reason == CACHED):  # no attempt's detail
         detail = "; ".join(filter(None, (detail, _first_unmatched(view, step.job))))
+    if warning := output_warning(view, step.job, job):
+        step = replace(step, warnings=bounded((*step.warnings, warning)))
     return _finish(step, state, now_ms, job.reason, detail)
 
 
@@ -67,6 +70,7 @@ def _by_run(view: View, step: Step, now_ms: int) -> Step | None:
 
 
 def _warnings_in(view: View, run_id: str, run: Run) -> Iterator[str]:
+    yield from (f"in its run: {warning}" for warning in run.warnings)
     plan = plan_of(view, run.definition)
     for name in plan.graph.nodes if plan else ():
         if entry := view.get(keys.step(run_id, name)):
@@ -128,7 +132,7 @@ def end_of_map(draft: Draft, name: str, step: Step, *, stopped: bool) -> Step | 
         detail = f"{detail}; item {index}: {note}"
     if census.warnings is not None:
         index, warnings = census.warnings
-        of_item = (f"item {index}: {each}" for each in warnings)
+        of_item = (f"item {index}: {text}" for text in warnings if text not in step.warnings)
         step = replace(step, warnings=bounded((*step.warnings, *of_item)))
     if stopped and state == "failed":
         state = "cancelled"

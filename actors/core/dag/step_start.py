@@ -15,16 +15,18 @@ P5  Between a failed sub-run and the next, a step stays `running` and has a `due
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 import msgspec
 
 from actors import limits
+from actors.core.dag.condition import Judged, judge_condition
 from actors.core.dag.draft import Draft
 from actors.core.dag.expression import Expression, judge
 from actors.core.dag.graph import STATUSES, Node, split_status
 from actors.core.dag.lineage import is_within
-from actors.core.dag.missing_values import Judged, bounded, judge_condition, unwritten_outputs
+from actors.core.dag.missing_values import bounded, gaps_in_text, unwritten_outputs
 from actors.core.dag.resumed_steps import job_to_resume, run_to_resume
 from actors.core.dag.reused_steps import earlier_item, earlier_sub_run, place_of_items
 from actors.core.dag.run_datasets import with_datasets
@@ -35,7 +37,7 @@ from actors.core.dag.step_changes import Changes
 from actors.core.dag.step_files import entries_of
 from actors.core.dag.sub_run_policy import POLICY_KEYS, policy_as_job
 from actors.core.dag.sub_run_retry import retry_delay_ms
-from actors.core.dag.template import CODE, TemplateError, fill, refs_in
+from actors.core.dag.template import CODE, TemplateError, refs_in
 from actors.core.dag.trigger import NotBegun, takes_input, trigger
 from actors.core.dag.values import Values
 from actors.core.dag.verdict import so_far
@@ -87,20 +89,28 @@ def start_step(draft: Draft, node: Node) -> None:
         state = first_step("skip", "skipped")
         why = brief(f"if: {node.spec.condition}" + (f" ({seen})" if seen else ""))
         step = Step(state=state, since_ms=now_ms, reason="if", detail=why)
-    if warnings and level_of(draft.view) >= WARNINGS_SCHEMA:
-        step = msgspec.structs.replace(step, warnings=warnings)
-    _put(draft, name, step)
+    _put(draft, name, _warned(draft, step, (*warnings, *gaps_in_text(values))))
+
+
+def _warned(draft: Draft, step: Step, warnings: Iterable[str]) -> Step:
+    """Add warnings to a step, if the cluster can store them."""
+    kept = bounded((*step.warnings, *warnings))
+    if kept == step.warnings or level_of(draft.view) < WARNINGS_SCHEMA:
+        return step
+    return msgspec.structs.replace(step, warnings=kept)
 
 
 def continue_step(draft: Draft, spec: StepSpec, waiting: Step) -> None:
     """Start the work of a step whose trigger has fired, or finish a step that has no work."""
     step = Step(state="succeeded", since_ms=0, started_ms=waiting.started_ms, reason="trigger")
+    values = draft.values(so_far(draft))
     if spec.has_work:
         try:
-            step = _begin_work(draft, spec, draft.values(so_far(draft)))
+            step = _begin_work(draft, spec, values)
         except _Unstartable as error:
             step = _failed(draft, error)
-    before = msgspec.structs.replace(_with_history(step, waiting), state="waiting")
+    step = _warned(draft, _with_history(step, waiting), gaps_in_text(values))
+    before = msgspec.structs.replace(step, state="waiting")
     _put(draft, spec.name, move_step(before, "trigger", step.state, now_ms=draft.now_ms))
 
 
@@ -176,7 +186,7 @@ def _begin_work(draft: Draft, spec: StepSpec, values: Values) -> Step:
 def _items(spec: StepSpec, values: Values) -> list[Any]:
     assert spec.map is not None, "only a mapped step has items"
     try:
-        items = fill(spec.map.over, values.resolve)
+        items = values.fill(spec.map.over)
     except TemplateError as error:
         raise _Unstartable("map", str(error)) from None
     if items is None:
@@ -230,14 +240,14 @@ def grow(draft: Draft, name: str) -> None:
     place = place_of_items(draft.view, draft.run, draft.plan.graph, draft.steps, name)
     while census.made < step.members and len(census.open) < most and not draft.is_full:
         index = census.made
-        values.item, values.index = items[index], index
+        values.select_item(items, index)
         earlier = earlier_item(draft.view, draft.run, place, name, index)
         try:
             with draft.checking():
                 member = earlier or _work(draft, spec, values)
         except _Unstartable as error:
             member = _failed(draft, error)
-        draft.put_step(name, member, index)
+        draft.put_step(name, _warned(draft, member, gaps_in_text(values)), index)
 
 
 # -- retries of sub-runs
@@ -258,7 +268,7 @@ def retried(
     values = draft.values(so_far(draft))
     try:
         if index is not None:
-            values.item, values.index = _items(spec, values)[index], index
+            values.select_item(_items(spec, values), index)
         if not step.due_ms:
             retry = _policy(draft, _filled(spec, values)[1]).retry
             if (delay_ms := retry_delay_ms(draft.view, retry, failed)) is None:
@@ -293,7 +303,7 @@ def _filled(spec: StepSpec, values: Values) -> tuple[tuple[Any] | None, dict[str
     left_out = ("input", "trigger", *CODE) if spec.trigger else ("input", *CODE)
     written = {key: item for key, item in spec.job.items() if key not in left_out}
     try:
-        return _input(spec, values), fill(written, values.resolve)
+        return _input(spec, values), values.fill(written)
     except TemplateError as error:
         raise _Unstartable("template", str(error)) from None
 
@@ -360,7 +370,7 @@ def _input(spec: StepSpec, values: Values) -> tuple[Any] | None:
         parts = {each.name: values.part_of(each.job, each.path) for each in spec.input_from}
         return (parts,)
     if "input" in spec.job:
-        return (fill(spec.job["input"], values.resolve),)
+        return (values.fill(spec.job["input"]),)
     if values.index >= 0:
         return (values.item,)
     return None

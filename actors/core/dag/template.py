@@ -139,20 +139,22 @@ def _add(pieces: list[str | Ref], piece: str | Ref) -> None:
         pieces.append(piece)
 
 
-def fill(value: Any, resolve: Callable[[Ref], Any]) -> Any:
+def fill(value: Any, resolve: Callable[[Ref], Any], gaps: dict[Ref, str] | None = None) -> Any:
     """Return a JSON value with the holes of all its strings filled, keys left as they are.
 
+    `gaps` receives each name that is null within longer text, with that text.
     Raises TemplateError, as `resolve` may.
     """
     whole = parse(value) if isinstance(value, str) else ()
     if len(whole) == 1 and isinstance(whole[0], Ref):
         return resolve(whole[0])
-    return _Filling(resolve).fill(value)
+    return _Filling(resolve, {} if gaps is None else gaps).fill(value)
 
 
 class _Filling:
-    def __init__(self, resolve: Callable[[Ref], Any]) -> None:
+    def __init__(self, resolve: Callable[[Ref], Any], gaps: dict[Ref, str]) -> None:
         self._resolve = resolve
+        self._gaps = gaps
         self._known: dict[Ref, tuple[Any, str]] = {}  # (value, as text)
         self._room = _MOST
 
@@ -169,7 +171,15 @@ class _Filling:
         pieces = parse(text)
         if len(pieces) == 1 and isinstance(pieces[0], Ref):
             return self._data(pieces[0])[0]
-        return "".join([self._data(p)[1] if isinstance(p, Ref) else p for p in pieces])
+        return "".join([self._text_of(piece, text) for piece in pieces])
+
+    def _text_of(self, piece: str | Ref, template: str) -> str:
+        if isinstance(piece, str):
+            return piece
+        value, text = self._data(piece)
+        if value is None:
+            self._gaps.setdefault(piece, template)
+        return text
 
     def _data(self, ref: Ref) -> tuple[Any, str]:
         if ref not in self._known:

@@ -18,7 +18,7 @@ import msgspec
 from actors.core.dag.carried import whole
 from actors.core.dag.definition import Plan, plan_of
 from actors.core.dag.path import Path, text_of_path
-from actors.core.dag.template import Ref, TemplateError
+from actors.core.dag.template import Ref, TemplateError, fill
 from actors.core.job.output import output_of, value_of_output
 from actors.core.job.run_date import date_of
 from actors.core.records.content import value_of
@@ -59,6 +59,33 @@ class Values:
         self._outputs: dict[str, Any] = {}
         self.item: Any = _NO_ITEM
         self.index = -1
+        self.gaps: dict[Ref, str] = {}  # the names that were null within longer text, and that text
+
+    def fill(self, value: Any) -> Any:
+        """Fill in the templates of a JSON value, and record their gaps. Raises TemplateError."""
+        return fill(value, self.resolve, self.gaps)
+
+    def select_item(self, items: list[Any], index: int) -> None:
+        """Continue with an item of a map, which has gaps of its own."""
+        self.item, self.index, self.gaps = items[index], index, {}
+
+    def why_missing(self, ref: Ref) -> str:
+        """Return why a name has no value, or "" if it has a value, which may be null."""
+        if ref.root == "inputs":
+            found = _at(whole(self._view, self._run).inputs, ref.path)
+            return "it wasn't given and has no default" if found is MISSING else ""
+        if ref.part != "output":
+            return ""
+        step = self._steps.get(ref.name)
+        if step is not None and step.state in ("skipped", "omitted", "cancelled"):
+            return f"{ref.name} was {step.state}"
+        if step is None or step.state != "succeeded":
+            return f"{ref.name} didn't succeed"
+        try:
+            self.part_of(ref.name, ref.path)
+        except TemplateError as error:
+            return str(error)
+        return ""
 
     def resolve(self, ref: Ref) -> Any:
         """Return the value of a reference in a template. Raises TemplateError."""

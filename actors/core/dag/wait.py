@@ -29,7 +29,6 @@ from actors.core.dag.draft import Draft, run_event
 from actors.core.dag.missing_values import bounded
 from actors.core.dag.reused_steps import earlier_wait
 from actors.core.dag.states import first_step
-from actors.core.dag.template import fill
 from actors.core.dag.values import Values, iso
 from actors.core.records import content
 from actors.core.recurrence.times import due_ms, next_ms
@@ -63,7 +62,7 @@ def begin_wait(draft: Draft, spec: StepSpec, values: Values) -> Step:
     """
     now_ms = draft.now_ms
     timeout_ms = now_ms + spec.gate.timeout_ms if spec.gate and spec.gate.timeout_ms else 0
-    wait = _wait(draft, spec, _read(fill(spec.trigger, values.resolve))) if spec.trigger else None
+    wait = _wait(draft, spec, _read(values.fill(spec.trigger))) if spec.trigger else None
     return Step(
         state=first_step("gate", "waiting"),
         since_ms=now_ms,

@@ -39,7 +39,7 @@ from actors.core.job.displace import displacer
 from actors.core.job.end_causes import sentence, storable
 from actors.core.job.leftovers import with_leftovers
 from actors.core.job.moves import Move, awaited_by
-from actors.core.job.output import keep_output
+from actors.core.job.output import keep_output, storable_output
 from actors.core.job.poll import after_check, is_unmet_check
 from actors.core.job.states import ATTEMPT, move
 from actors.core.job.stop_reasons import (
@@ -298,7 +298,12 @@ def _end(
     if entry is None:
         return None
     assert ending.outcome in _OUTCOMES, f"an attempt does not end {ending.outcome}"
-    ending = replace(ending, reason=brief(ending.reason), detail=brief(ending.detail))
+    ending = replace(
+        ending,
+        reason=brief(ending.reason),
+        detail=brief(ending.detail),
+        output=storable_output(view, ending.output),
+    )
     job_id, index, n = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
     assert work is not None, "an attempt has its job and spec (I-h)"

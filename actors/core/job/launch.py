@@ -397,5 +397,7 @@ def _with_output(
         output = Output(text, len(text)) if text is not None else None
     if reason:
         return replace(failed, reason=reason, detail=detail, output=output)
+    if output is not None and exit_.output_ignores_json:
+        output = replace(output, ignores_json=True)
     detail = "; ".join(filter(None, (detail, failed.detail, ignored_line_warning(spec))))
     return replace(failed, outcome="succeeded", detail=detail, output=output, data=data)

@@ -14,10 +14,11 @@ import msgspec
 
 from actors import limits
 from actors.core.records import content
+from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.errors import Busy, TooLarge
 from actors.model import keys
-from actors.model.job import Output
+from actors.model.job import IGNORED_JSON_SCHEMA, Job, Output
 
 
 def keep_output(view: View, key: str, data: bytes) -> content.Change:
@@ -29,6 +30,26 @@ def keep_output(view: View, key: str, data: bytes) -> content.Change:
         with suppress(Busy, TooLarge):
             return content.hold(view, key, "the output", data, is_under_way=True)[1]
     return content.Change()
+
+
+def storable_output(view: View, output: Output | None) -> Output | None:
+    """Return an output without the field that the cluster's older nodes can't store."""
+    if output is None or not output.ignores_json or level_of(view) >= IGNORED_JSON_SCHEMA:
+        return output
+    return msgspec.structs.replace(output, ignores_json=False)
+
+
+def output_warning(view: View, job_id: str, job: Job) -> str:
+    """Return a warning if a job or one of its tasks wrote more JSON than its output has, or ""."""
+    for task in range(job.tasks):
+        entry = view.get(keys.output(job_id, task))
+        if entry is not None and entry.record.ignores_json:
+            whose = f"in task {task}, " if job.tasks > 1 else ""
+            return (
+                f"{whose}the output is only the last line of $JOBD_OUTPUT, although earlier lines "
+                "are JSON too; to keep them all, write one list, for example with `jq -s`"
+            )
+    return ""
 
 
 def let_output_go(view: View, key: str, output: Output, going: Container[str]) -> content.Change:

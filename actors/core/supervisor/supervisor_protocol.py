@@ -125,6 +125,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     warning: str = ""  # from its pool, about its job folder
     used_image: UsedImage | None = None  # more about `image`, if that is known
     new_worker: str | None = None  # if it started a reused worker: why, or "" for the first
+    output_ignores_json: bool = False  # the lines before its output are JSON too
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):

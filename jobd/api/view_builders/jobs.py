@@ -21,6 +21,7 @@ from actors.core.job.display_name import display_name
 from actors.core.job.finish import adoption_note
 from actors.core.job.leftovers import left_files
 from actors.core.job.moves import keeps_copies, where_earlier
+from actors.core.job.output import output_warning
 from actors.core.job.run_changes import changed_files
 from actors.core.job.run_date import date_of
 from actors.core.job.saves import has_saved
@@ -83,6 +84,8 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
     kept = {} if isinstance(view, PastJob) else saved(view, job_id)
     if not isinstance(view, PastJob) and (earlier := where_earlier(view, job_id, job)):
         shown["warning"] += f"; {earlier}"
+    if of_output := output_warning(view, job_id, job):
+        shown["warning"] = "; ".join(filter(None, (shown["warning"], of_output)))
     with_files = _with_leftovers(view, job_id, job)
     return JobDetail(
         **shown,

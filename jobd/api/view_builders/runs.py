@@ -123,6 +123,7 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
         commits=run.commits,
         checkpoints=steps_with_checkpoints(view, summary.id) if has_failures else [],
         outdated=is_outdated(view, run),
+        warnings=list(run.warnings),
     )
 
 

@@ -58,7 +58,7 @@ class StepView(msgspec.Struct, frozen=True, kw_only=True):
     `continued` is true if the step did not succeed but the steps that depend on it run anyway.
     `reused` is the id of the earlier run whose result was reused. `description` is the step's
     description, which the history does not keep. `answered_by_name` is the name of the token
-    `answered_by`, or empty if that token no longer exists. `warnings` name missing values, and
+    `answered_by`, or empty if that token no longer exists. `warnings` name doubtful values, and
     change no state. A `waiting` step needs approval, unless `waits_for` names a time, an event or
     a webhook.
     """
@@ -129,6 +129,7 @@ class RunDetail(RunView, frozen=True, kw_only=True):
 
     `checkpoints` lists the steps of a finished run that a rerun can resume. `outdated` is true if
     the pipeline has a newer definition than the run. `commits` has the commit of each Git URL#REF.
+    `warnings` are about its inputs and outputs, and each step has its own.
     """
 
     inputs: dict[str, Any]
@@ -139,6 +140,7 @@ class RunDetail(RunView, frozen=True, kw_only=True):
     checkpoints: list[str] = []
     outdated: bool = False
     commits: dict[str, str] = {}
+    warnings: list[str] = []
 
 
 class PipelinePut(msgspec.Struct, frozen=True, kw_only=True):

@@ -116,8 +116,10 @@ def show(session: Session, run_id: str, *, watching: bool, form: str) -> None:
     def lines(body: dict[str, Any]) -> list[str]:
         if is_screen(form):
             return run_screen(session.client, body)
-        fields = {key: value for key, value in body.items() if key not in ("graph", "steps")}
-        steps = [*table_lines(_OF_STEPS, body["graph"]), *warning_lines(body["graph"])]
+        fields = {
+            key: value for key, value in body.items() if key not in ("graph", "steps", "warnings")
+        }
+        steps = [*table_lines(_OF_STEPS, body["graph"]), *warning_lines(body)]
         return [*field_lines(form, fields), "", *steps]
 
     if watching:
@@ -168,7 +170,7 @@ def _drawn(body: dict[str, Any]) -> list[str]:
         return graph_screen(body)
     head = f"run/{body['id']} {body['pipeline']} {_state(body)}"
     why = body["detail"] or body["reason"]
-    steps = [*graph_lines(body["graph"]), *warning_lines(body["graph"])]
+    steps = [*graph_lines(body["graph"]), *warning_lines(body)]
     return [f"{head} — {why}" if why else head, *steps]
 
 

@@ -12,18 +12,17 @@ from jobd.cli.base.drawing.words import dim, joined, short, words
 from jobd.cli.base.ending import Advice, Ending, shown_id, write_ending
 from jobd.cli.base.failure import CANCELLED, FAILED, OUT_OF_TIME
 from jobd.cli.jobs.job_ending import duration_words, line_for, log_excerpt
+from jobd.cli.pipelines.run_graph import warnings_of
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
 
 def end_run(client: Client, ended: dict[str, Any], noun: str = "run") -> int:
     """Print the ending of a run or a broadcast, and return its exit code."""
-    state, id_, steps = ended["state"], ended["id"], ended.get("graph", ())
+    state, id_ = ended["state"], ended["id"]
     title = f"{ended.get('pipeline') or ended['name']} ({short(id_)})"
     headline = joined(title, words(state), duration_words(ended), by=" ")
-    warnings = [
-        f"step {step['name']}: {text}" for step in steps for text in step.get("warnings", ())
-    ]
+    warnings = warnings_of(ended)
     if state in ("succeeded", "succeeded_with_warnings"):
         write_ending(Ending(state, headline, "", warnings=warnings + unmatched_in(ended["detail"])))
         return 0

@@ -140,13 +140,17 @@ def _label(step: dict[str, Any]) -> str:
     return " ".join(words)
 
 
-def warning_lines(steps: Sequence[dict[str, Any]]) -> list[str]:
-    """Return a line for each warning of a run's steps. Older nodes send none."""
-    return [
-        f"warning: step {step['name']}: {one_line(warning)}"
-        for step in steps
-        for warning in step.get("warnings", ())
-    ]
+def warnings_of(run: dict[str, Any]) -> list[str]:
+    """Return the warnings of a run and of its steps. Older nodes send none."""
+    warnings = list(run.get("warnings", ()))
+    for step in run.get("graph", ()):
+        warnings += [f"step {step['name']}: {text}" for text in step.get("warnings", ())]
+    return warnings
+
+
+def warning_lines(run: dict[str, Any]) -> list[str]:
+    """Return a line for each warning of a run and of its steps."""
+    return [f"warning: {one_line(warning)}" for warning in warnings_of(run)]
 
 
 def gate_note(step: dict[str, Any]) -> str:

@@ -102,7 +102,7 @@ def run_screen(client: Client, run: _Item) -> list[str]:
         _heading(run),
         _failed_log(client, run),
         list_lines(_STEPS, run["graph"]),
-        prose(warning_lines(run["graph"])),
+        prose(warning_lines(run)),
         facts(
             {
                 "Date": other_date(run.get("date"), run["created_at"]),
@@ -125,7 +125,7 @@ def graph_screen(run: _Item) -> list[str]:
     """Return a run's summary and its graph."""
     rows = graph_lines(run["graph"], lambda step: mark(_step_state(step)))
     graph = [shortened(row, screen_width()) for row in rows]
-    return sections(_heading(run), graph, prose(warning_lines(run["graph"])))
+    return sections(_heading(run), graph, prose(warning_lines(run)))
 
 
 def _heading(run: _Item) -> list[str]:

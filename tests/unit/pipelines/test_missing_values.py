@@ -67,7 +67,7 @@ def test_a_skipped_step_shows_the_values_that_it_saw() -> None:
 def test_the_use_of_an_output_that_was_never_written_warns(use: dict[str, Any]) -> None:
     (warning,) = after("", **use).step("b").warnings
     assert warning.startswith("steps.a.output is empty, because a succeeded without writing")
-    assert not after("null", **use).step("b").warnings
+    assert warning not in after("null", **use).step("b").warnings
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ LONG = "a" + "ü" * 100_000
 
 def output_of(folder, written):
     (folder / "output").write_bytes(written)
-    inline, size, path = find_output(str(folder / "output"), 300_000, is_text=True)
+    inline, size, path, _ = find_output(str(folder / "output"), 300_000, is_text=True)
     return json.loads(inline or Path(path).read_bytes()) if size else None
 
 

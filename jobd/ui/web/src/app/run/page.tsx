@@ -58,6 +58,17 @@ function RunWithChanges({ run }: { run: RunDetail }) {
   return <Start definition={data} repeats={run} />;
 }
 
+function Warnings({ run }: { run: RunDetail }) {
+  const ofSteps = run.graph.flatMap(({ name, warnings = [] }) =>
+    warnings.map((warning) => `step ${name}: ${warning}`),
+  );
+  return [...(run.warnings ?? []), ...ofSteps].map((warning) => (
+    <div key={warning} className="notice ask">
+      <p>Warning: {warning}</p>
+    </div>
+  ));
+}
+
 /** Return a run's newest rerun or, if that was also rerun, the end of the chain. */
 async function readLastRerun(id?: string): Promise<RunView | null> {
   const [rerun] = (await get("/runs", { parent_run: id, limit: 1 })).items;
@@ -86,6 +97,7 @@ export default function Run() {
             </RunActions>
           }
         >
+          <Warnings run={run} />
           <Facts
             facts={{
               Id: <Id id={run.id} />,

@@ -75,11 +75,6 @@ function Step({ run, step }: { run: RunDetail; step: StepView }) {
   return (
     <Section title={`Step ${name}`} aside={actions}>
       <Description step={step} />
-      {step.warnings?.map((warning) => (
-        <p key={warning} className="notice">
-          Warning: {warning}
-        </p>
-      ))}
       <Facts
         facts={{
           State: <StateOfStep run={run.id} step={step} />,

@@ -1,0 +1,30 @@
+"""An output that ignores earlier JSON gets a warning wherever you look at its job or run."""
+
+from __future__ import annotations
+
+import pytest
+
+pytestmark = pytest.mark.shares_node
+
+PAGES = 'echo "[1, 2]" >>$JOBD_OUTPUT; echo "[3]" >>$JOBD_OUTPUT'
+JOB = {"type": "command", "shell": PAGES}
+WARNING = "the output is only the last line of $JOBD_OUTPUT"
+
+
+def test_a_job_warns_and_keeps_its_result(jobctl):
+    assert (
+        WARNING in jobctl("job", "create", "pages", "--follow", "--", "sh", "-c", PAGES, code=0).err
+    )
+    assert WARNING in jobctl("job", "wait", "pages", code=0).err
+    assert WARNING in jobctl("job", "get", "pages", code=0).text
+    assert jobctl("job", "output", "pages", code=0).text.strip() == "[3]"
+
+
+def test_a_run_warns_for_tasks_items_and_cached_results(node, jobctl):
+    jobs = {"a": JOB | {"cache": "1h"}, "b": JOB | {"tasks": 2}, "c": JOB | {"map": {"over": [1]}}}
+    node.call("PUT", "/pipelines/paged", {"name": "paged", "jobs": jobs})
+    for flag in ("--wait", "--follow"):
+        messages = jobctl("pipeline", "trigger", "paged", flag, code=0).err
+        for place in ("step a:", "step b: in task 0,", "step c: item 0:"):
+            assert f"{place} {WARNING}" in messages
+    assert "cached" in jobctl("runs", "get", "paged", code=0).text

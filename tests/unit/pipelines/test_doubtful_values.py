@@ -1,0 +1,107 @@
+"""A doubtful value gives a warning, and changes no result."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from tests.unit.pipelines.test_missing_values import after
+from tests.unit.pipelines.world import JOB, World
+
+SKIPPED = JOB | {"if": "false"}
+PATH = "/data/${steps.a.output.dir}"
+GAP = "steps.a.output.dir is missing, because a was skipped, so it adds nothing to "
+
+
+def started(jobs: dict[str, Any], **more: Any) -> World:
+    world = World(jobs, **more).upgraded()
+    world.go_on()
+    return world
+
+
+@pytest.mark.parametrize(
+    ("output", "condition", "state", "expected"),
+    [
+        ("true", "X == 'true'", "skipped", 'X (true) with "true", so it is false: a boolean'),
+        ('"0"', "X != 0", "running", 'X ("0") with 0, so it is true: text never equals a number'),
+        ("1", "true == X", "skipped", "a boolean never equals a number"),
+        ("[]", "X != ''", "running", "a list never equals text"),
+        ("1", "X != null && X == '1'", "skipped", "a number never equals text"),
+        ('{"ok": true}', "X.okk == true", "skipped", "X.okk is missing"),
+        ('{"ok": true}', "X.okk != false", "running", "X.okk is missing"),
+        ('{"ok": true}', "X.okk == X.okk", "running", "X.okk is missing"),
+        ('{"ok": true}', "X != null && X.okk == true", "skipped", "X.okk is missing"),
+        ('{"ok": true}', "X.okk", "skipped", "X.okk is missing"),
+        ("true", "X == true", "running", ""),
+        ("1.0", "X == 1", "running", ""),
+        ("1", "X == null", "skipped", ""),
+        ("1", "X > null", "skipped", ""),
+        ('{"n": null}', "X.n == 1", "skipped", ""),
+        ("{}", "X.n == null", "running", ""),
+        ("{}", "X.n == 1 || X.n == null", "running", ""),
+        ("{}", "X.n > 1 || X.n == null", "running", ""),
+        ("{}", "false && X.n == 1", "skipped", ""),
+    ],
+)
+def test_conditions(output: str, condition: str, state: str, expected: str) -> None:
+    step = after(output, **{"if": condition.replace("X", "steps.a.output")}).step("b")
+    assert step.state == state
+    assert len(step.warnings) == (1 if expected else 0)
+    assert expected.replace("X", "steps.a.output") in "".join(step.warnings)
+
+
+def test_a_comparison_with_the_output_of_a_skipped_step() -> None:
+    world = started({"a": SKIPPED, "b": JOB | {"if": "steps.a.output.ok == true"}})
+    assert "is missing, because a was skipped" in world.step("b").warnings[0]
+
+
+def test_an_optional_input_may_be_a_flag_but_no_operand() -> None:
+    jobs = {"a": JOB | {"if": "inputs.env"}, "b": JOB | {"if": "inputs.env == 'prod'"}}
+    world = started(jobs, inputs={"type": "object", "properties": {"env": {"type": "string"}}})
+    assert not world.step("a").warnings
+    assert "inputs.env is missing" in world.step("b").warnings[0]
+
+
+@pytest.mark.parametrize(
+    "use",
+    [
+        {"args": [PATH]},
+        {"environment": {"TARGET": PATH}},
+        {"input": {"paths": [PATH]}},
+        {"map": {"over": [PATH]}},
+    ],
+)
+def test_a_missing_value_inside_text(use: dict[str, Any]) -> None:
+    step = started({"a": SKIPPED, "b": JOB | use}).step("b")
+    assert (step.state, step.warnings) == ("running", (f'{GAP}"{PATH}"',))
+
+
+def test_a_missing_value_on_its_own_stays_silent() -> None:
+    world = started({"a": SKIPPED, "b": JOB | {"input": {"dir": "${steps.a.output.dir}"}}})
+    assert not world.step("b").warnings
+
+
+def test_a_map_names_the_item_that_left_a_gap() -> None:
+    world = started({"b": JOB | {"map": {"over": ["x", None, ""]}, "args": ["/data/${item}"]}})
+    for index in range(3):
+        world.end_job("b", index=index)
+    world.go_on()
+    assert (world.run.state, world.spec_of("b", 1).argv) == ("succeeded", ("true", "/data/"))
+    assert not world.step("b", 2).warnings
+    (warning,) = world.step("b").warnings
+    assert warning == 'item 1: item is null, so it adds nothing to "/data/${item}"'
+
+
+def test_a_gap_in_the_outputs_of_a_run() -> None:
+    run = started({"a": SKIPPED}, outputs={"path": PATH}).run
+    assert (run.state, run.outputs) == ("succeeded", {"path": "/data/"})
+    assert run.warnings == (f'{GAP}"{PATH}"',)
+
+
+def test_a_cluster_with_old_nodes_stores_no_warnings() -> None:
+    world = World({"a": SKIPPED, "b": JOB | {"args": [PATH]}}, outputs={"path": PATH})
+    world.go_on()
+    world.end_job("b")
+    world.go_on()
+    assert (world.run.state, world.run.warnings, world.step("b").warnings) == ("succeeded", (), ())
