@@ -30,6 +30,7 @@ from actors.core.spec.problems import Path, Problems
 from actors.core.spec.upload_folders import upload_of
 from actors.core.text.artifact_paths import as_collected, first_collision
 from actors.core.text.object_url import ObjectUrl, is_object_url
+from actors.core.text.script_files import WAYS_TO_A_FILE
 from actors.errors import InvalidInput
 from actors.limits import ARTIFACT_PATTERNS, FILE_SOURCES, TASKS
 from actors.model.ids import ID_RE, NAME_RE
@@ -245,9 +246,10 @@ def check_files(values: dict[str, Any], job_type: JobType[Any, Any], problems: P
     if job_type.files in ("", "modules"):
         refused = {"artifacts"} if job_type.files else FILES.keys()
         for key in refused & values.keys():
-            problems.add(
-                (key,), f"a job of type {job_type.name} has no working directory, so no {key}"
-            )
+            problem = f"a job of type {job_type.name} has no working directory, so no {key}"
+            if job_type.files == "modules":
+                problem += f"; {WAYS_TO_A_FILE}"
+            problems.add((key,), problem)
     elif any(map(_needs_folder, values.get("files", ()))) and not takes_files(
         job_type, values.get("cwd")
     ):

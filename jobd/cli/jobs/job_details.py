@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any, Final
 
 import click
@@ -122,11 +123,17 @@ def logs_among(
 @click.command()
 @click.argument("reference", metavar="JOB", type=JOB)
 @task_option
+@click.option(
+    "--raw", "-r", is_flag=True, help="Print a string as it is, without quotes or escapes."
+)
 @pass_session
-def output(session: Session, reference: str, task: int) -> None:
+def output(session: Session, reference: str, task: int, raw: bool) -> None:
     """Print a job's JSON output."""
     job_id = session.job_id(reference)
-    _print_output(session.client, Ops.get_output(job_id, task=task))
+    data = _read_output(session.client, Ops.get_output(job_id, task=task))
+    if raw and data.lstrip().startswith(b'"'):
+        data = json.loads(data).encode()
+    write_bytes(data)
     session.mention_task(job_id)
 
 
@@ -152,7 +159,7 @@ def output_files(session: Session, reference: str, name: str | None, task: int, 
     else:
         # The next attempt may replace a rejected output while its download is interrupted.
         digest = next((each["digest"] for each in body["items"] if each["task"] == task), None)
-        _print_output(session.client, Ops.get_artifact(job_id, name, task=task), digest)
+        write_bytes(_read_output(session.client, Ops.get_artifact(job_id, name, task=task), digest))
         session.mention_task(job_id)
 
 
@@ -232,10 +239,10 @@ def _attempt_reason(attempt: dict[str, Any]) -> str:
     return words(attempt["reason"])
 
 
-def _print_output(client: Client, asked: Operation[Any], digest: str | None = None) -> None:
+def _read_output(client: Client, asked: Operation[Any], digest: str | None = None) -> bytes:
     from jobd.client.output_writer import read_output  # hashlib would slow the other commands
 
-    write_bytes(client.run(read_output(asked, digest)))
+    return client.run(read_output(asked, digest))
 
 
 def shown_output(client: Client, job: dict[str, Any]) -> str:

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.core.supervisor.module_names import names_of
+from actors.core.text.script_files import WAYS_TO_A_FILE
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import warn
 
@@ -86,7 +87,7 @@ def bundled(file: Path, package: str) -> str:
         raise Failure(
             "\n".join([f"{file.name} can't be bundled:", *(problems or [said.strip()])]),
             remedy="Install missing packages with `npm install`. The modules of Node.js, such as "
-            "`fs`, are not available to jobs."
+            f"`fs`, are not available to jobs of type js; {WAYS_TO_A_FILE}."
             if "Could not resolve" in said
             else "",
             exit_code=USAGE,

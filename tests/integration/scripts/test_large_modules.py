@@ -149,3 +149,4 @@ def test_an_import_that_cannot_be_bundled(project):
     assert ran.code != 0
     assert 'main.js:2: Could not resolve "node:fs"' in ran.err
     assert "not available to jobs" in ran.err
+    assert "--raw" in ran.err

@@ -136,3 +136,11 @@ def test_an_output_that_is_cut_inside_an_emoji(node: NodeProcess) -> None:
 def test_a_confined_worker_knows_time_zones(node: NodeProcess) -> None:
     job = ended(node, "console.log(new Date(0).toLocaleString('en', { timeZone: 'Asia/Tokyo' }))")
     assert lines(node, job) == ["1/1/1970, 9:00:00 AM"]
+
+
+@pytest.mark.parametrize(("value", "printed"), [(r"""'a,"ü"\n'""", 'a,"ü"\n'), ("[1]", "[1]")])
+def test_a_returned_report_is_printed_as_it_is(node, jobctl, value, printed):
+    spec = {"name": "report", "type": "js", "code": f"export const run = () => {value}"}
+    job_id = node.call("POST", "/jobs", spec)["id"]
+    jobctl("job", "wait", job_id, code=0)
+    assert jobctl("job", "output", job_id, "--raw", code=0).out == printed.encode()
