@@ -29,6 +29,10 @@ _KEYS: Final[tuple[Column, ...]] = (
     ("REVISION", lambda item: str(item["revision"])),
     ("BYTES", lambda item: str(item["size_bytes"])),
 )
+_NAMESPACES: Final[tuple[Column, ...]] = (
+    ("NAMESPACE", lambda item: item["name"]),
+    ("KEYS", lambda item: str(item["keys"])),
+)
 _LAYOUT: Final = Layout(
     cells={"BYTES": cells.size()},
     titles={"BYTES": "SIZE"},
@@ -79,16 +83,23 @@ def delete_value(session: Session, place: str, if_match: int | None) -> None:
 
 
 @kv.command("list")
-@click.argument("namespace")
+@click.argument("namespace", required=False)
 @click.option("--prefix", default="", help="Only keys that start with this prefix.")
 @limit_option
 @cursor_option
 @output_option
 @pass_session
 def list_values(
-    session: Session, namespace: str, prefix: str, limit: int, cursor: str | None, form: str
+    session: Session, namespace: str | None, prefix: str, limit: int, cursor: str | None, form: str
 ) -> None:
-    """List the keys in a namespace."""
+    """List the keys in a namespace. Without NAMESPACE, list the namespaces."""
+    if namespace is None:
+        if prefix:
+            raise click.UsageError("--prefix needs a NAMESPACE")
+        body = session.client.call(Ops.list_namespaces(limit=limit, cursor=cursor))
+        layout = Layout(empty=_LAYOUT.empty, create=_LAYOUT.create)
+        print_items(form, body, kind="kv", columns=_NAMESPACES, key="name", layout=layout)
+        return
     body = session.client.call(
         Ops.list_values(namespace, prefix=prefix, limit=limit, cursor=cursor)
     )

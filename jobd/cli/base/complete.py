@@ -178,7 +178,7 @@ def _topics(client: Client, typed: str) -> Iterator[Proposal]:
 
 
 def _values(client: Client, typed: str) -> Iterator[Proposal]:
-    """Keys, once the namespace is typed: there is no list of namespaces."""
+    """Keys, once the namespace is typed."""
     namespace, slash, prefix = typed.partition("/")
     if slash:
         for item in client.call(Ops.list_values(namespace, prefix=prefix, limit=LIMIT))["items"]:

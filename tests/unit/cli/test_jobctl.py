@@ -150,6 +150,7 @@ def test_kv_events_tokens_and_api(served: Facade, jobctl: InProcess, tmp_path: P
     jobctl("kv", "put", "app/k", f"@{file}", "--if-match", revision, code=0)
     assert jobctl("kv", "get", "app/k").out == b"\x00\xff"
     assert jobctl("kv", "list", "app", "-o", "name").out == b"kv/app/k\n"
+    assert jobctl("kv", "list").text.split() == ["NAMESPACE", "KEYS", "app", "1"]
     jobctl("kv", "delete", "app/k", "--if-match", "1", code=76)
     jobctl("kv", "delete", "app/k", code=0)
     jobctl("kv", "get", "app/k", code=66)
