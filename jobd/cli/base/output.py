@@ -209,9 +209,10 @@ def note(*lines: str) -> None:
 
 
 def print_revision(id_: str, revision: int) -> None:
-    """Print the revision of a stored object for scripts, and say on stderr what the number is."""
-    note(f"{id_} stored, at revision:")
-    click.echo(revision)
+    """Confirm on stderr that an object was stored, and print its revision for scripts."""
+    note(f"{id_} stored at revision {revision}")
+    if not (sys.stdout.isatty() and sys.stderr.isatty()):
+        click.echo(revision)
 
 
 def warn(text: str) -> None:

@@ -33,7 +33,7 @@ def test_a_value_comes_from_stdin_or_a_file_as_it_is(
     jobctl("secret", "put", "db", "--from-file", str(file), "--create", code=76)
     put = jobctl("secret", "put", "db", "--from-file", str(file), "--if-match", revision)
     assert (put.code, value_of(served)) == (0, "from a file")
-    assert (put.err, put.text.strip().isdigit()) == ("secret/db stored, at revision:\n", True)
+    assert put.err == f"secret/db stored at revision {int(put.text)}\n"
     assert jobctl("secret", "list", "-o", "name").out == b"secret/db\n"
     jobctl("secret", "put", "db", "--from-file", str(tmp_path / "none"), code=64)
     jobctl("secret", "delete", "db", code=0)
