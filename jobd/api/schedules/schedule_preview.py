@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import heapq
 from collections.abc import Iterator
+from itertools import islice
 from typing import Annotated, Final
 
 from msgspec import Meta
@@ -41,9 +42,11 @@ class UpcomingQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=
     """`since` and `until` are moments (RFC 3339), or how far ahead (`7d`).
 
     With `until`, a schedule's fires at most an hour apart are one item per day from `since` on.
+    `per_schedule` limits the items of each schedule.
     """
 
     limit: Annotated[int, Meta(ge=1, le=UPCOMING)] = 20
+    per_schedule: Annotated[int, Meta(ge=1, le=UPCOMING)] | None = None
     since: Since | None = None
     until: Since | None = None
 
@@ -77,7 +80,8 @@ async def list_upcoming(call: Call[UpcomingQuery, None]) -> Reply:
     while heads and len(items) <= query.limit:
         _, name, fires = heapq.heappop(heads)
         if fires is None:
-            begun[name] = fires_ahead(name, schedules[name], since_ms, until_ms)
+            all_fires = fires_ahead(name, schedules[name], since_ms, until_ms)
+            begun[name] = islice(all_fires, query.per_schedule)
         else:
             items.append(_upcoming(name, schedules[name], fires))
         if following := next(begun[name], None):

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import datetime
 from typing import Any, Final
 
 import click
 
+from actors.errors import InvalidInput
 from jobd.cli.base.complete import SCHEDULE
 from jobd.cli.base.drawing import cells, words
 from jobd.cli.base.drawing.display import is_screen
@@ -35,7 +37,7 @@ from jobd.cli.base.output import (
     table_lines,
     time_until,
 )
-from jobd.cli.base.remarks import say_done, say_next_run
+from jobd.cli.base.remarks import remark, say_done, say_next_run
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.starting import print_started
@@ -148,11 +150,23 @@ def list_schedules(session: Session, limit: int, cursor: str | None, form: str) 
 @output_option
 @pass_session
 def upcoming(session: Session, limit: int, form: str) -> None:
-    """List the next scheduled runs across all schedules."""
-    body = session.client.call(Ops.list_upcoming(limit=limit))
+    """List the next scheduled runs across all schedules.
+
+    Unless you set --limit, the table shows at most three runs of each schedule.
+    """
+    source = click.get_current_context().get_parameter_source("limit")
+    body = None
+    if source is click.core.ParameterSource.DEFAULT and form in ("table", "wide"):
+        with suppress(InvalidInput):  # nodes before 0.7.0 reject the parameter
+            body = session.client.call(Ops.list_upcoming(limit=limit, per_schedule=3))
+    is_capped = body is not None
+    if body is None:
+        body = session.client.call(Ops.list_upcoming(limit=limit))
     print_items(
         form, body, kind="schedule", columns=_UPCOMING, key="schedule", layout=_UPCOMING_LAYOUT
     )
+    if is_capped and body["items"]:
+        remark("Each schedule shows up to three runs. For more, set --limit.")
 
 
 def show(session: Session, name: str, *, form: str) -> None:

@@ -167,3 +167,11 @@ def test_a_failed_run_by_hand_says_that_its_files_are_the_saved_ones(
     jobctl("job", "create", "mirror", "--every", "1h", *flags, "--", "sh", "a.sh", code=0)
     said = jobctl("schedule", "run", "mirror", "--wait", code=int(state == "failed")).err
     assert ("The schedule keeps the files that were sent" in said) == is_hinted
+
+
+def test_a_frequent_schedule_leaves_room_for_the_others(jobctl: InProcess) -> None:
+    for name, cron in (("often", "* * * * *"), ("yearly", "0 0 1 1 *")):
+        jobctl("job", "create", name, "--cron", cron, "--", "true", code=0)
+    listed = jobctl("schedule", "upcoming").text
+    assert (listed.count("often"), listed.count("yearly")) == (3, 3)
+    assert jobctl("schedule", "upcoming", "--limit", "20").text.count("often") == 20
