@@ -24,10 +24,13 @@ from actors import limits
 from actors.core.dag.carried import keep_inputs, not_carried
 from actors.core.dag.definition import current_plan, plan_of, refer
 from actors.core.dag.draft import run_event
+from actors.core.dag.missing_values import with_warnings
+from actors.core.dag.path import text_of_path
 from actors.core.dag.run_datasets import keep_datasets
 from actors.core.dag.states import first_run
 from actors.core.job.run_date import DATE_SCHEMA, date_of, inherited_date
 from actors.core.records import buckets
+from actors.core.spec.date_formats import date_warnings
 from actors.core.spec.json_schema import value_problems
 from actors.core.spec.problems import format_path, shown
 from actors.core.store.level import level_of
@@ -142,6 +145,8 @@ def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
     check, op = reference
     if level_of(view) >= DATE_SCHEMA:
         run = replace(run, date=run.date or inherited_date(view, run) or date_of(view, run))
+    dates = date_warnings(plan.spec.inputs, run.inputs)
+    run = with_warnings(view, run, (f"inputs{text_of_path(path)}: {text}" for path, text in dates))
     run, named = keep_datasets(view, run_id, run, plan)
     try:
         run, held = keep_inputs(view, run_id, run)

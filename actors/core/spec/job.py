@@ -25,6 +25,7 @@ import msgspec
 
 from actors.core.spec.cache import cache_warnings, check_cache
 from actors.core.spec.concurrency import check_rates
+from actors.core.spec.date_formats import date_warnings
 from actors.core.spec.docker_commands import docker_warnings
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import trigger_warnings
@@ -204,6 +205,7 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
     yield from unexpanded_values(obj)
     yield from upload_warnings(obj)
     yield from docker_warnings(obj)
+    yield from date_warnings(obj.get("input_schema"), obj.get("input"), ("input",))
 
 
 def read_job(

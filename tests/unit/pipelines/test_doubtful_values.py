@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from actors.core.spec.job import job_warnings
 from tests.unit.pipelines.test_missing_values import after
 from tests.unit.pipelines.world import JOB, World
 
@@ -105,3 +106,23 @@ def test_a_cluster_with_old_nodes_stores_no_warnings() -> None:
     world.end_job("b")
     world.go_on()
     assert (world.run.state, world.run.warnings, world.step("b").warnings) == ("succeeded", (), ())
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "count"),
+    [
+        ("date", "01.07.2024", 1),
+        ("date", "2024-02-30", 1),
+        ("date", "20240701", 1),
+        ("date", "2024-07-01", 0),
+        ("date-time", "2024-07-01", 1),
+        ("date-time", "2024-07-01T08:00:00.5+02:00", 0),
+        ("email", "x", 0),
+    ],
+)
+def test_malformed_dates(name: str, value: str, count: int) -> None:
+    schema, given = {"properties": {"days": {"items": {"format": name}}}}, {"days": [value]}
+    world = started({"a": JOB}, inputs=schema)
+    world.begin(given)
+    assert [text.partition(":")[0] for text in world.run.warnings] == ["inputs.days[0]"] * count
+    assert len(list(job_warnings(JOB | {"input_schema": schema, "input": given}))) == count
