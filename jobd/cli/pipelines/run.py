@@ -29,7 +29,7 @@ from jobd.cli.event import print_events
 from jobd.cli.pipelines.run_ending import end_run
 from jobd.cli.pipelines.run_follow import ENDED_RUN, wait_for_run
 from jobd.cli.pipelines.run_graph import COLOURS, gate_note, graph_lines, warning_lines
-from jobd.cli.pipelines.run_screen import RUNS, graph_screen, run_screen, steps_done
+from jobd.cli.pipelines.run_screen import RUNS, graph_screen, latest_rerun, run_screen, steps_done
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of
@@ -119,6 +119,8 @@ def show(session: Session, run_id: str, *, watching: bool, form: str) -> None:
         fields = {
             key: value for key, value in body.items() if key not in ("graph", "steps", "warnings")
         }
+        if rerun := latest_rerun(session.client, body):
+            fields["latest_rerun"] = f"{rerun['id']} ({rerun['state']})"
         steps = [*table_lines(_OF_STEPS, body["graph"]), *warning_lines(body)]
         return [*field_lines(form, fields), "", *steps]
 

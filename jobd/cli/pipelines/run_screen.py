@@ -96,8 +96,20 @@ _STEPS: Final = Layout(
 )
 
 
+def latest_rerun(client: Client, run: _Item) -> _Item | None:
+    """Return the newest rerun of an unsuccessful run, following reruns that have failed too."""
+    latest = None
+    while run["state"] in ("failed", "cancelled"):
+        reruns = if_available(client, Ops.list_runs(parent_run=run["id"], limit=1)).get("items")
+        if not reruns:
+            break
+        latest = run = reruns[0]
+    return latest
+
+
 def run_screen(client: Client, run: _Item) -> list[str]:
     """Return a run's summary, the end of its failed step's log, and its steps."""
+    rerun = latest_rerun(client, run)
     return sections(
         _heading(run),
         _failed_log(client, run),
@@ -113,11 +125,14 @@ def run_screen(client: Client, run: _Item) -> list[str]:
                 "Started": when(run["started_at"]),
                 "Started by": starter_text(run["cause"]),
                 "Rerun of": short(run["parent_run"]),
+                "Latest rerun": f"{short(rerun['id'])} {state_label(rerun['state'])}"
+                if rerun
+                else "",
                 "Part of": joined(short(run["of_run"]), run["of_step"], by="/"),
                 "Id": run["id"],
             }
         ),
-        _next_step(run, usable_id(client, run["id"])),
+        _next_step(client, rerun or run),
     )
 
 
@@ -155,7 +170,8 @@ def _failed_log(client: Client, run: _Item) -> list[str]:
     return []
 
 
-def _next_step(run: _Item, run_id: str) -> list[str]:
+def _next_step(client: Client, run: _Item) -> list[str]:
+    run_id = usable_id(client, run["id"])
     if _run_state(run) == "needs_approval":
         return next_step("To approve", f"jobctl runs approve {run_id}/{run['gates'][0]['step']}")
     if run["state"] == "failed" and not run["of_run"]:

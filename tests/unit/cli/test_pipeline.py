@@ -101,3 +101,18 @@ def test_a_common_mistake_has_a_remedy(served, step, remedy):
     job = {"type": "command", "cmd": "true"}
     answer = served.api("PUT", "/pipelines/p", {"name": "p", "jobs": {"a": job, "b": job | step}})
     assert remedy in str(answer.json)
+
+
+def test_a_run_names_its_successful_rerun(served, jobctl):
+    served.api(
+        "PUT",
+        "/pipelines/p",
+        {"name": "p", "jobs": {"a": {"type": "command", "cmd": "true", "if": "false"}}},
+    )
+    first = last = jobctl("pipeline", "trigger", "p").text.strip()
+    for _ in range(2):
+        served.api("POST", f"/runs/{last}/cancel", {})
+        served.do(advance, served, last)
+        last = served.api("POST", f"/runs/{last}/rerun", {}).json["id"]
+    served.do(advance, served, last)
+    assert f"{last} (succeeded)" in jobctl("runs", "get", first, code=0).text
