@@ -18,7 +18,7 @@ from jobd.cli.importers.github_expressions import (
 )
 from jobd.cli.importers.github_matrix import map_of_matrix
 from jobd.cli.importers.github_steps import script_of
-from jobd.cli.importers.github_uses import artifacts_of
+from jobd.cli.importers.github_uses import artifacts_of, is_lost_upload
 from jobd.cli.importers.imported import Imported, without_empty
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import is_true, listing, literal, mapping, read_yaml, text_of, whole
@@ -137,6 +137,7 @@ class _Pipeline:
             self._made.leave_out(self._name, "it runs no command")
             self._add_draft()
             return
+        runnable = {key for key, step in steps.items() if step}
         wanted = {each for key in needs for each in needs[key]}
         for key in self._jobs:
             if not steps[key] and key in wanted:
@@ -150,26 +151,30 @@ class _Pipeline:
         if limit and "github.workflow" not in str(group):  # a group spans a repository's workflows
             limit["shared"] = True
         asked = self._workflow.inputs  # all that was read has added its own
-        self._made.add(
-            "-".join(filter(None, [self._repository.directory, self._name])),
-            {
-                "schedule": without_empty(
-                    {**self._schedule, "inputs": self._workflow.schedule_inputs}
-                ),
-                "inputs": without_empty(
-                    {
-                        "properties": asked,
-                        "required": [key for key in asked if "default" not in asked[key]],
-                    }
-                ),
-                "concurrency": limit,
-                "jobs": {
-                    self._step_name(key): without_empty(steps[key])
-                    for key in self._jobs
-                    if steps[key]
-                },
+        name = "-".join(filter(None, [self._repository.directory, self._name]))
+        spec = {
+            "schedule": without_empty({**self._schedule, "inputs": self._workflow.schedule_inputs}),
+            "inputs": without_empty(
+                {
+                    "properties": asked,
+                    "required": [key for key in asked if "default" not in asked[key]],
+                }
+            ),
+            "concurrency": limit,
+            "jobs": {
+                self._step_name(key): without_empty(steps[key]) for key in self._jobs if steps[key]
             },
-        )
+        }
+        # Without its upload, a backup would succeed and keep nothing.
+        problems = [
+            f"{key} would keep no files of an upload: list relative paths in its `artifacts`"
+            for key, job in self._jobs.items()
+            if key in runnable and _loses_upload(job)
+        ]
+        if problems:
+            self._made.add_draft(name, spec, problems)
+        else:
+            self._made.add(name, spec)
 
     def _add_draft(self) -> None:
         """Add an outline with the original commands, for a workflow of which nothing can run."""
@@ -482,3 +487,7 @@ def _inputs(given: Values) -> Values:
             schema["default"] = text_of(default) if kind == "string" else default
         properties[str(name)] = schema | without_empty({"description": about.get("description")})
     return properties
+
+
+def _loses_upload(job: Values) -> bool:
+    return any(is_lost_upload(mapping(step)) for step in listing(job.get("steps")))

@@ -107,7 +107,7 @@ def replacement(made: Imported, about: str, step: Mapping[str, Any]) -> dict[str
     name, given = _name_of(step), mapping(step.get("with"))
     if name not in ACTIONS:
         raise NoEquivalentError(f"uses {step['uses']}: replace this action with commands")
-    if name == _UPLOAD and not artifacts_of(step):
+    if is_lost_upload(step):
         raise NoEquivalentError(f"uses {name}: list relative paths in `artifacts`")
     action = _SCRIPTS.get(name)
     if action and (unknown := given.keys() - {*action.inputs, *action.unused}):
@@ -124,6 +124,11 @@ def replacement(made: Imported, about: str, step: Mapping[str, Any]) -> dict[str
     if tool := _TOOLS.get(name):
         return {"run": f"command -v {tool} || {{ echo 'install {tool} on the node' >&2; exit 1; }}"}
     return {}
+
+
+def is_lost_upload(step: Mapping[str, Any]) -> bool:
+    """Return whether a step uploads paths that `artifacts` can't express."""
+    return _name_of(step) == _UPLOAD and not artifacts_of(step)
 
 
 def artifacts_of(step: Mapping[str, Any]) -> list[str]:

@@ -81,10 +81,14 @@ class Imported:
             self._note_obstacles(unique, job)
         return unique
 
+    def add_draft(self, name: str, spec: Mapping[str, Any], problems: list[str]) -> None:
+        """Add a spec that must not be applied before its problems are solved."""
+        self.drafts.append(Draft({"name": _spelled(name), **without_empty(spec)}, problems))
+
     def add_or_draft(self, name: str, spec: Mapping[str, Any], *parts: str) -> None:
         """Add a spec, or a draft if anything in `name` or in its `parts` was left out."""
         if problems := [text for about, text in self._left_out if about in (name, *parts)]:
-            self.drafts.append(Draft({"name": _spelled(name), **without_empty(spec)}, problems))
+            self.add_draft(name, spec, problems)
         else:
             self.add(name, spec)
 

@@ -74,3 +74,10 @@ def test_a_cloud_run_job_becomes_a_saved_job():
     assert (spec["trigger"], spec["command"]) == ("manual", ["${inputs.a}"])
     assert not _problems("-", spec)
     assert "--saved" in report("cloud-run", text)
+
+
+@pytest.mark.parametrize(("path", "counts"), [("dump.sql", (1, 0)), ("${{ env.FILE }}", (0, 1))])
+def test_a_workflow_that_loses_its_upload_is_a_draft(path, counts):
+    upload = f"      - uses: actions/upload-artifact@v4\n        with: {{path: '{path}'}}\n"
+    made = _reader("github-actions", False)((WORKFLOW.format("./dump") + upload).encode())
+    assert (len(made.specs), len(made.drafts)) == counts
