@@ -386,7 +386,7 @@ def _end(view: View, job_id: str, reader: Principal) -> Item:
     entry = view.get(keys.job(job_id))
     if entry is None:
         return Item("end", {"id": job_id, "state": "deleted"}, _END)
-    return Item("end", shown_to(reader, job_view(view, job_id, entry)), _END)
+    return Item("end", shown_to(reader, job_view(view, job_id, entry, reads_tasks=True)), _END)
 
 
 def _number(stream: str | None) -> int | None:

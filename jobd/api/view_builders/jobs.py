@@ -67,9 +67,9 @@ from jobd.api.views.job_views import (
 _TASKS_WITH_FILES: Final = 10
 
 
-def job_view(view: View, job_id: str, entry: Entry[Job]) -> JobView:
-    """Return a job as it is listed."""
-    return JobView(**_fields(view, job_id, entry))
+def job_view(view: View, job_id: str, entry: Entry[Job], *, reads_tasks: bool = False) -> JobView:
+    """Return a job as it is listed. `reads_tasks` adds their warning, and is too slow for lists."""
+    return JobView(**_fields(view, job_id, entry, reads_tasks=reads_tasks))
 
 
 def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = True) -> JobDetail:
@@ -78,14 +78,13 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
     spec = view.get(keys.spec(job_id))
     members = view.scan(keys.tasks_of(job_id)) if job.tasks > 1 else ()
     states = [task.record.state for _, task in members]
-    shown = _fields(view, job_id, entry) | {"revision": revision_of(view, job_id, entry)}
+    shown = _fields(view, job_id, entry, reads_tasks=True)
+    shown["revision"] = revision_of(view, job_id, entry)
     ports = spec.record.backend.get("ports", ()) if spec is not None else ()
     node = view.get(keys.node(shown["node"])) if ports and job.state == "running" else None
     kept = {} if isinstance(view, PastJob) else saved(view, job_id)
     if not isinstance(view, PastJob) and (earlier := where_earlier(view, job_id, job)):
         shown["warning"] += f"; {earlier}"
-    if of_output := output_warning(view, job_id, job):
-        shown["warning"] = "; ".join(filter(None, (shown["warning"], of_output)))
     with_files = _with_leftovers(view, job_id, job)
     return JobDetail(
         **shown,
@@ -298,11 +297,13 @@ def _progresses(view: View, job_id: str, job: Job, after: int) -> Iterator[tuple
         yield int(keys.last(key)), task
 
 
-def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
+def _fields(view: View, job_id: str, entry: Entry[Job], *, reads_tasks: bool) -> dict[str, Any]:
     job = entry.record
     last = job.last[-1] if job.last else None
     ended, spec = job.state in TERMINAL, view.get(keys.spec(job_id))
+    reads_outputs = ended and (reads_tasks or job.tasks == 1)
     warnings = (
+        output_warning(view, job_id, job) if reads_outputs else "",
         unused_gpu_warning(view, job_id, job),
         job.move_warning,
         checkpoint_warning(job),

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from jobd.client import Client
+
 pytestmark = pytest.mark.shares_node
 
 PAGES = 'echo "[1, 2]" >>$JOBD_OUTPUT; echo "[3]" >>$JOBD_OUTPUT'
@@ -12,9 +14,9 @@ WARNING = "the output is only the last line of $JOBD_OUTPUT"
 
 
 def test_a_job_warns_and_keeps_its_result(jobctl):
-    assert (
-        WARNING in jobctl("job", "create", "pages", "--follow", "--", "sh", "-c", PAGES, code=0).err
-    )
+    for tasks in ("--tasks=2", "--tasks=1"):
+        ran = jobctl("job", "create", "pages", tasks, "--follow", "--", "sh", "-c", PAGES, code=0)
+        assert WARNING in ran.err
     assert WARNING in jobctl("job", "wait", "pages", code=0).err
     assert WARNING in jobctl("job", "get", "pages", code=0).text
     assert jobctl("job", "output", "pages", code=0).text.strip() == "[3]"
@@ -28,3 +30,11 @@ def test_a_run_warns_for_tasks_items_and_cached_results(node, jobctl):
         for place in ("step a:", "step b: in task 0,", "step c: item 0:"):
             assert f"{place} {WARNING}" in messages
     assert "cached" in jobctl("runs", "get", "paged", code=0).text
+
+
+def test_the_library_logs_the_warnings(node, caplog):
+    node.call("PUT", "/pipelines/logged", {"name": "logged", "jobs": {"a": JOB}})
+    with Client(node.url, token=node.token) as client:
+        run = client.runs.wait(client.pipelines.trigger("logged"))
+        client.wait(run.graph[0].job)
+    assert caplog.text.count(WARNING) == 2

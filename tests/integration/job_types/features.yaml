@@ -37,11 +37,11 @@ features:
   artifacts:
     title: Artifacts
     refused:
-      js: a job of type js has no working directory, so no artifacts
+      js: a job of type js has no working directory, so no artifacts; to get a file, return its text and save that with `jobctl job output JOB --raw`, or run `node` in a job of type command with `artifacts`
   kept_folder:
     title: "[A kept folder](../guides/files.md#get-files-that-stayed-on-the-node) after a failure or an unmatched pattern"
     refused:
-      js: a job of type js has no working directory, so no artifacts
+      js: a job of type js has no working directory, so no artifacts; to get a file, return its text and save that with `jobctl job output JOB --raw`, or run `node` in a job of type command with `artifacts`
   cache:
     title: "[Cached results](../guides/cache.md)"
   pipeline_step:

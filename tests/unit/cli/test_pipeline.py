@@ -113,6 +113,6 @@ def test_a_run_names_its_successful_rerun(served, jobctl):
     for _ in range(2):
         served.api("POST", f"/runs/{last}/cancel", {})
         served.do(advance, served, last)
-        last = served.api("POST", f"/runs/{last}/rerun", {}).json["id"]
+        last = served.api("POST", f"/runs/{last}/rerun", {}).json["run_id"]
     served.do(advance, served, last)
     assert f"{last} (succeeded)" in jobctl("runs", "get", first, code=0).text

@@ -40,7 +40,7 @@ ONLY_IN_LIBRARY = {
     "for the Python in which jobctl deploys": "deploy_app put_app",
     "shared with jobctl": "get_deploy roll_back_app",
     "binary records": "fetch_batches produce_batch",
-    "made for the UI": "get_map list_namespaces summarize_jobs",
+    "made for the UI": "get_map summarize_jobs",
 }
 ONLY_IN_JOBCTL = {
     "tunnels": "exec_in_job forward_port forward_server list_live_folder",
