@@ -298,12 +298,7 @@ def _end(
     if entry is None:
         return None
     assert ending.outcome in _OUTCOMES, f"an attempt does not end {ending.outcome}"
-    ending = replace(
-        ending,
-        reason=brief(ending.reason),
-        detail=brief(ending.detail),
-        output=storable_output(view, ending.output),
-    )
+    ending = _storable(view, ending)
     job_id, index, n = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
     assert work is not None, "an attempt has its job and spec (I-h)"
@@ -358,6 +353,11 @@ def _of_success(view: View, work: Work, ending: Ending, node: str) -> Change:
     if work.spec.checkpoint is None:
         return learned
     return combined(learned, at_success(view, work, has_artifacts=ending.artifacts is not None))
+
+
+def _storable(view: View, ending: Ending) -> Ending:
+    output = storable_output(view, ending.output)
+    return replace(ending, reason=brief(ending.reason), detail=brief(ending.detail), output=output)
 
 
 def _with_metrics(view: View, record: Job | Task, ending: Ending) -> Job | Task:

@@ -7,8 +7,9 @@ from typing import Any
 import pytest
 
 from actors.core.spec.job import job_warnings
-from tests.unit.pipelines.test_missing_values import after
-from tests.unit.pipelines.world import JOB, World
+from actors.model import keys
+from actors.model.job import Output
+from tests.unit.pipelines.world import JOB, World, after
 
 SKIPPED = JOB | {"if": "false"}
 PATH = "/data/${steps.a.output.dir}"
@@ -126,3 +127,12 @@ def test_malformed_dates(name: str, value: str, count: int) -> None:
     world.begin(given)
     assert [text.partition(":")[0] for text in world.run.warnings] == ["inputs.days[0]"] * count
     assert len(list(job_warnings(JOB | {"input_schema": schema, "input": given}))) == count
+
+
+def test_a_cluster_with_old_nodes_stores_an_output_in_its_old_form() -> None:
+    world = World({"a": JOB})
+    world.go_on()
+    job_id = world.step("a").job
+    world.finish(world.claim(job_id), "succeeded", output=Output(b"1", 1, ignores_json=True))
+    entry = world.state.get(keys.output(job_id, 0))
+    assert entry is not None and entry.record == Output(b"1", 1)

@@ -9,16 +9,7 @@ import pytest
 from actors.model.codec import decode, encode
 from actors.model.run import Step
 from tests.unit.pipelines.shop import Shop
-from tests.unit.pipelines.world import JOB, World
-
-
-def after(output: str, **step: Any) -> World:
-    """Return a run whose step `b` was decided after `a` succeeded with an output."""
-    world = World({"a": JOB, "b": JOB | step}).upgraded()
-    world.go_on()
-    world.end_job("a", output=output)
-    world.go_on()
-    return world
+from tests.unit.pipelines.world import JOB, World, after
 
 
 @pytest.mark.parametrize(

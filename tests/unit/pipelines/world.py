@@ -92,3 +92,12 @@ class World(Given):
     def spec_of(self, name: str, index: int | None = None) -> Any:
         """What the job of a step was made of."""
         return self.state.get(keys.spec(self.step(name, index).job)).record  # type: ignore[union-attr]
+
+
+def after(output: str, **step: Any) -> World:
+    """Return a run whose step `b` was decided after `a` succeeded with an output."""
+    world = World({"a": JOB, "b": JOB | step}).upgraded()
+    world.go_on()
+    world.end_job("a", output=output)
+    world.go_on()
+    return world
