@@ -10,6 +10,7 @@ from typing import Final
 from actors.backends.javascript.engine import Module, ScriptError
 from actors.backends.javascript.source_map import SourceMap, split_map
 from actors.core.supervisor.module_names import names_of
+from actors.core.text.script_files import WAYS_TO_A_FILE
 from actors.core.typescript import TypeScriptError, Watched, to_javascript, watched
 
 _javascript: Final = lru_cache(maxsize=32)(to_javascript)  # of jobs that a worker runs again
@@ -100,6 +101,8 @@ class ModuleSet:
             if name in self._sources:
                 return self[name]
         problem = f"{base} imports {specifier}, which this job does not have"
+        if specifier.removeprefix("node:") in ("fs", "fs/promises"):
+            raise ScriptError("ReferenceError", f"{problem}; {WAYS_TO_A_FILE}")
         is_package = _PACKAGE.fullmatch(specifier)
         raise ScriptError("ReferenceError", f"{problem}; {_BUNDLE}" if is_package else problem)
 

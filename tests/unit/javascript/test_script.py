@@ -67,12 +67,15 @@ def test_modules_from_the_jobs_own_set() -> None:
     assert ran(code, modules).output == [3, 1.1, "function", "main.js"]
 
 
-@pytest.mark.parametrize("specifier", ["./other.js", "/etc/passwd", "../../etc/passwd", "fs"])
+@pytest.mark.parametrize(
+    "specifier", ["./other.js", "/etc/passwd", "../../etc/passwd", "zod", "fs", "node:fs"]
+)
 def test_modules_come_from_nowhere_else(specifier: str) -> None:
     end = ran(f"import x from '{specifier}'").end
     problem, _, remedy = end.error.partition("; ")
     assert problem == f"ReferenceError: main.js imports {specifier}, which this job does not have"
-    assert ("npm package" in remedy) == (specifier == "fs")
+    assert ("npm package" in remedy) == (specifier == "zod")
+    assert ("--raw" in remedy) == specifier.endswith("fs")
 
 
 def test_errors_name_module_and_line() -> None:
