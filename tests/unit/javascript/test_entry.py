@@ -2,7 +2,9 @@
 
 import pytest
 
-from tests.unit.javascript.scripts import ran
+from actors.backends.javascript.messages import Log, Run
+from actors.backends.javascript.script import Script
+from tests.unit.javascript.scripts import MEMORY, ran
 
 JOB = {"id": "j"}
 
@@ -159,6 +161,20 @@ def test_an_entry_that_the_script_does_not_call_can_clear_a_top_level_timer(othe
 def test_an_entry_that_the_script_only_stores_gets_its_context(code):
     result = ran(code, input=3)
     assert (result.output, result.log) == (3, "")
+
+
+@pytest.mark.parametrize(("use", "warnings"), [("const jobs = { run }", 1), ("setTimeout(run)", 0)])
+def test_an_interval_that_holds_up_the_entry_gets_a_warning(use, warnings):
+    code = f"setInterval(() => {{}}, 1000); function run() {{}}\n{use}"
+    sent, now = [], 0
+    script = Script(sent.append, lambda: now, MEMORY)
+    script.begin(Run("main.js", {"main.js": code}, b'{"function": null}'))
+    while now < 20:
+        now = script.due()
+        assert script.on_time() is None
+    script.close()
+    log = b"".join(message.text for message in sent if isinstance(message, Log))
+    assert log.count(b"set `function: run`") == warnings
 
 
 def test_a_skipped_call_gets_a_warning():

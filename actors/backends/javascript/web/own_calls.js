@@ -7,6 +7,7 @@
   const { Promise, Proxy } = globalThis;
   const { apply } = Reflect;
   const NAMES_CONTEXT = /^(?:[^(=]*\(\s*|async )?(?:ctx|context)\b/; // as a function's first parameter
+  const SILENT_WAIT_MS = 5000;
   const entries = new Map(); // by function, and by its proxy
   let calledByJobd;
   let hasCaught = false;
@@ -62,6 +63,18 @@
     return entry.proxy;
   };
 
+  // An interval may be polling before it calls the function, or waiting for the function to clear
+  // it. Only the author knows which, and a wrong guess would run the function twice.
+  const waitForScript = async (name, entry) => {
+    const reminder = host.after(SILENT_WAIT_MS, () => {
+      if (entry.calls > 0) return;
+      host.warnOnce(`${name}() hasn't started. Your script may still call it, so JobD is waiting for the script's timers and calls to end. To have JobD call it at once, set \`function: ${name}\` in the job's spec.`);
+    });
+    host.inBackground(reminder);
+    await host.idle();
+    host.stop(reminder);
+  };
+
   // Return whether JobD has to call the function. If not, `onResult` gets the script's own result.
   const isLeftToJobd = async (name, run, onResult) => {
     const { used, usedLater, hasExports } = host.code;
@@ -74,7 +87,7 @@
     onResult(entry.result);
     // Such a function is written for JobD, and may have to clear a timer of the top-level code.
     const isForJobd = takesContext && (hasExports || NAMES_CONTEXT.test(run));
-    if (entry.calls === 0 && mayCallLater && !isForJobd) await host.idle();
+    if (entry.calls === 0 && mayCallLater && !isForJobd) await waitForScript(name, entry);
     if (entry.calls > 0) {
       await entry.first?.catch(() => {});
       return false;
