@@ -14,15 +14,23 @@ from actors.model.spec import JobSpec, Placement
 
 _SHOWN_CHARS: Final = 60
 _LOOPBACK: Final = re.compile(
-    r"(?:(?<![\w.-])|(?<=-h))(?:localhost|127(?:\.\d{1,3}){3})(?![\w.-])|(?<![\w:])::1(?![\w:])"
+    r"""
+    (?:(?<![\w-])|(?<=-h)) localhost (?![\w.-])
+    | (?:(?<![\w.-])|(?<=-h)) 127(?:\.\d{1,3}){3} (?![\w.-])
+    | (?<![\w:]) ::1 (?![\w:])
+    """,
+    re.VERBOSE,
 )
 _ENGINE_HOST: Final = re.compile(r"host\.(?:docker|containers)\.internal")
 _COMMENT: Final = re.compile(r"^[ \t]*#.*", re.MULTILINE)
-_FILE_SCHEME: Final = re.compile(r"\b(?:(?:file|unix):(?://)?|sqlite:///)(?=/)")
+_BEFORE_LOCAL_PATH: Final = re.compile(
+    r"(?:(?<![\w.-])(?:file|unix|local):(?://)?|sqlite:///|[?&]host=)(?=/)"
+)
 _NO_PATH: Final = re.compile(
     r"""
-    ://[^\s'";|]*                                           # the rest of a URL
-    | \b(?:awk|sed|grep)(?:\ -\S{1,9}){0,9}\ (?:'[^']*'|"[^"]*")  # a pattern, such as '/error/d'
+    ://(?:(?!&&)[^\s'";|>])*                                # the rest of a URL
+    | \b(?:awk|sed|grep)(?:\ -(?!f\ )\S{1,9}){0,9}
+      \ (?:'[^']*'|"[^"]*")(?:\ -e\ '[^']*')*               # patterns, such as '/error/d'
     | -[dF]\ ?/(?!\w)                                       # a delimiter
     | </\w+>                                                # a closing tag
     """,
@@ -30,14 +38,20 @@ _NO_PATH: Final = re.compile(
 )
 _PATH: Final = re.compile(
     r"""
-    (?:^|[\s=<>|;&(,@`])(?:-[A-Za-z])?['"]?                 # the start of a word or of a value
+    (?:^|:-|[\s=<>|;&(\[,@`])(?:-[A-Za-z])?['"]?            # the start of a word or of a value
     (
-        (?:/[\w.$*]|~[\w-]*/|\$HOME\b|\$\{HOME\})[^\s'"`;|&<>(),]*
+        (?:/(?=[\w.$*{])|~[\w-]*/|\$HOME\b|\$\{HOME\})
+        (?:\{[\w.,]*\}|[^\s'"`;|&<>(),}])*
         | [/~](?=$|\ ?[\n;|&>]|\ -|\ [\w@.]+:)              # a whole word, unlike an operator
     )
     """,
     re.VERBOSE,
 )
+# Elsewhere, `/` and `~` may be operators, but the arguments of these programs are files.
+_FILE_ARGUMENTS: Final = re.compile(
+    r"\b(?:borg|cd|cp|df|du|duplicity|find|kopia|ls|rclone|restic|rsync|tar|zip)( [^\n;|&]*)"
+)
+_ROOT_OR_HOME: Final = re.compile(r""" ['"]?(/|~[\w-]*)['"]?(?![^\s)])""")
 _ON_EVERY_MACHINE: Final = re.compile(r"/(?:dev|proc/self|(?:usr/)?s?bin)(?:/|$)")
 
 
@@ -105,8 +119,11 @@ def _texts(job: Mapping[str, Any]) -> Iterator[str]:
 
 @lru_cache(maxsize=256)
 def _path_in(text: str) -> str:
-    text = _FILE_SCHEME.sub(" ", _COMMENT.sub("", text))
-    paths: list[str] = _PATH.findall(_NO_PATH.sub("", text))
+    text = _BEFORE_LOCAL_PATH.sub(" ", _COMMENT.sub("", text))
+    text = _NO_PATH.sub("", text).replace("\\\n", " ")
+    paths: list[str] = _PATH.findall(text)
+    for arguments in _FILE_ARGUMENTS.findall(text):
+        paths += _ROOT_OR_HOME.findall(arguments)
     return next((path for path in paths if not _ON_EVERY_MACHINE.match(path)), "")
 
 
