@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Final
 
@@ -19,6 +19,7 @@ from actors.core.store.level import level_of
 from actors.core.store.txn import as_read
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.run import Run, Step
 from actors.model.usual_node import USUAL_SCHEMA, UsualNode
 
 _STEPS_READ: Final = 32  # of each recent run
@@ -54,6 +55,17 @@ def first_record(view: View, subject: str) -> UsualNode:
     )
 
 
+def beside_reused_steps(view: View, run: Run, reused: Iterable[Step]) -> Run:
+    """Keep a rerun on the node on which the steps that it reuses have left their files."""
+    nodes = list(_nodes_of(view, (step.job for step in reused)))
+    if not nodes or level_of(view) < USUAL_SCHEMA:
+        return run
+    earlier = view.get(keys.run(run.parent_run))
+    if earlier is not None and earlier.record.node in nodes:
+        return replace(run, node=earlier.record.node)
+    return replace(run, node=nodes[-1])
+
+
 def _after_success(view: View, usual: UsualNode, node: str) -> UsualNode:
     if usual.rivals or usual.is_retired:
         return usual
@@ -73,15 +85,18 @@ def _recent_nodes(view: View, subject: str) -> Iterator[str]:
         return  # it is the health of a deleted namesake
     for result in health.record.recent:
         if result.state == "succeeded":
-            yield from _nodes_of(view, result.work)
+            yield from _nodes_of(view, _jobs_of(view, result.work))
 
 
-def _nodes_of(view: View, key: str) -> Iterator[str]:
-    """Yield the nodes on which a job, or the steps of a run, have used their machine."""
-    job_ids = [keys.last(key)]
-    if key.startswith(keys.RUNS):
-        steps = islice(view.scan(keys.steps_of(keys.last(key))), _STEPS_READ)
-        job_ids = [step.record.job for _, step in steps]
+def _jobs_of(view: View, key: str) -> list[str]:
+    if not key.startswith(keys.RUNS):
+        return [keys.last(key)]
+    steps = islice(view.scan(keys.steps_of(keys.last(key))), _STEPS_READ)
+    return [step.record.job for _, step in steps]
+
+
+def _nodes_of(view: View, job_ids: Iterable[str]) -> Iterator[str]:
+    """Yield the nodes on which these jobs have succeeded, if they name their machine."""
     for job_id in job_ids:
         work = load_job(view, job_id)
         if work is None or work.job.state != "succeeded" or not work.job.last:
