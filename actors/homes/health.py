@@ -211,12 +211,11 @@ class HealthWatch(StoreActor):
         usual_nodes = []
         for subject in subjects:
             try:
-                usual = refreshed(
-                    self.view, subject, now_ms, has_work=self._index.has_open(subject)
-                )
+                health = found[subject] = self._assess(subject, rooms, now_ms)
+                has_work = self._index.has_open(subject)
+                usual = refreshed(self.view, subject, now_ms, has_work=has_work, health=health)
                 if change := put_usual(self.view, subject, usual):
                     usual_nodes.append(change)
-                found[subject] = self._assess(subject, rooms, now_ms)
             except Exception as error:
                 self.report_failure(subject, error)
                 self._due.set(subject, now_ms + RETRY_FAILED_MS)

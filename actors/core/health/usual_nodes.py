@@ -17,6 +17,7 @@ from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.health import HealthRecord
 from actors.model.hook import HookRecord
 from actors.model.pipeline import Pipeline, PipelineSpec
 from actors.model.schedule import Schedule
@@ -48,19 +49,21 @@ def record_saved(before: View, after: View, subject: str, namesakes: Sequence[st
     return put_usual(before, subject, first_record(before, subject) if has_sign else None)
 
 
-def refreshed(view: View, subject: str, now_ms: int, *, has_work: bool) -> UsualNode | None:
+def refreshed(
+    view: View, subject: str, now_ms: int, *, has_work: bool, health: HealthRecord | None = None
+) -> UsualNode | None:
     """Return the record that a definition should have now. Unfinished work keeps its node."""
     if level_of(view) < USUAL_SCHEMA:
         return None
     usual = usual_of(view, subject)
     if usual is None:  # an earlier release may have saved it
-        return first_record(view, subject) if sign_of_definition(view, subject) else None
+        return first_record(view, subject, health) if sign_of_definition(view, subject) else None
     is_placed_or_deleted = next(_signs(view, subject), None) is None
     if usual.is_retired or is_placed_or_deleted:
         return replace(usual, is_retired=True) if has_work else None
     rivals = [node for node in usual.rivals if is_member(view, node)]
     if usual.rivals and len(rivals) < 2:
-        return first_record(view, subject)
+        return first_record(view, subject, health)
     if usual.was_alone and not usual.joined_ms and view.count("node") > 1:
         usual = replace(usual, joined_ms=now_ms)
     if is_member(view, usual.node):

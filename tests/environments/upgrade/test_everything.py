@@ -39,7 +39,7 @@ ALWAYS = {
 }
 AFTER_AN_UPGRADE = {
     "the release": "/nodes*:version",
-    "reworded text": "/jobs/*/explain:*:message",
+    "reworded text": "/jobs/*/explain:*:message /schedules/*:reasons:*:message",
     "a spec spells out the old default of kill_grace": "/jobs/*/source:source",
     "0.5.0 knows the health of hooks": "/hooks*:health",
     "a restart names the admin token after its node": "*by_name /tokens:*:name /tokens:*:revision",

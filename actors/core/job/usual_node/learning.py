@@ -19,6 +19,7 @@ from actors.core.store.level import level_of
 from actors.core.store.txn import as_read
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.health import HealthRecord
 from actors.model.run import Run, Step
 from actors.model.usual_node import USUAL_SCHEMA, UsualNode
 
@@ -43,9 +44,15 @@ def record_success(view: View, subject: str, node: str) -> Change:
     return Change((as_read(view, key),), (put(key, usual),))
 
 
-def first_record(view: View, subject: str) -> UsualNode:
-    """Return the record of a definition that has none, judging by its recent successes."""
-    nodes = sorted({node for node in _recent_nodes(view, subject) if is_member(view, node)})
+def first_record(view: View, subject: str, health: HealthRecord | None = None) -> UsualNode:
+    """Return the record of a definition that has none, judging by its recent successes.
+
+    `health` may have results that aren't stored yet.
+    """
+    recent = (health or _stored_health(view, subject)).recent
+    successes = [result.work for result in recent if result.state == "succeeded"]
+    job_ids = [job_id for work in successes for job_id in _jobs_of(view, work)]
+    nodes = sorted({node for node in _nodes_of(view, job_ids) if is_member(view, node)})
     if len(nodes) > 1:
         return UsualNode(rivals=tuple(nodes))
     sole = sole_node(view)
@@ -77,15 +84,12 @@ def _after_success(view: View, usual: UsualNode, node: str) -> UsualNode:
     return UsualNode(node=node, name=name_of(view, node), has_succeeded=True, move=usual.move)
 
 
-def _recent_nodes(view: View, subject: str) -> Iterator[str]:
+def _stored_health(view: View, subject: str) -> HealthRecord:
     defined, health = view.get(subject), view.get(keys.health(subject))
     if defined is None or health is None:
-        return
-    if health.record.created_ms != getattr(defined.record, "created_ms", 0):
-        return  # it is the health of a deleted namesake
-    for result in health.record.recent:
-        if result.state == "succeeded":
-            yield from _nodes_of(view, _jobs_of(view, result.work))
+        return HealthRecord()
+    is_of_deleted_namesake = health.record.created_ms != getattr(defined.record, "created_ms", 0)
+    return HealthRecord() if is_of_deleted_namesake else health.record
 
 
 def _jobs_of(view: View, key: str) -> list[str]:
