@@ -14,7 +14,7 @@ UNREAD = {
     "streams, tunnels and sign-ins": "*/stream */tail /changes */ports/* */exec */tunnel "
     "/tunnels/* /servers/*/* /sso/start /sessions/self",
     "other forms of what is read": "*/files/* */artifacts/* */archive */batches */live/* *.svg "
-    "/filesets/* /jobs/compare /maps/*",
+    "/filesets/* /jobs/compare /maps/* /backfills/*",
     "measurements of one process or machine": "/actors* /series */usage /nodes/*/logs */doctor "
     "*/disk */machine /backups/* /status /cluster",
     "each node's own record of its requests": "/audit*",

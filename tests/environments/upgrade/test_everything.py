@@ -50,6 +50,8 @@ AFTER_A_RECOVERY = {
     "the PC lacks some events, which triggers and hooks pass over": "*events:gap /events:items:-* "
     "/triggers*:after /triggers*:revision /hooks*:after /hooks*:revision",
     "only voters have the records of topics": "/streams* /triggers*:last_at",
+    "definitions include these fields of their triggers": "/definitions*:trigger:after "
+    "/definitions*:trigger:revision /definitions*:trigger:last_at",
     "the dead letters are gone with those records": "/attention*",
     "invites are withdrawn": "/invites:items:-* /cluster/join-tokens:items:-*",
     "the lost machine could decrypt the secrets": "/secrets:*:exposed",
@@ -74,7 +76,7 @@ import jobd
 
 app = jobd.App("site", deployed=True)
 
-@app.job
+@app.job(reuse=True)
 def double(n: int) -> int:
     return 2 * n
 """
@@ -169,6 +171,8 @@ class Site:
         call = self.cloud.call
         (self.place / "site_app.py").write_text(APP)
         self.at(self.cloud)("app", "deploy", "site_app:app", code=0)
+        doubling = self.cloud.submit(type="python", deployed="site/double", input={"n": 1})
+        succeeded(self.cloud, doubling)  # its worker's start is counted
         self.at(self.cloud)("run", "--send", "site_app.py", "--", "true", code=0)  # with its time
         saved = {"name": "kept", "type": "command", "cmd": "true", "trigger": "manual"}
         call("POST", "/jobs", saved | {"cwd": "/srv"})  # with the record of its usual node
