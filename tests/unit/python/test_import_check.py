@@ -134,6 +134,7 @@ def test_a_lookup_runs_no_package(load):
     assert not is_missing("loud.inner.deep") and is_missing("loud.inner.absent")
 
 
+@pytest.mark.limits("APP_CHECK_IMPORTS")
 def test_a_report_is_bounded(load, tmp_path):
     modules = ", ".join(f"absent{n}" for n in range(limits.APP_CHECK_IMPORTS + 1))
     load(f"def f(): ...\ndef g():\n  import {modules}")
