@@ -50,6 +50,7 @@ class Training(Given):
         self.commit(Txn((), tuple(put(keys.node(n), NodeRecord(n)) for n in self.members)))
         self.id = self.accept(checkpoint=Checkpoint(wait_ms=_WAIT_MS))
         self.queue = WaitingWork(self.state, lambda: self.now, claiming=(), lending=())
+        self.told: dict[str, int] = {}  # the revisions that the queue has seen
         self.attempt, self.home, self.disks = self.claim(self.id), NODE, {NODE}
         self.free_ms, self.fresh_n, self.is_given_up = 0, 0, False
 
@@ -64,7 +65,7 @@ class Training(Given):
             if (record := self.job(self.id)).state == "failed":
                 need(record.requeues == limits.REQUEUES, "goes on", record.detail)
                 return
-            self.queue.holders_changed()
+            self._tell_queue()
             self.queue.unbind()
             self._schedule()
             self._check()
@@ -106,6 +107,14 @@ class Training(Given):
         self.members.remove(node)
         if node == self.home:
             self.free_ms = self.now
+
+    def _tell_queue(self) -> None:
+        """Pass on the changes of the nodes' records, as the scheduler's feed does."""
+        rows = (*self.state.scan(keys.SESSIONS), *self.state.scan(keys.NODES))
+        current: dict[str, int] = {key: entry.revision for key, entry in rows}
+        for key, _ in sorted(current.items() ^ self.told.items()):
+            self.queue.watched_changed(key)
+        self.told = current
 
     def _give_up(self) -> None:
         if self.attempt and (txn := job.lose(self.state, self.attempt, now_ms=self.now, rand=0)):

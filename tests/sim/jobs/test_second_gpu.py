@@ -28,7 +28,7 @@ BUGS = {
     "a node that has returned is ignored": (wait, "takes_jobs", lambda *_: False, "waits"),
     "a lost node is waited for twice": (wait, "takes_jobs", lambda *_: True, "moves"),
     "a removed node is waited for": (wait, "is_member", lambda *_: True, "moves"),
-    "the queue misses a removal": (WaitingWork, "_revisions_of", lambda *_: (), "moves"),
+    "the queue misses a removal": (WaitingWork, "watched_changed", lambda *_: None, "moves"),
     "a loss fails the job": (finish, "survives_loss", lambda *_: False, "goes on"),
     "a start from scratch is silent": (claim, "fresh_start", lambda *_: None, "warns"),
     "the old checkpoint is deleted": (folders, "kept_until", _until_it_runs_elsewhere, "kept"),
