@@ -1,12 +1,14 @@
 """With real nodes: backups stay on their machine when another joins, and other work spreads."""
 
 import os
+import re
 
 import pytest
 
 from tests.cluster.backups import RUNS, Backups
 from tests.cluster.cluster import running
 from tests.integration.node_process import until
+from tests.integration.screens.pseudo_terminal import on_terminal
 from tests.support.jobctl import Jobctl
 
 BOTH = ["db", "www"]
@@ -39,6 +41,10 @@ def test_backups_stay_on_their_node(backups):
     assert backups.run(RUNS) == {"n1"}
     until(lambda: backups.health("usual_node") == ["n1", "n1"])
     assert "n1" in jobctl(backups, "get", "schedule/www").partition("usual_node")[2].splitlines()[0]
+    for name in BOTH:
+        assert re.search(
+            "Usual node +n1", on_terminal(backups.node, f"get {name}", NO_COLOR="1").text
+        )
 
 
 def test_status_and_saving_ask_for_a_placement(backups):

@@ -33,7 +33,7 @@ from jobd.cli.base.drawing.words import (
 from jobd.cli.base.job_text import cause_text, display_name, other_date, priority_text, starter_text
 from jobd.cli.base.output import because
 from jobd.cli.base.resumed_job import has_checkpoint
-from jobd.cli.base.screen_reads import if_available, last_lines, usable_id
+from jobd.cli.base.screen_reads import if_available, last_lines, usable_id, usual_node_of
 from jobd.cli.base.session import Session
 from jobd.cli.jobs.job_keep import kept_facts
 from jobd.client.endpoints import Ops
@@ -58,6 +58,7 @@ def job_screen(session: Session, job: _Job, texts: dict[str, Any]) -> list[str]:
                 **_results(job, texts),
                 **_settings(job, texts),
                 **_history(job, run),
+                "Usual node": usual_node_of(session.client, job.get("definition")),
                 "Checkpoint": texts["checkpoints"],
                 "Copies": texts["copies"],
                 **kept_facts(session, job),
