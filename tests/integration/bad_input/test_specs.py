@@ -195,7 +195,7 @@ def test_kv_keys_are_no_paths(node: NodeProcess) -> None:
         ),
         ("POST", "/tokens", {"name": "a", "scopes": ["root"]}, {}, 400, "invalid request body"),
         ("POST", "/tokens", {"name": "a", "scopes": []}, {}, 400, "a token needs either"),
-        ("POST", "/tokens", {"name": "../a", "scopes": ["read"]}, {}, 400, "name for a token"),
+        ("POST", "/tokens", {"name": "../a", "scopes": ["read"]}, {}, 400, "'../a' is not a valid"),
         ("POST", "/tokens", {"name": "a", "scopes": ["read"], "ttl": "x"}, {}, 400, "ttl must be"),
         ("GET", "/jobs?limit=501", None, {}, 400, "limit must be 1 to 500"),
         ("GET", "/jobs?cursor=x", None, {}, 400, ""),
