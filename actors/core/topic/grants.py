@@ -83,9 +83,9 @@ def heir_of(owner: Owner, plan: Plan, *, is_unfit: bool) -> str:
 def owners_change(owner: Owner, plan: Plan, heir: str) -> Grant | None:
     """Return the grant that an owner is to put now, None when nothing is to change."""
     grant = owner.grant
-    if owner.is_deposed:
+    if owner.is_deposed:  # an epoch is owned only once, so it needs a new epoch to go on
         return _next_epoch(grant, plan, grant.owner)
-    if owner.later_log in plan.sessions:
+    if owner.later_log in plan.sessions:  # that replica may have records that the owner lacks
         return _next_epoch(grant, plan, owner.later_log)
     if grant.is_switching and owner.has_majority:
         return replace(grant, copies=grant.next_copies, next_copies=(), is_switching=False)
