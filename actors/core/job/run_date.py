@@ -41,6 +41,13 @@ def date_of(view: View, record: Job | Run) -> str:
     return _local_date(view, "", record.submitted_ms // 1000)
 
 
+def has_own_date(job: Job) -> bool:
+    """Return whether `date_of` needs no other record, such as the job's run or schedule."""
+    is_scheduled = job.cause is not None and job.cause.kind in ("schedule", "backfill")
+    has_origin = bool(job.run or job.parent or job.retry_of)
+    return bool(job.date) or not (is_scheduled or has_origin)
+
+
 def inherited_date(view: View, record: Job | Run) -> str:
     """Return the date to store with a new job or run, whose source may leave the store, or ""."""
     if isinstance(record, Job) and record.retry_of:

@@ -23,7 +23,7 @@ from actors.core.job.leftovers import left_files
 from actors.core.job.moves import keeps_copies, where_earlier
 from actors.core.job.output import output_warning
 from actors.core.job.run_changes import changed_files
-from actors.core.job.run_date import date_of
+from actors.core.job.run_date import date_of, has_own_date
 from actors.core.job.saves import has_saved
 from actors.core.job.sentence import sentence_of
 from actors.core.job.starter import starter_of
@@ -109,8 +109,8 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
 
 
 def _date(view: View, job: Job) -> str | None:
-    if isinstance(view, PastJob):  # it lacks the run and the schedule from which a date is derived
-        return job.date or None
+    if isinstance(view, PastJob) and not has_own_date(job):  # the history has only the job
+        return None
     return date_of(view, job)
 
 
