@@ -24,6 +24,7 @@ from typing import Final
 from actors.backends.python import READY
 from actors.backends.python.environments import skipped
 from actors.backends.python.environments.declared import install_with_declared, retry_declared
+from actors.backends.python.environments.interpreters import python_version
 from actors.backends.python.environments.resolution import (
     WITH_HASHES,
     Request,
@@ -37,7 +38,6 @@ from actors.backends.python.environments.retention import installing, is_held, m
 from actors.backends.python.environments.uv import (
     UvError,
     configure_uv,
-    python_version,
     run_uv,
     uv_program,
 )

@@ -13,10 +13,10 @@ from actors.backends.python import READY
 from actors.backends.python.environments.interpreters import (
     is_own_version,
     preferred_versions,
+    python_version,
     python_warnings,
 )
 from actors.backends.python.environments.skipped import SETTLED, skipped_warnings
-from actors.backends.python.environments.uv import python_version
 from actors.backends.python.environments.versions import (
     changed_versions,
     installed_versions,

@@ -5,11 +5,19 @@ from __future__ import annotations
 import os
 import re
 import sys
+from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
 _CONFIG_BYTES: Final = 8192
+
+
+def python_version(environment: Path) -> str:
+    """Return the version of an environment's Python, such as 3.12."""
+    with suppress(StopIteration):
+        return next(environment.glob("lib/*/site-packages")).parent.name.removeprefix("python")
+    return f"{sys.version_info.major}.{sys.version_info.minor}"
 
 
 @lru_cache(maxsize=64)

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.python.environments.cache import CACHE, variant_of
+from actors.backends.python.environments.interpreters import python_version
 from actors.core.python.app_check import other_python
 from actors.core.python.variables import BUILD_VARIANT, DEPLOYER_PYTHON
 from actors.folders.system_authorities import system_authorities
@@ -66,13 +67,6 @@ class UvError(Exception):
         own = python_version(environment)
         advice = other_python(own, os.environ.get(DEPLOYER_PYTHON, ""))
         return f"{remedy}uv failed: {text} ({advice or f'with Python {own}'})"
-
-
-def python_version(environment: Path) -> str:
-    """Return the version of an environment's Python, such as 3.12."""
-    with suppress(StopIteration):
-        return next(environment.glob("lib/*/site-packages")).parent.name.removeprefix("python")
-    return f"{sys.version_info.major}.{sys.version_info.minor}"
 
 
 def configure_uv(environment: Path) -> None:
