@@ -13,6 +13,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 _LOGIN = f"Basic {base64.b64encode(b'me:word').decode()}"
+_used_ports: set[int] = set()
 
 
 def sha256_of(file):
@@ -38,10 +39,20 @@ class _Handler(SimpleHTTPRequestHandler):
         return io.BytesIO(page.encode())
 
 
+def _server_on_new_port(folder):
+    """uv caches by URL, so a node would take an earlier index's files for those of this index."""
+    while True:
+        server = ThreadingHTTPServer(("127.0.0.1", 0), partial(_Handler, directory=folder))
+        if server.server_port not in _used_ports:
+            _used_ports.add(server.server_port)
+            return server
+        server.server_close()
+
+
 @contextmanager
 def serving_indexes(folder):
     """Yield the URL of a folder."""
-    with ThreadingHTTPServer(("127.0.0.1", 0), partial(_Handler, directory=folder)) as server:
+    with _server_on_new_port(folder) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         try:
             yield f"http://127.0.0.1:{server.server_port}"
