@@ -69,7 +69,7 @@ bill.options(retry=retry, retry_for=(OSError, "KeyError"), timeout=None, project
 bill.options(priority="high")  # wrong
 jobd.job(retries=3)  # wrong
 jobd.App("shop", timeout=30)  # wrong
-app.job(idle="1m")  # wrong
+app.job(yield_after="1m")  # wrong
 jobd.server(trigger={})  # wrong
 app.server(threads="2")  # wrong
 Till.deploy(idel="1m")  # wrong
